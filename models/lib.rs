@@ -20,7 +20,7 @@ pub use check::*;
 pub use named::{NAMED, Named, count_line, find};
 pub use quorate_specification::ASSERTIONS;
 
-pub use quorate_search::{Checkpoint, CheckpointError};
+pub use quorate_search::{Checkpoint, CheckpointError, on_disk};
 
 use quorate_search::Fingerprint;
 use quorate_specification::FORMULAS;

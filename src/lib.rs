@@ -8,6 +8,7 @@
 //! # Guide
 //! - [Check your change or variant](guide::check_your_change)
 //! - [Check every pull request](guide::check_every_pull_request)
+//! - [Check a large model](guide::check_a_large_model), on disk and on several machines
 //! - [Simulate whole servers](guide::simulate_whole_servers)
 //! - [Replicate your own state machine](guide::replicate_your_state_machine)
 //! - [Learn the protocol](guide::learn_the_protocol), with Figure 8 step by step
@@ -51,6 +52,8 @@
 pub mod guide {
     #[doc = include_str!("guide/change_the_servers.md")]
     pub mod change_the_servers {}
+    #[doc = include_str!("guide/check_a_large_model.md")]
+    pub mod check_a_large_model {}
     #[doc = include_str!("guide/check_every_pull_request.md")]
     pub mod check_every_pull_request {}
     #[doc = include_str!("guide/check_your_change.md")]

@@ -8,7 +8,7 @@ use std::array;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 /// The number of shards. More threads than that share them.
-const SHARDS: usize = 16;
+pub(crate) const SHARDS: usize = 16;
 
 /// A set of sharded counters.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct Counters<const COUNT: usize>([Shard<COUNT>; SHARDS]);
 struct Shard<const COUNT: usize>([AtomicU64; COUNT]);
 
 /// Returns the shard of the calling thread.
-fn own_shard() -> usize {
+pub(crate) fn own_shard() -> usize {
     static NEXT: AtomicUsize = AtomicUsize::new(0);
     thread_local! {
         static OWN: usize = NEXT.fetch_add(1, Ordering::Relaxed) % SHARDS;

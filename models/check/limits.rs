@@ -27,6 +27,8 @@ pub enum StopReason {
     Memory(u64),
     /// The user interrupted the search.
     Interrupted,
+    /// Another process of the search reached a limit, or was interrupted.
+    Process(usize),
     /// A thread of the search panicked, because of a bug in the check itself.
     Panicked,
 }
@@ -38,6 +40,7 @@ impl fmt::Display for StopReason {
             StopReason::States(limit) => write!(f, "the limit of {limit} distinct states"),
             StopReason::Memory(limit) => write!(f, "the memory limit of {} MiB", limit >> 20),
             StopReason::Interrupted => write!(f, "an interrupt"),
+            StopReason::Process(process) => write!(f, "process {process}"),
             StopReason::Panicked => write!(f, "a mistake in the check itself, which panicked"),
         }
     }

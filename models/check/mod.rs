@@ -10,7 +10,8 @@
 //! [`PlainModel`], whose states are whole clusters, and [`FastModel`](crate::fast::FastModel),
 //! which reaches the same verdicts with fewer states. [`quorate_search`] searches either of them:
 //! depth first, in little memory, or by levels, for short counterexamples. Both orders find equal
-//! numbers of states. Tests compare them with the engine of stateright.
+//! numbers of states. Tests compare them with the engine of stateright. [`check_on_disk`] searches
+//! by levels beyond the memory, and on several machines.
 //!
 //! # The verdict
 //! The check computes the [`Verdict`] itself, because an engine also ends when it was stopped. A
@@ -29,7 +30,7 @@ pub(crate) mod atomic_step;
 mod bounds;
 mod bounds_in_words;
 mod counterexample;
-mod counters;
+pub(crate) mod counters;
 mod coverage;
 mod limits;
 mod options;
@@ -49,6 +50,6 @@ pub use limits::{Limits, StopReason, Stopper, memory_available, memory_peak};
 pub use options::{Mode, Options, Search};
 pub use plain::{BudgetUse, PlainModel, PlainState};
 pub use report::{Counts, Progress, Report, Verdict};
-pub use search::check;
+pub use search::{check, check_on_disk};
 pub use status::SearchStatus;
 pub use symmetry::SYMMETRY;

@@ -6,7 +6,7 @@
 use crate::check::atomic_step::{AtomicStep, stands_for_election};
 use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::check::recoveries::{TestedServers, recovers};
-use crate::hashing::{fingerprint, hash64};
+use crate::hashing::fingerprint;
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
 use quorate_search::{Fingerprint, Resumable, Searchable};
@@ -166,6 +166,28 @@ impl PlainModel {
             })
     }
 
+    /// Returns the state after an action, unless it leaves the bounds.
+    fn step(&self, last: &PlainState, action: Action) -> Option<PlainState> {
+        let parameters = &self.setup.parameters;
+        let step = AtomicStep::perform(last.cluster.clone(), parameters, &self.bounds, action);
+        let AtomicStep { performed, failed } = step.ok()?;
+        let mut next = PlainState { violated: failed.map(|_| ASSERTIONS), ..last.clone() };
+        for performed in &performed {
+            let transition = performed.transition();
+            next.budget_use = next.budget_use.after(&transition, &self.bounds);
+            if !self.is_within_bounds(&performed.after, &next.budget_use) {
+                return None;
+            }
+            self.status.note_goals(&transition);
+            let violated = self.step_violation(next.refinement.as_mut(), &transition);
+            next.violated = next.violated.or(violated);
+        }
+        if let Some(last) = performed.into_iter().next_back() {
+            next.cluster = last.after;
+        }
+        Some(next)
+    }
+
     /// Returns the first property that a step violates, if the state after it does not show it.
     fn step_violation(
         &self,
@@ -251,26 +273,8 @@ impl Model for PlainModel {
     }
 
     fn next_state(&self, last: &PlainState, action: Action) -> Option<PlainState> {
-        let parameters = &self.setup.parameters;
         let kind = action.kind();
-        let step = AtomicStep::perform(last.cluster.clone(), parameters, &self.bounds, action);
-        let AtomicStep { performed, failed } = step.ok()?;
-        let mut next = PlainState { violated: failed.map(|_| ASSERTIONS), ..last.clone() };
-        for performed in &performed {
-            let transition = performed.transition();
-            next.budget_use = next.budget_use.after(&transition, &self.bounds);
-            if !self.is_within_bounds(&performed.after, &next.budget_use) {
-                return None;
-            }
-            self.status.note_goals(&transition);
-            let violated = self.step_violation(next.refinement.as_mut(), &transition);
-            next.violated = next.violated.or(violated);
-        }
-        if let Some(last) = performed.into_iter().next_back() {
-            next.cluster = last.after;
-            self.status.count_action(kind);
-        }
-        Some(next)
+        self.step(last, action).inspect(|_| self.status.count_action(kind))
     }
 
     fn properties(&self) -> Vec<Property<PlainModel>> {
@@ -299,8 +303,11 @@ impl Searchable for PlainModel {
 }
 
 impl Resumable for PlainModel {
-    fn action_name(&self, _: &PlainState, action: &Action) -> u64 {
-        hash64(action)
+    fn follow(&self, state: &PlainState, name: u32) -> Option<(Action, PlainState)> {
+        let mut actions = Vec::new();
+        state.cluster.enabled_actions(&self.choices(&state.budget_use), &mut actions);
+        let action = actions.into_iter().nth(name as usize)?;
+        Some((action.clone(), self.step(state, action)?))
     }
 
     fn repeat_steps(&self, is_repeating: bool) {
@@ -313,6 +320,14 @@ impl Resumable for PlainModel {
 
     fn restore_notes(&self, notes: &[u8]) -> bool {
         protocol_model::restore_notes(self, notes)
+    }
+
+    fn goals(&self) -> u128 {
+        self.status().reached_goals()
+    }
+
+    fn add_goals(&self, goals: u128) {
+        self.status().add_goals(goals);
     }
 }
 

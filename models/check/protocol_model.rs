@@ -27,24 +27,25 @@ pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
     ) -> ViolatingPath;
 }
 
-/// Encodes what a search has noted.
+/// Encodes the notes of a search. The tested sets of servers follow, which can be millions.
 pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
-    let recoveries = model.recoveries().map(TestedServers::reached);
-    let notes = (model.status().notes(), recoveries);
-    postcard::to_allocvec(&notes).expect("numbers can be encoded")
+    let mut bytes = postcard::to_allocvec(&model.status().notes()).expect("numbers can be encoded");
+    if let Some(recoveries) = model.recoveries() {
+        bytes.reserve_exact(recoveries.count() as usize * Fingerprint::BYTES);
+        recoveries.reached().for_each(|servers| bytes.extend_from_slice(&servers.bytes()));
+    }
+    bytes
 }
 
-/// Adds the notes of an earlier process. Returns whether they are valid.
-pub(crate) fn restore_notes(model: &impl ProtocolModel, notes: &[u8]) -> bool {
-    let Ok((notes, reached)) = postcard::from_bytes::<(Notes, Option<Vec<Fingerprint>>)>(notes)
-    else {
-        return false;
-    };
+/// Adds the notes of another process. Returns whether they are valid.
+pub(crate) fn restore_notes(model: &impl ProtocolModel, bytes: &[u8]) -> bool {
+    let Ok((notes, rest)) = postcard::take_from_bytes::<Notes>(bytes) else { return false };
+    let (reached, []) = rest.as_chunks() else { return false };
     model.status().add_notes(&notes);
     if let Some(recoveries) = model.recoveries() {
-        reached.into_iter().flatten().for_each(|servers| {
-            recoveries.insert(servers);
-        });
+        for servers in reached {
+            recoveries.insert(Fingerprint::from_bytes(*servers));
+        }
     }
     true
 }

@@ -37,8 +37,8 @@ impl TestedServers {
     }
 
     /// Returns the sets that the search has reached.
-    pub(crate) fn reached(&self) -> Vec<Fingerprint> {
-        self.reached.iter().map(|servers| *servers).collect()
+    pub(crate) fn reached(&self) -> impl Iterator<Item = Fingerprint> {
+        self.reached.iter().map(|servers| *servers)
     }
 
     /// Returns the number of sets that the search has reached.

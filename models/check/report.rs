@@ -2,6 +2,7 @@
 
 use crate::{Counterexample, StopReason};
 use quorate_cluster::ActionKind;
+use quorate_search::on_disk::Totals;
 use quorate_specification::Exercised;
 use std::io::ErrorKind;
 use std::time::Duration;
@@ -33,6 +34,8 @@ pub struct Progress {
     pub restored: u64,
     /// The reason why there are no more checkpoints.
     pub unsaved: Option<ErrorKind>,
+    /// The counts of a search on disk.
+    pub on_disk: Option<Totals>,
 }
 
 /// The result of a search.
@@ -62,6 +65,8 @@ pub struct Report {
     pub restored: u64,
     /// The highest memory of the process that the search observed in bytes, on Linux.
     pub memory: Option<u64>,
+    /// The counts of a search on disk.
+    pub on_disk: Option<Totals>,
 }
 
 /// The verdict of a search.

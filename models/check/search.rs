@@ -7,13 +7,15 @@ use crate::check::saving::Saver;
 use crate::fast::FastModel;
 use crate::{
     Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
-    SearchStatus, StopReason, Verdict,
+    SearchStatus, StopReason, Stopper, Verdict,
 };
 use quorate_cluster::ActionKind;
 use quorate_search::Exploration;
+use quorate_search::on_disk::{self, Discovery, Storage, Totals, Workers};
 use quorate_specification::Exercised;
 use quorate_specification::reachability::{self, GoalSet};
 use stateright::Checker;
+use std::ops::ControlFlow;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -23,12 +25,72 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Explores every state within the bounds. Calls `watch` with the progress at short intervals.
 pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress)) -> Report {
     let begun = Instant::now();
-    let mut result = Watcher::new(options, begun, false, watch).explore(bounds);
-    let counterexample = result.violation.take().map(|found| {
-        let shortest = match options.finds_shortest() {
-            true => Some(found.clone()),
-            false => shorten(bounds, options, begun, watch),
-        };
+    let result = Watcher::new(options, begun, false, watch).explore(bounds);
+    let shortest = match options.finds_shortest() || result.violation.is_none() {
+        true => None,
+        false => shorten(bounds, options, begun, watch),
+    };
+    report(bounds, options, begun, result, shortest)
+}
+
+/// Explores every state within the bounds by levels, with the states on disk. This process may be
+/// one of several. All reach the same verdict, but only process 0 reports the events of all.
+///
+/// `storage` and `workers` replace the order, the threads and the checkpoint of the options.
+///
+/// # Errors
+/// A folder cannot be used, a process is lost, or a thread panics.
+pub fn check_on_disk(
+    bounds: &Bounds,
+    options: &Options,
+    storage: &Storage,
+    workers: Workers,
+    watch: &mut dyn FnMut(&Progress),
+) -> Result<Report, on_disk::Error> {
+    let (begun, is_first) = (Instant::now(), workers.process == 0);
+    let options = &Options { search: Search::Bfs, ..options.clone() };
+    let mut watcher = Watcher::new(options, begun, false, watch);
+    // The workers stop together. A model that stopped by itself would lose states.
+    let status = SearchStatus::new(Stopper::default());
+    let result = match bounds.mode(options.mode) {
+        Mode::Plain => watcher.on_disk(&plain_model(bounds, options, status), storage, workers),
+        Mode::Fast => {
+            watcher.on_disk(&fast_model(bounds, options, status).skipping_steps(), storage, workers)
+        }
+    }?;
+    // No run is shorter than this one, but the second search always finds the same one. It gets
+    // the least time, because it cannot repeat a large search in memory.
+    let shortest = match is_first && result.violation.is_some() {
+        true => shorten(bounds, options, Instant::now(), watch),
+        false => None,
+    };
+    Ok(report(bounds, options, begun, result, shortest))
+}
+
+fn plain_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> PlainModel {
+    let model = PlainModel::new(*bounds, options.property, status);
+    model.with_extra_check(options.extra_check.clone()).with_recovery(options.tests_recovery())
+}
+
+fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastModel {
+    let model = match options.goal {
+        Some(goal) => FastModel::with_goal(*bounds, options.reductions, goal, status),
+        None => FastModel::new(*bounds, options.reductions, options.property, status),
+    };
+    let model = model.with_extra_check(options.extra_check.clone());
+    let model = model.with_recovery(options.tests_recovery());
+    if options.validate { model.validating() } else { model }
+}
+
+/// Computes the verdict. `shortest` is the violation that a second search has found.
+fn report(
+    bounds: &Bounds,
+    options: &Options,
+    begun: Instant,
+    result: SearchResult,
+    shortest: Option<ViolatingPath>,
+) -> Report {
+    let counterexample = result.violation.map(|found| {
         let is_shortest = shortest.is_some() || options.search == Search::Bfs;
         let (property, actions) = shortest.unwrap_or(found);
         let extra_check = options.extra_check.as_deref();
@@ -38,19 +100,20 @@ pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress
         reachability::in_set(result.goals).map(|goal| goal.name).collect();
     let missing: Vec<&'static str> =
         options.required.iter().copied().filter(|name| !reached.contains(name)).collect();
+    let Progress { counts, depth, memory, restored, on_disk, .. } = result.progress;
     let verdict = match (counterexample, result.stopped_by) {
         (Some(counterexample), _) => Verdict::Violated(counterexample),
         (None, Some(reason)) => Verdict::Incomplete(reason),
         (None, None) if !missing.is_empty() => Verdict::Vacuous,
         (None, None) => match options.recorded {
-            Some(recorded) if recorded != result.counts.distinct => Verdict::CountChanged(recorded),
+            Some(recorded) if recorded != counts.distinct => Verdict::CountChanged(recorded),
             _ => Verdict::Exhausted,
         },
     };
     Report {
         verdict,
-        counts: result.counts,
-        depth: result.depth,
+        counts,
+        depth,
         fired: result.action_counts,
         validated: result.validated,
         recoveries: result.recoveries,
@@ -58,8 +121,9 @@ pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress
         reached,
         missing,
         elapsed: begun.elapsed(),
-        restored: result.restored,
-        memory: result.memory,
+        restored,
+        memory,
+        on_disk,
     }
 }
 
@@ -69,15 +133,30 @@ struct SearchResult {
     violation: Option<ViolatingPath>,
     /// The reason why the search left states unexplored, if it did.
     stopped_by: Option<StopReason>,
-    counts: Counts,
-    depth: u64,
+    /// The final counts, with the highest memory.
+    progress: Progress,
     action_counts: [u64; ActionKind::COUNT],
     validated: u64,
     recoveries: Option<u64>,
     exercised: Exercised,
     goals: GoalSet,
-    restored: u64,
-    memory: Option<u64>,
+}
+
+impl SearchResult {
+    /// Returns the result of a complete search without a violation.
+    fn of(model: &impl ProtocolModel, progress: Progress) -> SearchResult {
+        let status = model.status();
+        SearchResult {
+            violation: None,
+            stopped_by: None,
+            progress,
+            action_counts: status.action_counts(),
+            validated: status.validated(),
+            recoveries: model.recoveries().map(TestedServers::count),
+            exercised: status.exercised(),
+            goals: status.reached_goals(),
+        }
+    }
 }
 
 /// Searches for the shortest path to any violation, if time and limits permit. The result does not
@@ -126,18 +205,10 @@ impl<'a> Watcher<'a> {
     fn explore(&mut self, bounds: &Bounds) -> SearchResult {
         let options = self.options;
         let status = SearchStatus::new(options.stopper.clone());
-        let extra_check = options.extra_check.clone();
         if bounds.mode(options.mode) == Mode::Plain {
-            let model = PlainModel::new(*bounds, options.property, status);
-            let model = model.with_extra_check(extra_check);
-            return self.search(model.with_recovery(options.tests_recovery()));
+            return self.search(plain_model(bounds, options, status));
         }
-        let model = match options.goal {
-            Some(goal) => FastModel::with_goal(*bounds, options.reductions, goal, status),
-            None => FastModel::new(*bounds, options.reductions, options.property, status),
-        };
-        let model = model.with_extra_check(extra_check).with_recovery(options.tests_recovery());
-        let model = if options.validate { model.validating() } else { model };
+        let model = fast_model(bounds, options, status);
         self.search(if options.skips_steps() { model.skipping_steps() } else { model })
     }
 
@@ -167,6 +238,7 @@ impl<'a> Watcher<'a> {
             is_shortening: self.is_shortening,
             restored: self.restored,
             unsaved: self.saver.failed,
+            on_disk: None,
         }
     }
 
@@ -185,7 +257,9 @@ impl<'a> Watcher<'a> {
                 break;
             }
             let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
-            let reason = interrupt.or(exceeded_limit(options, &progress));
+            let needed = progress.memory.map(|used| used + checker.impending_growth());
+            let reason =
+                interrupt.or(exceeded_limit(options, &Progress { memory: needed, ..progress }));
             // A stopped search skips states, which a later checkpoint would lose.
             if !options.stopper.is_stopped() && (reason.is_some() || self.saver.is_due()) {
                 self.saver.save(&checker);
@@ -199,35 +273,62 @@ impl<'a> Watcher<'a> {
         let cut_by =
             status.is_cut().then(|| options.stopper.reason().unwrap_or(StopReason::Interrupted));
         // Explaining a violation repeats steps, which must not count.
-        let (action_counts, goals) = (status.action_counts(), status.reached_goals());
-        let (validated, exercised) = (status.validated(), status.exercised());
-        let recoveries = checker.model().recoveries().map(TestedServers::count);
+        let result = SearchResult::of(checker.model(), Progress { memory, ..progress });
         status.repeat_steps(true);
         if panicked == 0 && cut_by.is_none() {
             // A checkpoint that cannot be deleted only costs space.
             let _ = checker.delete_checkpoint();
         }
         SearchResult {
-            restored: self.restored,
-            violation: first_violation(&checker),
+            violation: first_violation(checker.model(), checker.discoveries()),
             stopped_by: if panicked > 0 { Some(StopReason::Panicked) } else { cut_by },
-            counts: progress.counts,
-            depth: progress.depth,
-            action_counts,
-            validated,
-            recoveries,
-            exercised,
-            goals,
-            memory,
+            ..result
         }
+    }
+
+    /// Runs a search on disk, and stops it at a limit.
+    fn on_disk(
+        &mut self,
+        model: &impl ProtocolModel,
+        storage: &Storage,
+        workers: Workers,
+    ) -> Result<SearchResult, on_disk::Error> {
+        let Watcher { options, begun, .. } = *self;
+        let progress = |totals: &Totals, memory| Progress {
+            counts: Counts { distinct: totals.visited, generated: totals.generated },
+            depth: totals.depth,
+            memory,
+            elapsed: begun.elapsed(),
+            is_shortening: false,
+            restored: totals.restored,
+            unsaved: None,
+            on_disk: Some(*totals),
+        };
+        let (stopper, mut memory) = (&options.stopper, memory_used());
+        let outcome = on_disk::search(model, storage, workers, &mut |totals| {
+            let progress = progress(totals, memory_used());
+            memory = memory.max(progress.memory);
+            (self.watch)(&progress);
+            exceeded_limit(options, &progress).into_iter().for_each(|limit| stopper.stop(limit));
+            if stopper.is_stopped() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        let result = SearchResult::of(model, progress(&outcome.totals, memory));
+        let reason = |process| stopper.reason().unwrap_or(StopReason::Process(process));
+        Ok(SearchResult {
+            violation: first_violation(model, outcome.violations),
+            stopped_by: outcome.stopped_by.map(reason),
+            ..result
+        })
     }
 }
 
 /// Returns the violation with the shortest path, and among these the first in the order of
 /// [`property_names`](crate::property_names).
-fn first_violation<M: ProtocolModel>(checker: &impl Checker<M>) -> Option<ViolatingPath> {
-    let found = checker.discoveries().into_iter();
-    let found = found.map(|(name, path)| checker.model().explain(name, path));
+fn first_violation<M: ProtocolModel>(
+    model: &M,
+    found: impl IntoIterator<Item = Discovery<M::State, M::Action>>,
+) -> Option<ViolatingPath> {
+    let found = found.into_iter().map(|(name, path)| model.explain(name, path));
     let rank = |name: &str| crate::property_names().position(|known| known == name);
     found.min_by_key(|(name, actions)| (actions.len(), rank(name)))
 }

@@ -134,7 +134,8 @@ impl SearchStatus {
         }
     }
 
-    fn add_goals(&self, new: GoalSet) {
+    /// Notes that some goals were reached.
+    pub(crate) fn add_goals(&self, new: GoalSet) {
         let [low, high] = &self.goals;
         low.fetch_or(new as u64, Ordering::Relaxed);
         high.fetch_or((new >> u64::BITS) as u64, Ordering::Relaxed);

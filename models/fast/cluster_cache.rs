@@ -8,9 +8,10 @@
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::state::{FastState, MAX_SERVERS};
+use crate::check::counters::{SHARDS, own_shard};
 use quorate_cluster::{Clients, Cluster, History, Network, Server};
 use std::mem;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaced parts with their numbers.
 #[derive(Debug)]
@@ -79,15 +80,12 @@ impl CachedCluster {
 
 /// The last clusters, one for each thread that runs checks.
 #[derive(Debug, Default)]
-pub(super) struct ClusterCache(Mutex<Vec<CachedCluster>>);
+pub(super) struct ClusterCache([Mutex<Vec<CachedCluster>>; SHARDS]);
 
 impl ClusterCache {
-    fn take(&self) -> Option<CachedCluster> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop()
-    }
-
-    fn put_back(&self, cached: CachedCluster) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(cached);
+    /// Returns the clusters of the calling thread. Those of another thread have other parts.
+    fn own(&self) -> MutexGuard<'_, Vec<CachedCluster>> {
+        self.0[own_shard()].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Calls `read` with the cluster that a state stands for, without its messages.
@@ -97,10 +95,11 @@ impl ClusterCache {
         state: &FastState,
         read: impl FnOnce(&Cluster) -> T,
     ) -> T {
-        let mut cached = self.take().unwrap_or_else(|| CachedCluster::new(parts, state));
+        let cached = self.own().pop();
+        let mut cached = cached.unwrap_or_else(|| CachedCluster::new(parts, state));
         cached.update(parts, state);
         let result = read(&cached.cluster);
-        self.put_back(cached);
+        self.own().push(cached);
         result
     }
 }

@@ -1,12 +1,12 @@
 //! Explains a violation that a search found: the property that fails, and the actions before it.
 
+use super::action_names;
 use super::model::FastModel;
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use crate::check::atomic_step::AtomicStep;
 use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::check::recoveries::{TestedServers, recovers};
-use crate::hashing::hash64;
 use crate::{SYMMETRY, SearchStatus};
 use quorate_cluster::Cluster;
 use quorate_search::{Fingerprint, Resumable, Searchable};
@@ -21,9 +21,13 @@ impl Searchable for FastModel {
 }
 
 impl Resumable for FastModel {
-    /// Hashes the action of the cluster, because the numbers of messages depend on the process.
-    fn action_name(&self, state: &FastState, action: &FastAction) -> u64 {
-        hash64(&self.steps.parts.action(state, *action))
+    fn action_name(&self, state: &FastState, action: &FastAction, _: usize) -> u32 {
+        action_names::name(&self.steps.parts, state, *action)
+    }
+
+    fn follow(&self, state: &FastState, name: u32) -> Option<(FastAction, FastState)> {
+        let action = action_names::action(&self.steps.parts, state, name)?;
+        Some((action, self.repeat(state, action)?))
     }
 
     fn repeat_steps(&self, is_repeating: bool) {
@@ -36,6 +40,14 @@ impl Resumable for FastModel {
 
     fn restore_notes(&self, notes: &[u8]) -> bool {
         protocol_model::restore_notes(self, notes)
+    }
+
+    fn goals(&self) -> u128 {
+        self.status().reached_goals()
+    }
+
+    fn add_goals(&self, goals: u128) {
+        self.status().add_goals(goals);
     }
 }
 

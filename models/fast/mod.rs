@@ -19,6 +19,7 @@
 //! the plain model, for small bounds of every named model (`compare`). A validating run repeats
 //! every step under all names of the servers before the model remembers it.
 
+mod action_names;
 mod checks;
 mod cluster_cache;
 mod compare;

@@ -213,29 +213,50 @@ impl FastModel {
         self.skipped.as_ref().is_some_and(skips) && !self.steps.status.is_repeating()
     }
 
-    /// Returns the effect of an action, unless it leaves the bounds or the model skips it.
-    fn effect(&self, state: &FastState, action: FastAction) -> Option<Effect<'_>> {
+    /// Returns the effect of an action, unless it leaves the bounds or the model skips it. A
+    /// repeated step is neither skipped nor searched for goals.
+    fn effect<const IS_REPEATED: bool>(
+        &self,
+        state: &FastState,
+        action: FastAction,
+    ) -> Option<Effect<'_>> {
         let steps = &self.steps;
         let (number, result) = steps.result(state, action)?;
         let changes_server = result.server != state.servers[usize::from(action.place)];
         let budget_use =
             self.budget_use_after(state.budget_use, action.kind, result, changes_server)?;
-        if result.possible_goals & !steps.status.reached_goals() != 0 {
+        if !IS_REPEATED && result.possible_goals & !steps.status.reached_goals() != 0 {
             steps.search_goals(state, action, number);
-        } else if self.skips(state, (number, result)) {
+        } else if !IS_REPEATED && self.skips(state, (number, result)) {
             return None;
         }
         let (ghost, violated) = match result.reads_ghost {
             true => steps.ghost_step(state, action, number),
             false => (state.ghost, None),
         };
-        steps.status.count_action(action.kind);
         let mut violated = result.violated.or(violated);
         if self.checks_clusters {
             violated = violated.or_else(|| steps.check_clusters(state, action));
         }
         let takes_message = steps.takes_message(action);
         Some(Effect { result, number, ghost, budget_use, violated, takes_message })
+    }
+
+    /// Returns the state after a step that the search has taken before, maybe in another process.
+    /// The search knows this state, and so needs no fingerprint of it.
+    pub(super) fn repeat(&self, last: &FastState, action: FastAction) -> Option<FastState> {
+        Some(self.successor(last, action, &self.effect::<true>(last, action)?))
+    }
+
+    /// Returns the state after an action with this effect. Its fingerprint is still the old one.
+    #[inline(always)]
+    fn successor(&self, last: &FastState, action: FastAction, effect: &Effect<'_>) -> FastState {
+        let mut next = last.with(effect.budget_use, effect.violated.is_some());
+        next.last_step = LastStep { result: effect.number, ghost: last.ghost };
+        self.apply_step(&mut next, action, effect);
+        self.messages.drop_dead(&self.steps, &mut next, action, effect.result);
+        self.messages.send(&self.steps, &mut next, effect.result);
+        next
     }
 
     /// Replaces the parts of a state that an action changes.
@@ -326,15 +347,12 @@ impl Model for FastModel {
     }
 
     fn next_state(&self, last: &FastState, action: FastAction) -> Option<FastState> {
-        let effect = self.effect(last, action)?;
+        let effect = self.effect::<false>(last, action)?;
+        self.steps.status.count_action(action.kind);
         if !effect.changes(last, action) {
             return None;
         }
-        let mut next = last.with(effect.budget_use, effect.violated.is_some());
-        next.last_step = LastStep { result: effect.number, ghost: last.ghost };
-        self.apply_step(&mut next, action, &effect);
-        self.messages.drop_dead(&self.steps, &mut next, action, effect.result);
-        self.messages.send(&self.steps, &mut next, effect.result);
+        let mut next = self.successor(last, action, &effect);
         self.steps.parts.complete(&mut next);
         Some(next)
     }

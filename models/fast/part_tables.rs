@@ -11,7 +11,7 @@ use quorate_cluster::{Action, ActionKind, Changes, Cluster, Envelope, Network, S
 use quorate_core::{Configuration, RequestId, Role, ServerId, ServerSet, Successor};
 use quorate_search::Fingerprint;
 use smallvec::SmallVec;
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 
 /// The entry of a server with its disk.
 #[derive(Debug)]
@@ -51,9 +51,12 @@ pub(super) struct PartTables {
     /// Whether leaders forget which servers they have recently heard from, because no election
     /// timer of a leader expires.
     forgets_recently_heard: bool,
-    servers: Interner<ServerPart>,
+    /// These entries are large, and up to half of the slots of a table are empty.
+    servers: Interner<Box<ServerPart>>,
     messages: Interner<MessagePart>,
     pub(super) endpoints: Endpoints,
+    /// The hash of each message, by its number.
+    message_hashes: Box<[AtomicU64]>,
     ghosts: Interner<GhostPart>,
 }
 
@@ -71,6 +74,7 @@ impl PartTables {
             servers: Interner::default(),
             messages: Interner::default(),
             endpoints: Endpoints::new(),
+            message_hashes: (0..MAX_MESSAGES).map(|_| AtomicU64::new(0)).collect(),
             ghosts: Interner::default(),
         }
     }
@@ -90,12 +94,14 @@ impl PartTables {
     /// Returns the number of a server, without its dead fields.
     pub(super) fn add_server(&self, mut server: Server) -> u32 {
         self.forget_dead_fields(&mut server);
-        self.servers.number(hash128(&server), || ServerPart {
-            summary: ServerSummary::of(&server),
-            steps: StepSlots::new(),
-            keys: self.symmetry.keys(&server),
-            hashes: RenamedHashes::default(),
-            server,
+        self.servers.number(hash128(&server), || {
+            Box::new(ServerPart {
+                summary: ServerSummary::of(&server),
+                steps: StepSlots::new(),
+                keys: self.symmetry.keys(&server),
+                hashes: RenamedHashes::default(),
+                server,
+            })
         })
     }
 
@@ -109,7 +115,8 @@ impl PartTables {
 
     /// Returns the number of a message.
     pub(super) fn add_message(&self, envelope: &Envelope) -> u16 {
-        let number = self.messages.number(hash128(envelope), || MessagePart {
+        let hash = hash128(envelope);
+        let number = self.messages.number(hash, || MessagePart {
             envelope: envelope.clone(),
             summary: MessageSummary::of(envelope),
             keys: self.symmetry.keys(envelope),
@@ -117,7 +124,13 @@ impl PartTables {
         });
         assert!((number as usize) < MAX_MESSAGES, "at most {MAX_MESSAGES} distinct messages");
         self.endpoints.set(number, envelope);
+        self.message_hashes[number as usize].store(hash as u64, Ordering::Relaxed);
         number as u16
+    }
+
+    /// Returns a hash of a message, which is the same in every process.
+    pub(super) fn message_hash(&self, message: u16) -> u64 {
+        self.message_hashes[usize::from(message)].load(Ordering::Relaxed)
     }
 
     /// Returns the number of a ghost state.

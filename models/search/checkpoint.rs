@@ -10,16 +10,14 @@
 //! The search writes fingerprints all the time, and the small file only for a checkpoint. So a
 //! checkpoint costs the same, however many states there are.
 
+use crate::checkpoint_file::{self, CheckpointError};
 use crate::fingerprints::{Fingerprint, Fingerprints};
 use crate::sync::{Mutex, MutexGuard, ignore_poison};
 use core::fmt;
 use serde::{Deserialize, Serialize};
-use std::fs::{File, OpenOptions, TryLockError};
+use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
-
-/// The beginning of the file `pending`.
-const MAGIC: &str = "checkpoint of a search, version 1\n";
 
 /// The number of fingerprints that are read at once.
 const PIECE: usize = 1 << 16;
@@ -46,6 +44,7 @@ pub(crate) struct Saved {
     pub(crate) depth: u64,
     pub(crate) jobs: Vec<SavedJob>,
     /// The notes of the model.
+    #[serde(skip)]
     pub(crate) notes: Vec<u8>,
 }
 
@@ -53,10 +52,10 @@ pub(crate) struct Saved {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SavedJob {
     /// The names of the actions on the path.
-    pub(crate) path: Vec<u64>,
+    pub(crate) path: Vec<u32>,
     /// For each pending state, the length of the path up to its branch, and the name of the action
     /// that leads there. `None` stands for the initial state.
-    pub(crate) pending: Vec<Option<(usize, u64)>>,
+    pub(crate) pending: Vec<Option<(usize, u32)>>,
 }
 
 /// The number of some fingerprints, and a sum that shows damage.
@@ -65,50 +64,6 @@ pub(crate) struct Sum {
     count: u64,
     sum: u64,
 }
-
-/// The reason why a folder cannot be used for checkpoints.
-#[derive(Debug)]
-pub enum CheckpointError {
-    /// A file or the folder cannot be read or written.
-    Io(PathBuf, io::Error),
-    /// Another process uses the folder.
-    InUse(PathBuf),
-    /// The folder belongs to another search.
-    OtherSearch {
-        /// The folder.
-        folder: PathBuf,
-        /// The subject of that search.
-        theirs: String,
-        /// The subject of this search.
-        ours: String,
-    },
-    /// A file does not have its original content.
-    Damaged(PathBuf),
-}
-
-impl fmt::Display for CheckpointError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            CheckpointError::Io(path, error) => {
-                write!(f, "{}: {error}; choose a folder that can be written", path.display())
-            }
-            CheckpointError::InUse(folder) => {
-                write!(f, "{}: another search uses this folder; choose another", folder.display())
-            }
-            CheckpointError::OtherSearch { folder, theirs, ours } => write!(
-                f,
-                "{}: checkpoint of another search; expected {ours:?}, found {theirs:?}; choose \
-                 another folder, or delete this one",
-                folder.display()
-            ),
-            CheckpointError::Damaged(file) => {
-                write!(f, "{}: damaged; delete the folder to begin again", file.display())
-            }
-        }
-    }
-}
-
-impl std::error::Error for CheckpointError {}
 
 impl fmt::Debug for Checkpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -135,23 +90,17 @@ impl Checkpoint {
             let path = path.to_owned();
             |error| CheckpointError::Io(path, error)
         };
-        std::fs::create_dir_all(folder).map_err(failed(folder))?;
         let path = folder.join("visited");
-        let options = OpenOptions::new().read(true).write(true).create(true).clone();
-        let visited = options.open(&path).map_err(failed(&path))?;
-        match visited.try_lock() {
-            Ok(()) => {}
-            Err(TryLockError::WouldBlock) => return Err(CheckpointError::InUse(folder.to_owned())),
-            Err(TryLockError::Error(error)) => return Err(failed(&path)(error)),
-        }
+        let visited = checkpoint_file::lock(folder, "visited")?;
         let mut checkpoint = Checkpoint {
             folder: folder.to_owned(),
-            subject: subject.replace('\n', " "),
+            subject: subject.to_owned(),
             visited,
             written: Mutex::new(Ok(Sum::default())),
             last: Mutex::new(None),
         };
-        let last = checkpoint.read_pending()?;
+        let last = checkpoint_file::read::<Saved>(folder, "pending", subject)?;
+        let last = last.map(|(saved, notes)| Saved { notes, ..saved });
         let count = last.as_ref().map_or(0, |last| last.visited.count);
         let length = count * Fingerprint::BYTES as u64;
         let actual = checkpoint.visited.metadata().map_err(failed(&path))?.len();
@@ -172,28 +121,6 @@ impl Checkpoint {
     /// with them.
     pub fn visited(&self) -> u64 {
         ignore_poison(self.last.lock()).as_ref().map_or(0, |(visited, _)| visited.count())
-    }
-
-    fn read_pending(&self) -> Result<Option<Saved>, CheckpointError> {
-        let path = self.folder.join("pending");
-        let bytes = match std::fs::read(&path) {
-            Ok(bytes) => bytes,
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(CheckpointError::Io(path, error)),
-        };
-        let damaged = || CheckpointError::Damaged(path.clone());
-        let content = bytes.strip_prefix(MAGIC.as_bytes()).ok_or_else(damaged)?;
-        let end = content.iter().position(|byte| *byte == b'\n').ok_or_else(damaged)?;
-        let theirs = String::from_utf8_lossy(&content[..end]);
-        if theirs != self.subject {
-            let (folder, ours) = (self.folder.clone(), self.subject.clone());
-            return Err(CheckpointError::OtherSearch { folder, theirs: theirs.into(), ours });
-        }
-        let (checksum, saved) = content[end + 1..].split_first_chunk().ok_or_else(damaged)?;
-        if u32::from_le_bytes(*checksum) != crc32c::crc32c(saved) {
-            return Err(damaged());
-        }
-        postcard::from_bytes(saved).map(Some).map_err(|_| damaged())
     }
 
     /// Reads the visited states of a checkpoint.
@@ -254,19 +181,14 @@ impl Checkpoint {
     /// Makes a checkpoint durable.
     pub(crate) fn save(&self, saved: &Saved) -> io::Result<()> {
         self.visited.sync_data()?;
-        let content = postcard::to_allocvec(saved).map_err(io::Error::other)?;
-        let (new, path) = (self.folder.join("pending.new"), self.folder.join("pending"));
-        let mut file = File::create(&new)?;
-        file.write_all(format!("{MAGIC}{}\n", self.subject).as_bytes())?;
-        file.write_all(&crc32c::crc32c(&content).to_le_bytes())?;
-        file.write_all(&content)?;
-        file.sync_data()?;
-        std::fs::rename(new, path)?;
-        File::open(&self.folder)?.sync_all()
+        checkpoint_file::write(&self.folder, "pending", &self.subject, saved, &saved.notes)
     }
 
     /// Deletes the files, because the search has ended.
-    pub(crate) fn delete(&self) -> io::Result<()> {
+    ///
+    /// # Errors
+    /// A file cannot be deleted.
+    pub fn delete(&self) -> io::Result<()> {
         for name in ["pending", "visited"] {
             match std::fs::remove_file(self.folder.join(name)) {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),

@@ -57,7 +57,7 @@ impl<M: Resumable> Job<M> {
         let mut names = Vec::new();
         for place in &self.path {
             let actions = actions(model, &state);
-            names.push(actions.iter().map(|(name, _)| *name).collect::<Vec<u64>>());
+            names.push(actions.iter().map(|(name, _)| *name).collect::<Vec<u32>>());
             let action = actions[*place].1.clone();
             state = model.next_state(&state, action).expect("the path was possible");
         }
@@ -72,7 +72,7 @@ impl<M: Resumable> Job<M> {
     /// Repeats the paths of a job. Returns `None` if that is impossible.
     pub(crate) fn restore(model: &M, saved: &SavedJob) -> Option<Job<M>> {
         let (mut states, mut path) = (vec![initial(model)], Vec::new());
-        let follow = |state: &M::State, name: u64| {
+        let follow = |state: &M::State, name: u32| {
             let actions = actions(model, state);
             let place = actions.iter().position(|(known, _)| *known == name)?;
             Some((place, model.next_state(state, actions[place].1.clone())?))
@@ -94,10 +94,11 @@ impl<M: Resumable> Job<M> {
 }
 
 /// Returns the actions of a state with their names.
-fn actions<M: Resumable>(model: &M, state: &M::State) -> Vec<(u64, M::Action)> {
+fn actions<M: Resumable>(model: &M, state: &M::State) -> Vec<(u32, M::Action)> {
     let mut actions = Vec::new();
     model.actions(state, &mut actions);
-    actions.into_iter().map(|action| (model.action_name(state, &action), action)).collect()
+    let named = |(place, action)| (model.action_name(state, &action, place), action);
+    actions.into_iter().enumerate().map(named).collect()
 }
 
 impl<M: Searchable> Worker<M> {

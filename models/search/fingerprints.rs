@@ -14,7 +14,6 @@
 
 use crate::sync::{AtomicU64, Mutex, Ordering, RwLock, RwLockReadGuard, ignore_poison, zeros};
 use core::hint::black_box;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
 /// The number of tables, one for each value of the 16 bits.
@@ -33,7 +32,7 @@ const SHARDS: usize = 1 << 6;
 ///
 /// A search takes two states with equal hashes for the same one. Among *n* states, the odds of such
 /// a pair are *n*² / 2^81.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Fingerprint {
     table: u16,
     /// Bytes need no alignment, so a fingerprint takes 10 bytes.
@@ -51,10 +50,11 @@ impl Fingerprint {
     }
 
     /// The size in bytes.
-    pub(crate) const BYTES: usize = 10;
+    pub const BYTES: usize = 10;
 
     /// Returns the bytes. They are the same on all machines.
-    pub(crate) fn bytes(self) -> [u8; Fingerprint::BYTES] {
+    #[inline]
+    pub fn bytes(self) -> [u8; Fingerprint::BYTES] {
         let mut bytes = [0; Fingerprint::BYTES];
         bytes[..2].copy_from_slice(&self.table.to_le_bytes());
         bytes[2..].copy_from_slice(&self.value().to_le_bytes());
@@ -62,7 +62,7 @@ impl Fingerprint {
     }
 
     /// Returns the fingerprint with these bytes.
-    pub(crate) fn from_bytes([first, second, low @ ..]: [u8; Fingerprint::BYTES]) -> Fingerprint {
+    pub fn from_bytes([first, second, low @ ..]: [u8; Fingerprint::BYTES]) -> Fingerprint {
         Fingerprint::new(u16::from_le_bytes([first, second]), u64::from_le_bytes(low))
     }
 
@@ -228,12 +228,25 @@ impl Fingerprints {
         }
     }
 
+    /// Returns the bytes that the set adds when it grows, if it is about to.
+    pub(crate) fn impending_growth(&self) -> u64 {
+        let (slots, most) = self.capacity();
+        let is_near = self.count() as usize + 2 * self.reserve > most - most / 64;
+        if is_near { (slots / 2 * size_of::<u64>()) as u64 } else { 0 }
+    }
+
     fn is_full(&self) -> bool {
+        let (_, most) = self.capacity();
+        self.count() as usize + self.reserve > most
+    }
+
+    /// Returns the number of slots, and how many of them may be filled.
+    fn capacity(&self) -> (usize, usize) {
         let shards = &self.read().shards;
         let slots: usize = shards.iter().map(|shard| shard.slots.len()).sum();
         // The contents of small tables differ more, and few of them should be full.
         let most = if shards[0].length < LONG { slots / 2 } else { slots / 4 * 3 };
-        self.count() as usize + self.reserve > most
+        (slots, most)
     }
 }
 

@@ -61,8 +61,13 @@ impl Searchable for Graph {
 
 impl Resumable for Graph {
     /// Returns the next node. Other processes could list the actions in another order.
-    fn action_name(&self, state: &u64, action: &usize) -> u64 {
-        self.edges[*state as usize][*action].unwrap_or(u64::MAX)
+    fn action_name(&self, state: &u64, action: &usize, _: usize) -> u32 {
+        self.edges[*state as usize][*action].map_or(u32::MAX, |next| next as u32)
+    }
+
+    fn follow(&self, state: &u64, name: u32) -> Option<(usize, u64)> {
+        let next = u64::from(name);
+        Some((self.edges[*state as usize].iter().position(|edge| *edge == Some(next))?, next))
     }
 
     fn repeat_steps(&self, _: bool) {}

@@ -1,11 +1,12 @@
 //! A model checker for large [`stateright`] models.
 //!
 //! It visits every reachable state of a model once and checks that all properties hold. The search
-//! ends at the first violation. There are two orders:
+//! ends at the first violation. There are three searches:
 //!
 //! - [`Exploration::depth_first`] needs the least time and memory.
 //! - [`Exploration::by_levels`] visits near states before distant ones, with any number of threads.
 //!   So it finds the shortest counterexamples. It keeps all states of a level in memory.
+//! - [`on_disk::search`] also goes by levels. It outgrows the memory, and runs on many machines.
 //!
 //! [`Exploration`] implements [`stateright::Checker`], so it replaces the result of
 //! `model.checker().spawn_dfs()` or `spawn_bfs()`.
@@ -82,11 +83,13 @@
 
 mod by_levels;
 mod checkpoint;
+mod checkpoint_file;
 mod depth_first;
 mod fingerprints;
 #[cfg(test)]
 mod graph;
 mod job_queue;
+pub mod on_disk;
 #[cfg(all(test, quorate_loom))]
 mod orders;
 mod resume;
@@ -96,7 +99,8 @@ mod tests;
 mod visitor;
 
 use by_levels::Levels;
-pub use checkpoint::{Checkpoint, CheckpointError};
+pub use checkpoint::Checkpoint;
+pub use checkpoint_file::CheckpointError;
 use depth_first::Job;
 pub use fingerprints::Fingerprint;
 use fingerprints::Fingerprints;
@@ -119,9 +123,15 @@ pub trait Searchable:
 
 /// A model whose search can go on in another process, which runs the same program.
 pub trait Resumable: Searchable {
-    /// Returns a number that distinguishes an action from the other actions of a state. It is the
-    /// same in every process, even if the order of the actions is not.
-    fn action_name(&self, state: &Self::State, action: &Self::Action) -> u64;
+    /// Returns a small number that distinguishes an action from the other actions of a state. It
+    /// must be the same in every process. The default is the place of the action among them.
+    fn action_name(&self, _state: &Self::State, _action: &Self::Action, place: usize) -> u32 {
+        place as u32
+    }
+
+    /// Repeats the action with this name, without counting it. Returns the action and the next
+    /// state, unless the step is impossible. The search does not ask for its fingerprint again.
+    fn follow(&self, state: &Self::State, name: u32) -> Option<(Self::Action, Self::State)>;
 
     /// Tells the model whether the next steps are repetitions, which it must not count. No other
     /// thread takes steps meanwhile.
@@ -130,8 +140,17 @@ pub trait Resumable: Searchable {
     /// Returns what the model has noted during the search.
     fn notes(&self) -> Vec<u8>;
 
-    /// Restores the notes of an earlier process. Returns whether they are valid.
+    /// Adds the notes of another process. Returns whether they are valid.
     fn restore_notes(&self, notes: &[u8]) -> bool;
+
+    /// Returns the goals that the model has reached, as bits. Processes share them during a search,
+    /// so that none looks for a goal that another has reached.
+    fn goals(&self) -> u128 {
+        0
+    }
+
+    /// Adds the goals that other processes have reached.
+    fn add_goals(&self, _goals: u128) {}
 }
 
 /// The part of a search that its threads share, whatever the order of states.
@@ -151,13 +170,7 @@ struct Search<M> {
 impl<M: Searchable> Search<M> {
     /// Returns a search that has visited the initial state, and this state.
     fn new(model: M, threads: usize, visited: Fingerprints) -> (Search<M>, M::State) {
-        let always = |property: &Property<M>| property.expectation == Expectation::Always;
-        assert!(
-            model.properties().iter().all(always),
-            "every property must be an `always` property"
-        );
-        let [initial] = <[M::State; 1]>::try_from(model.init_states())
-            .unwrap_or_else(|all| panic!("expected one initial state, got {}", all.len()));
+        let initial = must_be_supported(&model);
         visited.add(&[M::fingerprint(&initial)]);
         let search = Search {
             model,
@@ -195,7 +208,16 @@ impl<M: Searchable> Search<M> {
     }
 }
 
-/// Returns the initial state of a model that [`Search::new`] has accepted.
+/// Returns the initial state. Panics if this crate cannot search the model.
+fn must_be_supported<M: Searchable>(model: &M) -> M::State {
+    let always = |property: &Property<M>| property.expectation == Expectation::Always;
+    assert!(model.properties().iter().all(always), "every property must be an `always` property");
+    let [initial] = <[M::State; 1]>::try_from(model.init_states())
+        .unwrap_or_else(|all| panic!("expected one initial state, got {}", all.len()));
+    initial
+}
+
+/// Returns the initial state of a model that [`must_be_supported`] has accepted.
 fn initial<M: Searchable>(model: &M) -> M::State {
     model.init_states().pop().expect("there is an initial state")
 }
@@ -242,6 +264,12 @@ impl<M: Searchable> Exploration<M> {
         let levels = Arc::new(Levels::new(threads, initial));
         let work = move |search| by_levels::Worker::new(search, Arc::clone(&levels)).run();
         Exploration::spawn(search, work)
+    }
+
+    /// Returns the bytes that the search is about to allocate at once, for more visited states.
+    /// A caller that limits the memory must stop the search before.
+    pub fn impending_growth(&self) -> u64 {
+        self.search.visited.impending_growth()
     }
 
     fn spawn(search: Search<M>, work: impl Fn(Arc<Search<M>>) + Send + Sync + 'static) -> Self {

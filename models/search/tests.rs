@@ -85,7 +85,7 @@ fn search_is_not_done_before_it_has_run() {
 }
 
 /// Returns the least number of steps to a violation.
-fn distance_to_violation(graph: &Graph) -> Option<usize> {
+pub(crate) fn distance_to_violation(graph: &Graph) -> Option<usize> {
     let (mut seen, mut level) = (BTreeSet::from([0]), vec![0]);
     for distance in 0.. {
         if level.is_empty() || level.iter().any(|node| graph.bad.concat().contains(node)) {

@@ -24,6 +24,13 @@ impl CommandLine {
 
     /// Sets an option to a value, in place of the value that it had.
     pub(crate) fn with(&self, option: &str, value: &str) -> CommandLine {
+        let mut line = self.without(option);
+        line.0.extend([option.into(), value.into()]);
+        line
+    }
+
+    /// Removes an option and its value.
+    pub(crate) fn without(&self, option: &str) -> CommandLine {
         let joined = format!("{option}=");
         let mut words = self.0.iter();
         let mut line = Vec::new();
@@ -34,7 +41,6 @@ impl CommandLine {
                 line.push(word.clone());
             }
         }
-        line.extend([option.into(), value.into()]);
         CommandLine(line)
     }
 

@@ -46,6 +46,7 @@ const TABLE: &[Row] = &[
         "quorate-models",
         &["quorate-core", "quorate-cluster", "quorate-specification", "quorate-search"],
     ),
+    row("quorate-distributed", &["quorate-search"]),
     row("quorate-proofs", &["quorate-core", "quorate-cluster", "quorate-specification"]),
     row(
         "quorate-audit",
@@ -91,6 +92,7 @@ const TABLE: &[Row] = &[
             "quorate-linearizability",
             "quorate-specification",
             "quorate-models",
+            "quorate-distributed",
             "quorate-proofs",
             "quorate-runtime",
             "quorate-wal",

@@ -6,6 +6,9 @@ mod coverage;
 mod errors;
 mod explore;
 mod inductive;
+mod on_disk;
+#[cfg(feature = "distributed")]
+mod processes;
 mod prove;
 mod replay;
 mod servers;

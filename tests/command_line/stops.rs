@@ -36,7 +36,7 @@ fn limits_end_a_search_as_incomplete() {
     must_be_incomplete(&session.run(limit), "the limit of 1000 distinct states");
     let limit = "check elections --plain --search dfs --time-limit 0.2s";
     must_be_incomplete(&session.run(limit), "the time limit of 0.2 s");
-    let limit = "check elections --plain --memory-limit 1M";
+    let limit = "check elections --plain --search dfs --memory-limit 1M";
     must_be_incomplete(&session.run(limit), "the memory limit of 1 MiB");
 }
 

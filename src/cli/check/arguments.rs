@@ -5,9 +5,8 @@ use crate::cli::exit::Failure;
 use crate::cli::values::{self, Format, one_of};
 use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
 use quorate_cluster::NetworkKind;
-use quorate_models::{
-    BOUNDS, Bound, Bounds, Domain, Limits, Mode, NAMED, Named, Search, memory_available,
-};
+use quorate_models::on_disk::has_checkpoint;
+use quorate_models::{BOUNDS, Bound, Bounds, Domain, Limits, Mode, NAMED, Named, memory_available};
 use quorate_specification::properties::END_TO_END;
 use quorate_specification::recovery::RECOVERABILITY;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
@@ -17,6 +16,17 @@ use std::time::Duration;
 
 /// The name of the demonstration of quorums without a leader, which is no model of the protocol.
 pub(crate) const QUORUM_WITHOUT_LEADER: &str = "quorum-without-leader";
+
+/// The heading of the options for several processes.
+const PROCESSES: &str = "Several processes, which search on disk";
+
+/// The values of `--search`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Engine {
+    Dfs,
+    Bfs,
+    Disk,
+}
 
 /// Explore every interleaving of a small cluster
 #[derive(clap::Args, Clone, Debug)]
@@ -39,22 +49,23 @@ pub(crate) struct CheckArguments {
     /// Form of the result
     #[arg(long, value_parser = values::format(), default_value = "human")]
     pub(crate) format: Format,
-    /// Threads [default: all processors]
-    #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
-    pub(crate) threads: usize,
-    /// Depth first uses less memory, breadth first finds short counterexamples
-    #[arg(long, value_parser = one_of([("dfs", Search::Dfs), ("bfs", Search::Bfs)]), default_value = "dfs")]
-    pub(crate) search: Search,
+    /// Threads of each process [default: all processors]
+    #[arg(long, value_name = "N", value_parser = values::threads)]
+    threads: Option<usize>,
+    /// Depth first, breadth first, or breadth first on disk [default: dfs, then disk if memory is
+    /// full]
+    #[arg(long, value_parser = one_of([("dfs", Engine::Dfs), ("bfs", Engine::Bfs), ("disk", Engine::Disk)]))]
+    pub(crate) search: Option<Engine>,
     /// Stop after a time like 90s, 5m or 2h
     #[arg(long, value_name = "TIME", value_parser = values::time_limit)]
     pub(crate) time_limit: Option<Duration>,
     /// Stop after this number of distinct states
     #[arg(long, value_name = "N", value_parser = values::number::<u64>(1..=u64::MAX, 1_000_000))]
     state_limit: Option<u64>,
-    /// Stop at this use of memory, like 800M or 4G [default: 90 % of the available memory]
+    /// Memory of each process, like 800M or 4G [default: 90 % of the available memory]
     #[arg(long, value_name = "SIZE", value_parser = values::size)]
     memory_limit: Option<u64>,
-    /// Keep the states of a depth-first search in a folder, and go on with them next time
+    /// Keep the states in a folder, and go on with them next time
     #[arg(long, value_name = "DIR")]
     pub(crate) checkpoint: Option<PathBuf>,
     /// Test from every set of servers that the cluster recovers once faults end
@@ -75,6 +86,18 @@ pub(crate) struct CheckArguments {
     /// Record the count of states as the expected one of this model
     #[arg(long)]
     pub(crate) update_counts: bool,
+    /// Start this number of processes on this machine
+    #[arg(long, value_name = "N", value_parser = values::number::<usize>(1..=64, 2), help_heading = PROCESSES)]
+    processes: Option<usize>,
+    /// Join the processes at the addresses of a file, with one HOST:PORT in each line
+    #[arg(long, value_name = "FILE", help_heading = PROCESSES)]
+    pub(crate) hosts: Option<PathBuf>,
+    /// Place of this process among the hosts, from 0; process 0 prints the report
+    #[arg(long, value_name = "I", value_parser = values::number::<usize>(0..=65_535, 0), help_heading = PROCESSES)]
+    pub(crate) process: Option<usize>,
+    /// Wait this long for the other processes to start
+    #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "60s", help_heading = PROCESSES)]
+    pub(crate) connect_timeout: Duration,
     #[command(flatten)]
     changes: BoundOptions,
 }
@@ -134,8 +157,27 @@ impl CheckArguments {
         is_default && self.save.is_none() && self.format == Format::Human
     }
 
+    /// Returns the number of processes that share this machine.
+    pub(crate) fn local_processes(&self) -> usize {
+        self.processes.unwrap_or(1)
+    }
+
+    /// Returns the number of threads in each process.
+    pub(crate) fn threads(&self) -> usize {
+        self.threads.unwrap_or_else(|| (values::processors() / self.local_processes()).max(1))
+    }
+
+    /// Returns whether the search begins on disk, or goes on there.
+    pub(crate) fn is_on_disk(&self) -> bool {
+        let goes_on = || self.checkpoint.as_deref().is_some_and(has_checkpoint);
+        self.processes.is_some()
+            || self.hosts.is_some()
+            || self.search.map_or_else(goes_on, |engine| engine == Engine::Disk)
+    }
+
     pub(crate) fn limits(&self) -> Limits {
-        let memory = self.memory_limit.or_else(|| memory_available().map(|bytes| bytes / 10 * 9));
+        let share = |bytes| bytes / 10 * 9 / self.local_processes() as u64;
+        let memory = self.memory_limit.or_else(|| memory_available().map(share));
         Limits { time: self.time_limit, states: self.state_limit, memory }
     }
 
@@ -161,6 +203,29 @@ impl CheckArguments {
         Ok(())
     }
 
+    /// Refuses contradictions between the options for engines and processes.
+    fn validate_engine(&self, line: &CommandLine) -> Result<(), Failure> {
+        let on_disk = line.with("--search", "disk");
+        if self.hosts.is_some() && self.processes.is_some() {
+            let expected = "either --processes or --hosts";
+            return refuse("--processes", expected, &line.without("--processes"));
+        }
+        if self.hosts.is_some() && self.process.is_none() {
+            return refuse("--hosts", "--process too", &line.with("--process", "0"));
+        }
+        if self.hosts.is_none() && self.process.is_some() {
+            let local = line.without("--process").with("--processes", "2");
+            return refuse("--process", "--hosts too", &local);
+        }
+        if self.is_on_disk() && self.search.is_some_and(|engine| engine != Engine::Disk) {
+            return refuse("--search", "disk with several processes", &on_disk);
+        }
+        if self.checkpoint.is_some() && self.search == Some(Engine::Bfs) {
+            return refuse("--checkpoint", "a search depth first or on disk", &on_disk);
+        }
+        Ok(())
+    }
+
     /// Refuses options that have no meaning together.
     pub(crate) fn validate_together(&self, line: &CommandLine) -> Result<(), Failure> {
         let Some(model) = self.model() else {
@@ -178,6 +243,7 @@ impl CheckArguments {
             };
         };
         self.validate_property(model, line)?;
+        self.validate_engine(line)?;
         let bounds = self.changes.apply(model.bounds);
         let is_given = |flag| self.changes.0.iter().any(|(bound, _)| bound.flag == flag);
         if self.formulas && !self.bounds(model).refinement {
@@ -198,10 +264,6 @@ impl CheckArguments {
                 "the fast mode",
                 &"quorate check small --validate",
             );
-        }
-        if self.checkpoint.is_some() && self.search == Search::Bfs {
-            let expected = "a depth-first search";
-            return refuse("--checkpoint", expected, &line.with("--search", "dfs"));
         }
         if self.update_counts && (self.property.is_some() || bounds != model.bounds) {
             let suggestion = format!("quorate check {} --update-counts", model.name);

@@ -2,8 +2,9 @@
 
 use crate::cli::check::arguments::CheckArguments;
 use crate::cli::exit::{Exit, Failure};
+use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{Checkpoint, Mode, Named};
-use std::fmt::Display;
+use std::fmt::{self, Display};
 use std::fs::File;
 use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, Read};
@@ -15,16 +16,39 @@ pub(super) fn open(
     model: &Named,
 ) -> Result<Option<Arc<Checkpoint>>, Failure> {
     let Some(folder) = &arguments.checkpoint else { return Ok(None) };
-    let failed =
+    let refuse =
         |why: &dyn Display| Failure::new(Exit::CannotWrite, format_args!("--checkpoint: {why}"));
-    let build = build().map_err(|error| failed(&error))?;
-    let subject = format!("quorate check {}; build {build:016x}", subject(arguments, model));
-    let checkpoint = Checkpoint::open(folder, &subject).map_err(|error| failed(&error))?;
-    Ok(Some(Arc::new(checkpoint)))
+    if has_checkpoint(folder) {
+        let why = "checkpoint of a search on disk; leave out --search, or choose another folder";
+        return Err(refuse(&format_args!("{}: {why}", folder.display())));
+    }
+    let checkpoint = Checkpoint::open(folder, &Subject::of(arguments, model)?.to_string());
+    Ok(Some(Arc::new(checkpoint.map_err(|error| refuse(&error))?)))
+}
+
+/// The identity of a search. Only processes with the same one can share their work.
+#[derive(Clone)]
+pub(super) struct Subject {
+    pub(super) model: String,
+    pub(super) build: String,
+}
+
+impl Subject {
+    pub(super) fn of(arguments: &CheckArguments, model: &Named) -> Result<Subject, Failure> {
+        let failed = |why| Failure::new(Exit::NoInput, format_args!("this program's file: {why}"));
+        let build = format!("{}-{:016x}", env!("CARGO_PKG_VERSION"), build().map_err(failed)?);
+        Ok(Subject { model: with_options(arguments, model), build })
+    }
+}
+
+impl Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "quorate check {}; build {}", self.model, self.build)
+    }
 }
 
 /// Returns everything that changes the states or the checks of a search.
-fn subject(arguments: &CheckArguments, model: &Named) -> String {
+fn with_options(arguments: &CheckArguments, model: &Named) -> String {
     let mut text = format!("{}{}", model.name, arguments.changes());
     if let Some(property) = arguments.property {
         text.push_str(&format!(" --property {property}"));

@@ -6,6 +6,7 @@ use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
 use quorate_models::{Bounds, Coverage, FINGERPRINT_BITS, Named, Report};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::GOALS;
+use std::path::PathBuf;
 
 /// A finished check.
 pub(crate) struct Finished<'a> {
@@ -17,6 +18,9 @@ pub(crate) struct Finished<'a> {
     pub(crate) evaluated: Option<Evaluated>,
     /// The coverage of all runs in the file that this run was added to.
     pub(crate) merged: Option<Coverage>,
+    /// The folder of the checkpoints, if the search has made any.
+    pub(crate) folder: Option<PathBuf>,
+    pub(crate) processes: usize,
 }
 
 impl Finished<'_> {

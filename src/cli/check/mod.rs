@@ -5,6 +5,10 @@ mod checkpoint;
 mod counts;
 mod finished;
 mod json;
+mod on_disk;
+#[cfg(feature = "distributed")]
+mod processes;
+mod progress;
 mod render;
 mod without_leader;
 
@@ -12,127 +16,209 @@ use crate::cli::allocator::request_huge_pages;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::output_file::{must_be_writable, write};
-use crate::cli::terminal::{ProgressLine, note, print};
-use crate::cli::text::{grouped, memory, seconds};
+use crate::cli::terminal::{note, print};
 use crate::cli::values::Format;
 use crate::cli::{coverage, explore, formulas, inductive, interrupt};
-use arguments::CheckArguments;
+use arguments::{CheckArguments, Engine};
+use checkpoint::Subject;
 use finished::Finished;
+use progress::ProgressPrinter;
 use quorate_models::fast::Reductions;
-use quorate_models::{Checkpoint, Coverage, Named, Options, Progress, Stopper, Verdict, check};
+use quorate_models::on_disk::{ErrorKind, Workers};
+use quorate_models::{
+    Coverage, Named, Options, Report, Search, StopReason, Verdict, check, check_on_disk,
+};
+use quorate_proofs::evaluate::Formulas;
 use quorate_specification::ExtraCheck;
+use std::path::PathBuf;
+use std::process::Child;
 use std::sync::Arc;
 use std::time::Instant;
 
 pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit, Failure> {
-    let begun = Instant::now();
+    let begun = on_disk::first_start();
     arguments.validate_together(line)?;
     let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
     must_be_writable("--save", arguments.save.as_deref())?;
     must_be_writable("--html", arguments.html.as_deref())?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     request_huge_pages();
-    let checkpoint = checkpoint::open(arguments, model)?;
-    let stopper = interrupt::stopper()?;
-    if arguments.begins_with_induction()
-        && !inductive::precede(arguments.threads, arguments.time_limit, &stopper)?
-    {
-        return Ok(Exit::Violated);
+    let formulas = arguments.formulas.then(formulas::prepared);
+    let check = Check { arguments, line, model, begun, formulas };
+    if !arguments.is_on_disk() {
+        return check.in_memory();
     }
-    let finished = search(arguments, line, model, checkpoint, begun, stopper)?;
-    match arguments.format {
-        Format::Human => print(&finished.text())?,
-        Format::Json => print(&format!("{:#}\n", finished.json()))?,
-    };
-    let report = &finished.report;
-    if arguments.update_counts {
-        match report.verdict {
-            Verdict::Exhausted => {
-                counts::record(model.name, arguments.mode(model), report.counts.distinct)?
-            }
-            _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
-        }
-    }
-    Ok(match report.verdict {
-        Verdict::Exhausted => Exit::Holds,
-        Verdict::Violated(_) | Verdict::Vacuous | Verdict::CountChanged(_) => Exit::Violated,
-        Verdict::Incomplete(_) => Exit::Incomplete,
-    })
+    let mut children = Vec::new();
+    let exit = check.on_disk(&mut children);
+    children.iter_mut().for_each(|child| drop(child.wait()));
+    exit
 }
 
-/// Searches a model, and saves what the options name.
-fn search<'a>(
+/// A check of a model of the protocol.
+struct Check<'a> {
     arguments: &'a CheckArguments,
     line: &'a CommandLine,
     model: &'static Named,
-    checkpoint: Option<Arc<Checkpoint>>,
     begun: Instant,
-    stopper: Stopper,
-) -> Result<Finished<'a>, Failure> {
-    let bounds = arguments.bounds(model);
-    if arguments.format == Format::Human {
-        note(&format!("checking {}", render::subject(model.name, &arguments.changes(), &bounds)));
-    }
-    let recorded = arguments.recorded(model);
-    let formulas = arguments.formulas.then(formulas::prepared);
-    if let Some(restored) = checkpoint.as_ref().map(|it| it.visited()).filter(|it| *it > 0) {
-        note(&format!("going on with {} states", grouped(restored)));
-    }
-    let options = Options {
-        mode: arguments.mode(model),
-        validate: arguments.validate,
-        goal: None,
-        reductions: Reductions::ALL,
-        search: arguments.search,
-        threads: arguments.threads,
-        property: arguments.property,
-        recovery: arguments.recovery,
-        limits: arguments.limits(),
-        begun,
-        stopper,
-        required: arguments.required(model),
-        recorded: recorded.filter(|_| !arguments.update_counts),
-        extra_check: formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas }),
-        checkpoint,
-    };
-    let mut progress_line = ProgressLine::new();
-    let mut unsaved = None;
-    let mut report = check(&bounds, &options, &mut |progress| {
-        if let Some(why) = progress.unsaved.filter(|_| unsaved.is_none()) {
-            unsaved = Some(why);
-            note(&format!("--checkpoint: {why}; the search goes on without new checkpoints"));
-        }
-        progress_line.show(progress.elapsed, || describe(progress, recorded));
-    });
-    progress_line.end();
-    // With other bounds, the goals that the model requires may be out of reach. They are listed
-    // only.
-    let required = model.required.iter().copied();
-    report.missing = required.filter(|name| !report.reached.contains(name)).collect();
-    if let Verdict::Violated(found) = &report.verdict {
-        arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
-        explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
-    }
-    let merged = coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(&report))?;
-    let evaluated = formulas.map(|formulas| formulas.evaluated());
-    Ok(Finished { arguments, line, model, report, evaluated, merged })
+    formulas: Option<Arc<Formulas>>,
 }
 
-/// Describes the progress of a search, with an estimate if the number of states is recorded.
-fn describe(progress: &Progress, recorded: Option<u64>) -> String {
-    let distinct = progress.counts.distinct;
-    let found = distinct.saturating_sub(progress.restored);
-    let rate = found as f64 / progress.elapsed.as_secs_f64().max(0.001);
-    let left = match recorded {
-        _ if progress.is_shortening => ", shortening the counterexample".to_owned(),
-        Some(recorded) => {
-            let share = distinct * 100 / recorded.max(1);
-            let left = recorded.saturating_sub(distinct) as f64 / rate.max(1.0);
-            format!(" ({share} %), {left:.0} s left")
+impl Check<'_> {
+    fn in_memory(&self) -> Result<Exit, Failure> {
+        let Check { arguments, line, model, begun, .. } = *self;
+        let options =
+            Options { checkpoint: checkpoint::open(arguments, model)?, ..self.options()? };
+        if arguments.begins_with_induction()
+            && !inductive::precede(options.threads, arguments.time_limit, &options.stopper)?
+        {
+            return Ok(Exit::Violated);
         }
-        None => String::new(),
-    };
-    let memory = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
-    let (elapsed, rate, depth) = (seconds(progress.elapsed), grouped(rate as u64), progress.depth);
-    format!("{elapsed}: {} states{left}, {rate} a second, depth {depth}{memory}", grouped(distinct))
+        let mut printer = self.announce();
+        let report = check(&arguments.bounds(model), &options, &mut move |it| printer.show(it));
+        if let Verdict::Incomplete(StopReason::Memory(limit)) = report.verdict
+            && arguments.search.is_none()
+            // The work of earlier runs is not given up without a request.
+            && report.restored == 0
+            && !options.stopper.is_interrupted()
+        {
+            // A checkpoint that cannot be deleted only costs space.
+            options.checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
+            return Err(on_disk::start_again(line, limit, begun));
+        }
+        self.finish(report, arguments.checkpoint.clone(), 1)
+    }
+
+    /// Searches on disk. Adds the processes that it starts to `children`.
+    fn on_disk(&self, children: &mut Vec<Child>) -> Result<Exit, Failure> {
+        let Check { arguments, line, model, .. } = *self;
+        let subject = Subject::of(arguments, model)?;
+        let workers = self.workers(&subject, children)?;
+        let Workers { process, processes, .. } = workers;
+        let storage = on_disk::storage(arguments, &subject, processes);
+        let mut options = self.options()?;
+        // A child shares its terminal with process 0, which speaks for it and watches the limits.
+        let is_child = process > 0 && arguments.hosts.is_none();
+        if is_child {
+            (options.limits.time, options.limits.states) = (None, None);
+        }
+        let mut printer = (!is_child).then(|| self.announce());
+        let result = check_on_disk(&arguments.bounds(model), &options, &storage, workers, &mut {
+            move |progress| printer.iter_mut().for_each(|printer| printer.show(progress))
+        });
+        if arguments.checkpoint.is_none() {
+            // This succeeds only after all workers have deleted their files.
+            let _ = std::fs::remove_dir(&storage.folder);
+        }
+        let report = match result {
+            Ok(report) if process == 0 => {
+                return self.finish(report, Some(storage.folder), processes);
+            }
+            Ok(report) => report,
+            Err(error) if is_child && (error.kind, error.process) != (ErrorKind::Lost, Some(0)) => {
+                return Ok(Exit::Incomplete);
+            }
+            Err(error) => return Err(on_disk::failure(&error, arguments, line)),
+        };
+        match report.verdict {
+            Verdict::Incomplete(why) if !is_child || matches!(why, StopReason::Memory(_)) => {
+                note(&format!("process {process}: INCOMPLETE: stopped by {why}"));
+            }
+            _ if is_child => {}
+            _ => note(&format!("process {process}: done; process 0 prints the report")),
+        }
+        Ok(exit(&report.verdict))
+    }
+
+    #[cfg_attr(not(feature = "distributed"), allow(unused_variables, clippy::ptr_arg))]
+    fn workers(&self, subject: &Subject, children: &mut Vec<Child>) -> Result<Workers, Failure> {
+        let Check { arguments, line, .. } = *self;
+        match (arguments.local_processes(), &arguments.hosts) {
+            (1, None) => Ok(Workers::threads(arguments.threads())),
+            #[cfg(feature = "distributed")]
+            _ => processes::connect(arguments, line, subject, children),
+            #[cfg(not(feature = "distributed"))]
+            _ => Err(Failure::new(
+                Exit::Unavailable,
+                "several processes; expected a build with the feature `distributed`; try cargo \
+                 install --locked --path . --features distributed",
+            )),
+        }
+    }
+
+    /// Returns the options of the search. From now on, a signal stops it in an orderly way.
+    fn options(&self) -> Result<Options, Failure> {
+        let Check { arguments, model, begun, .. } = *self;
+        Ok(Options {
+            mode: arguments.mode(model),
+            validate: arguments.validate,
+            goal: None,
+            reductions: Reductions::ALL,
+            search: if arguments.search == Some(Engine::Bfs) { Search::Bfs } else { Search::Dfs },
+            threads: arguments.threads(),
+            property: arguments.property,
+            recovery: arguments.recovery,
+            limits: arguments.limits(),
+            begun,
+            stopper: interrupt::stopper()?,
+            required: arguments.required(model),
+            recorded: arguments.recorded(model).filter(|_| !arguments.update_counts),
+            extra_check: self.formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas }),
+            checkpoint: None,
+        })
+    }
+
+    /// Says that the search begins.
+    fn announce(&self) -> ProgressPrinter {
+        let Check { arguments, model, .. } = *self;
+        if arguments.format == Format::Human {
+            let bounds = arguments.bounds(model);
+            let subject = render::subject(model.name, &arguments.changes(), &bounds);
+            note(&format!("checking {subject}"));
+        }
+        ProgressPrinter::new(arguments.recorded(model))
+    }
+
+    /// Prints the report, and saves the files that the options name.
+    fn finish(
+        &self,
+        mut report: Report,
+        folder: Option<PathBuf>,
+        processes: usize,
+    ) -> Result<Exit, Failure> {
+        let Check { arguments, line, model, .. } = *self;
+        // With other bounds, the goals that the model requires may be out of reach. They are listed
+        // only.
+        let required = model.required.iter().copied();
+        report.missing = required.filter(|name| !report.reached.contains(name)).collect();
+        if let Verdict::Violated(found) = &report.verdict {
+            arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
+            explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
+        }
+        let merged = coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(&report))?;
+        let evaluated = self.formulas.as_ref().map(|formulas| formulas.evaluated());
+        let finished =
+            Finished { arguments, line, model, report, evaluated, merged, folder, processes };
+        match arguments.format {
+            Format::Human => print(&finished.text())?,
+            Format::Json => print(&format!("{:#}\n", finished.json()))?,
+        };
+        let report = &finished.report;
+        if arguments.update_counts {
+            match report.verdict {
+                Verdict::Exhausted => {
+                    counts::record(model.name, arguments.mode(model), report.counts.distinct)?
+                }
+                _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
+            }
+        }
+        Ok(exit(&report.verdict))
+    }
+}
+
+const fn exit(verdict: &Verdict) -> Exit {
+    match verdict {
+        Verdict::Exhausted => Exit::Holds,
+        Verdict::Violated(_) | Verdict::Vacuous | Verdict::CountChanged(_) => Exit::Violated,
+        Verdict::Incomplete(_) => Exit::Incomplete,
+    }
 }

@@ -1,13 +1,13 @@
 //! The report of a check as text: eight lines, or a counterexample.
 
-use crate::cli::check::arguments::QUORUM_WITHOUT_LEADER;
+use crate::cli::check::arguments::{Engine, QUORUM_WITHOUT_LEADER};
 use crate::cli::check::finished::Finished;
 use crate::cli::output_file::COUNTEREXAMPLE;
 use crate::cli::terminal::{Colour, coloured};
 use crate::cli::text::{count, grouped, labelled, memory, seconds, wrapped};
 use crate::cli::{coverage, diagram, explore, formulas, properties};
 use quorate_models::{
-    Bounds, Counterexample, Counts, FINGERPRINT_BITS, Mode, NAMED, Search, StopReason, Verdict,
+    Bounds, Counterexample, Counts, FINGERPRINT_BITS, Mode, NAMED, StopReason, Verdict,
 };
 use std::fmt::Write;
 use std::path::Path;
@@ -164,22 +164,40 @@ impl Finished<'_> {
                 &format!("{steps} steps under all names of the servers"),
             ));
         }
-        if let Some(folder) = &self.arguments.checkpoint {
-            let folder = folder.display();
-            let restored = grouped(self.report.restored);
-            let text = match self.report.verdict {
-                Verdict::Incomplete(_) => format!("the same command goes on with {folder}"),
-                _ => format!("{restored} states came from {folder}, which is now empty"),
-            };
-            out.push_str(&line("checkpoint", &text));
-        }
+        out.push_str(&self.storage());
         if let Some(evaluated) = &self.evaluated {
-            out.push_str(&line("formulas", &formulas::in_words(evaluated)));
+            let place = if self.processes > 1 { "in process 0: " } else { "" };
+            out.push_str(&line("formulas", &format!("{place}{}", formulas::in_words(evaluated))));
         }
         if let Some(file) = &self.arguments.coverage {
             out.push_str(&line("coverage", &coverage::merged_in_words(file, self.merged.as_ref())));
         }
         out
+    }
+
+    /// Returns the lines about disk, network and checkpoint, as far as the search has used them.
+    fn storage(&self) -> String {
+        let mut out = String::new();
+        if let Some(totals) = self.report.on_disk {
+            let (size, batches) = (memory(totals.disk_bytes), grouped(totals.batches));
+            out.push_str(&line("disk", &format!("{size}, {batches} batches")));
+            if self.processes > 1 {
+                let (processes, sent) = (self.processes, memory(totals.sent_bytes));
+                let each =
+                    totals.sent_bytes as f64 / (totals.visited - totals.restored).max(1) as f64;
+                let text = format!("{processes} processes sent {sent}, {each:.1} bytes a state");
+                out.push_str(&line("network", &text));
+            }
+        }
+        let Some(folder) = self.folder.as_deref().map(Path::display) else { return out };
+        let text = match (&self.report.verdict, self.report.restored) {
+            (Verdict::Incomplete(_), _) => format!("the next command goes on with {folder}"),
+            (_, 0) => return out,
+            (_, restored) => {
+                format!("{} states came from {folder}", grouped(restored))
+            }
+        };
+        out + &line("checkpoint", &text)
     }
 
     /// Returns the lists of `--verbose`.
@@ -192,10 +210,11 @@ impl Finished<'_> {
             (mode, _) => format!("{} mode", mode.name()),
         };
         let order = match self.arguments.search {
-            Search::Bfs => "breadth first",
-            Search::Dfs => "depth first",
+            _ if report.on_disk.is_some() => "breadth first on disk",
+            Some(Engine::Bfs) => "breadth first",
+            _ => "depth first",
         };
-        let threads = count(self.arguments.threads, "thread");
+        let threads = count(self.arguments.threads() * self.processes, "thread");
         out.push_str(&line("search", &format!("{order}, {threads}, {mode}")));
         let fired = |kind| {
             format!(
@@ -271,9 +290,7 @@ impl Finished<'_> {
                 return vec![with("--save", COUNTEREXAMPLE), explore::command(saved)];
             }
             (Verdict::Vacuous, _) => "quorate list".to_owned(),
-            (Verdict::Incomplete(StopReason::Time(_)), _)
-                if self.arguments.checkpoint.is_some() =>
-            {
+            (Verdict::Incomplete(StopReason::Time(_)), _) if self.folder.is_some() => {
                 self.line.to_string()
             }
             (Verdict::Incomplete(StopReason::Time(limit)), _) => {
@@ -283,10 +300,14 @@ impl Finished<'_> {
                 with("--state-limit", &limit.saturating_mul(10).to_string())
             }
             (Verdict::Incomplete(StopReason::Memory(limit)), _) => match self.arguments.search {
-                Search::Bfs => with("--search", "dfs"),
-                Search::Dfs => with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2)),
+                Some(Engine::Dfs | Engine::Bfs) if self.folder.is_none() => {
+                    with("--search", "disk")
+                }
+                _ => with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2)),
             },
-            (Verdict::Incomplete(StopReason::Interrupted), _) => self.line.to_string(),
+            (Verdict::Incomplete(StopReason::Interrupted | StopReason::Process(_)), _) => {
+                self.line.to_string()
+            }
             (Verdict::Incomplete(StopReason::Panicked), _) => with("--threads", "1"),
         }]
     }

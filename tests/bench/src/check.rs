@@ -214,6 +214,7 @@ mod tests {
             seconds,
             peak_memory: Some(BASE_MEMORY + 20 * distinct),
             cpu_seconds: Some(2.0 * seconds),
+            sent_bytes: None,
             is_complete: true,
         }
     }

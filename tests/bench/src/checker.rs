@@ -30,6 +30,8 @@ pub(crate) struct Checked {
     pub(crate) peak_memory: Option<u64>,
     /// The processor time of all threads, if the system reports it.
     pub(crate) cpu_seconds: Option<f64>,
+    /// The bytes that the processes of a search on disk have sent.
+    pub(crate) sent_bytes: Option<u64>,
     /// False if the time limit stopped the search.
     pub(crate) is_complete: bool,
 }
@@ -43,10 +45,14 @@ pub(crate) fn target_directory() -> Result<PathBuf, String> {
 
 /// Builds the command `quorate` as a release, and returns its path.
 pub(crate) fn build_command() -> Result<PathBuf, String> {
+    build_with("default")
+}
+
+fn build_with(feature: &str) -> Result<PathBuf, String> {
     let target = target_directory()?;
     let mut cargo = Command::new("cargo");
     cargo.args(["build", "--quiet", "--release", "--locked", "--package", "quorate"]);
-    cargo.args(["--bin", "quorate", "--target-dir"]).arg(&target);
+    cargo.args(["--bin", "quorate", "--features", feature, "--target-dir"]).arg(&target);
     cargo.arg("--manifest-path").arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.toml"));
     match cargo.status() {
         Ok(status) if status.success() => Ok(target.join("release").join("quorate")),
@@ -58,6 +64,11 @@ pub(crate) fn build_command() -> Result<PathBuf, String> {
 impl Checker {
     pub(crate) fn build() -> Result<Checker, String> {
         Ok(Checker { program: build_command()? })
+    }
+
+    /// Builds a program that can search in several processes.
+    pub(crate) fn build_distributed() -> Result<Checker, String> {
+        Ok(Checker { program: build_with("distributed")? })
     }
 
     /// Runs `quorate check`. All properties must hold, in all states or until the time limit.
@@ -92,6 +103,7 @@ impl Checked {
             seconds: report["seconds"].as_f64().ok_or_else(|| missing("seconds"))?,
             peak_memory: report["peak_memory_bytes"].as_u64(),
             cpu_seconds,
+            sent_bytes: report["sent_bytes"].as_u64(),
             is_complete,
         })
     }
@@ -136,6 +148,7 @@ mod tests {
             seconds: 0.5,
             peak_memory: Some(4_096),
             cpu_seconds: Some(0.25),
+            sent_bytes: None,
             is_complete: true,
         };
         assert_eq!(checked, Ok(expected.clone()));

@@ -3,8 +3,9 @@
 //! A target is an order of magnitude that any recent machine reaches. Each line contains the best
 //! and the median round, and the ratio to the target. To find a few percent, use a profiler.
 //!
-//! Three options run the command `quorate` as a process:
+//! Four options run the command `quorate` as a process:
 //! - `--check` measures the exhaustive check;
+//! - `--processes` measures the same in several processes;
 //! - `--cluster` measures three servers under load and during failovers;
 //! - `--models` writes the cost of each named model into `models/README.md`.
 //!
@@ -23,6 +24,7 @@ mod models;
 mod named;
 mod numbers;
 mod operations;
+mod processes;
 mod readme;
 mod scratch;
 mod simulation;
@@ -57,6 +59,9 @@ fn main() -> ExitCode {
             return ExitCode::from(cluster::run(parts));
         }
         Some((option, names)) if option == "--models" => return ExitCode::from(named::run(names)),
+        Some((option, names)) if option == "--processes" => {
+            return ExitCode::from(processes::run(names));
+        }
         _ => (),
     }
     let names: Vec<&str> = BENCHMARKS.iter().map(|benchmark| benchmark.name).collect();

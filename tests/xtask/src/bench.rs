@@ -23,6 +23,11 @@ pub(crate) fn check() -> u8 {
     run_release(BENCH, Some("--check"), &[])
 }
 
+/// `cargo xtask bench-processes`: measures the check in several processes. Returns the exit code.
+pub(crate) fn processes(models: &[String]) -> u8 {
+    run_release(BENCH, Some("--processes"), models)
+}
+
 /// `cargo xtask bench-cluster`: measures three servers, with Redis as a reference. Returns the exit
 /// code.
 pub(crate) fn cluster(parts: &[String]) -> u8 {

@@ -30,6 +30,7 @@ Usage: cargo xtask test [STEP...]
        cargo xtask mutants [NAME...]
        cargo xtask bench [NAME...]
        cargo xtask bench-check
+       cargo xtask bench-processes [MODEL...]
        cargo xtask bench-cluster [PART...]
        cargo xtask models [NAME...]
        cargo xtask compare [MODEL...]
@@ -50,6 +51,9 @@ Usage: cargo xtask test [STEP...]
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
   bench        runs all benchmarks, or the named ones
   bench-check  measures the exhaustive check, with examples of stateright as a reference
+  bench-processes
+               compares a check in two processes with one in one process; with models or `all`,
+               checks their numbers of states with 1, 2 and 4 processes
   bench-cluster
                measures three servers on this machine, with Redis as a reference; parts: load,
                memory, failover; about 4 minutes
@@ -77,9 +81,9 @@ Usage: cargo xtask test [STEP...]
 Exit code: 0 all passed; 1 a failure; 3 no failure, but a program is missing; 64 usage error.
 ";
 
-const COMMANDS: &str = "test, mutants, bench, bench-check, bench-cluster, models, compare, \
-     reproduce, coverage, torture, upgrade, endurance, fuzz, proofs, page, picture, package, \
-     archive, notes";
+const COMMANDS: &str = "test, mutants, bench, bench-check, bench-processes, bench-cluster, \
+     models, compare, reproduce, coverage, torture, upgrade, endurance, fuzz, proofs, page, \
+     picture, package, archive, notes";
 
 /// The commands without arguments.
 const ALONE: [&str; 8] =
@@ -100,6 +104,7 @@ fn run(arguments: &[String]) -> u8 {
         Some((command, names)) if command == "mutants" => mutants::run(names),
         Some((command, names)) if command == "bench" => bench::run(names),
         Some((command, [])) if command == "bench-check" => bench::check(),
+        Some((command, models)) if command == "bench-processes" => bench::processes(models),
         Some((command, options)) if command == "bench-cluster" => bench::cluster(options),
         Some((command, [])) if command == "coverage" => coverage::run(),
         Some((command, [])) if command == "upgrade" => previous::upgrade(),

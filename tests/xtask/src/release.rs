@@ -24,7 +24,7 @@ pub(crate) const ARCHIVE: Step = Step {
              folder=target/archive/$name
              rm -rf \"$folder\"
              mkdir -p \"$folder/completions\"
-             cargo build --release --locked --bin quorate
+             cargo build --release --locked --bin quorate --features distributed
              cp target/release/quorate README.md CHANGELOG.md LICENSE-* \"$folder\"
              \"$folder/quorate\" man \"$folder/man\"
              for shell in bash fish zsh; do

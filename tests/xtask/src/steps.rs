@@ -9,8 +9,17 @@ use crate::step::{Step, Work};
 use crate::tally::Tally;
 use crate::{USAGE_ERROR, explorer, programs, proofs};
 
-const LINT: &[&str] =
-    &["cargo", "clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"];
+const LINT: &[&str] = &[
+    "cargo",
+    "clippy",
+    "--workspace",
+    "--all-targets",
+    "--all-features",
+    "--locked",
+    "--",
+    "-D",
+    "warnings",
+];
 
 /// The fuzzer is another workspace.
 const FUZZ_FORMAT: Line =
@@ -117,6 +126,17 @@ const IOREDIS_TEST: Line = Line {
     environment: &[("QUORATE_IOREDIS", "target/ioredis/node_modules")],
 };
 
+/// Runs checks in several processes, which need a feature of the command.
+const PROCESSES: &[&str] = &[
+    "cargo",
+    "test",
+    "--workspace",
+    "--locked",
+    "--features=distributed",
+    "--test=command_line",
+    "processes::",
+];
+
 /// Runs whole servers with these seeds. Longer runs have a command of their own.
 const SERVERS: &[&str] = &[QUORATE, "simulate-servers", "--seeds", "500"];
 
@@ -192,6 +212,7 @@ const STEPS: &[Step] = &[
         ]),
     },
     Step { name: "servers", needs: &[CARGO], work: Work::Lines(&[BUILD, line(SERVERS)]) },
+    Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Mutations },
 ];
 

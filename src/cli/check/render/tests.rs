@@ -33,7 +33,16 @@ fn described(line: &str, report: Report) -> Checked {
     let (arguments, line) = parse(line);
     let model = arguments.model().expect("a model of the protocol");
     let (arguments, line) = (&arguments, &line);
-    let finished = Finished { arguments, line, model, report, evaluated: None, merged: None };
+    let finished = Finished {
+        arguments,
+        line,
+        model,
+        report,
+        evaluated: None,
+        merged: None,
+        folder: None,
+        processes: 1,
+    };
     let (text, json) = (finished.text(), finished.json());
     let next = text.lines().find_map(|line| line.strip_prefix("  next       "));
     let next = next.unwrap_or_default().to_owned();
@@ -76,7 +85,10 @@ fn stopped_check_names_the_limit_and_a_greater_one() {
         (
             "elections --memory-limit 1M --search bfs",
             Limits { memory: Some(1 << 20), ..Limits::default() },
-            ("the memory limit of 1 MiB", "quorate check elections --memory-limit 1M --search dfs"),
+            (
+                "the memory limit of 1 MiB",
+                "quorate check elections --memory-limit 1M --search disk",
+            ),
         ),
     ];
     for (line, limits, (reason, next)) in cases {

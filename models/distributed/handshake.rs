@@ -1,0 +1,270 @@
+//! The processes of a search find each other, and check that they belong together.
+//!
+//! Each process dials those with lower numbers, and accepts the others. Both sides of a connection
+//! send a hello before they judge the other one. So both can say how they differ.
+
+use core::fmt;
+use serde::{Deserialize, Serialize};
+use std::io::{self, ErrorKind, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::sync::mpsc::{Sender, channel};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The beginning of a hello.
+const MAGIC: [u8; 16] = *b"quorate search 1";
+
+/// The time limit for opening a connection, and for the hello of a process that has opened one.
+const ATTEMPT: Duration = Duration::from_secs(5);
+
+/// The pause before a process dials again.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// The pause before a process accepts again.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+/// The time after which missing processes are reported.
+const REPORT_AFTER: Duration = Duration::from_secs(1);
+
+/// The time for which a process stays after a mismatch, so that the others see it too.
+const LINGER: Duration = Duration::from_secs(3);
+
+/// The processes of a search, and the place of this one among them.
+#[derive(Clone, Debug)]
+pub struct Membership {
+    /// The address of each process, as `host:port`. Those of later processes are not dialled.
+    pub addresses: Vec<String>,
+    /// The number of this process, which is a place in `addresses`.
+    pub process: usize,
+    /// The time limit for all processes to start.
+    pub timeout: Duration,
+}
+
+/// Everything that must be equal in all processes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Job {
+    /// A name for the build of the program.
+    pub build: String,
+    /// The model and its options.
+    pub model: String,
+    /// The number of threads in each process.
+    pub threads: usize,
+}
+
+/// The reason why the processes cannot begin.
+#[derive(Debug)]
+pub enum ConnectError {
+    /// Some processes have not answered in time. Each has a line with its address and the reason.
+    NoAnswer(Vec<String>),
+    /// Another process does not belong to this search. The text says how it differs.
+    Mismatch(String),
+    /// The operating system has refused a socket or a thread.
+    Io(io::Error),
+}
+
+impl fmt::Display for ConnectError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ConnectError::NoAnswer(missing) => write!(f, "no answer from {}", missing.join(", ")),
+            ConnectError::Mismatch(difference) => f.write_str(difference),
+            ConnectError::Io(error) => write!(f, "connections between processes: {error}"),
+        }
+    }
+}
+
+impl std::error::Error for ConnectError {}
+
+impl From<io::Error> for ConnectError {
+    fn from(error: io::Error) -> ConnectError {
+        ConnectError::Io(error)
+    }
+}
+
+/// Opens the port of an address for the other processes.
+///
+/// With a host name other than `localhost`, the port is open on all interfaces. Many machines
+/// resolve their own name to an address that others cannot reach.
+///
+/// # Errors
+/// The port is in use, or the address belongs to another machine.
+pub fn listen(address: &str) -> io::Result<TcpListener> {
+    match address.rsplit_once(':') {
+        Some((host, port)) if host != "localhost" && address.parse::<SocketAddr>().is_err() => {
+            let bind = |any| TcpListener::bind(format!("{any}:{port}"));
+            bind("[::]").or_else(|_| bind("0.0.0.0"))
+        }
+        _ => TcpListener::bind(address),
+    }
+}
+
+/// The first message in each direction.
+#[derive(Clone, Serialize, Deserialize)]
+struct Hello {
+    job: Job,
+    process: usize,
+    processes: usize,
+}
+
+impl Hello {
+    /// Sends this hello, and returns that of the other side.
+    fn exchange(&self, mut stream: &TcpStream, timeout: Duration) -> io::Result<Hello> {
+        let foreign = || io::Error::new(ErrorKind::InvalidData, "another program has this port");
+        let content = postcard::to_allocvec(self).map_err(io::Error::other)?;
+        let length = u16::try_from(content.len()).map_err(io::Error::other)?;
+        stream.set_nonblocking(false)?;
+        stream.set_read_timeout(Some(timeout))?;
+        stream.write_all(&[&MAGIC[..], &length.to_le_bytes(), &content].concat())?;
+        let mut head = [0; MAGIC.len() + 2];
+        stream.read_exact(&mut head)?;
+        let [magic @ .., low, high] = head;
+        if magic != MAGIC {
+            return Err(foreign());
+        }
+        let mut content = vec![0; usize::from(u16::from_le_bytes([low, high]))];
+        stream.read_exact(&mut content)?;
+        stream.set_read_timeout(None)?;
+        postcard::from_bytes(&content).map_err(|_| foreign())
+    }
+
+    /// Returns how another hello differs from this one, with the remedy.
+    fn difference(&self, other: &Hello) -> Option<String> {
+        let fields = |Hello { job, processes, .. }: &Hello| {
+            [
+                ("build", job.build.clone(), "copy one program to all machines"),
+                ("model", format!("{:?}", job.model), "give all processes the same options"),
+                ("number of hosts", processes.to_string(), "give all processes the same hosts"),
+                ("number of threads", job.threads.to_string(), "give all the same --threads"),
+            ]
+        };
+        let mut pairs = fields(self).into_iter().zip(fields(other));
+        let ((name, ours, remedy), (_, theirs, _)) = pairs.find(|(ours, theirs)| ours != theirs)?;
+        Some(format!("another {name}, {theirs}; expected {ours}; {remedy}"))
+    }
+}
+
+/// The result of a thread that opens a connection.
+enum Event {
+    /// A process has sent its hello. `dialled` is the number that this process expected.
+    Greeted { stream: TcpStream, hello: Hello, dialled: Option<usize> },
+    /// An attempt to dial a process has failed.
+    Failed(usize, io::Error),
+}
+
+/// Dials a process until it answers, or the receiver of the events is gone.
+fn dial(process: usize, membership: &Membership, hello: &Hello, events: &Sender<Event>) {
+    let attempt = || {
+        let mut stream = Err(ErrorKind::AddrNotAvailable.into());
+        for address in membership.addresses[process].to_socket_addrs()? {
+            stream = stream.or_else(|_| TcpStream::connect_timeout(&address, ATTEMPT));
+        }
+        let stream = stream?;
+        let hello = hello.exchange(&stream, membership.timeout + ATTEMPT)?;
+        Ok(Event::Greeted { stream, hello, dialled: Some(process) })
+    };
+    loop {
+        let event = attempt().unwrap_or_else(|error| Event::Failed(process, error));
+        let is_done = matches!(event, Event::Greeted { .. });
+        if events.send(event).is_err() || is_done {
+            return;
+        }
+        thread::sleep(RETRY);
+    }
+}
+
+/// Greets the processes that have dialled this one. A stranger delays none of them.
+fn accept(listener: &TcpListener, hello: &Hello, events: &Sender<Event>) -> io::Result<()> {
+    while let Ok((stream, _)) = listener.accept() {
+        let (hello, events) = (hello.clone(), events.clone());
+        thread::Builder::new().spawn(move || {
+            if let Ok(hello) = hello.exchange(&stream, ATTEMPT) {
+                let _ = events.send(Event::Greeted { stream, hello, dialled: None });
+            }
+        })?;
+    }
+    Ok(())
+}
+
+/// The connections so far.
+struct Peers<'a> {
+    membership: &'a Membership,
+    hello: Hello,
+    /// For each process, its connection or the reason why there is none.
+    streams: Vec<Result<TcpStream, String>>,
+    /// The first mismatch, and its time.
+    mismatch: Option<(String, Instant)>,
+}
+
+impl Peers<'_> {
+    fn missing(&self) -> impl Iterator<Item = (usize, &String)> {
+        let others = self.streams.iter().enumerate().filter(|it| it.0 != self.hello.process);
+        others.filter_map(|(process, stream)| Some((process, stream.as_ref().err()?)))
+    }
+
+    fn add(&mut self, stream: TcpStream, hello: &Hello, dialled: Option<usize>) {
+        let process = hello.process;
+        let is_expected = self.missing().any(|(missing, _)| missing == process)
+            && dialled.map_or(process > self.hello.process, |dialled| dialled == process);
+        let misplaced = "this number is taken, or belongs to another address; give all processes \
+                         the same hosts, and each its own number";
+        let difference = self.hello.difference(hello).or((!is_expected).then(|| misplaced.into()));
+        if let (Some(difference), None) = (difference, &self.mismatch) {
+            let listed = self.membership.addresses.get(dialled.unwrap_or(process)).cloned();
+            let address = listed.or_else(|| Some(stream.peer_addr().ok()?.ip().to_string()));
+            let text =
+                format!("process {process} at {}: {difference}", address.unwrap_or_default());
+            self.mismatch = Some((text, Instant::now()));
+        }
+        if is_expected {
+            self.streams[process] = Ok(stream);
+        }
+    }
+
+    fn finish(self) -> Result<Vec<Option<TcpStream>>, ConnectError> {
+        let addresses = &self.membership.addresses;
+        let line = |(process, why): (usize, _)| {
+            format!("process {process} at {}: {why}", addresses[process])
+        };
+        let missing: Vec<String> = self.missing().map(line).collect();
+        match self.mismatch {
+            Some((difference, _)) => Err(ConnectError::Mismatch(difference)),
+            None if !missing.is_empty() => Err(ConnectError::NoAnswer(missing)),
+            None => Ok(self.streams.into_iter().map(Result::ok).collect()),
+        }
+    }
+}
+
+/// Returns a connection to each process except this one.
+pub(crate) fn meet(
+    listener: &TcpListener,
+    membership: &Membership,
+    job: &Job,
+    waiting: &mut dyn FnMut(usize),
+) -> Result<Vec<Option<TcpStream>>, ConnectError> {
+    let (process, processes) = (membership.process, membership.addresses.len());
+    let hello = Hello { job: job.clone(), process, processes };
+    let (sender, events) = channel();
+    for earlier in 0..process {
+        let (membership, hello, sender) = (membership.clone(), hello.clone(), sender.clone());
+        thread::Builder::new().spawn(move || dial(earlier, &membership, &hello, &sender))?;
+    }
+    listener.set_nonblocking(true)?;
+    let streams = (0..processes).map(|_| Err("timed out".to_owned())).collect();
+    let mut peers = Peers { membership, hello, streams, mismatch: None };
+    let (begun, mut is_reported) = (Instant::now(), false);
+    while peers.missing().next().is_some()
+        && begun.elapsed() < membership.timeout
+        && peers.mismatch.as_ref().is_none_or(|(_, since)| since.elapsed() < LINGER)
+    {
+        accept(listener, &peers.hello, &sender)?;
+        match events.recv_timeout(POLL_INTERVAL) {
+            Ok(Event::Greeted { stream, hello, dialled }) => peers.add(stream, &hello, dialled),
+            Ok(Event::Failed(process, error)) => peers.streams[process] = Err(error.to_string()),
+            Err(_) => {}
+        }
+        if !is_reported && begun.elapsed() >= REPORT_AFTER {
+            peers.missing().for_each(|(process, _)| waiting(process));
+            is_reported = true;
+        }
+    }
+    peers.finish()
+}

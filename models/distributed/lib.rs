@@ -1,0 +1,38 @@
+//! Connects the processes of a search, on one machine or on many.
+//!
+//! The workers of a [search on disk](quorate_search::on_disk) only exchange messages. This crate
+//! carries them on [timely dataflow](timely) \[Murray13\], and knows nothing about models. Each
+//! process calls [`connect`], and passes the result to [`quorate_search::on_disk::search`].
+//!
+//! - `handshake`: the processes find each other, and compare their builds and models
+//! - `dataflow`: timely routes the messages, and detects the end of each exchange
+//! - `connection`: the loss of a process becomes an error instead of a panic.
+//!
+//! Connections are neither authenticated nor encrypted. Use them in a trusted network only.
+
+mod connection;
+mod dataflow;
+mod handshake;
+#[cfg(test)]
+mod tests;
+
+pub use handshake::{ConnectError, Job, Membership, listen};
+
+use quorate_search::on_disk::Workers;
+use std::net::TcpListener;
+
+/// Connects this process with all others, which may start in any order. Returns its workers.
+///
+/// `waiting` is called with the number of each process that is still missing after a second.
+///
+/// # Errors
+/// A process does not answer in time, or has another [`Job`].
+pub fn connect(
+    listener: &TcpListener,
+    membership: &Membership,
+    job: &Job,
+    waiting: &mut dyn FnMut(usize),
+) -> Result<Workers, ConnectError> {
+    let streams = handshake::meet(listener, membership, job, waiting)?;
+    Ok(dataflow::workers(streams, membership, job.threads)?)
+}

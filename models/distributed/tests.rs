@@ -1,0 +1,91 @@
+//! Connects threads over loopback, as if they were processes.
+
+use crate::dataflow::ROUND_BYTES;
+use crate::{ConnectError, Job, Membership, connect, listen};
+use quorate_search::on_disk::{ErrorKind, Workers};
+use std::io::Write;
+use std::net::{TcpListener, TcpStream};
+use std::thread;
+use std::time::Duration;
+
+fn job() -> Job {
+    Job { build: "one".into(), model: "small".into(), threads: 2 }
+}
+
+fn ports(count: usize) -> (Vec<TcpListener>, Vec<String>) {
+    let open = |_| {
+        let listener = listen("127.0.0.1:0").expect("a free port");
+        let address = listener.local_addr().expect("an open port").to_string();
+        (listener, address)
+    };
+    (0..count).map(open).unzip()
+}
+
+/// Calls a function with each item and its place, all at the same time.
+fn in_parallel<T: Send, R: Send>(items: Vec<T>, work: impl Fn(usize, T) -> R + Sync) -> Vec<R> {
+    thread::scope(|scope| {
+        let (items, work) = (items.into_iter().enumerate(), &work);
+        let all: Vec<_> = items.map(|(place, it)| scope.spawn(move || work(place, it))).collect();
+        all.into_iter().map(|thread| thread.join().expect("no panic")).collect()
+    })
+}
+
+/// Connects one process for each job. Two strangers have reached process 0 before.
+fn connect_all(jobs: &[Job]) -> Vec<Result<Workers, ConnectError>> {
+    let (listeners, addresses) = ports(jobs.len());
+    let [_silent, mut foreign] = [(); 2].map(|()| TcpStream::connect(&addresses[0]).expect("open"));
+    foreign.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n").expect("the port is open");
+    in_parallel(listeners, |process, listener| {
+        let (addresses, timeout) = (addresses.clone(), Duration::from_secs(60));
+        connect(&listener, &Membership { addresses, process, timeout }, &jobs[process], &mut drop)
+    })
+}
+
+#[test]
+fn messages_of_any_length_reach_their_workers_until_a_process_ends() {
+    let message = |round: usize, from: usize, to: usize| -> Vec<u8> {
+        let length = if (round, from) == (3, 4) { ROUND_BYTES / 12 * to } else { round * from };
+        (0..length).map(|place| ((place + 7 * from + 41 * to) % 251) as u8).collect()
+    };
+    let processes = connect_all(&[job(), job(), job()]).into_iter();
+    let connectors = processes.flat_map(|workers| workers.expect("equal jobs").connectors);
+    in_parallel(connectors.collect(), |own, connect| {
+        let mut exchange = connect();
+        for round in 0..20 {
+            let received = exchange.exchange((0..6).map(|to| message(round, own, to)).collect());
+            assert!(received == Ok((0..6).map(|from| message(round, from, own)).collect()));
+        }
+        assert_eq!(exchange.sent_bytes() > ROUND_BYTES as u64 / 2, own >= 4);
+        let _ = exchange.exchange(vec![Vec::new(); 6]);
+        if own < 4 {
+            let error = exchange.exchange(vec![Vec::new(); 6]).expect_err("process 2 has ended");
+            assert_eq!((error.kind, error.process), (ErrorKind::Lost, Some(2)));
+        }
+    });
+}
+
+#[test]
+fn every_process_names_a_mismatch() {
+    for (other, expected) in [
+        (Job { build: "two".into(), ..job() }, "another build, two; expected one"),
+        (Job { model: "pair".into(), ..job() }, "another model, \"pair\"; expected \"small\""),
+        (Job { threads: 3, ..job() }, "another number of threads, 3; expected 2"),
+    ] {
+        let results = connect_all(&[job(), other, job()]).into_iter();
+        let errors: Vec<_> = results.map(|it| it.err().expect("a mismatch").to_string()).collect();
+        for error in [&errors[0], &errors[2]] {
+            assert!(error.starts_with("process 1 at 127.0.0.1:"), "{error}");
+            assert!(error.contains(expected), "{error}");
+        }
+        assert!(errors[1].contains(": another "), "{}", errors[1]);
+    }
+}
+
+#[test]
+fn silent_processes_are_named() {
+    let (listeners, addresses) = ports(3);
+    let expected = [0, 2].map(|it| format!("process {it} at {}: timed out", addresses[it]));
+    let membership = Membership { addresses, process: 1, timeout: Duration::from_millis(100) };
+    let error = connect(&listeners[1], &membership, &job(), &mut drop).err().expect("no answer");
+    assert_eq!(error.to_string(), format!("no answer from {}", expected.join(", ")));
+}

@@ -1,0 +1,70 @@
+//! `--search disk`: a search beyond the memory, in one process or in several.
+
+use crate::cli::check::arguments::CheckArguments;
+use crate::cli::check::checkpoint::Subject;
+use crate::cli::command_line::CommandLine;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::note;
+use crate::cli::text::memory;
+use quorate_models::on_disk::{Error, ErrorKind, Storage};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+/// The memory limit divided by the memory for batches. The tables of the model take the rest.
+const BATCH_SHARE: u64 = 5;
+
+/// The memory for batches on a system that does not tell how much is available, in bytes.
+const DEFAULT_MEMORY: u64 = 1 << 30;
+
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The variable with the milliseconds that the command has spent before it began again on disk.
+const SPENT: &str = "QUORATE_SPENT_MILLISECONDS";
+
+/// Returns the time at which the user started the command. The time limit counts from there.
+pub(super) fn first_start() -> Instant {
+    let spent = std::env::var(SPENT).ok().and_then(|text| text.parse().ok());
+    let now = Instant::now();
+    now.checked_sub(Duration::from_millis(spent.unwrap_or(0))).unwrap_or(now)
+}
+
+/// Returns the folder and the memory of a search. The default folder depends on the command, so
+/// the same command finds its checkpoint again.
+pub(super) fn storage(arguments: &CheckArguments, subject: &Subject, processes: usize) -> Storage {
+    let subject = subject.to_string();
+    let hasher = BuildHasherDefault::<DefaultHasher>::default();
+    let hash = hasher.hash_one((&subject, processes, arguments.threads())) as u32;
+    let default = || format!("target/checkpoint-{hash:08x}").into();
+    Storage {
+        folder: arguments.checkpoint.clone().unwrap_or_else(default),
+        subject,
+        memory: arguments.limits().memory.map_or(DEFAULT_MEMORY, |limit| limit / BATCH_SHARE),
+        checkpoint_interval: CHECKPOINT_INTERVAL,
+    }
+}
+
+/// Explains why a search has failed, and how it can go on.
+pub(super) fn failure(error: &Error, arguments: &CheckArguments, line: &CommandLine) -> Failure {
+    let remedy = match (error.kind, &arguments.hosts) {
+        (ErrorKind::Folder, _) => return Failure::new(Exit::CannotWrite, error),
+        (ErrorKind::Panicked, _) => "this is a mistake in the check itself".to_owned(),
+        (_, Some(_)) => format!("to resume, start all processes again, this one with: {line}"),
+        (_, None) => format!("to resume, run: {line}"),
+    };
+    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}; {remedy}"))
+}
+
+/// Replaces this process by a search on disk, which frees all of its memory. Returns only if that
+/// fails.
+pub(super) fn start_again(line: &CommandLine, limit: u64, begun: Instant) -> Failure {
+    let limit = memory(limit);
+    note(&format!("the states need more than {limit}; beginning again with --search disk"));
+    let mut line = line.with("--search", "disk");
+    line.0.retain(|word| word != "--");
+    let spent = begun.elapsed().as_millis().to_string();
+    let start = |program| Command::new(program).args(&line.0).env(SPENT, spent).exec();
+    let (Ok(error) | Err(error)) = std::env::current_exe().map(start);
+    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}; try {line}"))
+}

@@ -1,0 +1,139 @@
+//! `--processes` and `--hosts`: connects this process with the others of its search.
+//!
+//! With `--processes`, process 0 starts the others with its own command line. Each child opens a
+//! free port and prints its address, which the later children receive in a variable.
+
+use crate::cli::check::arguments::CheckArguments;
+use crate::cli::check::checkpoint::Subject;
+use crate::cli::command_line::CommandLine;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::{note, print};
+use crate::cli::values::is_destination;
+use quorate_distributed::{ConnectError, Job, Membership, listen};
+use quorate_models::on_disk::Workers;
+use std::io::{self, BufRead, BufReader};
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+/// The variable with the addresses of all earlier processes, separated by spaces.
+const EARLIER: &str = "QUORATE_EARLIER_PROCESSES";
+
+/// Returns the workers of this process. Adds the processes that it starts to `children`.
+pub(super) fn connect(
+    arguments: &CheckArguments,
+    line: &CommandLine,
+    subject: &Subject,
+    children: &mut Vec<Child>,
+) -> Result<Workers, Failure> {
+    let timeout = arguments.connect_timeout;
+    let mut membership = Membership { addresses: Vec::new(), process: 0, timeout };
+    let listener = match (&arguments.hosts, arguments.process) {
+        (Some(file), Some(process)) => {
+            (membership.addresses, membership.process) = (read_hosts(file)?, process);
+            listen_as_host(&membership, line)?
+        }
+        _ => start_locally(arguments.local_processes(), line, &mut membership, children)?,
+    };
+    let Subject { model, build } = subject.clone();
+    let job = Job { build, model, threads: arguments.threads() };
+    let waiting = &mut |process: usize| {
+        if arguments.hosts.is_some() {
+            note(&format!("waiting for process {process} at {}", membership.addresses[process]));
+        }
+    };
+    quorate_distributed::connect(&listener, &membership, &job, waiting).map_err(|error| {
+        children.iter_mut().for_each(|child| drop(child.kill()));
+        let remedy = "start all processes, check their addresses, or raise --connect-timeout";
+        match error {
+            ConnectError::NoAnswer(_) => {
+                Failure::new(Exit::Unavailable, format!("{error}; {remedy}"))
+            }
+            ConnectError::Mismatch(_) => Failure::usage(error),
+            ConnectError::Io(_) => Failure::new(Exit::Unavailable, error),
+        }
+    })
+}
+
+/// Reads a file with one address in each line. `#` begins a comment.
+fn read_hosts(file: &Path) -> Result<Vec<String>, Failure> {
+    let name = file.display();
+    let bytes = std::fs::read(file)
+        .map_err(|error| Failure::new(Exit::NoInput, format_args!("--hosts: {name}: {error}")))?;
+    let text = String::from_utf8_lossy(&bytes);
+    let mut addresses: Vec<String> = Vec::new();
+    for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+        let address = line.split('#').next().unwrap_or_default().trim();
+        let expected = match address {
+            "" => continue,
+            _ if !is_destination(address) => "HOST:PORT, like node1:7300",
+            _ if addresses.iter().any(|known| known == address) => "each address once",
+            _ => {
+                addresses.push(address.to_owned());
+                continue;
+            }
+        };
+        let message = format!("{name}:{number}: {address:?}; expected {expected}");
+        return Err(Failure::new(Exit::BadData, message));
+    }
+    if addresses.is_empty() {
+        let message = format!("{name}: no address; expected a line HOST:PORT for each process");
+        return Err(Failure::new(Exit::BadData, message));
+    }
+    Ok(addresses)
+}
+
+fn listen_as_host(membership: &Membership, line: &CommandLine) -> Result<TcpListener, Failure> {
+    let Membership { addresses, process, .. } = membership;
+    let address = addresses.get(*process).ok_or_else(|| {
+        let (last, first) = (addresses.len() - 1, line.with("--process", "0"));
+        Failure::usage(format_args!("--process: {process}; expected 0 to {last}; try {first}"))
+    })?;
+    listen(address).map_err(|error| {
+        let message = format!("{address}: {error}; expected a free port of this machine");
+        Failure::new(Exit::Unavailable, format_args!("process {process} at {message}"))
+    })
+}
+
+/// Opens a free port, and fills in the membership. Process 0 also starts the others.
+fn start_locally(
+    count: usize,
+    line: &CommandLine,
+    membership: &mut Membership,
+    children: &mut Vec<Child>,
+) -> Result<TcpListener, Failure> {
+    let failed = |error| Failure::new(Exit::Unavailable, format_args!("--processes: {error}"));
+    let listener = listen("127.0.0.1:0").map_err(failed)?;
+    let own = listener.local_addr().map_err(failed)?.to_string();
+    let Membership { addresses, process, .. } = membership;
+    addresses.extend(std::env::var(EARLIER).unwrap_or_default().split_whitespace().map(Into::into));
+    *process = addresses.len();
+    addresses.push(own.clone());
+    if *process > 0 {
+        print(&format!("{own}\n"))?;
+        addresses.resize(count.max(*process + 1), "127.0.0.1".to_owned());
+    }
+    while addresses.len() < count {
+        let address = start_child(line, addresses, children).map_err(|error| {
+            children.iter_mut().for_each(|child| drop(child.kill()));
+            failed(error)
+        })?;
+        addresses.push(address);
+    }
+    Ok(listener)
+}
+
+/// Starts the next process, and returns its address.
+fn start_child(
+    line: &CommandLine,
+    earlier: &[String],
+    children: &mut Vec<Child>,
+) -> io::Result<String> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.args(&line.0).env(EARLIER, earlier.join(" "));
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
+    let output = BufReader::new(child.stdout.take().expect("the output is piped"));
+    children.push(child);
+    let ended = || Err(io::Error::other(format!("process {} has ended", earlier.len())));
+    output.lines().next().unwrap_or_else(ended)
+}
