@@ -10,7 +10,7 @@ pub(crate) fn must_equal_memory(session: &mut Session, options: &str) {
         ("pair", 0, &whole[..]),
         ("pair --plain", 0, &["verdict", "distinct", "generated", "actions", "recoveries"]),
         ("elections", 0, whole),
-        ("replace --elections 1 --max-log 2 --transfers 1 --max-term 1", 0, whole),
+        ("pair --changes 1 --transfers 1 --crashes 0 --commands 0 --elections 1", 0, whole),
         (lost_disk, 1, &["verdict", "violation"]),
     ] {
         let [expected, found] = ["--search bfs --threads 1", options].map(|options| {

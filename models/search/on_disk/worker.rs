@@ -24,8 +24,8 @@ const SLICE_BLOCKS: (u64, u64) = (10, 500);
 /// The least time between two checkpoints, in multiples of the time that the last one took.
 const CHECKPOINT_SHARE: u32 = 50;
 
-/// The age at which a batch ends although it has room, so that a checkpoint can follow. It is longer
-/// if reading the runs takes long.
+/// The age at which a batch ends although it has room, so that a checkpoint can follow. It is
+/// longer if reading the runs takes long.
 const BATCH_AGE: Duration = Duration::from_secs(300);
 
 pub(super) struct Worker<'a, M: Resumable> {
