@@ -4,7 +4,7 @@ use super::checks::Checks;
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::reductions::{MessageFilter, Reductions};
-use super::remembered_steps::StepResult;
+use super::remembered_steps::{Step, StepResult};
 use super::skipped_steps::StepFilter;
 use super::state::{FastAction, FastState, LastStep, PackedBudgetUse};
 use super::state_checks::{RecoveryTests, StateChecks};
@@ -206,9 +206,9 @@ impl FastModel {
         (u64::from(budget_use.elections) <= elections).then_some(budget_use)
     }
 
-    /// Returns whether the model skips the step with this result and number. After the search, it
-    /// repeats paths and skips nothing.
-    fn skips(&self, state: &FastState, step: (u32, &StepResult)) -> bool {
+    /// Returns whether the model skips a step. After the search, it repeats paths and skips
+    /// nothing.
+    fn skips(&self, state: &FastState, step: &Step<'_>) -> bool {
         let skips = |filter: &StepFilter| filter.skips(&self.steps, state, step);
         self.skipped.as_ref().is_some_and(skips) && !self.steps.status.is_repeating()
     }
@@ -227,7 +227,7 @@ impl FastModel {
             self.budget_use_after(state.budget_use, action.kind, result, changes_server)?;
         if !IS_REPEATED && result.possible_goals & !steps.status.reached_goals() != 0 {
             steps.search_goals(state, action, number);
-        } else if !IS_REPEATED && self.skips(state, (number, result)) {
+        } else if !IS_REPEATED && self.skips(state, &Step { action, number, result }) {
             return None;
         }
         let (ghost, violated) = match result.reads_ghost {
@@ -252,7 +252,8 @@ impl FastModel {
     #[inline(always)]
     fn successor(&self, last: &FastState, action: FastAction, effect: &Effect<'_>) -> FastState {
         let mut next = last.with(effect.budget_use, effect.violated.is_some());
-        next.last_step = LastStep { result: effect.number, ghost: last.ghost };
+        next.last_step =
+            LastStep { action: Some(action), result: effect.number, ghost: last.ghost };
         self.apply_step(&mut next, action, effect);
         self.messages.drop_dead(&self.steps, &mut next, action, effect.result);
         self.messages.send(&self.steps, &mut next, effect.result);

@@ -236,7 +236,10 @@ impl PartTables {
             ActionKind::Change | ActionKind::Transfer => 0,
             _ => u64::from(action.argument),
         };
-        let input = mix(argument).wrapping_add(action.kind as u64);
+        // A duplicate shares the result of the delivery, and either can come first in a process.
+        let kind =
+            if action.kind == ActionKind::Duplicate { ActionKind::Deliver } else { action.kind };
+        let input = mix(argument).wrapping_add(kind as u64);
         (mix(input ^ nameless_hash(&self.server(server).keys)) >> 48) as u16
     }
 

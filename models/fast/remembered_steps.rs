@@ -14,9 +14,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// The result of an input at a server.
 #[derive(Debug)]
 pub(super) struct StepResult {
-    /// The number of the server before the step, and its input.
+    /// The number of the server before the step.
     pub(super) before: u32,
-    pub(super) action: FastAction,
     /// A number that does not depend on the names of servers. Different steps rarely share it.
     pub(super) rank: u16,
     /// The number of the server after the step.
@@ -36,6 +35,14 @@ pub(super) struct StepResult {
     pub(super) possible_goals: GoalSet,
     /// The property that the step violates, as far as this depends on the server only.
     pub(super) violated: Option<&'static str>,
+}
+
+/// An action with its result. A delivery and a duplicate of a message share one result.
+pub(super) struct Step<'a> {
+    pub(super) action: FastAction,
+    /// The number of the result.
+    pub(super) number: u32,
+    pub(super) result: &'a StepResult,
 }
 
 /// The greatest number of pending writes on a disk.

@@ -31,6 +31,8 @@
 //! - Both orders need the same actions. So *x* must not send the message that *a* delivers.
 //!   Requests of clients are numbered in their order, so two of them are not exchanged. At one
 //!   server, only deliveries are exchanged, because other actions depend on its role and its disk.
+//! - If *x* duplicates a message, this message must still be in flight in *r*. A dead message
+//!   changes no server, but its duplicate uses a budget, and so *v* differs from *r*.
 //! - Both orders must end with the same servers, messages and ghost state. Which messages are
 //!   dropped as dead follows from the state (`dead_messages`), and budgets are sums.
 //!
@@ -42,8 +44,8 @@
 //! - Checks that read whole clusters need every step, so they switch the filter off.
 
 use super::lossy_cache::{Question, RecentAnswers};
-use super::remembered_steps::StepResult;
-use super::state::{FastAction, FastState, LastStep, MAX_SERVERS};
+use super::remembered_steps::Step;
+use super::state::{FastAction, FastState, MAX_SERVERS};
 use super::steps::Steps;
 use quorate_cluster::ActionKind;
 use std::collections::BTreeMap;
@@ -86,25 +88,23 @@ impl StepFilter {
         StepFilter { rule: is_unnecessary, recent: RecentAnswers::new(16) }
     }
 
-    /// Returns whether the search can skip the step with this result and number in a state.
-    pub(super) fn skips(
-        &self,
-        steps: &Steps,
-        state: &FastState,
-        (number, result): (u32, &StepResult),
-    ) -> bool {
-        let Some(last) = steps.last_result(state) else { return false };
-        if !can_exchange(last, result) {
+    /// Returns whether the search can skip a step in a state.
+    pub(super) fn skips(&self, steps: &Steps, state: &FastState, next: &Step<'_>) -> bool {
+        let Some(last) = &steps.last_step(state) else { return false };
+        if !can_exchange(last, next) {
             return false;
         }
-        if let Some(skips) = skips_at_once(steps, last, result) {
+        if let Some(skips) = skips_at_once(steps, last, next) {
             return skips;
         }
-        let LastStep { result: last_number, ghost } = state.last_step;
-        let ghost = if last.reads_ghost || result.reads_ghost { ghost } else { 0 };
-        let question = Question::about_numbers([last_number, number, ghost]);
+        let reads_ghost = last.result.reads_ghost || next.result.reads_ghost;
+        let ghost = if reads_ghost { state.last_step.ghost } else { 0 };
+        let key = |step: &Step<'_>| {
+            2 * step.number + u32::from(step.action.kind == ActionKind::Duplicate)
+        };
+        let question = Question::about_numbers([key(last), key(next), ghost]);
         self.recent.get(question).unwrap_or_else(|| {
-            let skips = self.compare(steps, state, last, result).unwrap_or(false);
+            let skips = self.compare(steps, state, last, next).unwrap_or(false);
             self.recent.set(question, skips);
             skips
         })
@@ -117,11 +117,11 @@ impl StepFilter {
         &self,
         steps: &Steps,
         state: &FastState,
-        last: &StepResult,
-        next: &StepResult,
+        last: &Step<'_>,
+        next: &Step<'_>,
     ) -> Option<bool> {
         let mut before = state.clone();
-        before.servers[usize::from(last.action.place)] = last.before;
+        before.servers[usize::from(last.action.place)] = last.result.before;
         before.ghost = state.last_step.ghost;
         let taken = TwoSteps::from(steps, before.clone(), [last.action, next.action])?;
         let other = TwoSteps::from(steps, before, [next.action, last.action])?;
@@ -159,32 +159,43 @@ impl TwoSteps {
 
 /// Returns whether a step that follows the last one was possible before it, and the last step after
 /// it.
-pub(super) fn can_exchange(last: &StepResult, next: &StepResult) -> bool {
+pub(super) fn can_exchange(last: &Step<'_>, next: &Step<'_>) -> bool {
     let both = |holds: fn(ActionKind) -> bool| holds(last.action.kind) && holds(next.action.kind);
     let is_delivery = |kind| matches!(kind, ActionKind::Deliver | ActionKind::Duplicate);
+    if last.action.kind == ActionKind::Duplicate && may_remove_message(last, next) {
+        return false;
+    }
     let message = next.action.argument as u16;
     match last.action.place == next.action.place {
         // A server sends no messages to itself.
         true => both(is_delivery),
         false => {
-            let is_answer = is_delivery(next.action.kind) && last.sends.contains(&message);
+            let is_answer = is_delivery(next.action.kind) && last.result.sends.contains(&message);
             let are_requests = both(|kind| matches!(kind, ActionKind::Propose | ActionKind::Read));
             !is_answer && !are_requests
         }
     }
 }
 
+/// Returns whether the next step, if it came first, could take the message of the last one or make
+/// it dead.
+fn may_remove_message(last: &Step<'_>, next: &Step<'_>) -> bool {
+    last.action.place == next.action.place
+        || next.action.kind == ActionKind::Crash
+        || next.result.affects_dead_messages.contains(&true)
+}
+
 /// Returns the answer of [`is_unnecessary`] if it follows from the results in this order. Each of
 /// two servers has the same result in both orders. The exception is two steps that read the ghost
 /// state.
-pub(super) fn skips_at_once(steps: &Steps, last: &StepResult, next: &StepResult) -> Option<bool> {
+pub(super) fn skips_at_once(steps: &Steps, last: &Step<'_>, next: &Step<'_>) -> Option<bool> {
     if last.action.place == next.action.place {
         return None;
     }
-    if last.rank <= next.rank {
+    if last.result.rank <= next.result.rank {
         return Some(false);
     }
-    let is_sent_again =
-        steps.takes_message(last.action) && next.sends.contains(&(last.action.argument as u16));
-    (!(last.reads_ghost && next.reads_ghost)).then_some(!is_sent_again)
+    let is_sent_again = steps.takes_message(last.action)
+        && next.result.sends.contains(&(last.action.argument as u16));
+    (!(last.result.reads_ghost && next.result.reads_ghost)).then_some(!is_sent_again)
 }

@@ -49,6 +49,7 @@ pub struct FastState {
 /// The step that led to a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct LastStep {
+    pub(super) action: Option<FastAction>,
     /// The number of its result.
     pub(super) result: u32,
     /// The ghost state before the step.
@@ -57,7 +58,7 @@ pub(super) struct LastStep {
 
 impl LastStep {
     /// Stands for the missing step before the initial state.
-    pub(super) const NONE: LastStep = LastStep { result: u32::MAX, ghost: 0 };
+    pub(super) const NONE: LastStep = LastStep { action: None, result: 0, ghost: 0 };
 }
 
 /// The use of each budget in one byte. Plain mode checks bounds with greater budgets.

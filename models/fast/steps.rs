@@ -11,7 +11,7 @@ use super::interner::Store;
 use super::lossy_cache::{RecentGhostSteps, RecentHashes};
 use super::part_tables::PartTables;
 use super::parts::Ghost;
-use super::remembered_steps::{Remembered, StepResult};
+use super::remembered_steps::{Remembered, Step, StepResult};
 use super::state::{FastAction, FastState, LastStep};
 use crate::check::atomic_step::{AtomicStep, PerformedAction, stands_for_election};
 use crate::{Bounds, SearchStatus};
@@ -93,9 +93,10 @@ impl Steps {
         action.kind == ActionKind::Deliver && self.parts.setup.network != NetworkKind::Facts
     }
 
-    /// Returns the result of the step that led to a state, unless the state is the initial one.
-    pub(super) fn last_result(&self, state: &FastState) -> Option<&StepResult> {
-        (state.last_step != LastStep::NONE).then(|| self.results.get(state.last_step.result))
+    /// Returns the step that led to a state, unless the state is the initial one.
+    pub(super) fn last_step(&self, state: &FastState) -> Option<Step<'_>> {
+        let LastStep { action, result: number, .. } = state.last_step;
+        Some(Step { action: action?, number, result: self.results.get(number) })
     }
 
     /// Returns the result of delivering a message, unless the step leaves the bounds.
@@ -144,7 +145,6 @@ impl Steps {
         let before = state.servers[place];
         let mut result = StepResult {
             before,
-            action,
             rank: self.parts.rank(before, action),
             server: before,
             sends: SmallVec::new(),

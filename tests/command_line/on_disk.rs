@@ -10,6 +10,7 @@ pub(crate) fn must_equal_memory(session: &mut Session, options: &str) {
         ("pair", 0, &whole[..]),
         ("pair --plain", 0, &["verdict", "distinct", "generated", "actions", "recoveries"]),
         ("elections", 0, whole),
+        ("small --duplicates 2", 0, whole),
         ("pair --changes 1 --transfers 1 --crashes 0 --commands 0 --elections 1", 0, whole),
         (lost_disk, 1, &["verdict", "violation"]),
     ] {

@@ -4,6 +4,7 @@
 //! numbers of states are therefore the same states.
 
 use super::{bounds, for_each_state, model, shrunk};
+use crate::fast::remembered_steps::Step;
 use crate::fast::skipped_steps::{
     SkipRule, StepFilter, TwoSteps, can_exchange, is_unnecessary, skips_at_once,
 };
@@ -58,6 +59,13 @@ fn three_and_more_servers_reach_all_states() {
 }
 
 #[test]
+fn duplicates_of_messages_that_die_reach_all_states() {
+    must_reach_all(Bounds { duplicates: 2, ..bounds("small") });
+    must_reach_all(Bounds { servers: 2, duplicates: 3, ..bounds("small") });
+    must_reach_all(Bounds { duplicates: 2, refinement: false, ..bounds("pair") });
+}
+
+#[test]
 fn arguments_that_name_servers_reach_all_states() {
     let three = Bounds { voters: 2, crashes: 0, commands: 0, max_log: 3, ..bounds("small") };
     must_reach_all(Bounds { changes: 1, snapshots: Snapshots::Immediate, ..three });
@@ -72,12 +80,15 @@ fn answers_at_once_agree_with_the_comparison() {
         let (steps, filter) = (&model.steps, model.skipped.as_ref().expect("it skips steps"));
         let mut answers = [0, 0];
         for_each_state(&model, |state| {
-            let Some(last) = steps.last_result(state) else { return };
+            let Some(last) = &steps.last_step(state) else { return };
             let mut actions = Vec::new();
             model.actions(state, &mut actions);
-            let results = actions.into_iter().filter_map(|action| steps.result(state, action));
-            for (_, next) in results.filter(|(_, next)| can_exchange(last, next)) {
-                if let Some(skips) = skips_at_once(steps, last, next) {
+            for action in actions {
+                let Some((number, result)) = steps.result(state, action) else { continue };
+                let next = &Step { action, number, result };
+                if can_exchange(last, next)
+                    && let Some(skips) = skips_at_once(steps, last, next)
+                {
                     assert_eq!(filter.compare(steps, state, last, next), Some(skips));
                     answers[usize::from(skips)] += 1;
                 }
