@@ -31,7 +31,7 @@ pub(super) struct StepResult {
     pub(super) affects_dead_messages: [bool; 2],
     /// Whether the server stood for election.
     pub(super) stood: bool,
-    /// The goals that depend on other servers and that the step may reach.
+    /// The goals that depend on other servers or on a budget, and that the step may reach.
     pub(super) possible_goals: GoalSet,
     /// The property that the step violates, as far as this depends on the server only.
     pub(super) violated: Option<&'static str>,

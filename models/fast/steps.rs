@@ -178,7 +178,12 @@ impl Steps {
     /// Adds the messages and observations of a performed action to the result of its step.
     fn add_effects(&self, result: &mut StepResult, performed: &PerformedAction) {
         let transition = performed.transition();
-        self.status.note_goals(&transition);
+        if result.stood {
+            // The election may exceed its budget. Its goals count only when the search takes it.
+            result.possible_goals |= reachability::newly_seen(&transition, 0);
+        } else {
+            self.status.note_goals(&transition);
+        }
         result.possible_goals |= reachability::possible_in(&transition);
         if let Some(change) = transition.server_change() {
             let violated = self.checks.first_violation(|check| check.server(&change));
