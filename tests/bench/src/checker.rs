@@ -54,6 +54,12 @@ fn build_with(feature: &str) -> Result<PathBuf, String> {
     cargo.args(["build", "--quiet", "--release", "--locked", "--package", "quorate"]);
     cargo.args(["--bin", "quorate", "--features", feature, "--target-dir"]).arg(&target);
     cargo.arg("--manifest-path").arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.toml"));
+    // `cargo run` describes this package in variables. They would make build scripts run again.
+    let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
+    for name in names.filter(|it| it.starts_with("CARGO_PKG_") || it.starts_with("CARGO_MANIFEST_"))
+    {
+        cargo.env_remove(name);
+    }
     match cargo.status() {
         Ok(status) if status.success() => Ok(target.join("release").join("quorate")),
         Ok(status) => Err(format!("cargo build --bin quorate: {status}")),
