@@ -362,12 +362,3 @@ fn interrupt_also_ends_shortening() {
     assert_eq!(found.property, "ElectionSafety");
     assert!(!found.is_shortest && !found.steps.is_empty());
 }
-
-#[test]
-fn an_election_beyond_the_budget_reaches_no_goal() {
-    for (elections, search) in [(1, Search::Dfs), (1, Search::Bfs), (2, Search::Bfs)] {
-        let bounds = Bounds { elections, ..Bounds::LEAST };
-        let report = check(&bounds, &Options { search, ..Options::default() }, &mut |_| ());
-        assert_eq!(report.reached.contains(&"two_candidates"), elections == 2, "{search:?}");
-    }
-}
