@@ -5,7 +5,7 @@
 //! messages take several rounds, which bounds the memory of timely's queues.
 
 use crate::connection::{Connection, NetworkStatus};
-use crate::handshake::Membership;
+use crate::handshake::Hosts;
 use bytes::Bytes;
 use quorate_search::on_disk::{Connector, Error, Exchange, Workers};
 use serde::{Deserialize, Serialize};
@@ -58,13 +58,13 @@ impl Drop for NetworkGuard {
 /// Starts timely on connections to all other processes.
 pub(crate) fn workers(
     streams: Vec<Option<TcpStream>>,
-    membership: &Membership,
+    hosts: &Hosts,
     threads: usize,
 ) -> io::Result<Workers> {
-    let (process, processes) = (membership.process, streams.len());
+    let (process, processes) = (hosts.process, streams.len());
     let network = Arc::new(NetworkGuard(Arc::default()));
     let connection = |(other, stream): (usize, Option<TcpStream>)| {
-        let (address, status) = (membership.addresses[other].clone(), Arc::clone(&network.0));
+        let (address, status) = (hosts.addresses[other].clone(), Arc::clone(&network.0));
         stream.map(|stream| Connection::new(stream, other, address, status)).transpose()
     };
     let connections = streams.into_iter().enumerate().map(connection).collect::<Result<_, _>>()?;

@@ -31,7 +31,7 @@ const LINGER: Duration = Duration::from_secs(3);
 
 /// The processes of a search, and the place of this one among them.
 #[derive(Clone, Debug)]
-pub struct Membership {
+pub struct Hosts {
     /// The address of each process, as `host:port`. Those of later processes are not dialled.
     pub addresses: Vec<String>,
     /// The number of this process, which is a place in `addresses`.
@@ -151,14 +151,14 @@ enum Event {
 }
 
 /// Dials a process until it answers, or the receiver of the events is gone.
-fn dial(process: usize, membership: &Membership, hello: &Hello, events: &Sender<Event>) {
+fn dial(process: usize, hosts: &Hosts, hello: &Hello, events: &Sender<Event>) {
     let attempt = || {
         let mut stream = Err(ErrorKind::AddrNotAvailable.into());
-        for address in membership.addresses[process].to_socket_addrs()? {
+        for address in hosts.addresses[process].to_socket_addrs()? {
             stream = stream.or_else(|_| TcpStream::connect_timeout(&address, ATTEMPT));
         }
         let stream = stream?;
-        let hello = hello.exchange(&stream, membership.timeout + ATTEMPT)?;
+        let hello = hello.exchange(&stream, hosts.timeout + ATTEMPT)?;
         Ok(Event::Greeted { stream, hello, dialled: Some(process) })
     };
     loop {
@@ -186,7 +186,7 @@ fn accept(listener: &TcpListener, hello: &Hello, events: &Sender<Event>) -> io::
 
 /// The connections so far.
 struct Peers<'a> {
-    membership: &'a Membership,
+    hosts: &'a Hosts,
     hello: Hello,
     /// For each process, its connection or the reason why there is none.
     streams: Vec<Result<TcpStream, String>>,
@@ -208,7 +208,7 @@ impl Peers<'_> {
                          the same hosts, and each its own number";
         let difference = self.hello.difference(hello).or((!is_expected).then(|| misplaced.into()));
         if let (Some(difference), None) = (difference, &self.mismatch) {
-            let listed = self.membership.addresses.get(dialled.unwrap_or(process)).cloned();
+            let listed = self.hosts.addresses.get(dialled.unwrap_or(process)).cloned();
             let address = listed.or_else(|| Some(stream.peer_addr().ok()?.ip().to_string()));
             let text =
                 format!("process {process} at {}: {difference}", address.unwrap_or_default());
@@ -220,7 +220,7 @@ impl Peers<'_> {
     }
 
     fn finish(self) -> Result<Vec<Option<TcpStream>>, ConnectError> {
-        let addresses = &self.membership.addresses;
+        let addresses = &self.hosts.addresses;
         let line = |(process, why): (usize, _)| {
             format!("process {process} at {}: {why}", addresses[process])
         };
@@ -236,23 +236,23 @@ impl Peers<'_> {
 /// Returns a connection to each process except this one.
 pub(crate) fn meet(
     listener: &TcpListener,
-    membership: &Membership,
+    hosts: &Hosts,
     job: &Job,
     waiting: &mut dyn FnMut(usize),
 ) -> Result<Vec<Option<TcpStream>>, ConnectError> {
-    let (process, processes) = (membership.process, membership.addresses.len());
+    let (process, processes) = (hosts.process, hosts.addresses.len());
     let hello = Hello { job: job.clone(), process, processes };
     let (sender, events) = channel();
     for earlier in 0..process {
-        let (membership, hello, sender) = (membership.clone(), hello.clone(), sender.clone());
-        thread::Builder::new().spawn(move || dial(earlier, &membership, &hello, &sender))?;
+        let (hosts, hello, sender) = (hosts.clone(), hello.clone(), sender.clone());
+        thread::Builder::new().spawn(move || dial(earlier, &hosts, &hello, &sender))?;
     }
     listener.set_nonblocking(true)?;
     let streams = (0..processes).map(|_| Err("timed out".to_owned())).collect();
-    let mut peers = Peers { membership, hello, streams, mismatch: None };
+    let mut peers = Peers { hosts, hello, streams, mismatch: None };
     let (begun, mut is_reported) = (Instant::now(), false);
     while peers.missing().next().is_some()
-        && begun.elapsed() < membership.timeout
+        && begun.elapsed() < hosts.timeout
         && peers.mismatch.as_ref().is_none_or(|(_, since)| since.elapsed() < LINGER)
     {
         accept(listener, &peers.hello, &sender)?;

@@ -16,7 +16,7 @@ mod handshake;
 #[cfg(test)]
 mod tests;
 
-pub use handshake::{ConnectError, Job, Membership, listen};
+pub use handshake::{ConnectError, Hosts, Job, listen};
 
 use quorate_search::on_disk::Workers;
 use std::net::TcpListener;
@@ -29,10 +29,10 @@ use std::net::TcpListener;
 /// A process does not answer in time, or has another [`Job`].
 pub fn connect(
     listener: &TcpListener,
-    membership: &Membership,
+    hosts: &Hosts,
     job: &Job,
     waiting: &mut dyn FnMut(usize),
 ) -> Result<Workers, ConnectError> {
-    let streams = handshake::meet(listener, membership, job, waiting)?;
-    Ok(dataflow::workers(streams, membership, job.threads)?)
+    let streams = handshake::meet(listener, hosts, job, waiting)?;
+    Ok(dataflow::workers(streams, hosts, job.threads)?)
 }

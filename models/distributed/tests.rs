@@ -1,7 +1,7 @@
 //! Connects threads over loopback, as if they were processes.
 
 use crate::dataflow::ROUND_BYTES;
-use crate::{ConnectError, Job, Membership, connect, listen};
+use crate::{ConnectError, Hosts, Job, connect, listen};
 use quorate_search::on_disk::{ErrorKind, Workers};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
@@ -37,7 +37,7 @@ fn connect_all(jobs: &[Job]) -> Vec<Result<Workers, ConnectError>> {
     foreign.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n").expect("the port is open");
     in_parallel(listeners, |process, listener| {
         let (addresses, timeout) = (addresses.clone(), Duration::from_secs(60));
-        connect(&listener, &Membership { addresses, process, timeout }, &jobs[process], &mut drop)
+        connect(&listener, &Hosts { addresses, process, timeout }, &jobs[process], &mut drop)
     })
 }
 
@@ -85,7 +85,7 @@ fn every_process_names_a_mismatch() {
 fn silent_processes_are_named() {
     let (listeners, addresses) = ports(3);
     let expected = [0, 2].map(|it| format!("process {it} at {}: timed out", addresses[it]));
-    let membership = Membership { addresses, process: 1, timeout: Duration::from_millis(100) };
-    let error = connect(&listeners[1], &membership, &job(), &mut drop).err().expect("no answer");
+    let hosts = Hosts { addresses, process: 1, timeout: Duration::from_millis(100) };
+    let error = connect(&listeners[1], &hosts, &job(), &mut drop).err().expect("no answer");
     assert_eq!(error.to_string(), format!("no answer from {}", expected.join(", ")));
 }

@@ -5,20 +5,16 @@
 //! hashes. Most names are below 128, and take one byte in a path.
 
 use super::part_tables::PartTables;
-use super::state::{FastAction, FastState};
+use super::state::{FastAction, FastState, is_delivery};
 use quorate_cluster::ActionKind;
 use smallvec::SmallVec;
 
 const KINDS: u32 = ActionKind::COUNT as u32;
 
-const fn has_message(kind: ActionKind) -> bool {
-    matches!(kind, ActionKind::Deliver | ActionKind::Duplicate)
-}
-
 /// Returns the name of an action in a state.
 pub(super) fn name(parts: &PartTables, state: &FastState, action: FastAction) -> u32 {
     let FastAction { kind, place, argument } = action;
-    let number = if has_message(kind) {
+    let number = if is_delivery(kind) {
         let own = parts.message_hash(argument as u16);
         state.messages.iter().filter(|other| parts.message_hash(**other) < own).count() as u32
     } else {
@@ -30,7 +26,7 @@ pub(super) fn name(parts: &PartTables, state: &FastState, action: FastAction) ->
 /// Returns the action with a name in a state.
 pub(super) fn action(parts: &PartTables, state: &FastState, name: u32) -> Option<FastAction> {
     let (kind, number) = (ActionKind::all().nth((name % KINDS) as usize)?, name / KINDS);
-    if !has_message(kind) {
+    if !is_delivery(kind) {
         let servers = u32::from(state.server_count);
         return Some(FastAction {
             kind,

@@ -45,7 +45,7 @@
 
 use super::lossy_cache::{Question, RecentAnswers};
 use super::remembered_steps::Step;
-use super::state::{FastAction, FastState, MAX_SERVERS};
+use super::state::{FastAction, FastState, MAX_SERVERS, is_delivery};
 use super::steps::Steps;
 use quorate_cluster::ActionKind;
 use std::collections::BTreeMap;
@@ -161,7 +161,6 @@ impl TwoSteps {
 /// it.
 pub(super) fn can_exchange(last: &Step<'_>, next: &Step<'_>) -> bool {
     let both = |holds: fn(ActionKind) -> bool| holds(last.action.kind) && holds(next.action.kind);
-    let is_delivery = |kind| matches!(kind, ActionKind::Deliver | ActionKind::Duplicate);
     if last.action.kind == ActionKind::Duplicate && may_remove_message(last, next) {
         return false;
     }

@@ -25,6 +25,11 @@ pub struct FastAction {
     pub(super) argument: u32,
 }
 
+/// Returns whether a message arrives in actions of this kind. Their argument is its number.
+pub(super) const fn is_delivery(kind: ActionKind) -> bool {
+    matches!(kind, ActionKind::Deliver | ActionKind::Duplicate)
+}
+
 /// A state of the fast model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FastState {

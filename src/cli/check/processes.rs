@@ -9,7 +9,7 @@ use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{note, print};
 use crate::cli::values::is_destination;
-use quorate_distributed::{ConnectError, Job, Membership, listen};
+use quorate_distributed::{ConnectError, Hosts, Job, listen};
 use quorate_models::on_disk::Workers;
 use std::io::{self, BufRead, BufReader};
 use std::net::TcpListener;
@@ -27,22 +27,22 @@ pub(super) fn connect(
     children: &mut Vec<Child>,
 ) -> Result<Workers, Failure> {
     let timeout = arguments.connect_timeout;
-    let mut membership = Membership { addresses: Vec::new(), process: 0, timeout };
+    let mut hosts = Hosts { addresses: Vec::new(), process: 0, timeout };
     let listener = match (&arguments.hosts, arguments.process) {
         (Some(file), Some(process)) => {
-            (membership.addresses, membership.process) = (read_hosts(file)?, process);
-            listen_as_host(&membership, line)?
+            (hosts.addresses, hosts.process) = (read_hosts(file)?, process);
+            listen_as_host(&hosts, line)?
         }
-        _ => start_locally(arguments.local_processes(), line, &mut membership, children)?,
+        _ => start_locally(arguments.local_processes(), line, &mut hosts, children)?,
     };
     let Subject { model, build } = subject.clone();
     let job = Job { build, model, threads: arguments.threads() };
     let waiting = &mut |process: usize| {
         if arguments.hosts.is_some() {
-            note(&format!("waiting for process {process} at {}", membership.addresses[process]));
+            note(&format!("waiting for process {process} at {}", hosts.addresses[process]));
         }
     };
-    quorate_distributed::connect(&listener, &membership, &job, waiting).map_err(|error| {
+    quorate_distributed::connect(&listener, &hosts, &job, waiting).map_err(|error| {
         children.iter_mut().for_each(|child| drop(child.kill()));
         let remedy = "start all processes, check their addresses, or raise --connect-timeout";
         match error {
@@ -83,8 +83,8 @@ fn read_hosts(file: &Path) -> Result<Vec<String>, Failure> {
     Ok(addresses)
 }
 
-fn listen_as_host(membership: &Membership, line: &CommandLine) -> Result<TcpListener, Failure> {
-    let Membership { addresses, process, .. } = membership;
+fn listen_as_host(hosts: &Hosts, line: &CommandLine) -> Result<TcpListener, Failure> {
+    let Hosts { addresses, process, .. } = hosts;
     let address = addresses.get(*process).ok_or_else(|| {
         let (last, first) = (addresses.len() - 1, line.with("--process", "0"));
         Failure::usage(format_args!("--process: {process}; expected 0 to {last}; try {first}"))
@@ -95,17 +95,17 @@ fn listen_as_host(membership: &Membership, line: &CommandLine) -> Result<TcpList
     })
 }
 
-/// Opens a free port, and fills in the membership. Process 0 also starts the others.
+/// Opens a free port, and fills in the hosts. Process 0 also starts the others.
 fn start_locally(
     count: usize,
     line: &CommandLine,
-    membership: &mut Membership,
+    hosts: &mut Hosts,
     children: &mut Vec<Child>,
 ) -> Result<TcpListener, Failure> {
     let failed = |error| Failure::new(Exit::Unavailable, format_args!("--processes: {error}"));
     let listener = listen("127.0.0.1:0").map_err(failed)?;
     let own = listener.local_addr().map_err(failed)?.to_string();
-    let Membership { addresses, process, .. } = membership;
+    let Hosts { addresses, process, .. } = hosts;
     addresses.extend(std::env::var(EARLIER).unwrap_or_default().split_whitespace().map(Into::into));
     *process = addresses.len();
     addresses.push(own.clone());
