@@ -130,9 +130,21 @@ pub trait Files: Clone + Send + Sync + 'static {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct RealFiles;
 
+/// The lock on a file of the operating system.
+#[derive(Debug)]
+pub struct RealLock(File);
+
+impl Drop for RealLock {
+    fn drop(&mut self) {
+        // Closing is not enough: a process that another thread starts shares the open file, and so
+        // its lock, for a moment. After an error, the lock ends when both have closed the file.
+        let _ = self.0.unlock();
+    }
+}
+
 impl Files for RealFiles {
     type File = File;
-    type Lock = File;
+    type Lock = RealLock;
 
     fn create_directory(&self, path: &Path) -> io::Result<()> {
         match DirBuilder::new().mode(0o700).create(path) {
@@ -205,12 +217,12 @@ impl Files for RealFiles {
         File::open(path)?.sync_all()
     }
 
-    fn lock(&self, path: &Path) -> io::Result<Option<File>> {
+    fn lock(&self, path: &Path) -> io::Result<Option<RealLock>> {
         let options =
             OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path);
         let file = options?;
         match file.try_lock() {
-            Ok(()) => Ok(Some(file)),
+            Ok(()) => Ok(Some(RealLock(file))),
             Err(TryLockError::WouldBlock) => Ok(None),
             Err(TryLockError::Error(error)) => Err(error),
         }

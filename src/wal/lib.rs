@@ -55,7 +55,7 @@ pub mod testing;
 mod wal;
 
 pub use error::WalError;
-pub use files::{Aside, Files, RealFiles};
+pub use files::{Aside, Files, RealFiles, RealLock};
 pub use identity::Owner;
 pub use inspect::{Verdict, inspect};
 pub use options::Options;

@@ -132,6 +132,20 @@ fn second_process_cannot_open_the_log() {
     fs::remove_dir_all(parent).expect("remove");
 }
 
+/// A new process shares all open files of its parent until its program starts.
+#[test]
+fn closed_log_can_be_opened_while_another_thread_starts_programs() {
+    let parent = create("children");
+    init(&parent).expect("init in an existing directory");
+    let start = |_| drop(std::process::Command::new("true").status().expect("`true` exists"));
+    let starter = std::thread::spawn(move || (0..300).for_each(start));
+    while !starter.is_finished() {
+        open(&parent).expect("the log is closed");
+    }
+    starter.join().expect("no panic");
+    fs::remove_dir_all(parent).expect("remove");
+}
+
 #[test]
 fn errors_of_the_operating_system_name_the_path() {
     let parent = create("refused");
