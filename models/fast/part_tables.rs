@@ -2,7 +2,7 @@
 
 use super::interner::Interner;
 use super::parts::{Ghost, Part};
-use super::remembered_steps::{MAX_MESSAGES, StepSlots};
+use super::remembered_steps::{MAX_MESSAGES, StepResult, StepSlots};
 use super::state::{FastAction, FastState, Keys, LastStep, MAX_SERVERS, PackedBudgetUse};
 use super::summary::{MessageSummary, ServerSummary, place_of};
 use super::symmetry::{HashedPart, RenamedHashes, Symmetry, nameless_hash};
@@ -226,9 +226,19 @@ impl PartTables {
         }
     }
 
-    /// Returns the rank of an action of a server. It does not depend on the names of servers, so it
+    /// Returns the rank of a step, for `skipped_steps`. It consists of the role, whether the server
+    /// changes, how few messages it sends, and a hash, in this order of weight.
+    pub(super) fn rank(&self, action: FastAction, result: &StepResult) -> u16 {
+        let role = self.server(result.before).summary.role as u16;
+        let changes = u16::from(result.server != result.before);
+        let fewer_sends = 3 - result.sends.len().min(3) as u16;
+        let hash = (self.step_hash(result.before, action) >> (u64::BITS - 11)) as u16;
+        role << 14 | changes << 13 | fewer_sends << 11 | hash
+    }
+
+    /// Returns a hash of an action of a server. It does not depend on the names of servers, so it
     /// ignores arguments that are names.
-    pub(super) fn rank(&self, server: u32, action: FastAction) -> u16 {
+    fn step_hash(&self, server: u32, action: FastAction) -> u64 {
         let argument = match action.kind {
             ActionKind::Deliver | ActionKind::Duplicate => {
                 nameless_hash(&self.message(action.argument).keys)
@@ -240,7 +250,7 @@ impl PartTables {
         let kind =
             if action.kind == ActionKind::Duplicate { ActionKind::Deliver } else { action.kind };
         let input = mix(argument).wrapping_add(kind as u64);
-        (mix(input ^ nameless_hash(&self.server(server).keys)) >> 48) as u16
+        mix(input ^ nameless_hash(&self.server(server).keys))
     }
 
     /// Returns the configurations that operators request from a server with this number.

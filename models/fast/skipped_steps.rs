@@ -16,7 +16,10 @@
 //! - *x* then leads from *r* to *v* as well, and
 //! - *x* in *r* has a higher rank than *a* in *u*.
 //!
-//! The rank of a step is a number that depends on its server and its input, but not on names.
+//! The rank of a step is a number that depends on its server and its input, but not on names. Any
+//! such number is correct, but it decides how many steps are skipped. The filter looks back one
+//! step, so successive steps of one server should have similar ranks. Therefore the role of the
+//! server has the most weight.
 //!
 //! # Every state is still reached, on a shortest path
 //! Let *v* be a state at distance *d* + 1 from the initial state. Of all steps that lead to *v*

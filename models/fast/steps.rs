@@ -145,7 +145,7 @@ impl Steps {
         let before = state.servers[place];
         let mut result = StepResult {
             before,
-            rank: self.parts.rank(before, action),
+            rank: 0,
             server: before,
             sends: SmallVec::new(),
             reads_ghost: false,
@@ -168,6 +168,7 @@ impl Steps {
         if let Some(last) = performed.last() {
             result.server = self.parts.add_server(last.after.servers[place].clone());
         }
+        result.rank = self.parts.rank(action, &result);
         let [old, new] = [before, result.server].map(|server| self.parts.server(server).summary);
         let every_reply_counts = self.bounds.every_reply_counts();
         result.affects_dead_messages = [true, false]

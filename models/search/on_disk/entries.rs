@@ -52,6 +52,13 @@ pub(super) fn sort_distinct(entries: &mut Vec<Entry>) {
     entries.dedup_by_key(|entry| entry.key());
 }
 
+/// Does the same as [`sort_distinct`], for entries that consist of a few sorted lists. The stable
+/// sort finds these lists and merges them.
+pub(super) fn merge_distinct(entries: &mut Vec<Entry>) {
+    entries.sort();
+    entries.dedup_by_key(|entry| entry.key());
+}
+
 /// A list of bits.
 pub(super) struct Bits(pub(super) Vec<u8>);
 

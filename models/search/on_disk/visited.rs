@@ -5,7 +5,7 @@
 //! excludes the others, and a sorted run reads this bitmap from its beginning to its end.
 
 use super::blocks::BlockFile;
-use super::entries::{Bits, Entry, decode, sort_distinct};
+use super::entries::{Bits, Entry, decode, merge_distinct};
 use super::error::Error;
 use crate::Fingerprint;
 
@@ -28,7 +28,7 @@ pub(super) fn insert(
         let start = starts[starts.len() - 1];
         starts.push(start + decode(&list, 8 * start, entries).div_ceil(8));
     }
-    sort_distinct(entries);
+    merge_distinct(entries);
     let known = find(runs, entries)?;
     let mut new = Bits::zeros(8 * starts[starts.len() - 1]);
     let mut block = Vec::with_capacity(BLOCK);
