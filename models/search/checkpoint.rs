@@ -15,7 +15,6 @@ use crate::fingerprints::{Fingerprint, Fingerprints};
 use crate::sync::{Mutex, MutexGuard, ignore_poison};
 use core::fmt;
 use serde::{Deserialize, Serialize};
-use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
@@ -27,7 +26,7 @@ pub struct Checkpoint {
     folder: PathBuf,
     /// The subject of the search, and its program.
     subject: String,
-    visited: File,
+    visited: checkpoint_file::Locked,
     /// The fingerprints in the file, or the error that ended it.
     written: Mutex<io::Result<Sum>>,
     /// The state from which this search goes on.
@@ -103,12 +102,12 @@ impl Checkpoint {
         let last = last.map(|(saved, notes)| Saved { notes, ..saved });
         let count = last.as_ref().map_or(0, |last| last.visited.count);
         let length = count * Fingerprint::BYTES as u64;
-        let actual = checkpoint.visited.metadata().map_err(failed(&path))?.len();
+        let actual = checkpoint.visited.file.metadata().map_err(failed(&path))?.len();
         if actual < length {
             return Err(CheckpointError::Damaged(path));
         }
         // The rest was found after the checkpoint, and will be found again.
-        checkpoint.visited.set_len(length).map_err(failed(&path))?;
+        checkpoint.visited.file.set_len(length).map_err(failed(&path))?;
         if let Some(last) = last {
             let visited = checkpoint.read_visited(&last)?;
             checkpoint.written = Mutex::new(Ok(last.visited));
@@ -126,7 +125,7 @@ impl Checkpoint {
     /// Reads the visited states of a checkpoint.
     fn read_visited(&self, last: &Saved) -> Result<Fingerprints, CheckpointError> {
         let path = self.folder.join("visited");
-        let mut file = BufReader::with_capacity(PIECE * Fingerprint::BYTES, &self.visited);
+        let mut file = BufReader::with_capacity(PIECE * Fingerprint::BYTES, &self.visited.file);
         let (mut piece, mut read) = (Vec::with_capacity(PIECE), Sum::default());
         let visited = Fingerprints::new();
         for number in 1..=last.visited.count {
@@ -160,7 +159,7 @@ impl Checkpoint {
         let mut written = self.written();
         if let Ok(sum) = &mut *written {
             sum.add(visited);
-            if let Err(error) = (&self.visited).write_all(&bytes) {
+            if let Err(error) = (&self.visited.file).write_all(&bytes) {
                 *written = Err(error);
             }
         }
@@ -180,7 +179,7 @@ impl Checkpoint {
 
     /// Makes a checkpoint durable.
     pub(crate) fn save(&self, saved: &Saved) -> io::Result<()> {
-        self.visited.sync_data()?;
+        self.visited.file.sync_data()?;
         checkpoint_file::write(&self.folder, "pending", &self.subject, saved, &saved.notes)
     }
 

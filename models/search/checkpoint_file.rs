@@ -61,15 +61,28 @@ impl fmt::Display for CheckpointError {
 
 impl std::error::Error for CheckpointError {}
 
-/// Opens a file that no other search can open at the same time. Creates it and its folder.
-pub(crate) fn lock(folder: &Path, name: &str) -> Result<File, CheckpointError> {
+/// A file that no other search can open at the same time.
+#[derive(Debug)]
+pub(crate) struct Locked {
+    pub(crate) file: File,
+}
+
+impl Drop for Locked {
+    fn drop(&mut self) {
+        // Closing is not enough while a process that another thread starts shares the open file.
+        let _ = self.file.unlock();
+    }
+}
+
+/// Opens and locks a file. Creates it and its folder.
+pub(crate) fn lock(folder: &Path, name: &str) -> Result<Locked, CheckpointError> {
     fs::create_dir_all(folder).map_err(|error| CheckpointError::Io(folder.to_owned(), error))?;
     let failed = |error| CheckpointError::Io(folder.join(name), error);
     let mut options = OpenOptions::new();
     let file =
         options.read(true).write(true).create(true).open(folder.join(name)).map_err(failed)?;
     match file.try_lock() {
-        Ok(()) => Ok(file),
+        Ok(()) => Ok(Locked { file }),
         Err(TryLockError::WouldBlock) => Err(CheckpointError::InUse(folder.to_owned())),
         Err(TryLockError::Error(error)) => Err(failed(error)),
     }
@@ -129,4 +142,15 @@ pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
 
 fn one_line(subject: &str) -> String {
     subject.replace('\n', " ")
+}
+
+#[test]
+fn lock_ends_although_its_file_is_still_shared() {
+    let folder = std::env::temp_dir().join(format!("quorate-shared-lock-{}", std::process::id()));
+    let locked = lock(&folder, "lock").expect("a new file");
+    let _shared = locked.file.try_clone().expect("a free descriptor");
+    assert!(matches!(lock(&folder, "lock"), Err(CheckpointError::InUse(_))));
+    drop(locked);
+    lock(&folder, "lock").expect("the lock has ended");
+    fs::remove_dir_all(folder).expect("the folder exists");
 }

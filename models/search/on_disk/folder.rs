@@ -18,7 +18,7 @@ use super::exchange::Group;
 use super::status::Counts;
 use crate::checkpoint_file::{self, CheckpointError};
 use serde::{Deserialize, Serialize};
-use std::fs::{self, File};
+use std::fs;
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -158,7 +158,7 @@ struct Folder {
     path: PathBuf,
     /// The subject, with the numbers that determine the owners of fingerprints.
     subject: String,
-    _lock: File,
+    _lock: checkpoint_file::Locked,
 }
 
 impl Folder {
