@@ -33,8 +33,8 @@ impl Slots {
     }
 }
 
-/// A set of 64-bit hashes. It confuses two values with the same hash. This is as unlikely as two
-/// states with the same fingerprint.
+/// A set of 64-bit hashes. It confuses two values with the same hash. Among ten million distinct
+/// values, the odds of such a pair are 1 in 370,000.
 #[derive(Debug)]
 pub(super) struct RecentHashes(Slots);
 
@@ -117,8 +117,8 @@ impl Question {
         fits.then_some(Question(word))
     }
 
-    /// Returns a question about three numbers. It confuses two questions with the same hash. This
-    /// is as unlikely as two states with the same fingerprint.
+    /// Returns a question about three numbers. It confuses two questions with the same hash of
+    /// 62 bits. Among a million distinct questions, the odds of such a pair are 1 in 9 million.
     pub(super) fn about_numbers([first, second, third]: [u32; 3]) -> Question {
         let hash = mix(u64::from(first) << u32::BITS | u64::from(second)) ^ u64::from(third);
         Question(mix(hash) & !1 | 2)
