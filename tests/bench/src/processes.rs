@@ -57,8 +57,7 @@ fn compare(checker: &Checker) -> Result<Vec<Figure>, String> {
     let mut figures = vec![
         figure("speed, by two threads on disk", "x", Goal::at_least(0.8)),
         figure("speed, by two threads in memory", "x", Goal::at_least(0.8)),
-        // One fingerprint for each distinct state.
-        figure("sent for a distinct state", "B", Goal::at_most(10.0)),
+        figure("sent for a distinct state", "B", Goal::at_most(8.0)),
     ];
     for _ in 0..ROUNDS {
         let two = check(checker, "standard --processes 2 --threads 1")?;
