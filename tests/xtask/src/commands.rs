@@ -38,16 +38,19 @@ pub(crate) const LOOM: Line = Line {
 /// Runs a command line and counts its tests.
 pub(crate) fn run_line(step: &str, words: &[&str], environment: &[(&str, &str)]) -> Tally {
     let variables = environment.iter().map(|(name, value)| format!("{name}={value:?} "));
-    println!("== {step}: {}{}", variables.collect::<String>(), words.join(" "));
+    let name = format!("{step}: {}{}", variables.collect::<String>(), words.join(" "));
+    println!("== {name}");
     let mut counts = HarnessCounts::default();
-    let Some((program, arguments)) = words.split_first() else { return counts.finish(false) };
+    let Some((program, arguments)) = words.split_first() else {
+        return counts.finish(&name, false);
+    };
     let mut command = Command::new(program);
     command.args(arguments).envs(environment.iter().copied());
     let result = stream(&mut command, |line| counts.read(line));
     if let Err(error) = &result {
         println!("{program}: {error}");
     }
-    counts.finish(result.unwrap_or(false))
+    counts.finish(&name, result.unwrap_or(false))
 }
 
 /// Runs a command from the root of the workspace, as [`stream_in`] does.

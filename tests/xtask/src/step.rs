@@ -59,6 +59,9 @@ impl Step {
             }
             Work::Package => tally.add(package::run()),
         }
+        if tally.failed > 0 && tally.failures.is_empty() {
+            tally.failures.push(self.name.into());
+        }
         let verdict = match tally.exit_code() {
             0 => "passed",
             1 => "FAILED",

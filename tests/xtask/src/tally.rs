@@ -1,4 +1,11 @@
 //! Counts passed and failed tests, and steps that could not run.
+//!
+//! The summary repeats each failure, because a long run prints thousands of lines after it.
+
+use std::collections::VecDeque;
+
+/// The number of lines that the summary repeats for a failure.
+const EXCERPT_LINES: usize = 12;
 
 /// The exit code after a failure.
 const FAILED: u8 = 1;
@@ -11,6 +18,8 @@ pub(crate) struct Tally {
     pub(crate) passed: u64,
     pub(crate) failed: u64,
     pub(crate) not_run: Vec<NotRun>,
+    /// The names of failed tests, commands and steps, with the end of their output.
+    pub(crate) failures: Vec<String>,
 }
 
 /// A step or mutation that could not run.
@@ -33,15 +42,17 @@ impl Tally {
         self.passed += other.passed;
         self.failed += other.failed;
         self.not_run.extend(other.not_run);
+        self.failures.extend(other.failures);
     }
 
-    /// Returns the steps that could not run, and the counts on the last line.
+    /// Returns the failures, the steps that could not run, and the counts on the last line.
     pub(crate) fn summary(&self) -> String {
-        let mut lines: Vec<String> = self
+        let failures = self.failures.iter().map(|failure| format!("FAILED {failure}"));
+        let not_run = self
             .not_run
             .iter()
-            .map(|n| format!("NOT RUN {}: {}; to run it: {}", n.name, n.why, n.how))
-            .collect();
+            .map(|n| format!("NOT RUN {}: {}; to run it: {}", n.name, n.why, n.how));
+        let mut lines: Vec<String> = failures.chain(not_run).collect();
         lines.push(format!("{} passed, {} failed", self.passed, self.failed));
         lines.join("\n")
     }
@@ -59,29 +70,50 @@ impl Tally {
 /// Counts the tests of one command from the output of its test harnesses.
 #[derive(Default)]
 pub(crate) struct HarnessCounts {
-    passed: u64,
-    failed: u64,
+    tally: Tally,
+    /// The failed test whose output the harness is printing.
+    failed_test: Option<String>,
+    /// The last lines of this test, or of the command.
+    last_lines: VecDeque<String>,
 }
 
 impl HarnessCounts {
     /// Reads one line of output.
     pub(crate) fn read(&mut self, line: &str) {
-        if let Some((passed, failed)) = harness_counts(line) {
-            self.passed += passed;
-            self.failed += failed;
+        let next_test = line.strip_prefix("---- ").and_then(|it| it.strip_suffix(" stdout ----"));
+        if next_test.is_some() || line == "failures:" {
+            if let Some(name) = self.failed_test.take() {
+                self.add_failure(&name);
+            }
+            self.failed_test = next_test.map(String::from);
+            self.last_lines.clear();
+        } else if let Some((passed, failed)) = harness_counts(line) {
+            self.tally.add(Tally { passed, failed, ..Tally::default() });
+        } else if !line.is_empty() {
+            self.last_lines.push_back(format!("\n    {line}"));
+            if self.last_lines.len() > EXCERPT_LINES {
+                self.last_lines.pop_front();
+            }
         }
     }
 
-    /// Returns the results of the command. A failure outside the tests adds one failed test: a
+    fn add_failure(&mut self, name: &str) {
+        let excerpt: String = self.last_lines.drain(..).collect();
+        self.tally.failures.push(format!("{name}{excerpt}"));
+    }
+
+    /// Returns the results of a command. A failure outside the tests adds one failed test: a
     /// compiler error, for example, or a harness that was killed.
-    pub(crate) fn finish(self, succeeded: bool) -> Tally {
-        let mut tally = Tally { passed: self.passed, failed: self.failed, not_run: Vec::new() };
-        if !succeeded && self.failed == 0 {
-            tally.count(false);
-        } else if self.passed + self.failed == 0 {
-            tally.count(true);
+    pub(crate) fn finish(mut self, command: &str, succeeded: bool) -> Tally {
+        if !succeeded && self.tally.failed == 0 {
+            self.tally.count(false);
+        } else if self.tally.passed + self.tally.failed == 0 {
+            self.tally.count(true);
         }
-        tally
+        if self.tally.failed > 0 && self.tally.failures.is_empty() {
+            self.add_failure(command);
+        }
+        self.tally
     }
 }
 
@@ -96,7 +128,7 @@ fn harness_counts(line: &str) -> Option<(u64, u64)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{HarnessCounts, NotRun, Tally, harness_counts};
+    use super::{EXCERPT_LINES, HarnessCounts, NotRun, Tally, harness_counts};
 
     fn not_run() -> NotRun {
         NotRun { name: "lint".into(), why: "clippy is missing".into(), how: "install it".into() }
@@ -110,11 +142,33 @@ mod tests {
         assert_eq!(harness_counts("12 passed; 3 failed"), None);
     }
 
-    fn finished(lines: &[&str], succeeded: bool) -> (u64, u64) {
+    fn read(lines: &[&str], succeeded: bool) -> Tally {
         let mut counts = HarnessCounts::default();
         lines.iter().for_each(|line| counts.read(line));
-        let tally = counts.finish(succeeded);
+        counts.finish("command", succeeded)
+    }
+
+    fn finished(lines: &[&str], succeeded: bool) -> (u64, u64) {
+        let tally = read(lines, succeeded);
         (tally.passed, tally.failed)
+    }
+
+    #[test]
+    fn the_summary_repeats_the_output_of_failed_tests() {
+        let output = "test a ... FAILED\ntest b ... FAILED\n\nfailures:\n\n\
+                      ---- a stdout ----\n\nwhy a\n\n---- b stdout ----\nwhy b\n\n\
+                      failures:\n    a\n    b\n\ntest result: FAILED. 0 passed; 2 failed; x\n\
+                      test c ... ok\ntest result: ok. 1 passed; 0 failed; x";
+        let summary = read(&output.lines().collect::<Vec<_>>(), false).summary();
+        assert_eq!(summary, "FAILED a\n    why a\nFAILED b\n    why b\n1 passed, 2 failed");
+    }
+
+    #[test]
+    fn the_summary_repeats_the_end_of_a_failed_command() {
+        let output = [&["early"; 50][..], &["late"; EXCERPT_LINES]].concat();
+        let excerpt = "\n    late".repeat(EXCERPT_LINES);
+        assert_eq!(read(&output, false).failures, [format!("command{excerpt}")]);
+        assert!(read(&output, true).failures.is_empty());
     }
 
     #[test]
@@ -141,7 +195,9 @@ mod tests {
 
     #[test]
     fn failures_determine_the_exit_code_before_missing_programs() {
-        let with = |passed, failed, not_run| Tally { passed, failed, not_run }.exit_code();
+        let with = |passed, failed, not_run| {
+            Tally { passed, failed, not_run, failures: vec![] }.exit_code()
+        };
         assert_eq!(with(4, 0, vec![]), 0);
         assert_eq!(with(4, 1, vec![]), 1);
         assert_eq!(with(4, 1, vec![not_run()]), 1);
@@ -151,8 +207,8 @@ mod tests {
 
     #[test]
     fn the_last_line_contains_only_the_counts() {
-        let mut tally = Tally { passed: 4, failed: 1, not_run: vec![not_run()] };
-        tally.add(Tally { passed: 2, failed: 0, not_run: vec![] });
+        let mut tally = Tally { passed: 4, failed: 1, not_run: vec![not_run()], failures: vec![] };
+        tally.add(Tally { passed: 2, ..Tally::default() });
         let expected = "NOT RUN lint: clippy is missing; to run it: install it\n6 passed, 1 failed";
         assert_eq!(tally.summary(), expected);
     }
