@@ -137,7 +137,7 @@ fn second_process_cannot_open_the_log() {
 fn closed_log_can_be_opened_while_another_thread_starts_programs() {
     let parent = create("children");
     init(&parent).expect("init in an existing directory");
-    let start = |_| drop(std::process::Command::new("true").status().expect("`true` exists"));
+    let start = |_| assert!(std::process::Command::new("true").status().is_ok());
     let starter = std::thread::spawn(move || (0..300).for_each(start));
     while !starter.is_finished() {
         open(&parent).expect("the log is closed");
