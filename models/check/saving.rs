@@ -32,10 +32,14 @@ impl Saver {
     }
 
     /// Makes a checkpoint. After an error, the search goes on without checkpoints.
-    pub(super) fn save<M: ProtocolModel>(&mut self, search: &Exploration<M>) {
+    pub(super) fn save(
+        &mut self,
+        search: &Exploration<impl ProtocolModel>,
+        on_pause: impl FnOnce(),
+    ) {
         if self.failed.is_none() {
             let begun = Instant::now();
-            self.failed = search.save().err().map(|error| error.kind());
+            self.failed = search.save(on_pause).err().map(|error| error.kind());
             self.next = Instant::now() + INTERVAL.max(SHARE * begun.elapsed());
         }
     }

@@ -260,11 +260,12 @@ impl<'a> Watcher<'a> {
             let needed = progress.memory.map(|used| used + checker.impending_growth());
             let reason =
                 interrupt.or(exceeded_limit(options, &Progress { memory: needed, ..progress }));
+            let stop = || reason.into_iter().for_each(|reason| options.stopper.stop(reason));
             // A stopped search skips states, which a later checkpoint would lose.
             if !options.stopper.is_stopped() && (reason.is_some() || self.saver.is_due()) {
-                self.saver.save(&checker);
+                self.saver.save(&checker, stop);
             }
-            reason.into_iter().for_each(|reason| options.stopper.stop(reason));
+            stop();
             thread::sleep(POLL_INTERVAL);
         }
         let panicked = threads.into_iter().map(JoinHandle::join).filter(Result::is_err).count();

@@ -32,17 +32,22 @@ impl<M: Resumable> Exploration<M> {
     }
 
     /// Makes a checkpoint of a search that began with [`Exploration::with_checkpoint`], unless it
-    /// has ended. All threads wait for a moment.
+    /// has ended. All threads wait for a moment, but not for the disk.
+    ///
+    /// `on_pause` runs before the threads go on. If it stops the model, the search visits no state
+    /// beyond the checkpoint.
     ///
     /// # Errors
     /// A file cannot be written. The last checkpoint is still valid.
-    pub fn save(&self) -> io::Result<()> {
+    pub fn save(&self, on_pause: impl FnOnce()) -> io::Result<()> {
         let Some((checkpoint, jobs)) = self.search.checkpoint.as_ref().zip(self.jobs.as_ref())
         else {
             return Ok(());
         };
         let saved = jobs.pause(|jobs| -> io::Result<Saved> {
-            Ok(Saved { visited: checkpoint.sum()?, ..self.search.save(jobs) })
+            let saved = Saved { visited: checkpoint.sum()?, ..self.search.save(jobs) };
+            on_pause();
+            Ok(saved)
         });
         match saved {
             Some(saved) => checkpoint.save(&saved?),

@@ -62,8 +62,11 @@ fn a_search_goes_on_after_its_process_was_killed() {
     let mut restored = Vec::new();
     for threads in [1, 2] {
         let whole = search(&slow(&graph), threads, &running);
+        while whole.unique_state_count() < 1_000 && !whole.is_done() {
+            sleep(Duration::from_millis(1));
+        }
         while !whole.is_done() {
-            whole.save().expect("the disk has space");
+            whole.save(|| ()).expect("the disk has space");
             if !running.join("pending").exists() {
                 break;
             }
@@ -86,10 +89,24 @@ fn a_search_goes_on_after_its_process_was_killed() {
 }
 
 #[test]
+fn no_state_is_visited_between_a_checkpoint_and_its_callback() {
+    let (path, graph) = (folder("paused"), random_graph(&mut fastrand::Rng::with_seed(5), 20_000));
+    let (running, mut visited) = (search(&slow(&graph), 2, &path), 0);
+    let count_later = || {
+        sleep(Duration::from_millis(500));
+        visited = running.unique_state_count() as u64;
+    };
+    running.save(count_later).expect("the disk has space");
+    drop(running.join());
+    assert_eq!(open(&path).visited(), visited);
+    fs::remove_dir_all(path).expect("it exists");
+}
+
+#[test]
 fn foreign_and_damaged_checkpoints_are_refused() {
     let (path, graph) = (folder("refused"), random_graph(&mut fastrand::Rng::with_seed(4), 20_000));
     let first = search(&slow(&graph), 1, &path);
-    first.save().expect("the disk has space");
+    first.save(|| ()).expect("the disk has space");
     assert!(matches!(Checkpoint::open(&path, "a graph"), Err(CheckpointError::InUse(_))));
     let kept = folder("kept");
     copy(&path, &kept);
