@@ -22,6 +22,8 @@ fn commands_of_the_guide_work() {
         false => word.into(),
     };
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guide");
+    // An interrupted run may have left the checkpoint of another build.
+    let _ = std::fs::remove_dir_all(&directory);
     std::fs::create_dir_all(&directory).expect("a folder for saved runs");
     let mut count = 0;
     for chapter in std::fs::read_dir(root.join("src/guide")).expect("the guide") {

@@ -5,6 +5,7 @@ use crate::{ConnectError, Hosts, Job, connect, listen};
 use quorate_search::on_disk::{ErrorKind, Workers};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
+use std::sync::Barrier;
 use std::thread;
 use std::time::Duration;
 
@@ -49,6 +50,7 @@ fn messages_of_any_length_reach_their_workers_until_a_process_ends() {
     };
     let processes = connect_all(&[job(), job(), job()]).into_iter();
     let connectors = processes.flat_map(|workers| workers.expect("equal jobs").connectors);
+    let survivors = Barrier::new(4);
     in_parallel(connectors.collect(), |own, connect| {
         let mut exchange = connect();
         for round in 0..20 {
@@ -58,7 +60,10 @@ fn messages_of_any_length_reach_their_workers_until_a_process_ends() {
         assert_eq!(exchange.sent_bytes() > ROUND_BYTES as u64 / 2, own >= 4);
         let _ = exchange.exchange(vec![Vec::new(); 6]);
         if own < 4 {
-            let error = exchange.exchange(vec![Vec::new(); 6]).expect_err("process 2 has ended");
+            let result = exchange.exchange(vec![Vec::new(); 6]);
+            // No other process ends before all have noticed the end of process 2.
+            survivors.wait();
+            let error = result.expect_err("process 2 has ended");
             assert_eq!((error.kind, error.process), (ErrorKind::Lost, Some(2)));
         }
     });

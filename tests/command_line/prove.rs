@@ -1,7 +1,6 @@
-use crate::session::{Run, Session, quorate};
+use crate::session::{Run, Session, quorate, signal};
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
-use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -13,9 +12,11 @@ fn programs(session: &Session, names: &[&str], script: &str) -> PathBuf {
     for name in names {
         let file = folder.join(name);
         let text = format!("#!/bin/sh\ncase \"$1\" in --version) exit 0;; esac\n{script}\n");
-        fs::write(&file, text).expect("the directory can be written");
-        fs::set_permissions(&file, fs::Permissions::from_mode(0o755))
-            .expect("the file was created");
+        // A file that is open for writing cannot run. The children of other tests would inherit
+        // such a file from this process for a moment, so a shell writes it.
+        let write = ["-c", "printf %s \"$0\" > \"$1\" && chmod +x \"$1\"", &text];
+        let status = Command::new("sh").args(write).arg(file).status();
+        assert!(status.expect("the system has a shell").success());
     }
     folder
 }
@@ -52,8 +53,9 @@ fn broken_solvers_prove_nothing() {
         ("exec >&-; exec /bin/sleep 1000", "no answer within 0.3 s"),
     ];
     for (script, expected) in scripts {
-        let line = "prove --query property --time-limit 0.3 --threads 4 --seeds 1";
-        let run = run_with_programs("prove_fakes", &["z3", "cvc5"], script, line);
+        let limit = if script.contains("sleep") { 0.3 } else { 60.0 };
+        let line = format!("prove --query property --time-limit {limit} --threads 4 --seeds 1");
+        let run = run_with_programs("prove_fakes", &["z3", "cvc5"], script, &line);
         assert_eq!(run.code, Some(2), "{script}: {}{}", run.stdout, run.stderr);
         assert!(
             run.stdout.contains("INCOMPLETE: 0 of 4 queries hold, 4 are open"),
@@ -194,8 +196,7 @@ fn interrupted_proof_is_incomplete() {
     let mut text = String::new();
     // The command handles signals before it prints the first line.
     stdout.read_line(&mut text).expect("the command prints its plan");
-    let kill = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-    assert!(kill.expect("the system has a command `kill`").success());
+    signal(&child, "-INT");
     stdout.read_to_string(&mut text).expect("the output is UTF-8");
     assert_eq!(child.wait().expect("the process ends").code(), Some(2), "{text}");
     assert!(

@@ -4,7 +4,7 @@ use serde_json::Value;
 use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::{Child, Command, Output};
 
 /// Several runs of the command in a new directory. Their output is one golden file.
 pub(crate) struct Session {
@@ -23,6 +23,12 @@ pub(crate) struct Run {
 /// Returns the command without arguments.
 pub(crate) fn quorate() -> Command {
     Command::new(env!("CARGO_BIN_EXE_quorate"))
+}
+
+/// Sends a signal such as `-INT` to a process.
+pub(crate) fn signal(child: &Child, name: &str) {
+    let kill = Command::new("kill").args([name, &child.id().to_string()]).status();
+    assert!(kill.expect("the system has a command `kill`").success());
 }
 
 impl Run {

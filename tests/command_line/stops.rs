@@ -1,4 +1,4 @@
-use crate::session::{Run, Session, quorate};
+use crate::session::{Run, Session, quorate, signal};
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
@@ -45,8 +45,7 @@ fn interrupts_end_a_search_as_incomplete() {
     let child = start_search(|_| ());
     sleep(Duration::from_millis(200));
     let interrupted = Instant::now();
-    let kill = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
-    assert!(kill.expect("the system has a command `kill`").success());
+    signal(&child, "-INT");
     let output = child.wait_with_output().expect("the process ends");
     assert!(interrupted.elapsed() < Duration::from_secs(30), "{:?}", interrupted.elapsed());
     must_be_incomplete(&Run::of(&output), "an interrupt");
@@ -134,11 +133,13 @@ fn a_killed_search_goes_on_with_its_checkpoint() {
         assert!(begun.elapsed() < Duration::from_secs(60), "timed out waiting for a checkpoint");
         sleep(Duration::from_millis(5));
     }
+    // The search must not end while the second one starts.
+    signal(&child, "-STOP");
     let in_use = session.run(search);
-    in_use.must_fail(73);
-    assert!(in_use.stderr.contains("another search uses this folder"), "{}", in_use.stderr);
     child.kill().expect("the process is running");
     child.wait().expect("the process was killed");
+    in_use.must_fail(73);
+    assert!(in_use.stderr.contains("another search uses this folder"), "{}", in_use.stderr);
     let other = session.run("check reads --max-log 3 --checkpoint kept");
     other.must_fail(73);
     assert!(other.stderr.contains("checkpoint of another search"), "{}", other.stderr);

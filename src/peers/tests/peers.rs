@@ -352,7 +352,7 @@ fn silent_peer_is_disconnected_and_an_idle_one_is_not() {
     let (one, two) = (listen(), listen());
     let hasty = |mut config: Config| {
         config.timings.keepalive = Duration::from_millis(20);
-        config.timings.silence = Duration::from_millis(400);
+        config.timings.silence = Duration::from_secs(2);
         config
     };
     let first = Server::start(hasty(config(1, &[(2, &address_of(&two)), (3, "127.0.0.1:1")])), one);
@@ -360,7 +360,7 @@ fn silent_peer_is_disconnected_and_an_idle_one_is_not() {
     first.wait_for_line("accepted n2");
     let silent = connect_as(identity(3), &first, 1);
     assert_eq!(read_to_end(silent), "");
-    first.wait_for_line("the connection from n3 ended: silent for 400ms");
+    first.wait_for_line("the connection from n3 ended: silent for 2s");
     // For the same time, the idle peer has sent only keepalives.
     let has_ended =
         |event: &quorate_peers::network::Event| event.to_string().contains("from n2 ended");

@@ -25,10 +25,10 @@ fn keys_expire_on_all_servers_without_further_commands() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let mut connection = cluster.connect((leader + 1) % 3);
-    assert_eq!(connection.ask("SET lasting v"), Value::OK);
+    assert_eq!(connection.ask("SET lasting v PX 600000"), Value::OK);
+    let left = connection.ask("PTTL lasting");
+    assert!(matches!(left, Value::Integer(500_000..=600_000)), "{left:?}");
     assert_eq!(connection.ask("SET k v PX 300"), Value::OK);
-    let left = connection.ask("PTTL k");
-    assert!(matches!(left, Value::Integer(0..=300)), "{left:?}");
     wait_until("the key is gone", || connection.ask("GET k") == Value::Null);
     for place in 0..3 {
         let mut connection = cluster.connect(place);
@@ -66,7 +66,7 @@ fn keys_expire_after_the_end_of_their_leader() {
     let mut cluster = Cluster::start(3);
     let leader = cluster.leader();
     let mut connection = cluster.connect(leader);
-    assert_eq!(connection.ask("SET lock one NX PX 1000"), Value::OK);
+    assert_eq!(connection.ask("SET lock one NX PX 3000"), Value::OK);
     assert_eq!(connection.ask("SET lock two NX PX 1000"), Value::Null);
     assert_eq!(connection.ask("DELEX lock IFEQ two"), Value::Integer(0));
     cluster.stop_server(leader);

@@ -72,7 +72,9 @@ impl Cluster {
         let others = others.map(|((address, _), other)| (*other, address.to_string())).collect();
         let voters = Configuration::new(ids.iter().copied().collect()).expect("few enough");
         let mut config = Config::new(id, voters);
-        config.timing.request_timeout = Duration::from_secs(3);
+        // A busy machine must not cause an election.
+        config.timing.election_min = Duration::from_millis(600);
+        config.timing.election_max = Duration::from_millis(1200);
         let mesh = quorate_peers::Config::new(identity(&ids, id, incarnation), others);
         let mesh = MeshThread::new(mesh, for_peers).expect("the configuration is valid");
         let disk = &self.disks[place];
