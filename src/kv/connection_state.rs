@@ -126,6 +126,11 @@ impl ConnectionState {
         }
     }
 
+    /// Returns the address of the client.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
     /// Returns the protocol version for the reply to the last parsed request.
     pub fn protocol(&self) -> Protocol {
         self.protocol

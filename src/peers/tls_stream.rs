@@ -31,6 +31,8 @@ pub struct MaybeTlsStream {
     has_more: bool,
     /// Whether reads and writes wait for the other side.
     is_blocking: bool,
+    /// The time at which a read ends, even if the parts of a record keep arriving.
+    until: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -80,7 +82,14 @@ impl MaybeTlsStream {
     }
 
     fn new(tcp: TcpStream, layer: Layer) -> MaybeTlsStream {
-        MaybeTlsStream { tcp, layer, encrypted: 0, has_more: false, is_blocking: false }
+        MaybeTlsStream {
+            tcp,
+            layer,
+            encrypted: 0,
+            has_more: false,
+            is_blocking: false,
+            until: None,
+        }
     }
 
     /// Returns the connection, for a poll.
@@ -93,7 +102,7 @@ impl MaybeTlsStream {
     /// # Errors
     /// The system refuses, because the connection is closed.
     pub fn block(&mut self, limit: Duration) -> io::Result<()> {
-        self.is_blocking = true;
+        (self.is_blocking, self.until) = (true, None);
         let socket = SockRef::from(&self.tcp);
         socket.set_read_timeout(Some(limit))?;
         socket.set_write_timeout(Some(limit))?;
@@ -105,7 +114,9 @@ impl MaybeTlsStream {
     /// # Errors
     /// The system refuses, because the connection is closed.
     pub fn block_until(&mut self, until: Instant) -> io::Result<()> {
-        self.block(left(until))
+        self.block(left(until))?;
+        self.until = Some(until);
+        Ok(())
     }
 
     /// Makes reads and writes return at once.
@@ -113,7 +124,7 @@ impl MaybeTlsStream {
     /// # Errors
     /// The system refuses, because the connection is closed.
     pub fn unblock(&mut self) -> io::Result<()> {
-        self.is_blocking = false;
+        (self.is_blocking, self.until) = (false, None);
         SockRef::from(&self.tcp).set_nonblocking(true)
     }
 
@@ -136,6 +147,13 @@ impl MaybeTlsStream {
     /// Receives bytes once, and answers a handshake. Returns the number of encrypted bytes.
     fn receive(&mut self) -> io::Result<usize> {
         let Layer::Tls(tls) = &mut self.layer else { return Ok(0) };
+        if let Some(until) = self.until {
+            if Instant::now() >= until {
+                // A socket reports its timeout in the same way.
+                return Err(ErrorKind::WouldBlock.into());
+            }
+            SockRef::from(&self.tcp).set_read_timeout(Some(left(until)))?;
+        }
         let mut source = Source { tcp: &mut self.tcp, is_drained: true };
         let read = tls.read_tls(&mut source);
         self.has_more = !source.is_drained;

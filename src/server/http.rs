@@ -22,6 +22,7 @@ mod response;
 
 use crate::clients::ClientSettings;
 use crate::metrics::Watcher;
+use crate::strangers::{Port, Strangers};
 use crate::users::Users;
 use exchange::Exchange;
 use quorate_peers::certificates::Certificates;
@@ -30,7 +31,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The maximum number of connections.
 const MAX_CONNECTIONS: usize = 32;
@@ -43,6 +44,8 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The stack size of a connection's thread, in bytes.
 const STACK_SIZE: usize = 256 * 1024;
 
+const TOO_MANY: &str = "too many connections are open";
+
 /// The HTTP port. Dropping it closes the port.
 pub struct Http {
     state: Arc<State>,
@@ -53,6 +56,7 @@ pub struct Http {
 struct State {
     users: Users,
     certificates: Certificates,
+    strangers: Strangers,
     /// Set once the server has started.
     watcher: OnceLock<Watcher>,
     open: Mutex<Open>,
@@ -77,9 +81,9 @@ impl Http {
     /// The listener has no address, or the system has no thread left.
     pub fn start(listener: TcpListener, clients: &ClientSettings) -> io::Result<Http> {
         let address = listener.local_addr()?;
-        let (users, certificates) = (clients.users.clone(), clients.certificates.clone());
+        let ClientSettings { users, certificates, strangers, .. } = clients.clone();
         let (watcher, open) = (OnceLock::new(), Mutex::default());
-        let state = Arc::new(State { users, certificates, watcher, open });
+        let state = Arc::new(State { users, certificates, strangers, watcher, open });
         let listening = Arc::clone(&state);
         let thread = thread::Builder::new().name("http-listener".into());
         let thread = thread.spawn(move || listening.listen(&listener))?;
@@ -137,7 +141,12 @@ impl State {
     fn begin(self: &Arc<State>, stream: TcpStream, address: SocketAddr) -> Option<JoinHandle<()>> {
         let second = stream.try_clone().ok()?;
         let mut open = self.lock();
-        if open.is_stopping || open.running >= MAX_CONNECTIONS + MAX_ENDING {
+        if open.is_stopping {
+            return None;
+        }
+        if open.running >= MAX_CONNECTIONS + MAX_ENDING {
+            drop(open);
+            self.strangers.on_refused(Port::Http, address, TOO_MANY, Instant::now());
             return None;
         }
         if open.connections.len() >= MAX_CONNECTIONS
@@ -158,6 +167,10 @@ impl State {
             let stream = state.certificates.accept_client(tcp, address);
             let mut exchange = Exchange::new((stream, address), &state.users, TIME_LIMIT);
             let _ = exchange.answer(state.watcher.get());
+            let is_displaced = !state.lock().connections.contains_key(&number);
+            if let Some(why) = is_displaced.then_some(TOO_MANY).or(exchange.refusal.as_deref()) {
+                state.strangers.on_refused(Port::Http, address, why, Instant::now());
+            }
         };
         let thread = thread::Builder::new().name("http".into()).stack_size(STACK_SIZE).spawn(work);
         if thread.is_err() {

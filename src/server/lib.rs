@@ -9,7 +9,7 @@
 //! 3. `clients`: the connections of clients, and the threads that serve them.
 //! 4. `operator`, `member_list`: changes of the servers and of the leader.
 //! 5. `latest_state`: the data of a backup.
-//! 6. [`Users`]: the passwords and rights of clients and operators.
+//! 6. [`Users`]: the passwords and rights of clients and operators. [`Strangers`]: the refusals.
 //! 7. [`Report`]: the metrics of a server. [`http`]: the port on which operators see them.
 //! 8. [`simulation`]: a server without threads.
 
@@ -23,6 +23,7 @@ mod operator;
 mod rate_limit;
 pub mod simulation;
 mod state_machine;
+mod strangers;
 mod users;
 
 pub use clients::ClientSettings;
@@ -30,4 +31,5 @@ pub use kv_server::{Environment, KvServer, StartError};
 pub use metrics::{ClientMetrics, Report, Watcher};
 pub use rate_limit::RateLimit;
 pub use state_machine::{LogCommand, Machine, SharedStore};
+pub use strangers::{Port, Strangers};
 pub use users::Users;

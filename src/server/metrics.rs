@@ -1,6 +1,7 @@
 //! The metrics of a server, collected from all its parts.
 
 use crate::clients::{ClientRegistry, unix_time};
+use crate::strangers::Port;
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{Limits, QueueLengths, Status};
 use std::sync::Arc;
@@ -41,6 +42,8 @@ pub struct ClientMetrics {
     pub timed_out: u64,
     /// Logins refused because of a wrong name or password, those over HTTP included.
     pub refused_logins: u64,
+    /// Connections of each port that ended because of a failed handshake, invalid input or a limit.
+    pub refused_connections: [(Port, u64); 3],
     /// Requests forwarded to a leader, retries included.
     pub forwarded: u64,
     /// Requests executed for clients of other servers.
@@ -71,6 +74,7 @@ impl Watcher {
                 refused: read(&registry.counters.refused),
                 timed_out: read(&registry.counters.timed_out),
                 refused_logins: registry.settings().users.refused(),
+                refused_connections: registry.settings().strangers.refused(),
                 forwarded: server.links.sent(),
                 executed_for_peers: server.links.executed(),
             },

@@ -1,7 +1,8 @@
 //! Certificates and users, as clients, operators and strangers see them.
 
 use crate::commands::run;
-use crate::processes::{Cluster, quorate, wait_until};
+use crate::observe::http_port;
+use crate::processes::{Cluster, quorate, wait_for, wait_until};
 use crate::refusals::{assert_refused, serve};
 use quorate_kv::resp::Value;
 use std::fs;
@@ -101,23 +102,20 @@ fn cluster_with_certificates_serves_users_and_operators_only() {
     assert!(stderr.contains("NOAUTH"), "{stderr}");
 }
 
+/// Returns everything that a port answers.
+fn answer(port: u16, bytes: &[u8]) -> String {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("it listens");
+    stream.set_read_timeout(Some(Duration::from_secs(20))).expect("valid");
+    let mut answer = Vec::new();
+    // The connection may be reset.
+    let _ = stream.write_all(bytes).and_then(|()| stream.read_to_end(&mut answer));
+    String::from_utf8_lossy(&answer).into_owned()
+}
+
 #[test]
 fn strangers_learn_nothing() {
     let (cluster, _) = start("strangers", 1);
-    wait_until("the server runs", || cluster.lines(0).contains("serves clients"));
-    let http = cluster.lines(0);
-    let http = http.split("http on 127.0.0.1:").nth(1).and_then(|rest| rest.split(',').next());
-    let http: u16 = http.expect("a line with the ports").parse().expect("a port");
-    // Returns everything that a port answers.
-    let answer = |port: u16, bytes: &[u8]| {
-        let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("it listens");
-        stream.set_read_timeout(Some(Duration::from_secs(20))).expect("valid");
-        stream.write_all(bytes).expect("written");
-        let mut answer = Vec::new();
-        // The connection may be reset.
-        let _ = stream.read_to_end(&mut answer);
-        String::from_utf8_lossy(&answer).into_owned()
-    };
+    let http = http_port(&cluster, 0);
     let (peers, clients) = cluster.ports[0];
     let get = b"GET /status HTTP/1.1\r\nHost: a\r\n\r\n";
     let page = answer(http, get);
@@ -137,6 +135,64 @@ fn strangers_learn_nothing() {
 }
 
 #[test]
+fn each_port_counts_its_refusals_and_logs_few_of_them() {
+    let (cluster, _) = start("refusals", 1);
+    let (http, (peers, clients)) = (http_port(&cluster, 0), cluster.ports[0]);
+    let ports = [("peer", peers), ("client", clients), ("http", http)];
+    let begun = Instant::now();
+    for (_, port) in ports {
+        for _ in 0..20 {
+            answer(port, b"\x16\x03\x01\x00\x05hello");
+            answer(port, &[b'a'; 20_000]);
+        }
+    }
+    // The login is `reader:secret`.
+    let get =
+        b"GET /metrics HTTP/1.1\r\nHost: a\r\nAuthorization: Basic cmVhZGVyOnNlY3JldA==\r\n\r\n";
+    for (name, _) in ports {
+        let sample = format!("\nquorate_connections_refused_total{{port=\"{name}\"}} 40\n");
+        let line = format!("port=\"{name}\"");
+        wait_for(|| {
+            let page = answer(http, get);
+            let is_known = page.contains(&sample) && cluster.lines(0).contains(&line);
+            is_known.then_some(()).ok_or(format!("{sample} and {line}: {page}{}", cluster.lines(0)))
+        });
+        let lines = cluster.lines(0).matches(&line).count() as u64;
+        assert!(lines <= 1 + begun.elapsed().as_secs(), "{}", cluster.lines(0));
+    }
+}
+
+#[test]
+fn slow_handshakes_end_at_the_time_limit_of_the_http_port() {
+    let (cluster, _) = start("slow-handshake", 1);
+    let mut stream = TcpStream::connect(("127.0.0.1", http_port(&cluster, 0))).expect("it listens");
+    // This record has 16,000 bytes.
+    stream.write_all(b"\x16\x03\x01\x3e\x80").expect("written");
+    wait_until("the server ends the connection", || {
+        std::thread::sleep(Duration::from_millis(100));
+        stream.write_all(b"a").is_err()
+    });
+}
+
+#[test]
+fn a_waiting_founder_reads_its_corrected_certificates() {
+    let mut cluster = Cluster::prepare("corrected", 2, &[]);
+    // The first server begins with the files of another authority.
+    let own = cluster.directory.join("own");
+    fs::rename(certify(&cluster, 0..1), &own).expect("it exists");
+    let right = certify(&cluster, 0..2);
+    for (index, folder) in [own.join("n1"), right.join("n2")].iter().enumerate() {
+        let folder = folder.to_str().expect("valid UTF-8");
+        cluster.start_server(index, &["--init", "--credentials", folder]);
+    }
+    wait_until("n1 refuses n2", || cluster.lines(0).contains("invalid peer certificate"));
+    for name in ["ca.crt", "tls.crt", "tls.key"] {
+        fs::copy(right.join("n1").join(name), own.join("n1").join(name)).expect("it exists");
+    }
+    wait_until("the cluster starts", || cluster.lines(0).contains("serves clients"));
+}
+
+#[test]
 fn ports_for_other_machines_need_certificates_and_users() {
     let cluster = Cluster::prepare("exposed", 1, &[]);
     let (folder, data) = (certify(&cluster, 0..1).join("n1"), cluster.data(0));
@@ -153,4 +209,12 @@ fn ports_for_other_machines_need_certificates_and_users() {
     refused(&["--credentials", own], 66, &["users: line 1: the hash has not 64", "expected app"]);
     refused(&["--credentials", own, "--id", "2"], 66, &["tls.crt: it lacks the name n2.test."]);
     refused(&["--credentials", data], 66, &["ca.crt: No such file", "quorate help certificates"]);
+}
+
+#[test]
+fn an_unprotected_port_is_announced() {
+    let mut cluster = Cluster::prepare("insecure", 1, &[]);
+    cluster.start_server(0, &["--init", "--insecure", "--http-listen=0.0.0.0:0"]);
+    let warning = "--http-listen: --insecure lets strangers use 0.0.0.0:";
+    wait_until("the server warns", || cluster.lines(0).contains(warning));
 }

@@ -18,20 +18,21 @@ use credentials::Credentials;
 use file_limit::available_clients;
 use logging::LogFormat;
 use quorate_core::{Addresses, ServerId};
-use quorate_peers::certificates::Certificates;
 use quorate_peers::event_loop::FoundingError;
 use quorate_peers::mesh::MeshThread;
 use quorate_replica::membership::{self, MembershipError};
 use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
-use quorate_server::{Environment, KvServer, LogCommand, Machine};
+use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
 use quorate_wal::{Owner, RealFiles, Recovered, Wal, WalError};
 use settings::{Identity, Settings, even_number};
+use std::cell::RefCell;
 use std::ffi::OsString;
 use std::io;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::mpsc::Receiver;
+use std::time::Instant;
 
 /// Run one server of a cluster
 #[derive(Args, Clone, Debug)]
@@ -117,7 +118,8 @@ fn serve(arguments: &ServeArguments, identity: &Identity) -> Result<Exit, Failur
     let mut clients = settings.clients();
     clients.max_clients = available_clients(clients.max_clients);
     let owner = (identity.id, identity.cluster.as_str());
-    let credentials = Credentials::open(settings.credentials.as_ref(), arguments.insecure, owner)?;
+    let mut credentials =
+        Credentials::open(settings.credentials.as_ref(), arguments.insecure, owner)?;
     clients.certificates = credentials.certificates.clone();
     clients.users = credentials.users.clone();
     // Ports are opened before the disk is touched, because another process may use them.
@@ -140,8 +142,8 @@ fn serve(arguments: &ServeArguments, identity: &Identity) -> Result<Exit, Failur
     // The port for clients is closed while the cluster is founded. A command that waited there
     // could take effect long after its client has given up.
     let for_clients = recovered.is_started.then_some(ports.clients);
-    let connections = (ports.peers, &credentials.certificates, arguments.join.as_deref());
-    let mesh = enter(&mut wal, &recovered, described, connections, &stop)?;
+    let connections = (ports.peers, &clients, arguments.join.as_deref());
+    let mesh = enter(&mut wal, &recovered, described, connections, (&mut credentials, &stop))?;
     let Some(mesh) = mesh else { return Ok(Exit::Holds) };
     let founders = mesh.me().first_membership();
     runtime.founders = founders.map_err(|error| Failure::new(Exit::BadData, error))?;
@@ -157,8 +159,8 @@ fn serve(arguments: &ServeArguments, identity: &Identity) -> Result<Exit, Failur
     let clock = SystemClock::new();
     let (storage, recovered) = (wal, recovered.into());
     let environment = Environment { storage, recovered, clock, connect, incarnation, recorder };
-    let node =
-        KvServer::start(runtime, clients, for_clients, environment, monitor::connection_log());
+    let log = monitor::connection_log(clients.strangers.clone());
+    let node = KvServer::start(runtime, clients, for_clients, environment, log);
     let node = node.map_err(|error| Failure::new(Exit::Failed, error))?;
     if let Some(http) = &http {
         http.show(node.watcher());
@@ -266,15 +268,20 @@ fn enter(
     wal: &mut Wal<LogCommand>,
     held: &Recovered<LogCommand>,
     settings: membership::Settings<'_>,
-    (listener, certificates, join): (TcpListener, &Certificates, Option<&str>),
-    stop: &Receiver<()>,
+    (listener, clients, join): (TcpListener, &ClientSettings, Option<&str>),
+    (credentials, stop): (&mut Credentials, &Receiver<()>),
 ) -> Result<Option<MeshThread>, Failure> {
     let (cluster, peers) = (settings.cluster, settings.peers.to_vec());
     let mut me = settings.identity(held).map_err(|error| match error {
         MembershipError::OtherServers { .. } => Failure::usage(error),
         error => Failure::new(Exit::BadData, error),
     })?;
-    let is_stopped = || stop.try_recv().is_ok();
+    let (certificates, credentials) = (&clients.certificates, RefCell::new(credentials));
+    let is_stopped = || {
+        // A wrong certificate may be the reason why this server waits.
+        credentials.borrow_mut().update(Instant::now());
+        stop.try_recv().is_ok()
+    };
     let joined = match join.filter(|_| !held.is_started) {
         Some(address) => {
             tracing::info!("joins the cluster {cluster} of the server at {address}");
@@ -292,8 +299,8 @@ fn enter(
     config.certificates = certificates.clone();
     let mesh = MeshThread::new(config, listener);
     let mut mesh = mesh.map_err(|error| Failure::new(Exit::Failed, error))?;
-    let entered = joined
-        .and_then(|()| membership::found(wal, &mut mesh, monitor::connection_log(), is_stopped));
+    let log = monitor::connection_log(clients.strangers.clone());
+    let entered = joined.and_then(|()| membership::found(wal, &mut mesh, log, is_stopped));
     match entered {
         Ok(()) => Ok(Some(mesh)),
         Err(MembershipError::Founding(FoundingError::Stopped)) => {

@@ -8,9 +8,8 @@ use quorate_cluster::notation::Written;
 use quorate_core::{Refusal, StepDown};
 use quorate_peers::network;
 use quorate_runtime::{Client, LogState, ServerEvent, SnapshotProgress, SnapshotStatus};
-use quorate_server::{KvServer, Machine, RateLimit};
+use quorate_server::{KvServer, Machine, Port, RateLimit, Strangers};
 use std::io;
-use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -21,8 +20,6 @@ const POLL: Duration = Duration::from_millis(50);
 const SLOW: Duration = Duration::from_secs(1);
 /// The shortest interval between lines about refused messages.
 const REFUSAL_INTERVAL: Duration = Duration::from_secs(10);
-/// The shortest interval between lines about refused connections. Each may have another reason.
-const STRANGER_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between lines about a snapshot that arrives.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -83,19 +80,17 @@ fn in_words(why: Refusal) -> &'static str {
     }
 }
 
-/// Returns a function that logs the events of connections between servers. Strangers can connect as
-/// often as they like, so the lines about them are limited.
-pub(crate) fn connection_log() -> impl Fn(&network::Event) + Clone + Send + Sync {
-    let strangers = Arc::new(RateLimit::new(STRANGER_INTERVAL));
+/// Returns a function that logs the events of connections between servers.
+pub(crate) fn connection_log(
+    strangers: Strangers,
+) -> impl Fn(&network::Event) + Clone + Send + Sync {
     move |event| log_connection(event, &strangers)
 }
 
-fn log_connection(event: &network::Event, strangers: &RateLimit) {
+fn log_connection(event: &network::Event, strangers: &Strangers) {
     match event {
-        network::Event::NotAdmitted { .. } => {
-            if let Some(refused) = strangers.record(Instant::now()) {
-                tracing::warn!(refused, "{event}");
-            }
+        network::Event::NotAdmitted { address, why } => {
+            strangers.on_refused(Port::Peers, address, why, Instant::now());
         }
         network::Event::Dialed { .. } | network::Event::Accepted { .. } => {
             tracing::info!("{event}")

@@ -149,7 +149,13 @@ impl<S: Stream> Connection<S> {
             return Err(ErrorKind::TimedOut.into());
         }
         self.socket.borrow_buffer(&mut context.output);
-        let next = self.serve(context);
+        let next = self.serve(context).inspect_err(|error| {
+            // TLS has failed, or is missing. Other errors mean that the client is gone.
+            if error.kind() == ErrorKind::InvalidData {
+                let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+                context.registry.on_refused(&state, error, context.now);
+            }
+        });
         let next = next.and_then(|next| self.socket.write().map(|()| next));
         self.stalled_since = match (self.socket.unwritten(), self.socket.take_progress()) {
             (0, _) => None,
@@ -262,6 +268,9 @@ impl<S: Stream> Connection<S> {
                 }
                 Ok(None) => return Pause::InputEmpty,
                 Err(error) => {
+                    if self.needs_login {
+                        context.registry.on_refused(&state, &error, context.now);
+                    }
                     let hint = if self.needs_login { "; log in for larger commands" } else { "" };
                     resp::write_error(&mut self.socket.out, &format!("ERR {error}{hint}"));
                     self.is_closing = true;

@@ -5,11 +5,13 @@ use crate::clients::settings::ClientSettings;
 use crate::member_list;
 use crate::rate_limit::RateLimit;
 use crate::state_machine::{Machine, SharedStore};
+use crate::strangers::Port;
 use quorate_core::ServerId;
 use quorate_kv::{Access, ConnectionState, Connections, Follower, Host, Info, Query, Reply, resp};
 use quorate_peers::forwarding::PeerLinks;
 use quorate_runtime::{Client, FollowerStatus, RoleName, Status};
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::io::Write;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -142,6 +144,11 @@ impl ClientRegistry {
                 "disconnected clients that read nothing for {timeout:?}"
             );
         }
+    }
+
+    /// Counts and logs a client that is disconnected because of its handshake or its input.
+    pub(crate) fn on_refused(&self, state: &ConnectionState, why: impl Display, now: Instant) {
+        self.settings.strangers.on_refused(Port::Clients, state.address(), why, now);
     }
 
     /// Counts and logs a client that is disconnected because it has not logged in.

@@ -1,5 +1,6 @@
 //! The limits of clients.
 
+use crate::strangers::Strangers;
 use crate::users::Users;
 use quorate_core::ServerId;
 use quorate_kv::resp;
@@ -28,6 +29,8 @@ pub struct ClientSettings {
     pub servers: Vec<(ServerId, String, u16)>,
     /// The certificates of the server. With them, clients can use TLS.
     pub certificates: Certificates,
+    /// The counts of refused connections, which all ports of the server share.
+    pub strangers: Strangers,
 }
 
 impl Default for ClientSettings {
@@ -42,6 +45,7 @@ impl Default for ClientSettings {
             users: Users::default(),
             servers: Vec::new(),
             certificates: Certificates::default(),
+            strangers: Strangers::default(),
         }
     }
 }

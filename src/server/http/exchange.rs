@@ -24,6 +24,8 @@ pub(super) struct Exchange<'a> {
     client: SocketAddr,
     users: &'a Users,
     until: Instant,
+    /// The reason why the handshake or the request was refused, except for a missing login.
+    pub(super) refusal: Option<String>,
 }
 
 impl<'a> Exchange<'a> {
@@ -33,7 +35,7 @@ impl<'a> Exchange<'a> {
         users: &'a Users,
         time: Duration,
     ) -> Exchange<'a> {
-        Exchange { stream, client, users, until: Instant::now() + time }
+        Exchange { stream, client, users, until: Instant::now() + time, refusal: None }
     }
 
     /// Reads a request and writes the response.
@@ -41,7 +43,12 @@ impl<'a> Exchange<'a> {
         let Some(Request { path, head_only }) = self.read()? else { return Ok(()) };
         let response = match path {
             Ok(path) => page(&path, watcher.map(|watcher| || watcher.report())),
-            Err(refusal) => refusal,
+            Err(response) if response == Response::unauthorized() => response,
+            Err(response) => {
+                // The body can quote the request, which does not belong into the log.
+                self.refusal = Some(format!("{} {}", response.status.0, response.status.1));
+                response
+            }
         };
         tracing::debug!(status = response.status.0, "answered over http");
         self.write(&response, head_only)
@@ -51,11 +58,15 @@ impl<'a> Exchange<'a> {
     fn read(&mut self) -> io::Result<Option<Request>> {
         let (mut arrived, mut piece) = (Vec::new(), [0; 1024]);
         loop {
-            let count = match self.read_some(&mut piece) {
+            let count = match self.read_some(&mut piece, self.until) {
                 Err(error) if is_timeout(&error) => {
                     let late = "the request took too long; send it at once".to_owned();
                     let late = Response::error((408, "Request Timeout"), late);
                     return Ok(Some(Request::refused(late)));
+                }
+                Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                    self.refusal = Some(error.to_string());
+                    return Err(error);
                 }
                 other => other?,
             };
@@ -77,8 +88,9 @@ impl<'a> Exchange<'a> {
         }
     }
 
-    fn read_some(&mut self, piece: &mut [u8]) -> io::Result<usize> {
-        self.stream.block(self.left(self.until)?)?;
+    fn read_some(&mut self, piece: &mut [u8], until: Instant) -> io::Result<usize> {
+        self.left(until)?;
+        self.stream.block_until(until)?;
         self.stream.read(piece)
     }
 
@@ -110,12 +122,7 @@ impl<'a> Exchange<'a> {
         self.stream.end_writing();
         let until = Instant::now() + LINGER;
         let mut piece = [0; 4096];
-        while let Ok(left) = self.left(until) {
-            self.stream.block(left)?;
-            if self.stream.read(&mut piece)? == 0 {
-                break;
-            }
-        }
+        while self.read_some(&mut piece, until)? > 0 {}
         Ok(())
     }
 }

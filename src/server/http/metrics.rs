@@ -4,6 +4,7 @@
 //! asks for them.
 
 use crate::metrics::Report;
+use crate::strangers::Port;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
@@ -228,6 +229,10 @@ impl Metrics {
         out.counter("clients_timed_out", help, clients.timed_out)?;
         let help = "Logins refused because of a wrong name or password, those over HTTP included.";
         out.counter("logins_refused", help, clients.refused_logins)?;
+        let help =
+            "Connections that ended because of a failed handshake, invalid input or a limit.";
+        let by_port = |(port, count): (Port, u64)| (vec![("port", port.name().to_owned())], count);
+        out.counters("connections_refused", help, &clients.refused_connections.map(by_port))?;
         let help = "Requests forwarded to the leader, retries included.";
         out.counter("requests_forwarded", help, clients.forwarded)?;
         let help = "Requests executed for clients of other servers.";

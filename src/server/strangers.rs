@@ -1,0 +1,63 @@
+//! Counts and logs the connections that the ports of a server refuse.
+//!
+//! Strangers can connect as often as they like. So each port logs one line a second at most, and
+//! this line has the number of refusals since the last one.
+
+use crate::rate_limit::RateLimit;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+/// The shortest interval between two lines about a port. Each may have another reason.
+const LOG_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A port of a server.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Port {
+    /// The port for other servers.
+    Peers,
+    /// The port for Redis clients.
+    Clients,
+    /// The port for operators.
+    Http,
+}
+
+impl Port {
+    /// Returns the name in metrics and log lines.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Port::Peers => "peer",
+            Port::Clients => "client",
+            Port::Http => "http",
+        }
+    }
+}
+
+/// The refused connections of a server. Clones share the counts.
+#[derive(Clone, Debug)]
+pub struct Strangers(Arc<[(AtomicU64, RateLimit); 3]>);
+
+impl Default for Strangers {
+    fn default() -> Strangers {
+        Strangers(Arc::new([(); 3].map(|()| (AtomicU64::new(0), RateLimit::new(LOG_INTERVAL)))))
+    }
+}
+
+impl Strangers {
+    /// Counts and logs a connection that a port has refused.
+    pub fn on_refused(&self, port: Port, address: impl Display, why: impl Display, now: Instant) {
+        let (count, limit) = &self.0[port as usize];
+        count.fetch_add(1, Ordering::Relaxed);
+        if let Some(refused) = limit.record(now) {
+            let port = port.name();
+            tracing::warn!(port, refused, "did not admit a connection from {address}: {why}");
+        }
+    }
+
+    /// Returns the number of refused connections of each port.
+    pub(crate) fn refused(&self) -> [(Port, u64); 3] {
+        let count = |port: Port| (port, self.0[port as usize].0.load(Ordering::Relaxed));
+        [Port::Peers, Port::Clients, Port::Http].map(count)
+    }
+}
