@@ -126,11 +126,37 @@ fn ten_commands_start_a_protected_cluster() {
     let table = machines.run("quorate status --all 10.0.0.3:6379");
     let rows: Vec<&str> = table.lines().filter(|line| line.ends_with("voter")).collect();
     assert_eq!(rows.len(), 3, "{table}");
-    // Without credentials, other machines cannot use any port.
+    let password = "--user operator:$(cat certs/operator/password)";
+    let curl = format!(
+        "curl --noproxy '*' --fail --cacert certs/operator/ca.crt {password} https://10.0.0.1:8080"
+    );
+    assert!(machines.run(&format!("{curl}/metrics")).contains("quorate_commit_index"));
     machines.exported.clear();
-    let plain = machines.command("you", "redis-cli -h 10.0.0.1 GET greeting").output();
-    let plain = plain.expect("started");
-    assert!(!String::from_utf8_lossy(&plain.stdout).contains("hello"), "{plain:?}");
+    strangers_are_refused(&machines);
+}
+
+/// Tries the ports of the first server from another machine, without credentials.
+fn strangers_are_refused(machines: &Machines) {
+    let openssl = |port| format!("openssl s_client -quiet -connect 10.0.0.1:{port} < request");
+    fs::write(machines.folder.join("you/request"), "GET greeting\r\nQUIT\r\n").expect("written");
+    let attempts: [(&str, &str); 6] = [
+        (&openssl(7379), "certificate required"),
+        (&openssl(6379), "-NOAUTH Authentication required.\r\n+OK\r\n"),
+        ("redis-cli -h 10.0.0.1 --tls --insecure GET greeting", "NOAUTH"),
+        ("redis-cli -h 10.0.0.1 GET greeting", "Error: "),
+        (
+            "curl --noproxy '*' --insecure --include https://10.0.0.1:8080/metrics",
+            "401 Unauthorized",
+        ),
+        ("curl --noproxy '*' http://10.0.0.1:8080/metrics", "curl: ("),
+    ];
+    for (line, refusal) in attempts {
+        let output = machines.command("you", &format!("{line} 2>&1")).output().expect("started");
+        let output = String::from_utf8_lossy(&output.stdout);
+        assert!(output.contains(refusal), "{line}: {output}");
+        let secrets = ["hello", "quorate_commit_index", "voter"];
+        assert!(!secrets.iter().any(|secret| output.contains(secret)), "{line}: {output}");
+    }
     let status = machines.command("you", "quorate status 10.0.0.1:6379").status();
     assert_eq!(status.expect("started").code(), Some(69));
 }

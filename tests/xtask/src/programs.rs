@@ -69,6 +69,21 @@ pub(crate) const REDIS_TOOLS: Program = Program {
     install: "install redis-tools 7.0 or later with the system's package manager",
 };
 
+/// Clients with which a stranger tries the ports of a server.
+pub(crate) const CURL: Program = Program {
+    name: "curl",
+    probe: &["curl", "--version"],
+    package: Some("curl"),
+    install: "install curl with the system's package manager",
+};
+
+pub(crate) const OPENSSL: Program = Program {
+    name: "openssl",
+    probe: &["openssl", "version"],
+    package: Some("openssl"),
+    install: "install openssl with the system's package manager",
+};
+
 /// The library redis-py in a virtual environment in `target`. Some systems need a package to create
 /// virtual environments.
 pub(crate) const REDIS_PY: Program = Program {

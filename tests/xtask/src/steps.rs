@@ -2,8 +2,8 @@
 
 use crate::commands::{BUILD, LOOM, Line, QUORATE, line};
 use crate::programs::{
-    CARGO, CLIPPY, COQ, CVC5, GIT, IOREDIS, IP, MOUNT, NODE, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT,
-    Z3,
+    CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, MOUNT, NODE, OPENSSL, REDIS, REDIS_PY,
+    REDIS_TOOLS, RUSTFMT, Z3,
 };
 use crate::step::{Step, Work};
 use crate::tally::Tally;
@@ -170,7 +170,7 @@ const STEPS: &[Step] = &[
     },
     Step {
         name: "machines",
-        needs: &[CARGO, MOUNT, IP, REDIS_TOOLS],
+        needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL],
         work: Work::Lines(&[line(MACHINES)]),
     },
     Step { name: "redis", needs: &[CARGO, REDIS], work: Work::Lines(&[line(REDIS_TEST)]) },
