@@ -14,9 +14,12 @@ env:
 jobs:
   check:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The test of upgrades builds the previous release.
+          fetch-depth: 0
       - &toolchain
         name: Install the Rust toolchain
         run: |
@@ -26,6 +29,8 @@ jobs:
         run: cargo xtask notes "$GITHUB_REF_NAME"
       - name: Install from the packages
         run: cargo xtask package
+      - name: Upgrade from the previous release, and downgrade to it
+        run: cargo xtask upgrade
 
   # The oldest Linux runners make programs that also run with older C libraries. The command sets up the allocator of glibc, so it is
   # not linked with musl.

@@ -19,7 +19,7 @@ const FOLDER: &str = "target/package";
 
 /// Both installations: a folder and the features of each.
 const INSTALLATIONS: &[(&str, &[&str])] =
-    &[("with-servers", &[]), ("checker", &["--no-default-features"])];
+    &[("complete", &["--features=distributed"]), ("checker", &["--no-default-features"])];
 
 /// Dependencies that only servers need.
 const FOR_SERVERS: [&str; 3] = ["mio", "quorate-server", "rustls"];
