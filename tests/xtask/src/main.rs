@@ -56,7 +56,7 @@ Usage: cargo xtask test [STEP...]
                checks their numbers of states with 1, 2 and 4 processes
   bench-cluster
                measures three servers on this machine, with Redis as a reference; parts: load,
-               memory, failover; about 4 minutes
+               memory, failover, in about 4 minutes; or by name: tls, snapshots, endurance
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
   reproduce    lists the published results, or measures `all` or some of them and compares them with

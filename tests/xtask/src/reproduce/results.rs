@@ -35,6 +35,12 @@ pub(super) const RESULTS: &[Published] = &[
         work: Work::Whole(&["cargo", "xtask", "bench-cluster", "failover"]),
     },
     Published {
+        name: "tls",
+        document: FIGURES,
+        minutes: 1.0,
+        work: Work::Whole(&["cargo", "xtask", "bench-cluster", "tls"]),
+    },
+    Published {
         name: "processes",
         document: FIGURES,
         minutes: 2.0,
