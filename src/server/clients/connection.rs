@@ -269,7 +269,7 @@ impl<S: Stream> Connection<S> {
                 Ok(None) => return Pause::InputEmpty,
                 Err(error) => {
                     if self.needs_login {
-                        context.registry.on_refused(&state, &error, context.now);
+                        context.registry.on_refused(&state, error, context.now);
                     }
                     let hint = if self.needs_login { "; log in for larger commands" } else { "" };
                     resp::write_error(&mut self.socket.out, &format!("ERR {error}{hint}"));
