@@ -7,6 +7,7 @@ use core::fmt;
 use serde::{Deserialize, Serialize};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::ops::ControlFlow;
 use std::sync::mpsc::{Sender, channel};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -23,10 +24,11 @@ const RETRY: Duration = Duration::from_millis(100);
 /// The pause before a process accepts again.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// The time after which missing processes are reported.
-const REPORT_AFTER: Duration = Duration::from_secs(1);
+/// The interval between two reports of missing processes.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The time for which a process stays after a mismatch, so that the others see it too.
+/// The time for which a process stays after a mismatch, so that the others see it too. It also stays
+/// after a loss, whose reason may be a mismatch that it has not seen yet.
 const LINGER: Duration = Duration::from_secs(3);
 
 /// The processes of a search, and the place of this one among them.
@@ -56,6 +58,8 @@ pub struct Job {
 pub enum ConnectError {
     /// Some processes have not answered in time. Each has a line with its address and the reason.
     NoAnswer(Vec<String>),
+    /// A process has ended while others were missing. The text names it, and those.
+    Lost(String),
     /// Another process does not belong to this search. The text says how it differs.
     Mismatch(String),
     /// The operating system has refused a socket or a thread.
@@ -66,7 +70,7 @@ impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ConnectError::NoAnswer(missing) => write!(f, "no answer from {}", missing.join(", ")),
-            ConnectError::Mismatch(difference) => f.write_str(difference),
+            ConnectError::Lost(text) | ConnectError::Mismatch(text) => f.write_str(text),
             ConnectError::Io(error) => write!(f, "connections between processes: {error}"),
         }
     }
@@ -192,6 +196,8 @@ struct Peers<'a> {
     streams: Vec<Result<TcpStream, String>>,
     /// The first mismatch, and its time.
     mismatch: Option<(String, Instant)>,
+    /// The first process that has ended, and the time at which this was noticed.
+    lost: Option<(usize, Instant)>,
 }
 
 impl Peers<'_> {
@@ -202,6 +208,10 @@ impl Peers<'_> {
 
     fn add(&mut self, stream: TcpStream, hello: &Hello, dialled: Option<usize>) {
         let process = hello.process;
+        if self.lost.is_some_and(|(lost, _)| lost == process) {
+            // It has started again, but other processes may still have its old connection.
+            return;
+        }
         let is_expected = self.missing().any(|(missing, _)| missing == process)
             && dialled.map_or(process > self.hello.process, |dialled| dialled == process);
         let misplaced = "this number is taken, or belongs to another address; give all processes \
@@ -219,16 +229,37 @@ impl Peers<'_> {
         }
     }
 
+    /// Returns a process that has closed its connection.
+    fn closed(&self) -> Option<usize> {
+        let is_closed = |stream: &TcpStream| {
+            let peeked = stream.set_nonblocking(true).and_then(|()| stream.peek(&mut [0]));
+            let is_open = peeked.map_or_else(|it| it.kind() == ErrorKind::WouldBlock, |it| it > 0);
+            !is_open || stream.set_nonblocking(false).is_err()
+        };
+        self.streams.iter().position(|stream| stream.as_ref().is_ok_and(is_closed))
+    }
+
+    /// Returns whether this process has a reason to wait for missing ones.
+    fn is_waiting(&self) -> bool {
+        let failed = self.mismatch.as_ref().map(|it| it.1).or(self.lost.map(|it| it.1));
+        failed.is_none_or(|since| since.elapsed() < LINGER) && self.missing().next().is_some()
+    }
+
     fn finish(self) -> Result<Vec<Option<TcpStream>>, ConnectError> {
         let addresses = &self.hosts.addresses;
         let line = |(process, why): (usize, _)| {
             format!("process {process} at {}: {why}", addresses[process])
         };
         let missing: Vec<String> = self.missing().map(line).collect();
-        match self.mismatch {
-            Some((difference, _)) => Err(ConnectError::Mismatch(difference)),
-            None if !missing.is_empty() => Err(ConnectError::NoAnswer(missing)),
-            None => Ok(self.streams.into_iter().map(Result::ok).collect()),
+        match (self.mismatch, self.lost) {
+            (Some((difference, _)), _) => Err(ConnectError::Mismatch(difference)),
+            _ if missing.is_empty() => Ok(self.streams.into_iter().map(Result::ok).collect()),
+            (None, None) => Err(ConnectError::NoAnswer(missing)),
+            (None, Some((lost, _))) => {
+                // The lost process may have given up waiting for the same ones.
+                let (address, missing) = (&addresses[lost], ConnectError::NoAnswer(missing));
+                Err(ConnectError::Lost(format!("process {lost}: lost at {address}; {missing}")))
+            }
         }
     }
 }
@@ -238,7 +269,7 @@ pub(crate) fn meet(
     listener: &TcpListener,
     hosts: &Hosts,
     job: &Job,
-    waiting: &mut dyn FnMut(usize),
+    waiting: &mut dyn FnMut(usize) -> ControlFlow<()>,
 ) -> Result<Vec<Option<TcpStream>>, ConnectError> {
     let (process, processes) = (hosts.process, hosts.addresses.len());
     let hello = Hello { job: job.clone(), process, processes };
@@ -249,22 +280,21 @@ pub(crate) fn meet(
     }
     listener.set_nonblocking(true)?;
     let streams = (0..processes).map(|_| Err("timed out".to_owned())).collect();
-    let mut peers = Peers { hosts, hello, streams, mismatch: None };
-    let (begun, mut is_reported) = (Instant::now(), false);
-    while peers.missing().next().is_some()
-        && begun.elapsed() < hosts.timeout
-        && peers.mismatch.as_ref().is_none_or(|(_, since)| since.elapsed() < LINGER)
-    {
+    let mut peers = Peers { hosts, hello, streams, mismatch: None, lost: None };
+    let (begun, mut reported) = (Instant::now(), Instant::now());
+    while peers.is_waiting() && begun.elapsed() < hosts.timeout {
         accept(listener, &peers.hello, &sender)?;
         match events.recv_timeout(POLL_INTERVAL) {
             Ok(Event::Greeted { stream, hello, dialled }) => peers.add(stream, &hello, dialled),
             Ok(Event::Failed(process, error)) => peers.streams[process] = Err(error.to_string()),
             Err(_) => {}
         }
-        if !is_reported && begun.elapsed() >= REPORT_AFTER {
-            peers.missing().for_each(|(process, _)| waiting(process));
-            is_reported = true;
+        let mut ended = peers.closed();
+        if reported.elapsed() >= REPORT_INTERVAL {
+            ended = ended.or(peers.missing().map(|it| it.0).find(|it| waiting(*it).is_break()));
+            reported = Instant::now();
         }
+        peers.lost = peers.lost.or(ended.map(|process| (process, Instant::now())));
     }
     peers.finish()
 }

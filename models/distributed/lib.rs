@@ -20,18 +20,20 @@ pub use handshake::{ConnectError, Hosts, Job, listen};
 
 use quorate_search::on_disk::Workers;
 use std::net::TcpListener;
+use std::ops::ControlFlow;
 
 /// Connects this process with all others, which may start in any order. Returns its workers.
 ///
-/// `waiting` is called with the number of each process that is still missing after a second.
+/// `waiting` is called once a second with the number of each missing process. It breaks if it knows
+/// that this process has ended.
 ///
 /// # Errors
-/// A process does not answer in time, or has another [`Job`].
+/// A process does not answer in time, has ended, or has another [`Job`].
 pub fn connect(
     listener: &TcpListener,
     hosts: &Hosts,
     job: &Job,
-    waiting: &mut dyn FnMut(usize),
+    waiting: &mut dyn FnMut(usize) -> ControlFlow<()>,
 ) -> Result<Workers, ConnectError> {
     let streams = handshake::meet(listener, hosts, job, waiting)?;
     Ok(dataflow::workers(streams, hosts, job.threads)?)

@@ -5,12 +5,17 @@ use crate::{ConnectError, Hosts, Job, connect, listen};
 use quorate_search::on_disk::{ErrorKind, Workers};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
+use std::ops::ControlFlow;
 use std::sync::Barrier;
 use std::thread;
 use std::time::Duration;
 
 fn job() -> Job {
     Job { build: "one".into(), model: "small".into(), threads: 2 }
+}
+
+fn wait(_: usize) -> ControlFlow<()> {
+    ControlFlow::Continue(())
 }
 
 fn ports(count: usize) -> (Vec<TcpListener>, Vec<String>) {
@@ -38,7 +43,7 @@ fn connect_all(jobs: &[Job]) -> Vec<Result<Workers, ConnectError>> {
     foreign.write_all(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n").expect("the port is open");
     in_parallel(listeners, |process, listener| {
         let (addresses, timeout) = (addresses.clone(), Duration::from_secs(60));
-        connect(&listener, &Hosts { addresses, process, timeout }, &jobs[process], &mut drop)
+        connect(&listener, &Hosts { addresses, process, timeout }, &jobs[process], &mut wait)
     })
 }
 
@@ -91,6 +96,27 @@ fn silent_processes_are_named() {
     let (listeners, addresses) = ports(3);
     let expected = [0, 2].map(|it| format!("process {it} at {}: timed out", addresses[it]));
     let hosts = Hosts { addresses, process: 1, timeout: Duration::from_millis(100) };
-    let error = connect(&listeners[1], &hosts, &job(), &mut drop).err().expect("no answer");
+    let error = connect(&listeners[1], &hosts, &job(), &mut wait).err().expect("no answer");
     assert_eq!(error.to_string(), format!("no answer from {}", expected.join(", ")));
+}
+
+/// Process 2 never starts. Process 1 learns that it has ended, and process 0 that process 1 has.
+#[test]
+fn the_end_of_a_process_ends_the_waiting() {
+    let (mut listeners, addresses) = ports(3);
+    listeners.truncate(2);
+    let errors = in_parallel(listeners, |process, listener| {
+        let (addresses, timeout) = (addresses.clone(), Duration::from_secs(60));
+        let mut waiting = |missing| match (process, missing) {
+            (1, 2) => ControlFlow::Break(()),
+            _ => ControlFlow::Continue(()),
+        };
+        connect(&listener, &Hosts { addresses, process, timeout }, &job(), &mut waiting).err()
+    });
+    for (error, lost) in errors.into_iter().zip([1, 2]) {
+        let Some(ConnectError::Lost(text)) = error else { panic!("{error:?}") };
+        let (lost_at, silent_at) = (&addresses[lost], &addresses[2]);
+        let silent = format!("no answer from process 2 at {silent_at}: timed out");
+        assert_eq!(text, format!("process {lost}: lost at {lost_at}; {silent}"));
+    }
 }

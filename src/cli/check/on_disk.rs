@@ -7,6 +7,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::note;
 use crate::cli::text::memory;
 use quorate_models::on_disk::{Error, ErrorKind, Storage};
+use std::fmt::Display;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -47,13 +48,25 @@ pub(super) fn storage(arguments: &CheckArguments, subject: &Subject, processes: 
 
 /// Explains why a search has failed, and how it can go on.
 pub(super) fn failure(error: &Error, arguments: &CheckArguments, line: &CommandLine) -> Failure {
-    let remedy = match (error.kind, &arguments.hosts) {
-        (ErrorKind::Folder, _) => return Failure::new(Exit::CannotWrite, error),
-        (ErrorKind::Panicked, _) => "this is a mistake in the check itself".to_owned(),
-        (_, Some(_)) => format!("to resume, start all processes again, this one with: {line}"),
-        (_, None) => format!("to resume, run: {line}"),
-    };
-    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}; {remedy}"))
+    match error.kind {
+        ErrorKind::Folder => Failure::new(Exit::CannotWrite, error),
+        ErrorKind::Panicked => {
+            let message = format!("INCOMPLETE: {error}; this is a mistake in the check itself");
+            Failure::new(Exit::Incomplete, message)
+        }
+        ErrorKind::Disk | ErrorKind::Lost => resumable(error, arguments, line),
+    }
+}
+
+/// Returns the failure of a search whose last checkpoint is still valid.
+pub(super) fn resumable(
+    why: impl Display,
+    arguments: &CheckArguments,
+    line: &CommandLine,
+) -> Failure {
+    let how =
+        if arguments.hosts.is_some() { "start all processes again, this one with" } else { "run" };
+    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {why}; to resume, {how}: {line}"))
 }
 
 /// Replaces this process by a search on disk, which frees all of its memory. Returns only if that

@@ -5,14 +5,17 @@
 
 use crate::cli::check::arguments::CheckArguments;
 use crate::cli::check::checkpoint::Subject;
+use crate::cli::check::on_disk;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{note, print};
 use crate::cli::values::is_destination;
 use quorate_distributed::{ConnectError, Hosts, Job, listen};
 use quorate_models::on_disk::Workers;
+use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader};
 use std::net::TcpListener;
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
@@ -37,9 +40,15 @@ pub(super) fn connect(
     };
     let Subject { model, build } = subject.clone();
     let job = Job { build, model, threads: arguments.threads() };
+    let mut announced = BTreeSet::new();
     let waiting = &mut |process: usize| {
-        if arguments.hosts.is_some() {
+        if arguments.hosts.is_some() && announced.insert(process) {
             note(&format!("waiting for process {process} at {}", hosts.addresses[process]));
+        }
+        match process.checked_sub(1).and_then(|child| children.get_mut(child)).map(Child::try_wait)
+        {
+            Some(Ok(Some(_))) => ControlFlow::Break(()),
+            _ => ControlFlow::Continue(()),
         }
     };
     quorate_distributed::connect(&listener, &hosts, &job, waiting).map_err(|error| {
@@ -49,6 +58,7 @@ pub(super) fn connect(
             ConnectError::NoAnswer(_) => {
                 Failure::new(Exit::Unavailable, format!("{error}; {remedy}"))
             }
+            ConnectError::Lost(_) => on_disk::resumable(&error, arguments, line),
             ConnectError::Mismatch(_) => Failure::usage(error),
             ConnectError::Io(_) => Failure::new(Exit::Unavailable, error),
         }
