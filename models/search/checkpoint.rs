@@ -122,6 +122,11 @@ impl Checkpoint {
         ignore_poison(self.last.lock()).as_ref().map_or(0, |(visited, _)| visited.count())
     }
 
+    /// Returns whether a folder holds a checkpoint.
+    pub fn exists(folder: &Path) -> bool {
+        folder.join("pending").exists()
+    }
+
     /// Reads the visited states of a checkpoint.
     fn read_visited(&self, last: &Saved) -> Result<Fingerprints, CheckpointError> {
         let path = self.folder.join("visited");

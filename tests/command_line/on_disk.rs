@@ -53,6 +53,23 @@ fn a_search_moves_to_the_disk_and_goes_on_there() {
     std::fs::remove_dir(session.directory.join("kept")).expect("no checkpoint is left");
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_checkpoint_in_memory_is_not_given_up_for_the_disk() {
+    let mut session = Session::new("kept_in_memory");
+    let search = "check outcomes --checkpoint kept";
+    assert_eq!(session.run(&format!("{search} --state-limit 1000")).code, Some(2));
+    let full = session.run(&format!("{search} --memory-limit 1M"));
+    for next in
+        [" --memory-limit 2M\n", " quorate check outcomes --memory-limit 1M --search disk\n"]
+    {
+        assert!(full.stdout.contains(next), "{}{}", full.stdout, full.stderr);
+    }
+    let refused = session.run(&format!("{search} --search disk"));
+    refused.must_fail(73);
+    assert!(refused.stderr.contains("checkpoint of a search in memory"), "{}", refused.stderr);
+}
+
 #[test]
 fn contradicting_options_for_processes_are_refused() {
     Session::new("process_options").must_refuse(&[

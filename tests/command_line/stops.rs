@@ -118,6 +118,15 @@ fn closed_output_is_no_error() {
     }
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_full_disk_does_not_lose_the_counterexample() {
+    let run = Session::new("unsaved").run("check small --elections 2 --wipes 1 --save /dev/full");
+    assert!(run.stdout.starts_with("VIOLATED "), "{}", run.stdout);
+    assert!(run.stderr.contains("/dev/full: No space left on device"), "{}", run.stderr);
+    assert_eq!(run.code, Some(73));
+}
+
 #[test]
 fn a_killed_search_goes_on_with_its_checkpoint() {
     let mut session = Session::new("checkpoint");

@@ -16,14 +16,23 @@ pub(super) fn open(
     model: &Named,
 ) -> Result<Option<Arc<Checkpoint>>, Failure> {
     let Some(folder) = &arguments.checkpoint else { return Ok(None) };
-    let refuse =
-        |why: &dyn Display| Failure::new(Exit::CannotWrite, format_args!("--checkpoint: {why}"));
     if has_checkpoint(folder) {
         let why = "checkpoint of a search on disk; leave out --search, or choose another folder";
-        return Err(refuse(&format_args!("{}: {why}", folder.display())));
+        return Err(refuse(format_args!("{}: {why}", folder.display())));
     }
     let checkpoint = Checkpoint::open(folder, &Subject::of(arguments, model)?.to_string());
-    Ok(Some(Arc::new(checkpoint.map_err(|error| refuse(&error))?)))
+    Ok(Some(Arc::new(checkpoint.map_err(refuse)?)))
+}
+
+/// Checks that a search on disk does not hide the checkpoint of a search in memory.
+pub(super) fn must_not_be_in_memory(arguments: &CheckArguments) -> Result<(), Failure> {
+    let folder = arguments.checkpoint.as_deref().filter(|folder| Checkpoint::exists(folder));
+    let why = "checkpoint of a search in memory; use the earlier command, or choose another folder";
+    folder.map_or(Ok(()), |folder| Err(refuse(format_args!("{}: {why}", folder.display()))))
+}
+
+fn refuse(why: impl Display) -> Failure {
+    Failure::new(Exit::CannotWrite, format_args!("--checkpoint: {why}"))
 }
 
 /// The identity of a search. Only processes with the same one can share their work.

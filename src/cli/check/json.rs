@@ -2,7 +2,7 @@
 
 use crate::cli::check::finished::Finished;
 use crate::cli::{coverage, formulas};
-use quorate_models::{BOUNDS, Counterexample, Verdict, memory_peak};
+use quorate_models::{BOUNDS, Counterexample, FINGERPRINT_BITS, Verdict, memory_peak};
 use quorate_specification::{Scenario, frames};
 use serde_json::{Map, Value, json};
 
@@ -52,6 +52,7 @@ impl Finished<'_> {
             "reached": report.reached,
             "missing": report.missing,
             "unseen": self.unreached_goals(),
+            "fingerprint_bits": FINGERPRINT_BITS,
             "collision_one_in": self.collision_one_in(),
             "stopped_by": stopped_by,
             "violation": violation,

@@ -91,6 +91,7 @@ impl Check<'_> {
     /// Searches on disk. Adds the processes that it starts to `children`.
     fn on_disk(&self, children: &mut Vec<Child>) -> Result<Exit, Failure> {
         let Check { arguments, line, model, .. } = *self;
+        checkpoint::must_not_be_in_memory(arguments)?;
         let subject = Subject::of(arguments, model)?;
         let workers = self.workers(&subject, children)?;
         let Workers { process, processes, .. } = workers;
@@ -190,11 +191,11 @@ impl Check<'_> {
         // only.
         let required = model.required.iter().copied();
         report.missing = required.filter(|name| !report.reached.contains(name)).collect();
-        if let Verdict::Violated(found) = &report.verdict {
-            arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
-            explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
-        }
-        let merged = coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(&report))?;
+        // A search may have taken hours, so its report comes before any error of these files.
+        let (merged, failure) = match self.save_files(&report) {
+            Ok(merged) => (merged, None),
+            Err(failure) => (None, Some(failure)),
+        };
         let evaluated = self.formulas.as_ref().map(|formulas| formulas.evaluated());
         let finished =
             Finished { arguments, line, model, report, evaluated, merged, folder, processes };
@@ -211,7 +212,17 @@ impl Check<'_> {
                 _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
             }
         }
-        Ok(exit(&report.verdict))
+        failure.map_or(Ok(exit(&report.verdict)), Err)
+    }
+
+    /// Saves the counterexample and the coverage. Returns the merged coverage.
+    fn save_files(&self, report: &Report) -> Result<Option<Coverage>, Failure> {
+        let arguments = self.arguments;
+        if let Verdict::Violated(found) = &report.verdict {
+            arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
+            explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
+        }
+        coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(report))
     }
 }
 

@@ -15,6 +15,10 @@ use std::path::Path;
 /// The width of labels.
 const WIDTH: usize = 10;
 
+/// The number of states above which each report names the size of fingerprints. With 64 bits, the
+/// odds of a missed state would exceed 1 in 10,000.
+const MANY_STATES: u64 = 60_000_000;
+
 fn line(label: &str, text: &str) -> String {
     labelled(label, WIDTH, text)
 }
@@ -65,6 +69,9 @@ impl Finished<'_> {
         out.push_str(&self.extra());
         if self.arguments.verbose {
             out.push_str(&self.details());
+        }
+        if self.arguments.verbose || self.report.counts.distinct > MANY_STATES {
+            out.push_str(&self.collision());
         }
         out.push_str(&next(&self.next_commands()));
         out
@@ -169,7 +176,9 @@ impl Finished<'_> {
             let place = if self.processes > 1 { "in process 0: " } else { "" };
             out.push_str(&line("formulas", &format!("{place}{}", formulas::in_words(evaluated))));
         }
-        if let Some(file) = &self.arguments.coverage {
+        // If the file cannot be written, an error follows the report.
+        let is_known = self.merged.is_some() || matches!(self.report.verdict, Verdict::Violated(_));
+        if let Some(file) = self.arguments.coverage.as_ref().filter(|_| is_known) {
             out.push_str(&line("coverage", &coverage::merged_in_words(file, self.merged.as_ref())));
         }
         out
@@ -239,12 +248,13 @@ impl Finished<'_> {
                 out.push_str(&line(label, &names.join(", ")));
             }
         }
-        let odds = format!("odds below 1 in 10^{}", self.collision_one_in().log10().floor());
-        out.push_str(&line(
-            "collision",
-            &format!("two states share a fingerprint of {FINGERPRINT_BITS} bits with {odds}"),
-        ));
         out
+    }
+
+    fn collision(&self) -> String {
+        let odds = format!("odds below 1 in 10^{}", self.collision_one_in().log10().floor());
+        let text = format!("two states share a fingerprint of {FINGERPRINT_BITS} bits with {odds}");
+        line("collision", &text)
     }
 
     /// Returns a counterexample step by step, with the verdict at both ends.
@@ -299,17 +309,26 @@ impl Finished<'_> {
             (Verdict::Incomplete(StopReason::States(limit)), _) => {
                 with("--state-limit", &limit.saturating_mul(10).to_string())
             }
-            (Verdict::Incomplete(StopReason::Memory(limit)), _) => match self.arguments.search {
-                Some(Engine::Dfs | Engine::Bfs) if self.folder.is_none() => {
-                    with("--search", "disk")
-                }
-                _ => with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2)),
-            },
+            (Verdict::Incomplete(StopReason::Memory(limit)), _) => {
+                return self.with_more_room(*limit);
+            }
             (Verdict::Incomplete(StopReason::Interrupted | StopReason::Process(_)), _) => {
                 self.line.to_string()
             }
             (Verdict::Incomplete(StopReason::Panicked), _) => with("--threads", "1"),
         }]
+    }
+
+    /// Returns commands for a search that has reached this limit of its memory, in bytes.
+    fn with_more_room(&self, limit: u64) -> Vec<String> {
+        let more = self.line.with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2));
+        // The disk needs a folder of its own, and has one by default.
+        let on_disk = self.line.without("--checkpoint").with("--search", "disk");
+        match (self.report.on_disk, &self.folder) {
+            (Some(_), _) => vec![more.to_string()],
+            (None, Some(_)) => vec![more.to_string(), on_disk.to_string()],
+            (None, None) => vec![on_disk.to_string()],
+        }
     }
 }
 

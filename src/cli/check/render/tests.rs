@@ -119,6 +119,17 @@ fn interrupted_check_suggests_the_same_command() {
 }
 
 #[test]
+fn large_check_names_the_size_of_fingerprints() {
+    let mut small = checked("small", &Options::default());
+    assert!(!small.text.contains("fingerprint"), "{}", small.text);
+    // There are 5 * 10^19 pairs of states, and 1.2 * 10^24 fingerprints.
+    small.report.counts.distinct = 10_000_000_000;
+    let large = described("small", small.report);
+    assert!(large.text.contains("of 80 bits with odds below 1 in 10^4\n"), "{}", large.text);
+    assert_eq!(large.json["fingerprint_bits"], 80);
+}
+
+#[test]
 fn other_bounds_have_no_recorded_counts_and_no_required_goals() {
     let recorded_and_required = |line| {
         let (arguments, _) = parse(line);
