@@ -197,7 +197,7 @@ impl MeshThread {
         &mut self,
         mut record: impl FnMut(&Stage) -> Result<(), E>,
         observer: impl Fn(&Event),
-        is_stopped: impl Fn() -> bool,
+        mut is_stopped: impl FnMut() -> bool,
     ) -> Result<(), FoundingError<E>> {
         // There are no packets before the start.
         let mut received = Received::<Envelope<()>>::default();

@@ -150,7 +150,7 @@ pub fn found<C, F: Files>(
     wal: &mut Wal<C, F>,
     mesh: &mut MeshThread,
     observer: impl Fn(&Event),
-    is_stopped: impl Fn() -> bool,
+    is_stopped: impl FnMut() -> bool,
 ) -> Result<(), MembershipError> {
     let founded = mesh.found(|stage| record(wal, stage), observer, is_stopped);
     founded.map_err(MembershipError::Founding)
@@ -170,7 +170,7 @@ pub fn join<C, F: Files>(
     me: &mut Identity,
     (address, certificates): (&str, &Certificates),
     observer: impl Fn(&str),
-    is_stopped: impl Fn() -> bool,
+    mut is_stopped: impl FnMut() -> bool,
 ) -> Result<(), MembershipError> {
     if me.member.log.backup().is_some() {
         return Err(MembershipError::Restored);

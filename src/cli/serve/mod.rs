@@ -26,7 +26,6 @@ use quorate_server::http::Http;
 use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
 use quorate_wal::{Owner, RealFiles, Recovered, Wal, WalError};
 use settings::{Identity, Settings, even_number};
-use std::cell::RefCell;
 use std::ffi::OsString;
 use std::io;
 use std::net::TcpListener;
@@ -276,17 +275,17 @@ fn enter(
         MembershipError::OtherServers { .. } => Failure::usage(error),
         error => Failure::new(Exit::BadData, error),
     })?;
-    let (certificates, credentials) = (&clients.certificates, RefCell::new(credentials));
-    let is_stopped = || {
+    let certificates = &clients.certificates;
+    let mut is_stopped = || {
         // A wrong certificate may be the reason why this server waits.
-        credentials.borrow_mut().update(Instant::now());
+        credentials.update(Instant::now());
         stop.try_recv().is_ok()
     };
     let joined = match join.filter(|_| !held.is_started) {
         Some(address) => {
             tracing::info!("joins the cluster {cluster} of the server at {address}");
             let report = |why: &str| tracing::warn!("cannot join at {address} yet: {why}");
-            membership::join(wal, &mut me, (address, certificates), report, is_stopped)
+            membership::join(wal, &mut me, (address, certificates), report, &mut is_stopped)
         }
         None => Ok(()),
     };
