@@ -27,8 +27,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The interval between two reports of missing processes.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The time for which a process stays after a mismatch, so that the others see it too. It also stays
-/// after a loss, whose reason may be a mismatch that it has not seen yet.
+/// The time for which a process stays after a mismatch, so that the others see it too. It also
+/// stays after a loss, whose reason may be a mismatch that it has not seen yet.
 const LINGER: Duration = Duration::from_secs(3);
 
 /// The processes of a search, and the place of this one among them.
