@@ -17,7 +17,7 @@ use crate::tls_stream::MaybeTlsStream;
 use mio::net::TcpStream;
 use quorate_core::ServerId;
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
+use rustls::crypto::ring::kx_group::{SECP256R1, X25519};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
@@ -238,9 +238,10 @@ impl Identity {
 
 /// Returns the algorithms. They exclude post-quantum key exchange.
 ///
-/// The library prefers P-384, whose handshakes take several times as long as those with X25519.
+/// They also exclude P-384, which the library would prefer in any order. Its key exchange takes
+/// many times as long, and strangers can request one. Each client of TLS 1.3 supports P-256.
 #[expect(deprecated, reason = "the other provider needs CMake on some systems")]
 fn provider() -> CryptoProvider {
-    let kx_groups = vec![X25519, SECP256R1, SECP384R1];
+    let kx_groups = vec![X25519, SECP256R1];
     CryptoProvider { kx_groups, ..ring::default_provider() }
 }

@@ -139,9 +139,11 @@ fn ten_commands_start_a_protected_cluster() {
 fn strangers_are_refused(machines: &Machines) {
     let openssl = |port| format!("openssl s_client -quiet -connect 10.0.0.1:{port} < request");
     fs::write(machines.folder.join("you/request"), "GET greeting\r\nQUIT\r\n").expect("written");
-    let attempts: [(&str, &str); 6] = [
+    let attempts: [(&str, &str); 7] = [
         (&openssl(7379), "certificate required"),
         (&openssl(6379), "-NOAUTH Authentication required.\r\n+OK\r\n"),
+        // This key exchange would cost the server too much.
+        ("openssl s_client -groups P-384 -connect 10.0.0.1:6379 < request", "handshake failure"),
         ("redis-cli -h 10.0.0.1 --tls --insecure GET greeting", "NOAUTH"),
         ("redis-cli -h 10.0.0.1 GET greeting", "Error: "),
         (
