@@ -16,6 +16,9 @@ const STEP_BITS: u32 = 64 - 2 * PART_BITS;
 /// The bits of a message's number in a packed entry.
 const MESSAGE_BITS: u32 = STEP_BITS - 3;
 
+/// The factor of the polynomial hash that selects a slot. It is the multiplier of Knuth's MMIX.
+const SLOT_FACTOR: u64 = 0x5851_F42D_4C95_7F2D;
+
 /// Slots for 64-bit words. An empty slot is 0.
 #[derive(Debug)]
 struct Slots(Box<[AtomicU64]>);
@@ -26,42 +29,62 @@ impl Slots {
         Slots((0..1_u64 << bits).map(|_| AtomicU64::new(0)).collect())
     }
 
-    /// Returns the slot of a hash.
-    fn at(&self, hash: u64) -> &AtomicU64 {
+    /// Returns the slot that a number selects.
+    fn at(&self, number: u64) -> &AtomicU64 {
         let mask = self.0.len() - 1;
-        &self.0[(hash >> 32) as usize & mask]
+        &self.0[(mix(number) >> 32) as usize & mask]
     }
 }
 
-/// A set of 64-bit hashes. It confuses two values with the same hash. Among ten million distinct
-/// values, the odds of such a pair are 1 in 370,000.
+/// Two independent hashes of some numbers, for keys that do not fit into a slot.
+///
+/// One hash selects the slot, and the slot stores the other. So a lookup mistakes another entry for
+/// its own with odds of 1 in 2^62 at most. With one hash for both, the bits that select the slot
+/// would always agree, and a search of ten billion states could miss one.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Key {
+    slot: u64,
+    word: u64,
+}
+
+impl Key {
+    /// The key of no numbers.
+    const EMPTY: Key = Key { slot: 0, word: 0 };
+
+    /// Returns the key of servers and a ghost state.
+    pub(super) fn of(servers: &[u32], ghost: u32) -> Key {
+        servers.iter().copied().fold(Key::EMPTY.and(ghost), Key::and)
+    }
+
+    /// Returns the key with one more number.
+    pub(super) fn and(self, number: u32) -> Key {
+        let number = u64::from(number);
+        Key {
+            slot: self.slot.wrapping_mul(SLOT_FACTOR).wrapping_add(number),
+            // A word is never 0, which means an empty slot.
+            word: mix(self.word ^ number).max(1),
+        }
+    }
+}
+
+/// A set of recent keys.
 #[derive(Debug)]
-pub(super) struct RecentHashes(Slots);
+pub(super) struct RecentKeys(Slots);
 
-impl RecentHashes {
-    /// Creates a set of at most 2^`bits` hashes.
-    pub(super) fn new(bits: u32) -> RecentHashes {
-        RecentHashes(Slots::new(bits))
+impl RecentKeys {
+    /// Creates a set of at most 2^`bits` keys.
+    pub(super) fn new(bits: u32) -> RecentKeys {
+        RecentKeys(Slots::new(bits))
     }
 
-    /// Returns the hash of servers and a ghost state.
-    pub(super) fn hash(servers: &[u32], ghost: u32) -> u64 {
-        servers.iter().fold(Self::extend(0, ghost), |hash, server| Self::extend(hash, *server))
+    /// Returns whether the set still holds a key.
+    pub(super) fn contains(&self, key: Key) -> bool {
+        self.0.at(key.slot).load(Ordering::Relaxed) == key.word
     }
 
-    /// Returns the hash of a hash and a number.
-    pub(super) fn extend(hash: u64, number: u32) -> u64 {
-        mix(hash ^ u64::from(number)).max(1)
-    }
-
-    /// Returns whether the set still holds a hash.
-    pub(super) fn contains(&self, hash: u64) -> bool {
-        self.0.at(hash).load(Ordering::Relaxed) == hash
-    }
-
-    /// Adds a hash.
-    pub(super) fn insert(&self, hash: u64) {
-        self.0.at(hash).store(hash, Ordering::Relaxed);
+    /// Adds a key.
+    pub(super) fn insert(&self, key: Key) {
+        self.0.at(key.slot).store(key.word, Ordering::Relaxed);
     }
 }
 
@@ -86,7 +109,7 @@ impl RecentGhostSteps {
     /// Returns the ghost state after a step from a ghost state, if the cache still holds it.
     pub(super) fn get(&self, ghost: u32, step: u32) -> Option<u32> {
         let packed = Self::pack(ghost, step)?;
-        let word = self.0.at(mix(packed)).load(Ordering::Relaxed);
+        let word = self.0.at(packed).load(Ordering::Relaxed);
         // The answer is stored plus one, so that 0 means none.
         let answer = word.checked_sub(packed).filter(|answer| *answer >> PART_BITS == 0)?;
         u32::try_from(answer.checked_sub(1)?).ok()
@@ -96,14 +119,14 @@ impl RecentGhostSteps {
     pub(super) fn set(&self, ghost: u32, step: u32, after: u32) {
         let answer = u64::from(after) + 1;
         if let Some(packed) = Self::pack(ghost, step).filter(|_| answer >> PART_BITS == 0) {
-            self.0.at(mix(packed)).store(packed | answer, Ordering::Relaxed);
+            self.0.at(packed).store(packed | answer, Ordering::Relaxed);
         }
     }
 }
 
-/// A question that can be answered by yes or no, as a word whose lowest bit is free.
+/// A question that can be answered by yes or no, as a key whose word has its lowest bit free.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Question(u64);
+pub(super) struct Question(Key);
 
 impl Question {
     /// Returns the question whether a message is dead. It consists of the numbers of the message,
@@ -114,14 +137,13 @@ impl Question {
         let parts = (u64::from(message) << PART_BITS | from) << PART_BITS | to;
         // The second bit is set, because 0 means an empty slot.
         let word = (parts << 1 | u64::from(can_crash)) << 2 | 2;
-        fits.then_some(Question(word))
+        fits.then_some(Question(Key { slot: word, word }))
     }
 
-    /// Returns a question about three numbers. It confuses two questions with the same hash of
-    /// 62 bits. Among a million distinct questions, the odds of such a pair are 1 in 9 million.
-    pub(super) fn about_numbers([first, second, third]: [u32; 3]) -> Question {
-        let hash = mix(u64::from(first) << u32::BITS | u64::from(second)) ^ u64::from(third);
-        Question(mix(hash) & !1 | 2)
+    /// Returns a question about any numbers.
+    pub(super) fn about_numbers(numbers: &[u32]) -> Question {
+        let Key { slot, word } = numbers.iter().copied().fold(Key::EMPTY, Key::and);
+        Question(Key { slot, word: word & !1 | 2 })
     }
 }
 
@@ -136,32 +158,58 @@ impl RecentAnswers {
     }
 
     /// Returns the answer to a question, if the cache still holds it.
-    pub(super) fn get(&self, question: Question) -> Option<bool> {
-        let word = self.0.at(mix(question.0)).load(Ordering::Relaxed);
-        (word & !1 == question.0).then_some(word & 1 == 1)
+    pub(super) fn get(&self, Question(key): Question) -> Option<bool> {
+        let word = self.0.at(key.slot).load(Ordering::Relaxed);
+        (word & !1 == key.word).then_some(word & 1 == 1)
     }
 
     /// Stores the answer to a question.
-    pub(super) fn set(&self, question: Question, answer: bool) {
-        let word = question.0 | u64::from(answer);
-        self.0.at(mix(question.0)).store(word, Ordering::Relaxed);
+    pub(super) fn set(&self, Question(key): Question, answer: bool) {
+        self.0.at(key.slot).store(key.word | u64::from(answer), Ordering::Relaxed);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Question, RecentAnswers, RecentGhostSteps, RecentHashes};
+    use super::{Key, Question, RecentAnswers, RecentGhostSteps, RecentKeys};
+    use std::collections::BTreeMap;
 
     #[test]
-    fn set_contains_only_inserted_hashes() {
-        let held = RecentHashes::new(10);
-        let hash = RecentHashes::hash(&[1, 2, 3], 4);
-        assert!(!held.contains(hash));
-        held.insert(hash);
-        assert!(held.contains(hash));
+    fn set_contains_only_inserted_keys() {
+        let held = RecentKeys::new(10);
+        let key = Key::of(&[1, 2, 3], 4);
+        assert!(!held.contains(key));
+        held.insert(key);
+        assert!(held.contains(key));
         for (servers, ghost) in [([2, 1, 3], 4), ([1, 2, 3], 5), ([1, 2, 4], 4)] {
-            assert!(!held.contains(RecentHashes::hash(&servers, ghost)));
+            assert!(!held.contains(Key::of(&servers, ghost)));
         }
+    }
+
+    /// Returns two pairs of numbers whose keys have the same word. The first numbers agree in the
+    /// upper half of their words, and the second numbers cancel the lower half.
+    fn pairs_with_one_word() -> [[u32; 2]; 2] {
+        let mut by_upper_half = BTreeMap::new();
+        let mut collisions = (0..).filter_map(|number| {
+            let word = Key::EMPTY.and(number).word;
+            let pair = [number, word as u32];
+            by_upper_half.insert(word >> 32, pair).map(|earlier| [earlier, pair])
+        });
+        collisions.next().expect("two numbers share a half")
+    }
+
+    #[test]
+    fn keys_with_the_same_word_are_told_apart() {
+        let pairs = pairs_with_one_word();
+        let [key, other] = pairs.map(|[ghost, server]| Key::of(&[server], ghost));
+        assert_eq!(key.word, other.word);
+        let held = RecentKeys::new(16);
+        held.insert(key);
+        assert_eq!((held.contains(key), held.contains(other)), (true, false));
+        let [question, other] = pairs.map(|pair| Question::about_numbers(&pair));
+        let answers = RecentAnswers::new(16);
+        answers.set(question, true);
+        assert_eq!((answers.get(question), answers.get(other)), (Some(true), None));
     }
 
     #[test]

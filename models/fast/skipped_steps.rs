@@ -102,10 +102,9 @@ impl StepFilter {
         }
         let reads_ghost = last.result.reads_ghost || next.result.reads_ghost;
         let ghost = if reads_ghost { state.last_step.ghost } else { 0 };
-        let key = |step: &Step<'_>| {
-            2 * step.number + u32::from(step.action.kind == ActionKind::Duplicate)
-        };
-        let question = Question::about_numbers([key(last), key(next), ghost]);
+        let is_duplicate = |step: &Step<'_>| u32::from(step.action.kind == ActionKind::Duplicate);
+        let duplicates = is_duplicate(last) << 1 | is_duplicate(next);
+        let question = Question::about_numbers(&[last.number, next.number, ghost, duplicates]);
         self.recent.get(question).unwrap_or_else(|| {
             let skips = self.compare(steps, state, last, next).unwrap_or(false);
             self.recent.set(question, skips);

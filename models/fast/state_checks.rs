@@ -1,6 +1,6 @@
 //! Checks the states of the fast model, once for each combination of parts that a check reads.
 
-use super::lossy_cache::RecentHashes;
+use super::lossy_cache::{Key, RecentKeys};
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[derive(Debug)]
 pub(super) struct StateChecks {
     /// Recent combinations of servers and ghost state without a violation.
-    recently_held: RecentHashes,
+    recently_held: RecentKeys,
     /// The pairs of ghost state and server that are coupled.
     coupled: DashSet<(u32, u32), FxBuildHasher>,
     /// The recovery tests, if the search includes them.
@@ -27,7 +27,7 @@ pub(super) struct StateChecks {
 impl Default for StateChecks {
     fn default() -> StateChecks {
         StateChecks {
-            recently_held: RecentHashes::new(20),
+            recently_held: RecentKeys::new(20),
             coupled: DashSet::default(),
             recovery: None,
             is_reported: AtomicBool::new(false),
@@ -39,12 +39,12 @@ impl StateChecks {
     /// Returns whether every check of a state succeeds. Only the first violation is reported.
     pub(super) fn hold(&self, steps: &Steps, state: &FastState) -> bool {
         if !state.is_violated {
-            let hash = RecentHashes::hash(state.servers(), state.ghost);
-            if self.recently_held.contains(hash) {
+            let key = Key::of(state.servers(), state.ghost);
+            if self.recently_held.contains(key) {
                 return true;
             }
             if self.parts_hold(steps, state) {
-                self.recently_held.insert(hash);
+                self.recently_held.insert(key);
                 return true;
             }
         }
@@ -87,12 +87,12 @@ impl StateChecks {
 #[derive(Debug)]
 pub(super) struct RecoveryTests {
     pub(super) tested: TestedServers,
-    recent: RecentHashes,
+    recent: RecentKeys,
 }
 
 impl Default for RecoveryTests {
     fn default() -> RecoveryTests {
-        RecoveryTests { tested: TestedServers::default(), recent: RecentHashes::new(16) }
+        RecoveryTests { tested: TestedServers::default(), recent: RecentKeys::new(16) }
     }
 }
 
@@ -103,11 +103,11 @@ impl RecoveryTests {
     /// Returns whether the cluster recovers. One violation ends the search, so known servers are
     /// not tested again.
     fn hold(&self, steps: &Steps, state: &FastState) -> bool {
-        let hash = RecentHashes::hash(state.servers(), INITIAL_GHOST);
-        if self.recent.contains(hash) {
+        let key = Key::of(state.servers(), INITIAL_GHOST);
+        if self.recent.contains(key) {
             return true;
         }
-        self.recent.insert(hash);
+        self.recent.insert(key);
         !self.tested.insert(servers_fingerprint(steps, state)) || self.recovers(steps, state)
     }
 

@@ -8,7 +8,7 @@ use super::checks::{Checks, has_abstract_effect};
 use super::cluster_cache::ClusterCache;
 use super::dead_messages::Future;
 use super::interner::Store;
-use super::lossy_cache::{RecentGhostSteps, RecentHashes};
+use super::lossy_cache::{Key, RecentGhostSteps, RecentKeys};
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::remembered_steps::{Remembered, Step, StepResult};
@@ -40,7 +40,7 @@ pub(super) struct Steps {
     ghost_steps: DashMap<(u32, u32, usize), GhostStep, FxBuildHasher>,
     recent_ghost_steps: RecentGhostSteps,
     /// Recent states and steps that were searched for goals.
-    recent_goal_searches: RecentHashes,
+    recent_goal_searches: RecentKeys,
 }
 
 impl Steps {
@@ -59,7 +59,7 @@ impl Steps {
             results: Store::default(),
             ghost_steps: DashMap::default(),
             recent_ghost_steps: RecentGhostSteps::default(),
-            recent_goal_searches: RecentHashes::new(14),
+            recent_goal_searches: RecentKeys::new(14),
         }
     }
 
@@ -254,14 +254,14 @@ impl Steps {
     /// Other goals are noted when the step or ghost step is computed.
     #[cold]
     pub(super) fn search_goals(&self, state: &FastState, action: FastAction, step: u32) {
-        let hash = RecentHashes::extend(RecentHashes::hash(state.servers(), state.ghost), step);
-        if self.recent_goal_searches.contains(hash) {
+        let key = Key::of(state.servers(), state.ghost).and(step);
+        if self.recent_goal_searches.contains(key) {
             return;
         }
         for performed in &self.perform(state, action).performed {
             self.status.note_goals(&performed.transition());
         }
-        self.recent_goal_searches.insert(hash);
+        self.recent_goal_searches.insert(key);
     }
 
     /// Returns the property that an action violates, according to checks that read whole clusters.
