@@ -122,7 +122,7 @@ impl PartTables {
             keys: self.symmetry.keys(envelope),
             hashes: RenamedHashes::default(),
         });
-        assert!((number as usize) < MAX_MESSAGES, "at most {MAX_MESSAGES} distinct messages");
+        assert!((number as usize) < MAX_MESSAGES, "more than {MAX_MESSAGES} messages; try --plain");
         self.endpoints.set(number, envelope);
         self.message_hashes[number as usize].store(hash as u64, Ordering::Relaxed);
         number as u16
