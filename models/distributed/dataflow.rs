@@ -25,7 +25,7 @@ use timely::dataflow::operators::{Exchange as _, Inspect, Probe};
 use timely::dataflow::{InputHandle, ProbeHandle};
 use timely::worker::Worker;
 
-/// The most bytes that a worker sends in one round.
+/// The bytes that the long messages of a worker share in one round.
 pub(crate) const ROUND_BYTES: usize = 1 << 21;
 
 /// The longest time before a waiting worker notices a lost process.
@@ -113,7 +113,7 @@ impl Dataflow {
     /// Sends the next piece of each message. Returns the pieces for this worker.
     fn round(&mut self, messages: &mut [Bytes]) -> Result<Vec<Piece>, Error> {
         let (round, from) = (*self.input.time(), self.worker.index() as u32);
-        let most = ROUND_BYTES.div_ceil(messages.len());
+        let most = piece_size(messages);
         let has_more = messages.iter().any(|message| message.len() > most);
         for (to, message) in (0..).zip(messages) {
             let bytes = message.split_to(most.min(message.len()));
@@ -130,6 +130,15 @@ impl Dataflow {
         self.early.extend(self.output.try_iter());
         Ok(self.early.extract_if(.., |piece| piece.round == round).collect())
     }
+}
+
+/// Returns the greatest size of a piece of these messages, in bytes.
+///
+/// Short messages take no share. Otherwise, a single long message would need more rounds with each
+/// further worker, and each round involves all pairs of workers.
+pub(crate) fn piece_size(messages: &[Bytes]) -> usize {
+    let long = messages.iter().filter(|message| message.len() > ROUND_BYTES / messages.len());
+    ROUND_BYTES / long.count().max(1)
 }
 
 impl Exchange for Dataflow {

@@ -1,7 +1,8 @@
 //! Connects threads over loopback, as if they were processes.
 
-use crate::dataflow::ROUND_BYTES;
+use crate::dataflow::{ROUND_BYTES, piece_size};
 use crate::{ConnectError, Hosts, Job, connect, listen};
+use bytes::Bytes;
 use quorate_search::on_disk::{ErrorKind, Workers};
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
@@ -50,7 +51,7 @@ fn connect_all(jobs: &[Job]) -> Vec<Result<Workers, ConnectError>> {
 #[test]
 fn messages_of_any_length_reach_their_workers_until_a_process_ends() {
     let message = |round: usize, from: usize, to: usize| -> Vec<u8> {
-        let length = if (round, from) == (3, 4) { ROUND_BYTES / 12 * to } else { round * from };
+        let length = if (round, from) == (3, 4) { ROUND_BYTES / 8 * to } else { round * from };
         (0..length).map(|place| ((place + 7 * from + 41 * to) % 251) as u8).collect()
     };
     let processes = connect_all(&[job(), job(), job()]).into_iter();
@@ -72,6 +73,16 @@ fn messages_of_any_length_reach_their_workers_until_a_process_ends() {
             assert_eq!((error.kind, error.process), (ErrorKind::Lost, Some(2)));
         }
     });
+}
+
+#[test]
+fn only_long_messages_share_the_bytes_of_a_round() {
+    let (short, long) = (Bytes::from(vec![0]), Bytes::from(vec![0; ROUND_BYTES]));
+    for (count, expected) in [(0, ROUND_BYTES), (1, ROUND_BYTES), (4, ROUND_BYTES / 4)] {
+        let mut messages = vec![long.clone(); count];
+        messages.resize(256, short.clone());
+        assert_eq!(piece_size(&messages), expected, "{count} long messages");
+    }
 }
 
 #[test]
