@@ -16,6 +16,7 @@ mod inductive;
 mod install;
 mod interrupt;
 mod list;
+mod open_files;
 mod output_file;
 mod properties;
 mod prove;

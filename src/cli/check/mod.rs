@@ -92,6 +92,7 @@ impl Check<'_> {
     fn on_disk(&self, children: &mut Vec<Child>) -> Result<Exit, Failure> {
         let Check { arguments, line, model, .. } = *self;
         checkpoint::must_not_be_in_memory(arguments)?;
+        on_disk::reserve_files(arguments.threads())?;
         let subject = Subject::of(arguments, model)?;
         let workers = self.workers(&subject, children)?;
         let Workers { process, processes, .. } = workers;

@@ -4,6 +4,7 @@ use crate::cli::check::arguments::CheckArguments;
 use crate::cli::check::checkpoint::Subject;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::open_files::raise_limit;
 use crate::cli::terminal::note;
 use crate::cli::text::memory;
 use quorate_models::on_disk::{Error, ErrorKind, Storage};
@@ -21,6 +22,12 @@ const DEFAULT_MEMORY: u64 = 1 << 30;
 
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(5);
 
+/// The files that a thread has open during a checkpoint.
+const FILES_PER_THREAD: u64 = 6;
+
+/// Open files for other processes and system libraries.
+const RESERVED_FILES: u64 = 128;
+
 /// The variable with the milliseconds that the command has spent before it began again on disk.
 const SPENT: &str = "QUORATE_SPENT_MILLISECONDS";
 
@@ -29,6 +36,17 @@ pub(super) fn first_start() -> Instant {
     let spent = std::env::var(SPENT).ok().and_then(|text| text.parse().ok());
     let now = Instant::now();
     now.checked_sub(Duration::from_millis(spent.unwrap_or(0))).unwrap_or(now)
+}
+
+/// Raises the limit of open files for a number of threads. Fails if the system allows too few.
+pub(super) fn reserve_files(threads: usize) -> Result<(), Failure> {
+    let needed = FILES_PER_THREAD * threads as u64 + RESERVED_FILES;
+    let Some(limit) = raise_limit(needed).filter(|limit| *limit < needed) else { return Ok(()) };
+    let message = format!(
+        "threads: {threads} threads need {needed} open files, and the system allows {limit}; try \
+         fewer threads, or ulimit -n {needed}"
+    );
+    Err(Failure::new(Exit::Unavailable, message))
 }
 
 /// Returns the folder and the memory of a search. The default folder depends on the command, so

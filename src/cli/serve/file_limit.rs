@@ -4,7 +4,7 @@
 //! connections would wait without an error. So a server raises the limit at its start. If that is
 //! not enough, it accepts fewer clients, as Redis does.
 
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use crate::cli::open_files::raise_limit;
 
 /// Open files for the log, other servers, operators and system libraries.
 const RESERVED: u64 = 256;
@@ -13,10 +13,7 @@ const RESERVED: u64 = 256;
 /// allows.
 pub(crate) fn available_clients(wanted: usize) -> usize {
     let needed = wanted as u64 + RESERVED;
-    let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) else { return wanted };
-    let raised = needed.min(hard);
-    let is_raised = soft >= needed || setrlimit(Resource::RLIMIT_NOFILE, raised, hard).is_ok();
-    let limit = if is_raised { soft.max(raised) } else { soft };
+    let Some(limit) = raise_limit(needed) else { return wanted };
     let clients = clients_within(wanted, limit);
     if clients < wanted {
         tracing::warn!(
