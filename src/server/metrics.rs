@@ -42,7 +42,7 @@ pub struct ClientMetrics {
     pub timed_out: u64,
     /// Logins refused because of a wrong name or password, those over HTTP included.
     pub refused_logins: u64,
-    /// Connections of each port that ended because of a failed handshake, invalid input or a limit.
+    /// Connections ended by a failed handshake, invalid input, or a full peer or HTTP port.
     pub refused_connections: [(Port, u64); 3],
     /// Requests forwarded to a leader, retries included.
     pub forwarded: u64,

@@ -230,7 +230,7 @@ impl Metrics {
         let help = "Logins refused because of a wrong name or password, those over HTTP included.";
         out.counter("logins_refused", help, clients.refused_logins)?;
         let help =
-            "Connections that ended because of a failed handshake, invalid input or a limit.";
+            "Connections ended by a failed handshake, invalid input, or a full peer or HTTP port.";
         let by_port = |(port, count): (Port, u64)| (vec![("port", port.name().to_owned())], count);
         out.counters("connections_refused", help, &clients.refused_connections.map(by_port))?;
         let help = "Requests forwarded to the leader, retries included.";
