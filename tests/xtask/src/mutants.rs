@@ -19,7 +19,7 @@ mod tree;
 mod verdict;
 
 use crate::USAGE_ERROR;
-use crate::commands::BUILD;
+use crate::commands::{BUILD, forget_package};
 use crate::programs::{CARGO, GIT};
 use crate::reproduce::prints_rows;
 use crate::tally::{NotRun, Tally};
@@ -55,11 +55,14 @@ const RECOVERABILITY: &str = "Recoverability";
 
 /// The mutations that each change must find, so that each kind of check has found one.
 /// `cargo xtask mutants` runs all.
+///
+/// They run in this order. The mutation of the core is last, because cargo compiles all packages
+/// again when the core is restored.
 const SAMPLE: [&str; 4] = [
-    "acknowledge_before_durable",
-    "append_after_a_torn_tail",
     "lost_wake_up",
     "take_an_equal_write_for_a_retry",
+    "append_after_a_torn_tail",
+    "acknowledge_before_durable",
 ];
 
 /// `cargo xtask mutants [NAME...]`: runs the named mutations, or all of them, and updates the kill
@@ -97,9 +100,11 @@ fn report(tally: &Tally) -> u8 {
 pub(crate) fn run_sample() -> Tally {
     match patch::read_all(&workspace_root().join(FOLDER)) {
         Ok(patches) => {
-            let chosen: Vec<&Patch> =
-                patches.iter().filter(|patch| SAMPLE.contains(&patch.name.as_str())).collect();
-            run_patches(&chosen).0
+            let find = |name: &str| patches.iter().find(|patch| patch.name == name);
+            match SAMPLE.into_iter().map(find).collect::<Option<Vec<&Patch>>>() {
+                Some(chosen) => run_patches(&chosen).0,
+                None => failed(&format!("{FOLDER} lacks one of {}", SAMPLE.join(", "))),
+            }
         }
         Err(problem) => failed(&problem),
     }
@@ -258,6 +263,7 @@ impl Runner {
         let mut cargo = Command::new("cargo");
         cargo.args(BUILD.words.iter().skip(1)).arg("--quiet");
         cargo.current_dir(self.tree.path()).env("CARGO_TARGET_DIR", &self.build);
+        forget_package(&mut cargo);
         match cargo.status() {
             Ok(status) if status.success() => Ok(()),
             Ok(_) => Err("the mutation does not compile; adjust the patch to the code".into()),

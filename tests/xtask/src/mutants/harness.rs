@@ -7,7 +7,7 @@
 //! A failed test corresponds to a violated property in the report of a check.
 
 use super::verdict::Verdict;
-use crate::commands::LOOM;
+use crate::commands::{LOOM, forget_package};
 use crate::workspace_root;
 use std::path::Path;
 use std::process::{Command, Output};
@@ -36,6 +36,7 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
     // The copy needs its own target directories. Otherwise, cargo would reuse mutated crates for
     // the source tree.
     command.env("CARGO_TARGET_DIR", folder);
+    forget_package(&mut command);
     (!tests.is_empty()).then_some((command, tests))
 }
 
