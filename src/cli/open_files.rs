@@ -1,7 +1,7 @@
 //! The limit of open files.
 //!
-//! Most systems allow a process 1,024 open files at first, and more if it asks. That is too little
-//! for a server with many clients, and for a search on disk with many threads.
+//! Most systems allow a process 1,024 open files at first, and more if it asks. A server with many
+//! clients needs more, and so does a search on disk with many threads.
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
