@@ -41,12 +41,6 @@ pub(super) const RESULTS: &[Published] = &[
         work: Work::Whole(&["cargo", "xtask", "bench-cluster", "tls"]),
     },
     Published {
-        name: "processes",
-        document: FIGURES,
-        minutes: 2.0,
-        work: Work::Whole(&["cargo", "xtask", "bench-processes"]),
-    },
-    Published {
         name: "parts",
         document: FIGURES,
         minutes: 3.0,
