@@ -173,7 +173,7 @@ pub const BOUNDS: &[Bound] = &[
     number!("commands", commands: u64, 0..=1_000, "commands proposed to leaders"),
     number!("reads", reads: u64, 0..=1_000, "reads issued to leaders"),
     number!("duplicates", duplicates: u64, 0..=1_000, "messages that arrive twice"),
-    number!("heartbeats", heartbeats: u64, 0..=1_000, "heartbeats"),
+    budget!("heartbeats", heartbeats, "heartbeats"),
     number!("changes", changes: u64, 0..=1_000, "membership changes"),
     Bound {
         flag: "requested-changes",

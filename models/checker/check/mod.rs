@@ -12,6 +12,8 @@
 //! depth first, in little memory, or breadth first, for short counterexamples. Both orders find
 //! equal numbers of states. Tests compare them with stateright's own engine. [`check_on_disk`]
 //! searches breadth first on one or several machines, when the states do not fit in memory.
+//! [`check_covering`] reaches the same verdicts from far fewer states: it leaves out each state that
+//! only has fewer messages or smaller budgets than another one.
 //!
 //! # The verdict
 //! The check computes the [`Verdict`] itself, because an engine also ends when it was stopped. A
@@ -22,7 +24,7 @@
 //! # Reading order
 //! - `bounds`, `options` and `report`: the input and the output
 //! - `plain` and `atomic_step`: the simplest model
-//! - `search`: the run, its limits and its verdict
+//! - `search` and `covering`: the run, its limits and its verdict
 //! - `recoveries` and `symmetry`: the tests of liveness and of the symmetry reduction
 //! - `counterexample` and `coverage`: what a user reads afterwards.
 
@@ -32,6 +34,7 @@ mod bounds_in_words;
 mod counterexample;
 pub(crate) mod counters;
 mod coverage;
+mod covering;
 mod limits;
 mod options;
 mod plain;
@@ -46,6 +49,10 @@ pub(crate) mod symmetry;
 pub use bounds::{ANY, BOUNDS, Bound, Bounds, Domain, OutOfDomain};
 pub use counterexample::{Counterexample, Step};
 pub use coverage::{Coverage, EXPLAINED, Item, Kind};
+pub use covering::{
+    CoveringCounts, CoveringError, CoveringPhase, CoveringProgress, CoveringReport, check_covering,
+    why_not_covering,
+};
 pub use limits::{Limits, StopReason, Stopper, memory_available, memory_peak};
 pub use options::{Mode, Options, Search};
 pub use plain::{BudgetUse, PlainModel, PlainState};

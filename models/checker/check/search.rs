@@ -20,7 +20,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 /// The interval between two polls of a running search.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Explores every state within the bounds. Calls `watch` with the progress at short intervals.
 pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress)) -> Report {
@@ -72,7 +72,7 @@ fn plain_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> Plai
     model.with_extra_check(options.extra_check.clone()).with_recovery(options.tests_recovery())
 }
 
-fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastModel {
+pub(super) fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastModel {
     let model = match options.goal {
         Some(goal) => FastModel::with_goal(*bounds, options.reductions, goal, status),
         None => FastModel::new(*bounds, options.reductions, options.property, status),
@@ -83,7 +83,7 @@ fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastM
 }
 
 /// Computes the verdict. `shortest` is the violation that a second search has found.
-fn report(
+pub(super) fn report(
     bounds: &Bounds,
     options: &Options,
     begun: Instant,
@@ -128,11 +128,11 @@ fn report(
 }
 
 /// The result of one search.
-struct SearchResult {
+pub(super) struct SearchResult {
     /// The violation with the shortest path that the search found.
-    violation: Option<ViolatingPath>,
+    pub(super) violation: Option<ViolatingPath>,
     /// The reason why the search left states unexplored, if it did.
-    stopped_by: Option<StopReason>,
+    pub(super) stopped_by: Option<StopReason>,
     /// The final counts, with the highest memory.
     progress: Progress,
     action_counts: [u64; ActionKind::COUNT],
@@ -144,7 +144,7 @@ struct SearchResult {
 
 impl SearchResult {
     /// Returns the result of a complete search without a violation.
-    fn of(model: &impl ProtocolModel, progress: Progress) -> SearchResult {
+    pub(super) fn of(model: &impl ProtocolModel, progress: Progress) -> SearchResult {
         let status = model.status();
         SearchResult {
             violation: None,
@@ -161,7 +161,7 @@ impl SearchResult {
 
 /// Searches for the shortest path to any violation, if time and limits permit. The result does not
 /// depend on the violation that the first search found.
-fn shorten(
+pub(super) fn shorten(
     bounds: &Bounds,
     options: &Options,
     begun: Instant,
@@ -335,7 +335,7 @@ fn first_violation<M: ProtocolModel>(
 }
 
 /// Returns the limit that a search has reached, if any.
-fn exceeded_limit(options: &Options, progress: &Progress) -> Option<StopReason> {
+pub(super) fn exceeded_limit(options: &Options, progress: &Progress) -> Option<StopReason> {
     let Options { limits, begun, .. } = options;
     let time = limits.time.filter(|limit| begun.elapsed() >= *limit).map(StopReason::Time);
     let states = limits.states.filter(|limit| progress.counts.distinct >= *limit);

@@ -80,6 +80,11 @@ impl SearchStatus {
         }
     }
 
+    /// Counts some actions of each kind, in the order of declaration.
+    pub(crate) fn count_actions(&self, counts: &[u64; ActionKind::COUNT]) {
+        counts.iter().enumerate().for_each(|(kind, count)| self.actions.add(kind, *count));
+    }
+
     /// Returns the number of actions of each kind that led to a state, in the order of declaration.
     pub(crate) fn action_counts(&self) -> [u64; ActionKind::COUNT] {
         self.actions.totals()
@@ -107,7 +112,7 @@ impl SearchStatus {
 
     /// Adds the notes of an earlier process.
     pub(crate) fn add_notes(&self, notes: &Notes) {
-        notes.actions.iter().enumerate().for_each(|(kind, count)| self.actions.add(kind, *count));
+        self.count_actions(&notes.actions);
         self.add_goals(notes.goals);
         self.note_exercised(Exercised::from_bits(notes.exercised));
         self.validated.fetch_add(notes.validated, Ordering::Relaxed);

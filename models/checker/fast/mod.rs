@@ -14,6 +14,8 @@
 //! - the partial-order reduction of a breadth-first search, with its proof (`partial_order`)
 //! - the remembered checks of states (`state_checks`); `checks` says what each kind of check reads.
 //!
+//! The covering search (`covering`) uses the same tables, and forgets old votes (`old_votes`).
+//!
 //! # Trust
 //! Each reduction could hide a violation. A test therefore compares the set of states with that of
 //! the plain model, for small bounds of every named model (`compare`). A validating run repeats
@@ -23,14 +25,17 @@ mod action_names;
 mod checks;
 mod cluster_cache;
 mod compare;
+pub(crate) mod covering;
 mod dead_messages;
 mod diagnose;
 mod interner;
 mod lossy_cache;
 mod model;
+mod old_votes;
 mod part_tables;
 mod partial_order;
 mod parts;
+mod progress;
 mod reductions;
 mod remembered_steps;
 mod state;

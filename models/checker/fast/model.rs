@@ -1,6 +1,7 @@
 //! The fast model: the actions of a state, and the states that they lead to.
 
 use super::checks::Checks;
+use super::old_votes::{self, OldVotes};
 use super::part_tables::PartTables;
 use super::partial_order::StepFilter;
 use super::parts::Ghost;
@@ -32,27 +33,32 @@ pub struct FastModel {
 }
 
 /// The effect of an action in a state.
-struct Effect<'a> {
-    result: &'a StepResult,
+pub(super) struct Effect<'a> {
+    pub(super) result: &'a StepResult,
     /// The number of the result.
     number: u32,
     ghost: u32,
-    budget_use: PackedBudgetUse,
-    violated: Option<&'static str>,
+    pub(super) budget_use: PackedBudgetUse,
+    pub(super) violated: Option<&'static str>,
     /// Whether the action removes its message from the network.
-    takes_message: bool,
+    pub(super) takes_message: bool,
 }
 
 impl Effect<'_> {
     /// Returns whether the action leads to another state.
     fn changes(&self, last: &FastState, action: FastAction) -> bool {
         let is_new = |sent: &u16| last.messages.binary_search(sent).is_err();
-        self.result.server != last.servers[usize::from(action.place)]
+        self.changes_core(last, action)
             || self.takes_message
-            || self.violated.is_some()
-            || self.ghost != last.ghost
             || self.budget_use != last.budget_use
             || self.result.sends.iter().any(is_new)
+    }
+
+    /// Returns whether the action changes its server or the ghost state, or violates a property.
+    pub(super) fn changes_core(&self, last: &FastState, action: FastAction) -> bool {
+        self.result.server != last.servers[usize::from(action.place)]
+            || self.violated.is_some()
+            || self.ghost != last.ghost
     }
 }
 
@@ -154,6 +160,31 @@ impl FastModel {
         self
     }
 
+    /// Forgets the votes of terms that the voter has left, unless a check may read them or a server
+    /// can lose its disk.
+    #[must_use]
+    pub(crate) fn forgetting_old_votes(mut self) -> FastModel {
+        let Steps { bounds, checks, .. } = &self.steps;
+        let forgets = self.reductions.drop_dead_fields
+            && bounds.wipes == 0
+            && checks.properties.iter().all(|property| old_votes::are_ignored_by(property));
+        self.steps.old_votes = forgets.then(OldVotes::default);
+        self
+    }
+
+    /// Forgets old votes even where that is unsound.
+    #[cfg(test)]
+    pub(crate) fn always_forgetting_old_votes(mut self) -> FastModel {
+        self.steps.old_votes = Some(OldVotes::default());
+        self
+    }
+
+    /// Returns whether a step could have contradicted a forgotten vote. The search must then be
+    /// repeated with all votes.
+    pub(crate) fn needs_old_votes(&self) -> bool {
+        self.steps.old_votes.as_ref().is_some_and(OldVotes::are_needed)
+    }
+
     /// Returns the cluster that this model visits in the place of one that the plain model visits.
     pub(super) fn reduce(&self, cluster: &Cluster, budget_use: &BudgetUse) -> Cluster {
         let mut reduced = cluster.clone();
@@ -182,7 +213,7 @@ impl FastModel {
         result: &StepResult,
         changes_server: bool,
     ) -> Option<PackedBudgetUse> {
-        let Bounds { elections, crashes, .. } = self.steps.bounds;
+        let Bounds { elections, crashes, heartbeats, .. } = self.steps.bounds;
         match kind {
             ActionKind::ElectionTimeout => {
                 budget_use.elections += u8::from(result.started_election && elections != ANY);
@@ -191,7 +222,7 @@ impl FastModel {
             ActionKind::Propose => budget_use.commands += 1,
             ActionKind::Read => budget_use.reads += 1,
             ActionKind::Duplicate => budget_use.duplicates += 1,
-            ActionKind::HeartbeatTimeout => budget_use.heartbeats += 1,
+            ActionKind::HeartbeatTimeout => budget_use.heartbeats += u8::from(heartbeats != ANY),
             ActionKind::Wipe => budget_use.wipes += 1,
             // A refused request does not count.
             ActionKind::Change => budget_use.changes += u8::from(changes_server),
@@ -215,7 +246,8 @@ impl FastModel {
 
     /// Returns the effect of an action, unless it leaves the bounds or the model skips it. A
     /// repeated step is neither skipped nor searched for goals.
-    fn effect<const IS_REPEATED: bool>(
+    #[inline]
+    pub(super) fn effect<const IS_REPEATED: bool>(
         &self,
         state: &FastState,
         action: FastAction,
@@ -262,13 +294,24 @@ impl FastModel {
 
     /// Replaces the parts of a state that an action changes.
     fn apply_step(&self, state: &mut FastState, action: FastAction, effect: &Effect<'_>) {
+        if effect.takes_message {
+            let message = state.messages.binary_search(&(action.argument as u16));
+            self.steps.parts.remove_message(state, message.expect("the message is in flight"));
+        }
+        self.replace_core(state, action, effect);
+    }
+
+    /// Replaces the server and the ghost state that an action changes.
+    #[inline(always)]
+    pub(super) fn replace_core(
+        &self,
+        state: &mut FastState,
+        action: FastAction,
+        effect: &Effect<'_>,
+    ) {
         let parts = &self.steps.parts;
         if effect.ghost != state.ghost {
             parts.replace_ghost(state, effect.ghost);
-        }
-        if effect.takes_message {
-            let message = state.messages.binary_search(&(action.argument as u16));
-            parts.remove_message(state, message.expect("the message is in flight"));
         }
         let place = usize::from(action.place);
         if effect.result.server != state.servers[place] {

@@ -2,22 +2,30 @@
 
 use super::interner::Interner;
 use super::parts::{Ghost, Part};
-use super::remembered_steps::{MAX_MESSAGES, StepResult, StepSlots};
+use super::progress::progress;
+use super::remembered_steps::{MAX_MESSAGES, MAX_PENDING_WRITES, StepResult, StepSlots};
 use super::state::{FastAction, FastState, Keys, LastStep, MAX_SERVERS, PackedBudgetUse};
 use super::summary::{MessageSummary, ServerSummary, place_of};
-use super::symmetry::{HashedPart, RenamedHashes, Symmetry, nameless_hash};
+use super::symmetry::{HashedPart, RenamedHashes, Renamings, Symmetry, nameless_hash};
 use crate::hashing::{hash128, mix};
-use quorate_cluster::{Action, ActionKind, Changes, Cluster, Envelope, Network, Server, Setup};
+use quorate_cluster::{
+    Action, ActionKind, Changes, Cluster, Envelope, Network, Permute, Server, Setup,
+};
 use quorate_core::{Configuration, RequestId, Role, ServerId, ServerSet, Successor};
 use quorate_search::Fingerprint;
 use smallvec::SmallVec;
-use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
+
+/// The numbers for messages that remain when the tables are nearly full. They let the threads of a
+/// search finish their steps.
+const SPARE_MESSAGES: usize = 1_024;
 
 /// The entry of a server with its disk.
 #[derive(Debug)]
 pub(super) struct ServerPart {
     pub(super) server: Server,
     pub(super) summary: ServerSummary,
+    pub(super) progress: u64,
     /// The results of steps at this server.
     pub(super) steps: StepSlots,
     keys: Keys,
@@ -58,6 +66,7 @@ pub(super) struct PartTables {
     /// The hash of each message, by its number.
     message_hashes: Box<[AtomicU64]>,
     ghosts: Interner<GhostPart>,
+    is_nearly_full: AtomicBool,
 }
 
 impl PartTables {
@@ -76,7 +85,13 @@ impl PartTables {
             endpoints: Endpoints::new(),
             message_hashes: (0..MAX_MESSAGES).map(|_| AtomicU64::new(0)).collect(),
             ghosts: Interner::default(),
+            is_nearly_full: AtomicBool::new(false),
         }
+    }
+
+    /// Returns whether the next steps may need more numbers for messages or writes than there are.
+    pub(super) fn is_nearly_full(&self) -> bool {
+        self.is_nearly_full.load(Ordering::Relaxed)
     }
 
     pub(super) fn server(&self, number: u32) -> &ServerPart {
@@ -94,9 +109,13 @@ impl PartTables {
     /// Returns the number of a server, without its dead fields.
     pub(super) fn add_server(&self, mut server: Server) -> u32 {
         self.forget_dead_fields(&mut server);
+        if server.disk.pending_writes.len() > MAX_PENDING_WRITES {
+            self.is_nearly_full.store(true, Ordering::Relaxed);
+        }
         self.servers.number(hash128(&server), || {
             Box::new(ServerPart {
                 summary: ServerSummary::of(&server),
+                progress: progress(&server),
                 steps: StepSlots::new(),
                 keys: self.symmetry.keys(&server),
                 hashes: RenamedHashes::default(),
@@ -123,9 +142,20 @@ impl PartTables {
             hashes: RenamedHashes::default(),
         });
         assert!((number as usize) < MAX_MESSAGES, "more than {MAX_MESSAGES} messages; try --plain");
+        if number as usize >= MAX_MESSAGES - SPARE_MESSAGES {
+            self.is_nearly_full.store(true, Ordering::Relaxed);
+        }
         self.endpoints.set(number, envelope);
         self.message_hashes[number as usize].store(hash as u64, Ordering::Relaxed);
         number as u16
+    }
+
+    /// Returns the number of a message after a renaming, unless the tables are nearly full.
+    pub(super) fn rename_message(&self, message: u16, renaming: u16) -> Option<u16> {
+        let (names, envelope) =
+            (self.symmetry.names(renaming), &self.message(message.into()).envelope);
+        (!self.is_nearly_full())
+            .then(|| self.add_message(&envelope.permute(&|server| names[place_of(server)])))
     }
 
     /// Returns a hash of a message, which is the same in every process.
@@ -145,6 +175,13 @@ impl PartTables {
     /// Returns the state with these servers and this ghost state, without messages and with full
     /// budgets.
     pub(super) fn state(&self, servers: &[u32], ghost: u32) -> FastState {
+        let mut state = self.assemble(servers, ghost);
+        self.complete(&mut state);
+        state
+    }
+
+    /// Returns the same state without its fingerprint.
+    pub(super) fn assemble(&self, servers: &[u32], ghost: u32) -> FastState {
         let mut numbers = [0; MAX_SERVERS];
         numbers[..servers.len()].copy_from_slice(servers);
         let mut state = FastState {
@@ -159,8 +196,12 @@ impl PartTables {
             fingerprint: Fingerprint::new(0, 0),
         };
         servers.iter().for_each(|server| state.add_keys(&self.server(*server).keys));
-        self.complete(&mut state);
         state
+    }
+
+    /// Returns the sum of the progress of the servers of a state.
+    pub(super) fn progress(&self, state: &FastState) -> u64 {
+        state.servers().iter().map(|server| self.server(*server).progress).sum()
     }
 
     /// Replaces the server at a place of a state.
@@ -197,17 +238,30 @@ impl PartTables {
             state.fingerprint = fingerprint;
             return;
         }
+        let messages = state.messages.iter().map(|number| -> HashedPart<'_> {
+            let part = self.message(u32::from(*number));
+            (&part.envelope as &dyn Part, &part.hashes)
+        });
+        let parts = self.servers_and_ghost(state).chain(messages);
+        state.fingerprint = self.symmetry.sorted_fingerprint(state, parts);
+    }
+
+    /// Gives a state without messages the fingerprint of its core, which ignores budgets. Returns
+    /// the renamings to the canonical names.
+    pub(super) fn complete_core(&self, state: &mut FastState) -> Renamings {
+        let mut renamings = Renamings::new();
+        let parts = || self.servers_and_ghost(state).collect();
+        state.fingerprint = self.symmetry.canonical(&state.keys, parts, &mut renamings);
+        renamings
+    }
+
+    fn servers_and_ghost(&self, state: &FastState) -> impl Iterator<Item = HashedPart<'_>> {
         let servers = state.servers().iter().map(|number| -> HashedPart<'_> {
             let part = self.server(*number);
             (&part.server as &dyn Part, &part.hashes)
         });
         let ghost = self.ghosts.get(state.ghost);
-        let messages = state.messages.iter().map(|number| -> HashedPart<'_> {
-            let part = self.message(u32::from(*number));
-            (&part.envelope as &dyn Part, &part.hashes)
-        });
-        let parts = servers.chain([(&ghost.ghost as &dyn Part, &ghost.hashes)]).chain(messages);
-        state.fingerprint = self.symmetry.sorted_fingerprint(state, parts);
+        servers.chain([(&ghost.ghost as &dyn Part, &ghost.hashes)])
     }
 
     /// Returns the cluster that a state stands for.

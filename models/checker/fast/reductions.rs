@@ -5,7 +5,8 @@ use super::lossy_cache::{Question, RecentAnswers};
 use super::remembered_steps::StepResult;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
-use crate::Bounds;
+use super::summary::place_of;
+use crate::{ANY, Bounds};
 use quorate_cluster::ActionKind;
 
 /// The reductions of a fast model besides symmetry.
@@ -22,6 +23,21 @@ impl Reductions {
     pub const ALL: Reductions = Reductions { drop_dead_messages: true, drop_dead_fields: true };
     /// No reduction.
     pub const NONE: Reductions = Reductions { drop_dead_messages: false, drop_dead_fields: false };
+}
+
+/// How long a message can have an effect, judged from the servers and the ghost state of a state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Lifetime {
+    Dead,
+    UntilLastCrash,
+    Alive,
+}
+
+impl Lifetime {
+    /// Returns whether the message is dead.
+    pub(super) fn is_over(self, can_crash: bool) -> bool {
+        self == Lifetime::Dead || (self == Lifetime::UntilLastCrash && !can_crash)
+    }
 }
 
 /// Drops dead messages from states.
@@ -61,7 +77,7 @@ impl MessageFilter {
         result: &StepResult,
     ) {
         let Some(rule) = self.rule else { return };
-        let can_crash = self.future(u64::from(state.budget_use.crashes)).can_crash;
+        let future @ Future { can_crash, .. } = self.future(u64::from(state.budget_use.crashes));
         let is_last_crash = action.kind == ActionKind::Crash && !can_crash;
         if !is_last_crash && !result.affects_dead_messages[usize::from(!can_crash)] {
             return;
@@ -71,7 +87,7 @@ impl MessageFilter {
         while index < state.messages.len() {
             let message = u32::from(state.messages[index]);
             let is_affected = is_last_crash || steps.parts.endpoints.include(message, place);
-            if is_affected && self.is_dead(steps, state, message, rule) {
+            if is_affected && self.is_dead(steps, state, message, rule, future) {
                 steps.parts.remove_message(state, index);
             } else {
                 index += 1;
@@ -81,21 +97,48 @@ impl MessageFilter {
 
     /// Adds the messages of a step to the state after it, except dead ones.
     pub(super) fn send(&self, steps: &Steps, state: &mut FastState, result: &StepResult) {
+        let future = self.future(u64::from(state.budget_use.crashes));
         for message in &result.sends {
-            let is_dead = |rule| self.is_dead(steps, state, u32::from(*message), rule);
+            let is_dead = |rule| self.is_dead(steps, state, u32::from(*message), rule, future);
             if !self.rule.is_some_and(is_dead) {
                 steps.parts.send(state, *message);
             }
         }
     }
 
+    /// Returns the lifetime of a message. It does not read the messages or budgets of the state.
+    pub(super) fn lifetime(&self, steps: &Steps, state: &FastState, message: u16) -> Lifetime {
+        let Some(rule) = self.rule else { return Lifetime::Alive };
+        let summary = &steps.parts.message(u32::from(message)).summary;
+        let server = |id| &steps.parts.server(state.servers[place_of(id)]).summary;
+        let (from, to) = (server(summary.from), server(summary.to));
+        let is_dead = |can_crash| {
+            let future = Future { can_crash, every_reply_counts: self.every_reply_counts };
+            rule(summary, from, to, future)
+                && self.is_dead(steps, state, u32::from(message), rule, future)
+        };
+        if self.max_crashes > 0 && is_dead(true) {
+            Lifetime::Dead
+        } else if self.max_crashes != ANY && is_dead(false) {
+            Lifetime::UntilLastCrash
+        } else {
+            Lifetime::Alive
+        }
+    }
+
     /// Returns whether a message can never have an effect again.
-    fn is_dead(&self, steps: &Steps, state: &FastState, message: u32, rule: DeadRule) -> bool {
-        let future = self.future(u64::from(state.budget_use.crashes));
+    fn is_dead(
+        &self,
+        steps: &Steps,
+        state: &FastState,
+        message: u32,
+        rule: DeadRule,
+        future: Future,
+    ) -> bool {
         let ends = steps.parts.endpoints.of(message).map(|place| state.servers[place]);
         let question = Question::about_message(message, ends, future.can_crash);
         let known = question.and_then(|question| self.recent.get(question));
-        known.unwrap_or_else(|| self.decide(steps, state, message, rule, question))
+        known.unwrap_or_else(|| self.decide(steps, state, message, rule, future, question))
     }
 
     /// Decides whether a message is dead, and remembers the answer if it can be reused. This slow
@@ -107,9 +150,9 @@ impl MessageFilter {
         state: &FastState,
         message: u32,
         rule: DeadRule,
+        future: Future,
         question: Option<Question>,
     ) -> bool {
-        let future = self.future(u64::from(state.budget_use.crashes));
         let server = |place: usize| &steps.parts.server(state.servers[place]).summary;
         let [from, to] = steps.parts.endpoints.of(message).map(server);
         let follows_rule = rule(&steps.parts.message(message).summary, from, to, future);

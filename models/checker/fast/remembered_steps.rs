@@ -46,7 +46,7 @@ pub(super) struct Step<'a> {
 }
 
 /// The greatest number of pending writes on a disk.
-const MAX_PENDING_WRITES: usize = 16;
+pub(super) const MAX_PENDING_WRITES: usize = 16;
 
 /// The number of slots for inputs that are not messages.
 const INPUTS: usize = 128;

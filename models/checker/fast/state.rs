@@ -93,6 +93,13 @@ impl PackedBudgetUse {
         mix(mix(u64::from_le_bytes(counts)).wrapping_add(operators))
     }
 
+    /// Returns all counts.
+    pub(super) const fn counts(self) -> [u8; size_of::<PackedBudgetUse>()] {
+        let PackedBudgetUse { elections, crashes, commands, reads, duplicates, .. } = self;
+        let PackedBudgetUse { heartbeats, wipes, changes, transfers, .. } = self;
+        [elections, crashes, commands, reads, duplicates, heartbeats, wipes, changes, transfers]
+    }
+
     /// Returns the same counts as the plain model has them.
     pub(super) fn unpack(self) -> BudgetUse {
         BudgetUse {
@@ -118,6 +125,16 @@ impl FastState {
     /// Returns the numbers of the servers.
     pub(super) fn servers(&self) -> &[u32] {
         &self.servers[..usize::from(self.server_count)]
+    }
+
+    /// Returns whether this state has the servers and the ghost state of another one, all of its
+    /// messages, and at least its budgets.
+    pub(super) fn covers(&self, other: &FastState) -> bool {
+        let core = |state: &FastState| (state.servers, state.ghost, state.is_violated);
+        let mut budgets = self.budget_use.counts().into_iter().zip(other.budget_use.counts());
+        core(self) == core(other)
+            && budgets.all(|(used, by_other)| used <= by_other)
+            && other.messages.iter().all(|message| self.messages.binary_search(message).is_ok())
     }
 
     /// Returns a copy with a new budget use and violation.

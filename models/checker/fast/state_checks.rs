@@ -51,12 +51,23 @@ impl StateChecks {
         self.is_reported.swap(true, Ordering::Relaxed)
     }
 
-    fn parts_hold(&self, steps: &Steps, state: &FastState) -> bool {
+    /// Returns whether every check of the servers and the ghost state succeeds. It tests the
+    /// recovery of each set of servers once.
+    pub(super) fn parts_hold(&self, steps: &Steps, state: &FastState) -> bool {
+        self.are_safe(steps, state)
+            && self.recovery.as_ref().is_none_or(|recovery| recovery.hold(steps, state))
+    }
+
+    /// Returns whether some check of the servers and the ghost state fails, even if it has before.
+    pub(super) fn fail(&self, steps: &Steps, state: &FastState) -> bool {
+        !self.are_safe(steps, state)
+            || self.recovery.as_ref().is_some_and(|recovery| !recovery.recovers(steps, state))
+    }
+
+    fn are_safe(&self, steps: &Steps, state: &FastState) -> bool {
         let violated =
             |cluster: &Cluster| steps.checks.first_violation(|check| check.state(cluster));
-        steps.with_cluster(state, violated).is_none()
-            && self.is_coupled(steps, state)
-            && self.recovery.as_ref().is_none_or(|recovery| recovery.hold(steps, state))
+        steps.with_cluster(state, violated).is_none() && self.is_coupled(steps, state)
     }
 
     /// Returns whether every server is coupled with the abstract protocol, if it belongs to the
@@ -138,6 +149,6 @@ fn with_finished_writes(steps: &Steps, state: &FastState) -> FastState {
 }
 
 /// Returns the fingerprint of the servers only. It is the same if they differ only in names.
-fn servers_fingerprint(steps: &Steps, state: &FastState) -> Fingerprint {
+pub(super) fn servers_fingerprint(steps: &Steps, state: &FastState) -> Fingerprint {
     steps.parts.state(state.servers(), INITIAL_GHOST).fingerprint
 }

@@ -9,6 +9,7 @@ use super::cluster_cache::ClusterCache;
 use super::dead_messages::Future;
 use super::interner::Store;
 use super::lossy_cache::{Key, RecentGhostSteps, RecentKeys};
+use super::old_votes::OldVotes;
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::remembered_steps::{Remembered, Step, StepResult};
@@ -34,6 +35,8 @@ pub(super) struct Steps {
     pub(super) checks: Checks,
     pub(super) status: SearchStatus,
     pub(super) parts: PartTables,
+    /// The test of steps that a model needs if it forgets old votes.
+    pub(super) old_votes: Option<OldVotes>,
     clusters: ClusterCache,
     results: Store<StepResult>,
     /// The ghost steps by ghost state, server and input.
@@ -55,6 +58,7 @@ impl Steps {
             checks,
             status,
             parts,
+            old_votes: None,
             clusters: ClusterCache::default(),
             results: Store::default(),
             ghost_steps: DashMap::default(),
@@ -105,7 +109,7 @@ impl Steps {
     }
 
     /// Returns the action that delivers a message.
-    fn deliver(&self, message: u32) -> FastAction {
+    pub(super) fn deliver(&self, message: u32) -> FastAction {
         let place = self.parts.endpoints.receiver(message);
         FastAction { kind: ActionKind::Deliver, place, argument: message }
     }
@@ -192,7 +196,8 @@ impl Steps {
             result.is_observable |= change.has_effects();
             let mut checks = self.checks.properties.iter().flat_map(|property| property.checks);
             result.reads_ghost |= changes_ghost(&change, &performed.result)
-                || checks.any(|check| check.concerns(&change));
+                || checks.any(|check| check.concerns(&change))
+                || (self.old_votes.is_some() && change.before.disk.term != change.after.disk.term);
         }
         result.reads_ghost |= self.checks.refinement && has_abstract_effect(&performed.result);
         let sent = performed.result.step.iter().flat_map(|step| &step.effects.send);
@@ -236,10 +241,17 @@ impl Steps {
             self.status.note_exercised(refined.unwrap_or_default());
             violated = violated.or(broken).or(refined.err());
         }
+        let place = usize::from(action.place);
+        if let Some(old_votes) = &self.old_votes {
+            old_votes.watch(&step.performed, place);
+        }
         // The result of the step reports a failed assertion.
-        let Some(last) = step.performed.into_iter().next_back() else {
+        let Some(mut last) = step.performed.into_iter().next_back() else {
             return (state.ghost, None);
         };
+        if let Some(old_votes) = &self.old_votes {
+            (old_votes.forget)(&mut last.after, place);
+        }
         let Cluster { history, clients, .. } = last.after;
         (self.parts.add_ghost(Ghost { history, clients, refinement }), violated)
     }

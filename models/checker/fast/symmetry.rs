@@ -31,6 +31,7 @@
 
 use super::parts::Part;
 use super::state::{FastState, Keys, MAX_SERVERS};
+use super::summary::place_of;
 use crate::check::symmetry::permutations;
 use crate::hashing::mix;
 use quorate_core::ServerId;
@@ -55,6 +56,9 @@ pub(super) struct Symmetry {
 
 /// A part with its hashes after each renaming.
 pub(super) type HashedPart<'a> = (&'a dyn Part, &'a RenamedHashes);
+
+/// Some renamings, as indices in the list of permutations. The identity is 0.
+pub(super) type Renamings = SmallVec<[u16; 8]>;
 
 impl Symmetry {
     /// Returns the faster method for this number of servers.
@@ -129,11 +133,86 @@ impl Symmetry {
         Fingerprint::new((more >> 48) as u16, mix(total.wrapping_add(nameless_key(state))))
     }
 
+    /// Returns the number of renamings.
+    pub(super) const fn count(&self) -> usize {
+        self.permutations.len()
+    }
+
+    /// Returns the new name of each server after a renaming.
+    pub(super) fn names(&self, renaming: u16) -> &[ServerId] {
+        &self.permutations[usize::from(renaming)]
+    }
+
+    /// Returns the renaming that applies one renaming and then undoes another.
+    pub(super) fn then_undo(&self, applied: u16, undone: u16) -> u16 {
+        if applied == undone {
+            return 0;
+        }
+        let (mut before, mut images) = ([0; MAX_SERVERS], [0; MAX_SERVERS]);
+        for (place, name) in (0..).zip(self.names(undone)) {
+            before[place_of(*name)] = place;
+        }
+        for (image, name) in images.iter_mut().zip(self.names(applied)) {
+            *image = before[place_of(*name)];
+        }
+        rank(&images[..self.servers]) as u16
+    }
+
+    /// Returns a fingerprint of some parts with these sums of keys, and finds the renamings that
+    /// give them the least hash. All of these lead to the same *canonical* parts, from any names.
+    pub(super) fn canonical<'a>(
+        &self,
+        keys: &Keys,
+        parts: impl FnOnce() -> SmallVec<[HashedPart<'a>; 8]>,
+        renamings: &mut Renamings,
+    ) -> Fingerprint {
+        if !self.sorts {
+            let sums = &keys[..self.permutations.len()];
+            let least = sums.iter().fold(u64::MAX, |least, sum| least.min(*sum));
+            let mut bits =
+                sums.iter().rfold(0_u32, |bits, sum| bits << 1 | u32::from(*sum == least));
+            while bits != 0 {
+                renamings.push(bits.trailing_zeros() as u16);
+                bits &= bits - 1;
+            }
+            let total = sums.iter().fold(0_u64, |total, sum| total.wrapping_add(*sum));
+            return Fingerprint::new((mix(total) >> 48) as u16, mix(least));
+        }
+        let mut least = [u64::MAX; 2];
+        self.for_each_fitting(keys, &parts(), |renaming, sums| {
+            if sums < least {
+                least = sums;
+                renamings.clear();
+            }
+            if sums == least {
+                renamings.push(renaming as u16);
+            }
+        });
+        Fingerprint::new((least[1] >> 48) as u16, mix(least[0]))
+    }
+
     /// Adds the mixed sums of the hashes of all parts, over the permutations that fit. The second
     /// result is the same for mixed hashes.
     fn sorted_sums(&self, state: &FastState, parts: &[HashedPart<'_>]) -> [u64; 2] {
+        let mut totals = [0_u64; 2];
+        self.for_each_fitting(&state.keys, parts, |_, sums| {
+            for (total, sum) in totals.iter_mut().zip(sums) {
+                *total = total.wrapping_add(mix(sum));
+            }
+        });
+        totals
+    }
+
+    /// Calls `visit` with the index of each permutation that fits, the sum of the hashes of all
+    /// parts after it, and the sum of the mixed hashes.
+    fn for_each_fitting(
+        &self,
+        keys: &Keys,
+        parts: &[HashedPart<'_>],
+        mut visit: impl FnMut(usize, [u64; 2]),
+    ) {
         let count = self.servers;
-        let signature = |server: u8| state.keys[usize::from(server)];
+        let signature = |server: u8| keys[usize::from(server)];
         let mut order: SmallVec<[u8; MAX_SERVERS]> = (0..count as u8).collect();
         order.sort_unstable_by_key(|server| signature(*server));
         let mut ends = [count; MAX_SERVERS];
@@ -141,7 +220,7 @@ impl Symmetry {
             let is_tied = signature(order[place]) == signature(order[place + 1]);
             ends[place] = if is_tied { ends[place + 1] } else { place + 1 };
         }
-        let mut totals = [0_u64; 2];
+        let chunk_length = self.permutations.len() / count;
         let mut add = |order: &[u8]| {
             let mut images = [0; MAX_SERVERS];
             for (image, server) in (0..).zip(order) {
@@ -152,9 +231,7 @@ impl Symmetry {
             let sums = hashes.fold([0_u64; 2], |[sum, more], hash| {
                 [sum.wrapping_add(hash), more.wrapping_add(mix(hash))]
             });
-            for (total, sum) in totals.iter_mut().zip(sums) {
-                *total = total.wrapping_add(mix(sum));
-            }
+            visit(chunk * chunk_length + offset, sums);
         };
         // Most states have one fitting permutation.
         if (0..count).all(|place| ends[place] == place + 1) {
@@ -162,7 +239,6 @@ impl Symmetry {
         } else {
             for_each_order(0, &mut order, &ends[..count], &mut add);
         }
-        totals
     }
 }
 

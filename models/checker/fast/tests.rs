@@ -18,7 +18,7 @@ use quorate_core::ServerId;
 use stateright::{Checker, Model};
 use std::collections::BTreeSet;
 
-fn status() -> SearchStatus {
+pub(super) fn status() -> SearchStatus {
     SearchStatus::new(Stopper::default())
 }
 
@@ -151,7 +151,7 @@ fn unlimited_losses_and_repetitions_lead_to_the_same_states() {
 }
 
 /// A wrong rule, which reads the memory of servers although a crash may follow.
-fn ignores_crashes(
+pub(super) fn ignores_crashes(
     message: &MessageSummary,
     from: &ServerSummary,
     to: &ServerSummary,

@@ -1,6 +1,7 @@
 //! Both modes reach the same verdict on a property, for all kinds of checks.
 
 use super::status;
+use crate::fast::covering::{self, Covering, Outcome};
 use crate::fast::symmetry::Symmetry;
 use crate::fast::{FastModel, Reductions};
 use crate::{Bounds, PlainModel};
@@ -298,4 +299,13 @@ fn must_have_same_calls(bounds: Bounds, property: &'static PropertyInfo, least: 
     let difference = in_plain.symmetric_difference(&in_fast).next();
     assert_eq!(difference, None, "{} and {} calls", in_plain.len(), in_fast.len());
     assert!(in_plain.len() > least, "{}", in_plain.len());
+    // The covering search must keep old votes for a check that reads them.
+    let mut model = fast(bounds, property);
+    model.steps.parts.symmetry = Symmetry::none(bounds.servers);
+    let reads_votes = property.checks.iter().any(|check| matches!(check, Check::Votes(_)));
+    let model = model.forgetting_old_votes();
+    assert_eq!(model.steps.old_votes.is_none(), reads_votes);
+    assert!(matches!(covering::tests::run(&Covering::new(&model, 1)), Outcome::Exhausted));
+    let in_covering = mem::take(&mut *CALLS.lock().unwrap_or_else(PoisonError::into_inner));
+    assert_eq!(in_plain.symmetric_difference(&in_covering).next(), None);
 }

@@ -1,0 +1,324 @@
+//! Runs a covering search, watches its limits, and computes the verdict.
+//!
+//! The chapter in `models/checker/fast/covering/mod.rs` explains the search.
+
+use crate::check::limits::memory_used;
+use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
+use crate::check::search::{self, POLL_INTERVAL, SearchResult};
+use crate::fast::FastModel;
+use crate::fast::covering::{Covering, MAX_UNITS, Outcome, units};
+use crate::{Bounds, Counts, Mode, Options, Progress, Report, Search, SearchStatus, StopReason};
+use core::fmt;
+use quorate_specification::properties::{Check, PROPERTIES, PropertyInfo};
+use std::panic::{self, AssertUnwindSafe};
+use std::time::Instant;
+
+/// The number of states of the breadth-first search at the start. It takes a tenth of a second.
+const SHALLOW_STATES: u64 = 20_000;
+
+/// The counts of a covering search. After a complete search, only `explored` depends on the order
+/// and on the threads.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct CoveringCounts {
+    /// Distinct combinations of servers and ghost state.
+    pub cores: u64,
+    /// States that no other state covers.
+    pub greatest: u64,
+    /// Distinct sets of servers. Every search of the fast model reaches the same ones.
+    pub server_sets: u64,
+    /// States whose successors were computed.
+    pub explored: u64,
+}
+
+/// A part of a covering search.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum CoveringPhase {
+    /// The short breadth-first search at the start, which counts ordinary states.
+    Shallow,
+    /// The search of the greatest states. It forgets the votes of terms that the voter has left.
+    Covering,
+    /// The same search with all votes, because a step could contradict a forgotten one.
+    AllVotes,
+    /// The search for a shortest counterexample.
+    Shortening,
+}
+
+/// The progress of a running covering search.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct CoveringProgress {
+    /// The progress as that of any search. While it explores greatest states, these are its
+    /// distinct states, and its depth is 0.
+    pub progress: Progress,
+    /// The counts so far.
+    pub counts: CoveringCounts,
+    /// The running phase.
+    pub phase: CoveringPhase,
+}
+
+/// The result of a covering search.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct CoveringReport {
+    /// The result as that of any search. Its distinct states are the greatest ones, unless the
+    /// search ended in [`CoveringPhase::Shallow`]. Its depth is 0. The numbers of generated states
+    /// and of actions depend on the order, but not whether they are 0.
+    pub report: Report,
+    /// The counts.
+    pub counts: CoveringCounts,
+    /// The phase that gave the verdict.
+    pub phase: CoveringPhase,
+}
+
+/// The reason why a covering search has no verdict. Its text ends with a remedy.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum CoveringError {
+    /// The options ask for plain mode.
+    PlainMode,
+    /// Only plain mode supports the bounds, for this reason.
+    PlainBounds(&'static str),
+    /// The options have a checkpoint.
+    Checkpoint,
+    /// This property reads the messages in flight, so a covered state could violate it.
+    ReadsMessages(&'static str),
+    /// The limited budgets have this sum, which is too large.
+    Budgets(u64),
+    /// The search has run out of numbers for messages, pending writes or explored states.
+    TooLarge,
+    /// The search has found a violation that no run repeats.
+    Unrepeatable,
+}
+
+impl fmt::Display for CoveringError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const SEARCH: &str = "the covering search";
+        const OTHER: &str = "use --search dfs";
+        match self {
+            CoveringError::PlainMode => write!(f, "{SEARCH} has no plain mode; {OTHER}"),
+            CoveringError::PlainBounds(why) => {
+                write!(f, "{SEARCH} has no plain mode, which is needed because {why}; {OTHER}")
+            }
+            CoveringError::Checkpoint => write!(f, "{SEARCH} has no checkpoints; {OTHER}"),
+            CoveringError::ReadsMessages(property) => {
+                write!(
+                    f,
+                    "{property} reads messages in flight, which {SEARCH} cannot judge; {OTHER}"
+                )
+            }
+            CoveringError::Budgets(sum) => write!(
+                f,
+                "the budgets add up to {sum}, and {SEARCH} permits {MAX_UNITS}; set --elections, \
+                 --crashes or --heartbeats to any, or {OTHER}"
+            ),
+            CoveringError::TooLarge => write!(
+                f,
+                "the model has more distinct messages, pending writes or states than {SEARCH} can \
+                 number; choose smaller bounds, or {OTHER} --plain"
+            ),
+            CoveringError::Unrepeatable => write!(
+                f,
+                "{SEARCH} has found a violation that no run repeats, so a step may depend on the \
+                 names of the servers; add --validate"
+            ),
+        }
+    }
+}
+
+impl core::error::Error for CoveringError {}
+
+/// Returns the reason why [`check_covering`] refuses these bounds and options, if there is one.
+pub fn why_not_covering(bounds: &Bounds, options: &Options) -> Option<CoveringError> {
+    // A search for a goal checks no property.
+    let is_checked =
+        |property: &&PropertyInfo| options.goal.is_none() && property.is_selected(options.property);
+    let sum = units(bounds);
+    (options.mode == Mode::Plain)
+        .then_some(CoveringError::PlainMode)
+        .or(bounds.why_plain().map(CoveringError::PlainBounds))
+        .or(options.checkpoint.as_ref().map(|_| CoveringError::Checkpoint))
+        .or(PROPERTIES.iter().filter(is_checked).find_map(why_not_judged))
+        .or((sum > MAX_UNITS).then_some(CoveringError::Budgets(sum)))
+}
+
+/// Returns the reason why a covering search cannot judge a property, if there is one.
+fn why_not_judged(property: &PropertyInfo) -> Option<CoveringError> {
+    let reads_messages = property.checks.iter().any(|check| match check {
+        Check::Action(_) => true,
+        Check::Server(_)
+        | Check::State(_)
+        | Check::Votes(_)
+        | Check::ServerAndFacts { .. }
+        | Check::Cluster(_) => false,
+    });
+    reads_messages.then_some(CoveringError::ReadsMessages(property.name))
+}
+
+/// Checks every state within the bounds, like [`check`](crate::check()), but explores only those
+/// that no other state covers. Calls `watch` with the progress at short intervals.
+///
+/// It ignores the order of the options. Their recorded number and their limit of states count
+/// greatest states.
+///
+/// # Errors
+/// [`why_not_covering`] returns a reason, or the search cannot reach a verdict.
+pub fn check_covering(
+    bounds: &Bounds,
+    options: &Options,
+    watch: &mut dyn FnMut(&CoveringProgress),
+) -> Result<CoveringReport, CoveringError> {
+    check_with(bounds, options, SHALLOW_STATES, FastModel::forgetting_old_votes, watch)
+}
+
+/// Runs a covering search after a breadth-first search of `shallow` states. `reduce` is applied to
+/// the first model, and not to that with all votes.
+fn check_with(
+    bounds: &Bounds,
+    options: &Options,
+    shallow: u64,
+    reduce: fn(FastModel) -> FastModel,
+    watch: &mut dyn FnMut(&CoveringProgress),
+) -> Result<CoveringReport, CoveringError> {
+    let (counts, phase) = (CoveringCounts::default(), CoveringPhase::Shallow);
+    if let Some(error) = why_not_covering(bounds, options) {
+        return Err(error);
+    }
+    let (begun, memory) = (Instant::now(), None);
+    let states = Counts { distinct: 0, generated: 0 };
+    let mut run = Run { options, begun, phase, counts, states, memory, watch };
+    let model = || search::fast_model(bounds, options, SearchStatus::new(options.stopper.clone()));
+    let first = run.search(&reduce(model()), shallow, CoveringPhase::Covering)?;
+    let result = match first {
+        Some(result) => result,
+        None => {
+            let again = run.search(&model(), shallow, CoveringPhase::AllVotes)?;
+            again.expect("this model forgets no votes")
+        }
+    };
+    let Run { phase, counts, watch, .. } = run;
+    let is_shortest = phase == CoveringPhase::Shallow;
+    let shortest = match result.violation.is_some() && !is_shortest {
+        true => search::shorten(bounds, options, begun, &mut |progress| {
+            watch(&CoveringProgress {
+                progress: *progress,
+                counts,
+                phase: CoveringPhase::Shortening,
+            });
+        }),
+        false => None,
+    };
+    let search = if is_shortest { Search::Bfs } else { Search::Dfs };
+    let options = &Options { search, ..options.clone() };
+    let report = search::report(bounds, options, begun, result, shortest);
+    Ok(CoveringReport { report, counts, phase })
+}
+
+/// A running check, with what it has last observed.
+struct Run<'a> {
+    options: &'a Options,
+    begun: Instant,
+    phase: CoveringPhase,
+    counts: CoveringCounts,
+    states: Counts,
+    /// The highest memory.
+    memory: Option<u64>,
+    watch: &'a mut dyn FnMut(&CoveringProgress),
+}
+
+impl Run<'_> {
+    /// Searches a model: first `shallow` states breadth first, and then the greatest states.
+    /// Returns nothing if the model needs the votes that it has forgotten.
+    fn search(
+        &mut self,
+        model: &FastModel,
+        shallow: u64,
+        phase: CoveringPhase,
+    ) -> Result<Option<SearchResult>, CoveringError> {
+        let Options { stopper, limits, threads, .. } = self.options;
+        let stopped = || Some(stopper.reason().unwrap_or(StopReason::Interrupted));
+        (self.phase, self.counts) = (CoveringPhase::Shallow, CoveringCounts::default());
+        let limit = shallow.min(limits.states.unwrap_or(u64::MAX)) as usize;
+        let search = || model.search_shallow(limit, &mut |states| self.observe(states));
+        let Ok(found) = panic::catch_unwind(AssertUnwindSafe(search)) else {
+            return Ok(Some(self.result(model, None, Some(StopReason::Panicked))));
+        };
+        if model.needs_old_votes() {
+            return Ok(None);
+        }
+        if found.is_some() || model.status().is_cut() {
+            let stopped_by = stopped().filter(|_| found.is_none());
+            return Ok(Some(self.result(model, found, stopped_by)));
+        }
+        self.phase = phase;
+        let search = Covering::new(model, *threads);
+        let watch = &mut || self.observe_covering(&search);
+        let outcome = search.run(POLL_INTERVAL, watch, &|| stopper.is_interrupted());
+        self.observe_covering(&search);
+        let (violation, stopped_by) = match outcome {
+            Outcome::Exhausted => (None, None),
+            Outcome::Violated(path) => (Some(path), None),
+            Outcome::Stopped => (None, stopped()),
+            Outcome::Panicked => (None, Some(StopReason::Panicked)),
+            Outcome::NeedsOldVotes => return Ok(None),
+            Outcome::TooLarge => return Err(CoveringError::TooLarge),
+            Outcome::Unrepeatable => return Err(CoveringError::Unrepeatable),
+        };
+        Ok(Some(self.result(model, violation, stopped_by)))
+    }
+
+    fn observe_covering(&mut self, search: &Covering<'_>) {
+        let tally = search.tally();
+        self.counts = CoveringCounts {
+            cores: tally.cores,
+            greatest: tally.greatest(),
+            server_sets: search.server_sets(),
+            explored: tally.explored,
+        };
+        self.observe(Counts { distinct: tally.greatest(), generated: tally.generated });
+    }
+
+    /// Reports the progress, and stops the search at a limit.
+    fn observe(&mut self, states: Counts) {
+        let Run { options, counts, phase, .. } = *self;
+        let memory = memory_used();
+        (self.states, self.memory) = (states, self.memory.max(memory));
+        let progress = self.progress(memory);
+        (self.watch)(&CoveringProgress { progress, counts, phase });
+        // The limit counts greatest states, and the breadth-first search has none.
+        let limited =
+            Progress { counts: Counts { distinct: counts.greatest, ..states }, ..progress };
+        let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
+        if let Some(reason) = interrupt.or(search::exceeded_limit(options, &limited)) {
+            options.stopper.stop(reason);
+        }
+    }
+
+    fn progress(&self, memory: Option<u64>) -> Progress {
+        Progress {
+            counts: self.states,
+            depth: 0,
+            memory,
+            elapsed: self.begun.elapsed(),
+            is_shortening: false,
+            restored: 0,
+            unsaved: None,
+            on_disk: None,
+        }
+    }
+
+    fn result(
+        &self,
+        model: &FastModel,
+        violation: Option<ViolatingPath>,
+        stopped_by: Option<StopReason>,
+    ) -> SearchResult {
+        let mut result = SearchResult::of(model, self.progress(self.memory));
+        (result.violation, result.stopped_by) = (violation, stopped_by);
+        result
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,158 @@
+//! The verdicts, limits and refusals of a covering search.
+
+use super::{
+    CoveringCounts, CoveringError, CoveringPhase, CoveringReport, check_covering, check_with,
+    why_not_covering, why_not_judged,
+};
+use crate::fast::FastModel;
+use crate::{ANY, Bounds, Counterexample, Limits, Mode, Options, StopReason, Verdict, check, find};
+use quorate_cluster::{NetworkKind, SyncGranularity};
+use quorate_specification::reachability;
+use std::time::Duration;
+
+const SMALL: Bounds = Bounds { max_log: 2, crashes: 1, commands: 1, ..Bounds::LEAST };
+const WIPED: Bounds = Bounds { elections: 2, wipes: 1, ..Bounds::LEAST };
+
+fn options(threads: usize) -> Options {
+    Options { threads, ..Options::default() }
+}
+
+/// Runs a search without the breadth-first one at the start.
+fn cover(bounds: Bounds, options: &Options) -> CoveringReport {
+    check_with(&bounds, options, 0, FastModel::forgetting_old_votes, &mut |_| ())
+        .expect("a verdict")
+}
+
+fn counterexample(verdict: Verdict) -> Counterexample {
+    match verdict {
+        Verdict::Violated(counterexample) => *counterexample,
+        verdict => panic!("no violation: {verdict:?}"),
+    }
+}
+
+#[test]
+fn counts_depend_neither_on_threads_nor_on_the_search_at_the_start() {
+    let bounds = Bounds { network: NetworkKind::Facts, heartbeats: 1, crashes: 1, ..Bounds::LEAST };
+    let all = check(&bounds, &options(1), &mut |_| ());
+    let public = check_covering(&bounds, &options(1), &mut |_| ()).expect("a verdict");
+    let without_recovery = cover(bounds, &Options { recovery: false, ..options(5) });
+    assert_eq!(
+        (public.report.recoveries, without_recovery.report.recoveries),
+        (all.recoveries, None)
+    );
+    let expected = CoveringCounts { explored: 0, ..public.counts };
+    assert_eq!(Some(expected.server_sets), all.recoveries);
+    assert!(expected.greatest * 2 < all.counts.distinct, "{expected:?}");
+    for CoveringReport { report, counts, phase } in
+        [public, cover(bounds, &options(2)), without_recovery]
+    {
+        assert!(matches!(report.verdict, Verdict::Exhausted), "{:?}", report.verdict);
+        assert_eq!(CoveringCounts { explored: 0, ..counts }, expected);
+        assert_eq!((report.counts.distinct, phase), (counts.greatest, CoveringPhase::Covering));
+        assert_eq!(report.reached, all.reached);
+    }
+}
+
+#[test]
+fn required_goals_and_the_recorded_count_decide_the_verdict() {
+    let verdict = |options| cover(Bounds::LEAST, &options).report.verdict;
+    let greatest = cover(Bounds::LEAST, &options(1)).counts.greatest;
+    let recorded = |count| Options { recorded: Some(count), ..options(1) };
+    assert!(matches!(verdict(recorded(greatest)), Verdict::Exhausted));
+    assert!(matches!(verdict(recorded(1)), Verdict::CountChanged(1)));
+    assert!(matches!(
+        verdict(Options { required: &["write_done"], ..options(1) }),
+        Verdict::Vacuous
+    ));
+}
+
+#[test]
+fn both_phases_report_a_shortest_counterexample() {
+    let expected = counterexample(check(&WIPED, &options(2), &mut |_| ()).verdict);
+    let shallow = check_covering(&WIPED, &options(2), &mut |_| ()).expect("a verdict");
+    let mut phases = Vec::new();
+    let watch = &mut |progress: &super::CoveringProgress| phases.push(progress.phase);
+    let deep = check_with(&WIPED, &options(2), 0, |model| model, watch).expect("a verdict");
+    phases.dedup();
+    assert_eq!(
+        phases,
+        [CoveringPhase::Shallow, CoveringPhase::Covering, CoveringPhase::Shortening]
+    );
+    assert_eq!((shallow.phase, deep.phase), (CoveringPhase::Shallow, CoveringPhase::Covering));
+    assert_eq!(counterexample(deep.report.verdict), expected);
+    let found = counterexample(shallow.report.verdict);
+    assert_eq!((found.steps.len(), found.is_shortest), (expected.steps.len(), true));
+}
+
+/// A wipe lets the durable term fall, like a broken server.
+#[test]
+fn search_is_repeated_with_all_votes_if_it_needs_them() {
+    let unharmed = Bounds { servers: 2, max_term: 2, elections: 2, wipes: 1, ..Bounds::LEAST };
+    let options = &Options { property: Some("ApplyInOrder"), ..options(1) };
+    let expected = cover(unharmed, options);
+    assert_eq!(expected.phase, CoveringPhase::Covering);
+    for shallow in [0, 1_000] {
+        let forgetting = FastModel::always_forgetting_old_votes;
+        let again = check_with(&unharmed, options, shallow, forgetting, &mut |_| ());
+        let CoveringReport { report, counts, phase } = again.expect("a verdict");
+        assert!(matches!(report.verdict, Verdict::Exhausted), "{:?}", report.verdict);
+        assert_eq!((counts.greatest, phase), (expected.counts.greatest, CoveringPhase::AllVotes));
+    }
+}
+
+#[test]
+fn limits_and_interrupts_end_a_search_as_incomplete() {
+    let large = Bounds { heartbeats: ANY, ..find("deep").expect("a named model").bounds };
+    let stop = |options: &Options, interrupts: bool| {
+        let result = check_with(&large, options, 10, |model| model, &mut |progress| {
+            if interrupts && progress.phase == CoveringPhase::Covering {
+                options.stopper.interrupt();
+            }
+        });
+        match result.expect("a report").report.verdict {
+            Verdict::Incomplete(reason) => reason,
+            verdict => panic!("not incomplete: {verdict:?}"),
+        }
+    };
+    assert_eq!(stop(&options(2), true), StopReason::Interrupted);
+    let (none, time) = (Limits::default(), Duration::from_millis(30));
+    let mut limits = vec![
+        (Limits { states: Some(100), ..none }, StopReason::States(100)),
+        (Limits { time: Some(time), ..none }, StopReason::Time(time)),
+    ];
+    if cfg!(target_os = "linux") {
+        limits.push((Limits { memory: Some(1), ..none }, StopReason::Memory(1)));
+    }
+    for (limits, reason) in limits {
+        assert_eq!(stop(&Options { limits, ..options(2) }, false), reason);
+    }
+}
+
+#[test]
+fn what_the_search_cannot_judge_is_refused() {
+    let refusal = |bounds, options| check_covering(&bounds, &options, &mut |_| ()).err();
+    assert_eq!(
+        refusal(SMALL, Options { mode: Mode::Plain, ..options(1) }),
+        Some(CoveringError::PlainMode)
+    );
+    let many = refusal(Bounds { commands: 33, ..SMALL }, options(1));
+    assert!(matches!(many, Some(CoveringError::PlainBounds(_))), "{many:?}");
+    let error = refusal(Bounds { heartbeats: 62, ..SMALL }, options(1)).expect("65 units");
+    assert!(error.to_string().starts_with("the budgets add up to 65, "), "{error}");
+    for heartbeats in [61, ANY] {
+        assert_eq!(why_not_covering(&Bounds { heartbeats, ..SMALL }, &options(1)), None);
+    }
+    let reads_messages = &reachability::GOALS[0].never;
+    assert_eq!(
+        why_not_judged(reads_messages),
+        Some(CoveringError::ReadsMessages(reads_messages.name))
+    );
+}
+
+#[test]
+fn too_many_pending_writes_are_an_error_and_no_panic() {
+    let sync = SyncGranularity::WholeQueue;
+    let bounds = Bounds { servers: 1, max_log: 20, commands: 19, sync, ..Bounds::LEAST };
+    let result = check_covering(&bounds, &options(2), &mut |_| ());
+    assert_eq!(result.err(), Some(CoveringError::TooLarge));
+}

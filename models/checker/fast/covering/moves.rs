@@ -1,0 +1,222 @@
+//! The moves of a core: the actions that some of its supplies allow, with their effects.
+//!
+//! A move that changes the core leads to another one. A move that *stays* only sends messages. If it
+//! is free, its result covers the supply, and replaces it at once. So the subsets of such moves
+//! never become states.
+
+use super::budgets::{Budgets, Price};
+use super::cores::Listed;
+use super::supplies::{BITS, Supplies, bits_in, has, set, width_for};
+use crate::SearchStatus;
+use crate::fast::model::{Effect, FastModel};
+use crate::fast::reductions::Lifetime;
+use crate::fast::state::{FastAction, FastState};
+use quorate_cluster::ActionKind;
+use smallvec::SmallVec;
+use stateright::Model;
+
+/// A move that changes the core or violates a property.
+pub(super) struct Move<'a> {
+    pub(super) action: FastAction,
+    pub(super) effect: Effect<'a>,
+    pub(super) price: Price,
+}
+
+/// A move that stays in the core.
+struct Stay {
+    price: Price,
+    /// The bits of the live messages that it sends.
+    sends: SmallVec<[u16; 8]>,
+}
+
+/// The moves of the core that a thread visits.
+pub(super) struct Moves<'a> {
+    model: &'a FastModel,
+    budgets: &'a Budgets,
+    /// The message of each bit: those of the core, and then those that only a stay sends.
+    pub(super) messages: Vec<Listed>,
+    pub(super) leaving: Vec<Move<'a>>,
+    free: Vec<Stay>,
+    paid: Vec<Stay>,
+    /// The bits that some supply has, or gains by stays.
+    offered: Vec<u64>,
+    /// The offered bits of messages whose arrival has not been tried.
+    untried: Vec<usize>,
+    /// The number of moves of each kind so far.
+    pub(super) fired: [u64; ActionKind::COUNT],
+    actions: Vec<FastAction>,
+    buffer: Vec<u64>,
+}
+
+impl<'a> Moves<'a> {
+    pub(super) const fn new(model: &'a FastModel, budgets: &'a Budgets) -> Moves<'a> {
+        Moves {
+            model,
+            budgets,
+            messages: Vec::new(),
+            leaving: Vec::new(),
+            free: Vec::new(),
+            paid: Vec::new(),
+            offered: Vec::new(),
+            untried: Vec::new(),
+            fired: [0; ActionKind::COUNT],
+            actions: Vec::new(),
+            buffer: Vec::new(),
+        }
+    }
+
+    /// Finds the moves that some supplies allow, now or after stays, and widens the supplies for
+    /// the messages of the stays.
+    ///
+    /// A move needs one unit of a budget, or one message. So each move that the union of the
+    /// supplies allows is a step of a reachable state, and its goals count.
+    pub(super) fn find(&mut self, state: &mut FastState, supplies: &mut Supplies) {
+        let (model, parts) = (self.model, &self.model.steps.parts);
+        self.leaving.clear();
+        self.free.clear();
+        self.paid.clear();
+        supplies.span(&mut self.offered, &mut self.buffer);
+        for (index, word) in self.offered.iter().enumerate() {
+            let budgets = if index == 0 { self.budgets.full } else { 0 };
+            self.untried.extend(bits_in(index, word & !budgets));
+        }
+        state.budget_use = self.budgets.used(&self.offered);
+        let mut actions = std::mem::take(&mut self.actions);
+        model.actions(state, &mut actions);
+        for mut action in actions.drain(..) {
+            if matches!(action.kind, ActionKind::Propose | ActionKind::Read) {
+                // The supplies may differ in how many of the requests were reads.
+                action.argument = parts.ghost(state.ghost).clients.issued as u32 + 1;
+            }
+            if let Some(effect) = model.effect::<false>(state, action) {
+                let price = self.budgets.price(action.kind, effect.budget_use != state.budget_use);
+                self.add(state, Move { action, effect, price });
+            }
+        }
+        self.actions = actions;
+        while let Some(bit) = self.untried.pop() {
+            let message = self.messages[bit - self.budgets.units].message();
+            let action = model.steps.deliver(u32::from(message));
+            // A check of whole clusters repeats the action on this state.
+            state.messages.push(message);
+            let effect = model.effect::<false>(state, action);
+            state.messages.clear();
+            if let Some(effect) = effect {
+                let price = Price::of_arrival(bit, effect.takes_message);
+                self.add(state, Move { action, effect, price });
+            }
+        }
+        supplies.widen(width_for(self.budgets.units + self.messages.len()));
+    }
+
+    #[inline(always)]
+    fn add(&mut self, state: &FastState, found: Move<'a>) {
+        let Move { action, effect, price } = &found;
+        let duplicate =
+            self.budgets.duplicate(price).filter(|price| price.is_met_by(&self.offered));
+        self.fired[action.kind as usize] += 1;
+        self.fired[ActionKind::Duplicate as usize] += u64::from(duplicate.is_some());
+        if effect.changes_core(state, *action) {
+            self.leaving.push(found);
+        } else if !effect.result.sends.is_empty() {
+            let sends = effect.result.sends.iter().filter_map(|sent| self.offer(state, *sent));
+            let sends: SmallVec<[u16; 8]> = sends.collect();
+            for price in [*price].into_iter().chain(duplicate).filter(|_| !sends.is_empty()) {
+                let stays = if price.is_free() { &mut self.free } else { &mut self.paid };
+                stays.push(Stay { price, sends: SmallVec::from_slice(&sends) });
+            }
+        }
+    }
+
+    /// Returns the bit of a message that a stay sends, unless the message is dead.
+    fn offer(&mut self, state: &FastState, message: u16) -> Option<u16> {
+        let can_crash = self.budgets.can_crash(&self.offered);
+        let known = self.messages.iter().position(|listed| listed.message() == message);
+        let index = known.unwrap_or(self.messages.len());
+        if known.is_none() {
+            let lifetime = self.model.messages.lifetime(&self.model.steps, state, message);
+            if lifetime.is_over(can_crash) {
+                return None;
+            }
+            self.messages.push(Listed::new(message, lifetime == Lifetime::UntilLastCrash));
+        } else if self.messages[index].needs_crash() && !can_crash {
+            return None;
+        }
+        let bit = self.budgets.units + index;
+        if bit / BITS == self.offered.len() {
+            self.offered.push(0);
+        }
+        if !has(&self.offered, bit) {
+            set(&mut self.offered, bit);
+            self.untried.push(bit);
+        }
+        Some(bit as u16)
+    }
+
+    /// Computes the supplies that stays make of some supplies, unless the search is stopped. It may
+    /// leave out covered ones.
+    pub(super) fn stay(&mut self, from: &Supplies, to: &mut Supplies, status: &SearchStatus) {
+        to.reset(from.width());
+        if self.free.is_empty() && self.paid.is_empty() {
+            return;
+        }
+        let mut supply = std::mem::take(&mut self.buffer);
+        let mut index = 0;
+        while index < from.len() + to.len() && status.may_continue() {
+            let later = index.checked_sub(from.len());
+            let (list, place) = later.map_or((from, index), |place| (&*to, place));
+            let origin = list.origins[place];
+            supply.clear();
+            supply.extend(list.get(place));
+            index += 1;
+            if later.is_none() && self.saturate(&mut supply) {
+                to.push(supply.iter().copied(), origin);
+                continue;
+            }
+            supply.extend_from_within(..);
+            let (before, after) = supply.split_at_mut(from.width());
+            for stay in self.paid.iter().filter(|stay| stay.price.is_met_by(before)) {
+                after.copy_from_slice(before);
+                stay.price.pay(after);
+                if self.send(stay, after) {
+                    self.saturate(after);
+                    if !from.cover(after) && !to.cover(after) {
+                        to.push(after.iter().copied(), origin);
+                    }
+                }
+            }
+        }
+        self.buffer = supply;
+    }
+
+    /// Takes free stays until none adds a message. Returns whether the supply has grown.
+    fn saturate(&self, supply: &mut [u64]) -> bool {
+        let mut has_grown = false;
+        loop {
+            let mut grows = false;
+            for stay in &self.free {
+                grows |= stay.price.is_met_by(supply) && self.send(stay, supply);
+            }
+            if !grows {
+                return has_grown;
+            }
+            has_grown = true;
+        }
+    }
+
+    /// Adds the messages of a stay to a supply. Returns whether one of them is new.
+    #[inline(always)]
+    fn send(&self, stay: &Stay, supply: &mut [u64]) -> bool {
+        let mut grows = false;
+        for bit in stay.sends.iter().map(|bit| usize::from(*bit)) {
+            if !has(supply, bit)
+                && (self.budgets.can_crash(supply)
+                    || !self.messages[bit - self.budgets.units].needs_crash())
+            {
+                set(supply, bit);
+                grows = true;
+            }
+        }
+        grows
+    }
+}

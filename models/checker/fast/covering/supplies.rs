@@ -1,0 +1,124 @@
+//! Supplies as sets of bits.
+//!
+//! The lowest bits are the remaining units of the budgets, and each further bit is a message. Every
+//! core numbers its own messages, so one word is usually enough. A supply covers another one of the
+//! same core exactly if it has all of its bits.
+
+/// The bits of a word.
+pub(super) const BITS: usize = u64::BITS as usize;
+
+/// Returns whether a supply has all bits of another one.
+pub(super) fn covers(supply: &[u64], other: &[u64]) -> bool {
+    supply.iter().zip(other).all(|(word, other)| other & !word == 0)
+}
+
+/// Returns whether a supply has a bit.
+pub(super) const fn has(supply: &[u64], bit: usize) -> bool {
+    supply[bit / BITS] >> (bit % BITS) & 1 == 1
+}
+
+/// Adds a bit to a supply.
+pub(super) const fn set(supply: &mut [u64], bit: usize) {
+    supply[bit / BITS] |= 1 << (bit % BITS);
+}
+
+/// Returns the bits in the word at an index of a supply.
+pub(super) fn bits_in(index: usize, mut word: u64) -> impl Iterator<Item = usize> {
+    std::iter::from_fn(move || {
+        let bit = (word != 0).then(|| index * BITS + word.trailing_zeros() as usize);
+        word &= word.wrapping_sub(1);
+        bit
+    })
+}
+
+/// Returns the number of words of a supply with this many bits.
+pub(super) fn width_for(bits: usize) -> usize {
+    bits.div_ceil(BITS).max(1)
+}
+
+/// A list of supplies of one width. Each has an *origin*: the explored state from which it came.
+#[derive(Debug, Default)]
+pub(super) struct Supplies {
+    width: usize,
+    words: Vec<u64>,
+    pub(super) origins: Vec<u32>,
+}
+
+impl Supplies {
+    /// Empties the list, and sets the number of words of a supply.
+    pub(super) fn reset(&mut self, width: usize) {
+        self.width = width;
+        self.words.clear();
+        self.origins.clear();
+    }
+
+    pub(super) const fn width(&self) -> usize {
+        self.width
+    }
+
+    pub(super) const fn len(&self) -> usize {
+        self.origins.len()
+    }
+
+    pub(super) fn get(&self, index: usize) -> &[u64] {
+        &self.words[index * self.width..][..self.width]
+    }
+
+    /// Returns each supply with its origin.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&[u64], u32)> {
+        self.origins.iter().enumerate().map(|(index, origin)| (self.get(index), *origin))
+    }
+
+    /// Appends a supply, and returns it.
+    pub(super) fn push(&mut self, words: impl Iterator<Item = u64>, origin: u32) -> &mut [u64] {
+        let start = self.words.len();
+        words.for_each(|word| self.words.push(word));
+        self.origins.push(origin);
+        &mut self.words[start..]
+    }
+
+    /// Returns whether some supply of the list covers this one.
+    pub(super) fn cover(&self, supply: &[u64]) -> bool {
+        match supply {
+            [word] => self.words.iter().any(|known| word & !known == 0),
+            _ => self.iter().any(|(known, _)| covers(known, supply)),
+        }
+    }
+
+    /// Appends a supply, and removes those that it covers.
+    pub(super) fn replace_covered(&mut self, supply: &[u64], origin: u32) {
+        let mut index = 0;
+        while index < self.len() {
+            if covers(supply, self.get(index)) {
+                let last = self.words.len() - self.width;
+                self.words.copy_within(last.., index * self.width);
+                self.words.truncate(last);
+                self.origins.swap_remove(index);
+            } else {
+                index += 1;
+            }
+        }
+        self.push(supply.iter().copied(), origin);
+    }
+
+    /// Gives each supply at least this many words.
+    pub(super) fn widen(&mut self, width: usize) {
+        if width > self.width {
+            let padding = || std::iter::repeat_n(0, width - self.width);
+            let widened = self.iter().flat_map(|(old, _)| old.iter().copied().chain(padding()));
+            (self.words, self.width) = (widened.collect(), width);
+        }
+    }
+
+    /// Computes the bits that some supply has, and those that all have.
+    pub(super) fn span(&self, some: &mut Vec<u64>, all: &mut Vec<u64>) {
+        some.clear();
+        all.clear();
+        for first in 0..self.width {
+            let column = (0..self.len()).map(|index| self.words[first + index * self.width]);
+            let span = column.fold((0, u64::MAX), |(some, all), word| (some | word, all & word));
+            some.push(span.0);
+            all.push(span.1);
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! One thread of a covering search. It visits cores, and adds the successors of their new supplies
+//! to the table.
+
+use super::cores::{Core, EXPLORED};
+use super::moves::{Move, Moves};
+use super::queue::Position;
+use super::supplies::Supplies;
+use super::trail::{START, Trail};
+use super::translation::{Arrival, Translation};
+use super::{Covering, Halt, Tally};
+use crate::fast::state::FastState;
+use quorate_cluster::ActionKind;
+use quorate_search::Fingerprint;
+use stateright::Model;
+
+/// A thread of a search.
+pub(super) struct Worker<'a> {
+    moves: Moves<'a>,
+    /// The supplies that the current visit explores.
+    batch: Supplies,
+    /// Their successors after one move, or after the stays.
+    successors: Supplies,
+    table: TableWriter<'a>,
+    pub(super) trail: Trail,
+}
+
+/// The access of a thread to the table of cores.
+struct TableWriter<'a> {
+    search: &'a Covering<'a>,
+    translation: Translation<'a>,
+    /// The indices of the supplies of the last arrival that were not covered.
+    added: Vec<usize>,
+    /// The cores that this thread must queue.
+    reached: Vec<(Position, Fingerprint)>,
+    /// The work that it has not reported yet.
+    tally: Tally,
+}
+
+impl<'a> Worker<'a> {
+    pub(super) fn new(search: &'a Covering<'a>, thread: usize) -> Worker<'a> {
+        let translation = Translation::new(search.model, &search.budgets);
+        let (added, reached, tally) = Default::default();
+        Worker {
+            moves: Moves::new(search.model, &search.budgets),
+            batch: Supplies::default(),
+            successors: Supplies::default(),
+            table: TableWriter { search, translation, added, reached, tally },
+            trail: Trail::new(thread, search.threads),
+        }
+    }
+
+    /// Works until the search ends. The first thread adds the initial state.
+    pub(super) fn run(&mut self, is_first: bool) -> Result<(), Halt> {
+        let search = self.table.search;
+        let result = if is_first { self.start() } else { Ok(()) }.and_then(|()| self.work());
+        search.report(&mut self.table.tally);
+        search.model.steps.status.count_actions(&self.moves.fired);
+        result
+    }
+
+    fn start(&mut self) -> Result<(), Halt> {
+        let Covering { model, budgets, .. } = self.table.search;
+        let mut state = model.init_states().remove(0);
+        let renamings = model.steps.parts.complete_core(&mut state);
+        self.successors.reset(1);
+        self.successors.push([budgets.full].into_iter(), START);
+        let (state, supplies) = (&state, &self.successors);
+        let arrival = Arrival { state, renamings: &renamings, messages: &[], supplies, sends: &[] };
+        let progress = model.steps.parts.progress(state);
+        self.table.add(&arrival, Position { sweep: 0, progress }, false)
+    }
+
+    fn work(&mut self) -> Result<(), Halt> {
+        let (search, mut taken) = (self.table.search, Vec::new());
+        while let Some(position) = search.queue.exchange(&mut self.table.reached, &mut taken) {
+            taken.drain(..).try_for_each(|core| self.visit(core, position))?;
+            search.report(&mut self.table.tally);
+        }
+        Ok(())
+    }
+
+    /// Explores the new supplies of a core.
+    fn visit(&mut self, key: Fingerprint, position: Position) -> Result<(), Halt> {
+        let search = self.table.search;
+        search.proceed()?;
+        let mut state = {
+            let mut shard = search.cores.lock(position.progress, key);
+            let core = shard.get_mut(&key).expect("a queued core is in the table");
+            core.is_queued = false;
+            core.take_new(&mut self.batch);
+            self.moves.messages.clear();
+            self.moves.messages.extend(core.messages());
+            core.state(&search.model.steps.parts)
+        };
+        if self.batch.len() == 0 {
+            return Ok(());
+        }
+        self.moves.find(&mut state, &mut self.batch);
+        self.stay(&mut state, position)?;
+        self.trail.record(key, &mut self.batch.origins).ok_or(Halt::TooLarge)?;
+        self.table.tally.explored += self.batch.len() as u64;
+        (0..self.moves.leaving.len()).try_for_each(|index| self.leave(index, &state, position))
+    }
+
+    /// Adds the supplies that stays lead to, both to the core and to the batch.
+    fn stay(&mut self, state: &mut FastState, position: Position) -> Result<(), Halt> {
+        let steps = &self.table.search.model.steps;
+        self.moves.stay(&self.batch, &mut self.successors, &steps.status);
+        if self.successors.len() > 0 {
+            let renamings = &steps.parts.complete_core(state);
+            let (messages, supplies) = (&self.moves.messages[..], &self.successors);
+            let arrival = Arrival { state, renamings, messages, supplies, sends: &[] };
+            self.table.add(&arrival, position, true)?;
+            for index in &self.table.added {
+                self.batch.replace_covered(supplies.get(*index), supplies.origins[*index]);
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes a move from all supplies of the batch that allow it.
+    fn leave(&mut self, index: usize, state: &FastState, from: Position) -> Result<(), Halt> {
+        let Covering { model, budgets, .. } = self.table.search;
+        let Move { action, effect, price } = &self.moves.leaving[index];
+        self.successors.reset(self.batch.width());
+        for price in [*price].into_iter().chain(budgets.duplicate(price)) {
+            for (supply, origin) in self.batch.iter().filter(|(supply, _)| price.is_met_by(supply))
+            {
+                price.pay(self.successors.push(supply.iter().copied(), origin));
+            }
+        }
+        let Some(&origin) = self.successors.origins.first() else { return Ok(()) };
+        if effect.violated.is_some() {
+            return Err(Halt::Violation { origin, core: None });
+        }
+        let parts = &model.steps.parts;
+        let mut next = state.with(state.budget_use, false);
+        model.replace_core(&mut next, *action, effect);
+        let renamings = &parts.complete_core(&mut next);
+        let [before, after] = [effect.result.before, effect.result.server];
+        let progress = from.progress - parts.server(before).progress + parts.server(after).progress;
+        // A crash falls far behind. Other steps back close short cycles, which are finished first.
+        let is_behind = progress < from.progress && action.kind == ActionKind::Crash;
+        let position = Position { sweep: from.sweep.saturating_add(is_behind.into()), progress };
+        let (messages, supplies) = (&self.moves.messages[..], &self.successors);
+        let sends = &effect.result.sends[..];
+        self.table.add(
+            &Arrival { state: &next, renamings, messages, supplies, sends },
+            position,
+            false,
+        )
+    }
+}
+
+impl TableWriter<'_> {
+    /// Adds the supplies of an arrival that its core does not cover, and checks the core if it is
+    /// new. If `are_explored`, the current visit explores them.
+    fn add(&mut self, arrival: &Arrival<'_>, at: Position, are_explored: bool) -> Result<(), Halt> {
+        let (search, Arrival { state, supplies, .. }) = (self.search, arrival);
+        let mut shard = search.cores.lock(at.progress, state.fingerprint);
+        let mut is_new = false;
+        let core = shard.entry(state.fingerprint).or_insert_with(|| {
+            is_new = true;
+            let messages = arrival.messages.len() + arrival.sends.len();
+            Core::new(state, arrival.renamings[0], messages, supplies.len())
+        });
+        self.translation.prepare(arrival, core).ok_or(Halt::TooLarge)?;
+        self.added.clear();
+        for (index, (supply, origin)) in supplies.iter().enumerate() {
+            let origin = if are_explored { EXPLORED } else { origin };
+            if let Some(removed) = core.add(self.translation.images(supply), origin) {
+                self.added.push(index);
+                self.tally.removed += removed as u64;
+            }
+            // One step can take seconds if its cores have many supplies.
+            if index % 256 == 255 {
+                search.proceed()?;
+            }
+        }
+        if !are_explored && !self.added.is_empty() && !core.is_queued {
+            core.is_queued = true;
+            self.reached.push((at, state.fingerprint));
+        }
+        drop(shard);
+        self.tally.generated += supplies.len() as u64;
+        self.tally.added += self.added.len() as u64;
+        self.tally.cores += u64::from(is_new);
+        if is_new && !search.holds(state)? {
+            let core = Some(state.fingerprint);
+            return Err(Halt::Violation { origin: supplies.origins[0], core });
+        }
+        Ok(())
+    }
+}
