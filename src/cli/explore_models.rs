@@ -4,7 +4,6 @@
 use quorate_cluster::Action;
 use quorate_cluster::notation::Notation;
 use quorate_explorer::Search;
-use quorate_models::fast::Reductions;
 use quorate_models::{
     Bounds, Counterexample, Limits, Mode, NAMED, Named, Options, Search as Order, Verdict, check,
     memory_available,
@@ -37,26 +36,20 @@ pub(crate) fn search_models(search: &Search) {
 
 /// Searches a model. Returns whether the run has accepted a path to the goal.
 fn finds(search: &Search, bounds: &Bounds) -> bool {
-    // The goal may be that a server ignores a message, which the reductions of the first searches
-    // omit.
-    for reductions in [Reductions::ALL, Reductions::NONE] {
-        for order in [Order::Bfs, Order::Dfs] {
-            match check_model(search, bounds, reductions, order) {
-                Verdict::Violated(found)
-                    if actions(&found).is_some_and(|path| search.offer(&path)) =>
-                {
-                    return true;
-                }
-                Verdict::Exhausted => break,
-                _ => {}
+    for order in [Order::Bfs, Order::Dfs] {
+        match check_model(search, bounds, order) {
+            Verdict::Violated(found) if actions(&found).is_some_and(|path| search.offer(&path)) => {
+                return true;
             }
+            Verdict::Exhausted => break,
+            _ => {}
         }
     }
     false
 }
 
 /// Searches for the goal within some bounds. A breadth-first search gets only a short time.
-fn check_model(search: &Search, bounds: &Bounds, reductions: Reductions, order: Order) -> Verdict {
+fn check_model(search: &Search, bounds: &Bounds, order: Order) -> Verdict {
     let parameters = &search.setup().parameters;
     let bounds = Bounds {
         batch: parameters.batch as u64,
@@ -72,7 +65,6 @@ fn check_model(search: &Search, bounds: &Bounds, reductions: Reductions, order: 
         threads: 1,
         recovery: false,
         limits: Limits { time: (order == Order::Bfs).then_some(PATIENCE), memory, states: None },
-        reductions,
         ..Options::default()
     };
     let report = check(&bounds, &options, &mut |progress| {

@@ -6,7 +6,6 @@ use crate::cli::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::text::{count, grouped, labelled, seconds};
 use crate::cli::values::{self, one_of};
 use crate::cli::{diagram, explore, interrupt};
-use quorate_models::fast::Reductions;
 use quorate_models::{
     Counterexample, Limits, Mode, NAMED, Named, Options, Search, Verdict, check, memory_available,
 };
@@ -40,7 +39,7 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     let file = arguments.save.clone().unwrap_or_else(|| format!("{}.txt", goal.name).into());
     must_be_writable("--save", Some(&file))?;
     let memory = memory_available().map(|bytes| bytes / 10 * 9);
-    let mut options = Options {
+    let options = Options {
         goal: Some(goal),
         // A single-threaded breadth-first search reaches the nearest states first.
         search: Search::Bfs,
@@ -53,21 +52,12 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     };
     note(&format!("searching the model {} for {}: {}", model.name, goal.name, goal.reading));
     let mut line = ProgressLine::new();
-    let mut search = |options: &Options| {
-        check(&model.bounds, options, &mut |progress| {
-            let (elapsed, states) = (seconds(progress.elapsed), grouped(progress.counts.distinct));
-            line.show(progress.elapsed, || {
-                format!("{elapsed}: {states} states, depth {}", progress.depth)
-            });
-        })
-    };
-    let mut report = search(&options);
-    if matches!(report.verdict, Verdict::Exhausted) {
-        // The goal may be that a server ignores a message, which the reductions of the first search
-        // omit.
-        options.reductions = Reductions::NONE;
-        report = search(&options);
-    }
+    let report = check(&model.bounds, &options, &mut |progress| {
+        let (elapsed, states) = (seconds(progress.elapsed), grouped(progress.counts.distinct));
+        line.show(progress.elapsed, || {
+            format!("{elapsed}: {states} states, depth {}", progress.depth)
+        });
+    });
     line.end();
     let states = grouped(report.counts.distinct);
     let (text, colour, exit) = match &report.verdict {

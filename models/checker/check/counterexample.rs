@@ -45,7 +45,8 @@ impl Counterexample {
         let setup = bounds.setup();
         let mut cluster = Cluster::new(&setup);
         let mut refinement = Refinement::new(&cluster);
-        let info = properties::find(property);
+        let goal = quorate_specification::reachability::find(property);
+        let info = properties::find(property).or(goal.map(|goal| &goal.never));
         let mut why = String::new();
         let mut steps = Vec::new();
         for action in actions {

@@ -43,6 +43,7 @@ pub(crate) mod recoveries;
 mod report;
 mod saving;
 mod search;
+pub(crate) mod selection;
 mod status;
 pub(crate) mod symmetry;
 

@@ -52,6 +52,10 @@ pub struct Options {
     pub threads: usize,
     /// The only property to check, or [`END_TO_END`](quorate_specification::properties::END_TO_END)
     /// for a group of them. Failed assertions of servers are always reported.
+    ///
+    /// If the name is unknown, or the bounds or other options exclude the property, nothing is
+    /// searched. The verdict is [`Vacuous`](crate::Verdict::Vacuous), and
+    /// [`missing`](crate::Report::missing) has the name.
     pub property: Option<&'static str>,
     /// Whether the cluster must recover from every set of servers. Only a search for every property
     /// or for this one tests it.
@@ -70,7 +74,7 @@ pub struct Options {
     /// protocol.
     pub extra_check: Option<Arc<dyn ExtraCheck>>,
     /// The goal of a search that checks no property. A run that reaches it is reported as a
-    /// violation.
+    /// violation. Reductions can hide a goal, so a search that misses it is repeated without them.
     pub goal: Option<&'static Goal>,
     /// The reductions of the fast mode.
     pub reductions: Reductions,

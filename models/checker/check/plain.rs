@@ -6,13 +6,14 @@
 use crate::check::atomic_step::{AtomicStep, starts_election};
 use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::check::recoveries::{TestedServers, recovers};
+use crate::check::selection::assert_is_known;
 use crate::hashing::fingerprint;
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::properties::{self, Check, PropertyInfo};
 use quorate_specification::recovery::RECOVERABILITY;
-use quorate_specification::{ASSERTIONS, ExtraCheck, Refinement, Transition};
+use quorate_specification::{ASSERTIONS, ExtraCheck, Goal, Refinement, Transition};
 use stateright::{Model, Path, Property};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -66,7 +67,7 @@ impl BudgetUse {
             ActionKind::Propose => self.commands += 1,
             ActionKind::Read => self.reads += 1,
             ActionKind::Duplicate => self.duplicates += 1,
-            ActionKind::HeartbeatTimeout => self.heartbeats += 1,
+            ActionKind::HeartbeatTimeout => self.heartbeats += u64::from(bounds.heartbeats != ANY),
             // A refused request does not count.
             ActionKind::Change => self.changes += u64::from(changes_a_server(transition)),
             ActionKind::Transfer => self.transfers += u64::from(changes_a_server(transition)),
@@ -92,27 +93,46 @@ pub struct PlainModel {
     setup: Setup,
     /// The properties that are checked.
     pub(crate) checked: Vec<&'static PropertyInfo>,
+    /// The name of the goal that counts as a violation.
+    goal: Option<&'static str>,
     checks_refinement: bool,
     extra_check: Option<Arc<dyn ExtraCheck>>,
     /// The sets of servers from which recovery was tested, if the search tests it.
     recoveries: Option<TestedServers>,
     status: SearchStatus,
-    /// For each of [`property_names`](crate::property_names), whether a violation was reported.
+    /// For each of [`property_names`](crate::property_names), and then for the goal, whether a
+    /// violation was reported.
     reported: Vec<AtomicBool>,
 }
 
 impl PlainModel {
     /// Creates a model that checks one property, the end-to-end properties, or all.
+    ///
+    /// # Panics
+    /// Panics if no property has this name.
     pub fn new(bounds: Bounds, property: Option<&str>, status: SearchStatus) -> PlainModel {
+        assert_is_known(property);
+        let names = crate::property_names().count() + 1;
         PlainModel {
             bounds,
             status,
             setup: bounds.setup(),
             checked: properties::PROPERTIES.iter().filter(|p| p.is_selected(property)).collect(),
+            goal: None,
             checks_refinement: bounds.compares(property),
             extra_check: None,
             recoveries: None,
-            reported: crate::property_names().map(|_| AtomicBool::new(false)).collect(),
+            reported: (0..names).map(|_| AtomicBool::new(false)).collect(),
+        }
+    }
+
+    /// Creates a model in which a run that reaches a goal is a violation.
+    pub(crate) fn with_goal(bounds: Bounds, goal: &'static Goal, status: SearchStatus) -> Self {
+        PlainModel {
+            checked: vec![&goal.never],
+            goal: Some(goal.name),
+            checks_refinement: false,
+            ..PlainModel::new(bounds, None, status)
         }
     }
 
@@ -214,7 +234,7 @@ impl PlainModel {
         if holds {
             return true;
         }
-        let index = crate::property_names().position(|known| known == name);
+        let index = crate::property_names().chain(self.goal).position(|known| known == name);
         index.is_some_and(|index| self.reported[index].swap(true, Ordering::Relaxed))
     }
 }
@@ -227,6 +247,11 @@ fn recovery_holds(model: &PlainModel, state: &PlainState) -> bool {
     };
     let holds = state.violated.is_some() || model.recoveries.as_ref().is_none_or(holds);
     model.report_once(RECOVERABILITY, holds)
+}
+
+/// Returns whether the step to a state has missed the goal.
+fn misses_goal(model: &PlainModel, state: &PlainState) -> bool {
+    model.goal.is_none_or(|goal| model.report_once(goal, state.violated != Some(goal)))
 }
 
 /// Returns whether a state, and the step to it, have a property.
@@ -288,6 +313,7 @@ impl Model for PlainModel {
         if self.checks_refinement && self.extra_check.is_some() {
             all.push(step_property!(quorate_specification::FORMULAS));
         }
+        all.extend(self.goal.map(|goal| Property::always(goal, misses_goal)));
         all.push(step_property!(ASSERTIONS));
         if self.recoveries.is_some() {
             all.push(Property::always(RECOVERABILITY, recovery_holds));

@@ -57,7 +57,7 @@ pub struct Report {
     pub exercised: Option<Exercised>,
     /// The reached goals.
     pub reached: Vec<&'static str>,
-    /// The required goals that were not reached.
+    /// The required goals that were not reached, or the requested property if it was not checked.
     pub missing: Vec<&'static str>,
     /// The duration of the search.
     pub elapsed: Duration,
@@ -76,7 +76,8 @@ pub enum Verdict {
     Exhausted,
     /// A property is violated.
     Violated(Box<Counterexample>),
-    /// The search explored every state, but did not reach a required goal.
+    /// The search explored every state, but did not reach a required goal. Or it did not begin,
+    /// because it would not check the requested property.
     Vacuous,
     /// The search explored every state, but their number differs from this recorded one.
     CountChanged(u64),

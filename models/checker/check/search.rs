@@ -4,7 +4,7 @@ use crate::check::limits::{memory_used, time_to_shorten};
 use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::check::recoveries::TestedServers;
 use crate::check::saving::Saver;
-use crate::fast::FastModel;
+use crate::fast::{FastModel, Reductions};
 use crate::{
     Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
     SearchStatus, StopReason, Stopper, Verdict,
@@ -24,8 +24,14 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Explores every state within the bounds. Calls `watch` with the progress at short intervals.
 pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress)) -> Report {
+    if let Some(refusal) = options.refusal(bounds) {
+        return refusal;
+    }
     let begun = Instant::now();
     let result = Watcher::new(options, begun, false, watch).explore(bounds);
+    if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
+        return check(bounds, &without_reductions(options), watch);
+    }
     let shortest = match options.finds_shortest() || result.violation.is_none() {
         true => None,
         false => shorten(bounds, options, begun, watch),
@@ -47,8 +53,13 @@ pub fn check_on_disk(
     workers: Workers,
     watch: &mut dyn FnMut(&Progress),
 ) -> Result<Report, on_disk::Error> {
+    if let Some(refusal) = options.refusal(bounds) {
+        return Ok(refusal);
+    }
     let (begun, is_first) = (Instant::now(), workers.process == 0);
-    let options = &Options { search: Search::Bfs, ..options.clone() };
+    // The workers can search only once.
+    let unreduced = options.can_miss_goal(bounds).then(|| without_reductions(options));
+    let options = &Options { search: Search::Bfs, ..unreduced.unwrap_or_else(|| options.clone()) };
     let mut watcher = Watcher::new(options, begun, false, watch);
     // The workers stop together. A model that stopped by itself would lose states.
     let status = SearchStatus::new(Stopper::default());
@@ -67,8 +78,16 @@ pub fn check_on_disk(
     Ok(report(bounds, options, begun, result, shortest))
 }
 
+/// Returns the options of a search without reductions, which has other states.
+pub(super) fn without_reductions(options: &Options) -> Options {
+    Options { reductions: Reductions::NONE, recorded: None, checkpoint: None, ..options.clone() }
+}
+
 fn plain_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> PlainModel {
-    let model = PlainModel::new(*bounds, options.property, status);
+    let model = match options.goal {
+        Some(goal) => PlainModel::with_goal(*bounds, goal, status),
+        None => PlainModel::new(*bounds, options.property, status),
+    };
     model.with_extra_check(options.extra_check.clone()).with_recovery(options.tests_recovery())
 }
 

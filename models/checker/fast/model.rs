@@ -66,13 +66,15 @@ impl FastModel {
     /// Creates a model that checks one property, the end-to-end properties, or all.
     ///
     /// # Panics
-    /// Panics if [`Bounds::why_plain`] returns a reason against these bounds.
+    /// Panics if no property has this name, or if [`Bounds::why_plain`] returns a reason against
+    /// these bounds.
     pub fn new(
         bounds: Bounds,
         reductions: Reductions,
         property: Option<&str>,
         status: SearchStatus,
     ) -> FastModel {
+        crate::check::selection::assert_is_known(property);
         let asked = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
         let refinement = bounds.compares(property);
         FastModel::with_properties(bounds, reductions, asked.collect(), refinement, status)

@@ -16,7 +16,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 pub struct InductionResult {
     /// Statistics about the checked states.
     pub summary: Summary,
-    /// The first state from which a step violates a property, if there is one.
+    /// The first state from which a step violates a property, if there is one. Its absence is no
+    /// verdict; [`InductionResult::is_kept`] is.
     pub failure: Option<Box<Failure>>,
     /// Whether the check was stopped before its end.
     pub is_stopped: bool,
@@ -153,6 +154,12 @@ fn check_all(
 }
 
 impl InductionResult {
+    /// Returns whether the check ended, and every step kept the invariant. That needs at least one
+    /// state: all are rejected if [`Plan::without`] names no lemma, for example.
+    pub fn is_kept(&self) -> bool {
+        self.failure.is_none() && !self.is_stopped && self.summary.states > 0
+    }
+
     /// Performs every possible action on a state, up to the first violation.
     fn check(&mut self, plan: &Plan, number: u64, case: Result<Case, Rejected>) {
         let case = match case {

@@ -46,6 +46,14 @@ fn every_step_preserves_invariant_and_coupling() {
 }
 
 #[test]
+fn check_without_a_state_keeps_nothing() {
+    let plan = Plan { states: States::Random(20), ..SIZE };
+    assert!(check(plan).is_kept());
+    assert!(!check(Plan { without: Some("no_lemma"), ..plan }).is_kept());
+    assert!(!check(Plan { states: States::Random(0), ..plan }).is_kept());
+}
+
+#[test]
 fn all_states_of_tiny_clusters_are_listed() {
     let sizes = [(1, 1, 1), (1, 2, 2), (2, 1, 1)];
     let counts = sizes.map(|(servers, terms, logs)| {

@@ -4,4 +4,5 @@ mod check;
 mod checkpoints;
 mod founding;
 mod inductive;
+mod options;
 mod without_leader;

@@ -2,7 +2,7 @@
 //! of the proofs. These states need not be reachable.
 
 pub(crate) mod arguments;
-mod render;
+pub(crate) mod render;
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};

@@ -44,8 +44,8 @@ impl Finished<'_> {
         match &self.outcome {
             InductionResult { failure: Some(_), .. } => Verdict::Violated,
             InductionResult { is_stopped: true, .. } => Verdict::Incomplete,
-            outcome if outcome.summary.states == 0 => Verdict::Vacuous,
-            _ => Verdict::Kept,
+            outcome if outcome.is_kept() => Verdict::Kept,
+            _ => Verdict::Vacuous,
         }
     }
 
@@ -199,7 +199,7 @@ impl Finished<'_> {
 }
 
 /// Describes the state, the step and its effects.
-fn trace(failure: &Failure) -> String {
+pub(crate) fn trace(failure: &Failure) -> String {
     let Failure { case, action, .. } = failure;
     let mut out = format!("\n{}\n{case}\n\n{action}\n", case.setup);
     for line in describe_step(case, action) {

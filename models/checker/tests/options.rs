@@ -1,0 +1,93 @@
+//! A search checks what its options request, in every mode, or says that it has not.
+
+use quorate_models::on_disk::{Storage, Workers};
+use quorate_models::{
+    ASSERTIONS, Bounds, Mode, Options, PlainModel, Report, SYMMETRY, Search, SearchStatus, Stopper,
+    Verdict, check, check_on_disk,
+};
+use quorate_specification::properties::END_TO_END;
+use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::{COUPLED, FORMULAS, LINEARIZABILITY, REFINEMENT, reachability};
+use std::path::Path;
+use std::time::Duration;
+
+const MODES: [Mode; 2] = [Mode::Plain, Mode::Fast];
+
+/// One election of two servers.
+const PAIR: Bounds = Bounds { servers: 2, refinement: false, ..Bounds::LEAST };
+
+fn in_memory(bounds: &Bounds, options: &Options) -> Report {
+    check(bounds, options, &mut |_| {})
+}
+
+fn on_disk(name: &str, bounds: &Bounds, options: &Options) -> Report {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("options").join(name);
+    let _ = std::fs::remove_dir_all(&folder);
+    let checkpoint_interval = Duration::from_secs(600);
+    let storage = Storage { folder, subject: name.into(), memory: 1 << 20, checkpoint_interval };
+    check_on_disk(bounds, options, &storage, Workers::threads(1), &mut |_| {}).expect("a folder")
+}
+
+fn only(property: &'static str) -> Options {
+    Options { property: Some(property), threads: 1, ..Options::default() }
+}
+
+#[test]
+fn property_that_is_not_checked_is_vacuous() {
+    let refined = Bounds { refinement: true, ..PAIR };
+    let cases = [
+        (PAIR, only("ElectionSafty")),
+        (refined, only("")),
+        (PAIR, only(LINEARIZABILITY)),
+        (PAIR, only(REFINEMENT)),
+        (PAIR, only(COUPLED)),
+        (refined, only(FORMULAS)),
+        (PAIR, only(SYMMETRY)),
+        (PAIR, Options { recovery: false, ..only(RECOVERABILITY) }),
+        (PAIR, Options { goal: reachability::find("read_served"), ..only("VoteOnce") }),
+    ];
+    for (bounds, options) in cases {
+        let reports = MODES.map(|mode| in_memory(&bounds, &Options { mode, ..options.clone() }));
+        for report in reports.into_iter().chain([on_disk("vacuous", &bounds, &options)]) {
+            assert!(matches!(report.verdict, Verdict::Vacuous), "{options:?}: {report:?}");
+            assert_eq!(report.missing, options.property.as_slice());
+        }
+    }
+}
+
+#[test]
+fn every_other_property_is_searched() {
+    let bounds = Bounds { servers: 1, refinement: true, ..PAIR };
+    let names = ["VoteOnce", END_TO_END, ASSERTIONS, RECOVERABILITY, REFINEMENT, COUPLED, SYMMETRY];
+    for property in names {
+        let report = in_memory(&bounds, &Options { validate: true, ..only(property) });
+        assert!(matches!(report.verdict, Verdict::Exhausted), "{property}: {report:?}");
+    }
+}
+
+#[test]
+#[should_panic(expected = "property: \"ElectionSafty\"; expected one of VoteOnce, ")]
+fn model_refuses_an_unknown_property() {
+    PlainModel::new(PAIR, Some("ElectionSafty"), SearchStatus::new(Stopper::default()));
+}
+
+#[test]
+fn every_search_finds_a_goal_that_is_reachable() {
+    let bounds = Bounds { elections: 2, ..PAIR };
+    // The reductions drop the message of the second goal.
+    for name in ["leader_elected", "vote_refused_for_vote", "read_served"] {
+        let goal = reachability::find(name).expect("the goal exists");
+        let options = Options { goal: Some(goal), search: Search::Bfs, ..only(ASSERTIONS) };
+        let [plain, fast] =
+            MODES.map(|mode| in_memory(&bounds, &Options { mode, ..options.clone() }));
+        for report in [plain, fast, on_disk("goal", &bounds, &options)] {
+            match report.verdict {
+                Verdict::Violated(run) => {
+                    assert_eq!((run.property, &*run.why), (name, goal.reading))
+                }
+                Verdict::Exhausted => assert_eq!(name, "read_served", "the goal is reachable"),
+                other => panic!("{name}: {other:?}"),
+            }
+        }
+    }
+}
