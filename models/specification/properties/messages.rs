@@ -1,6 +1,7 @@
 //! The property that servers send only valid messages.
 
 use super::{Check, Property, ServerChange, Verdict};
+use crate::scenario::describe::refusal_in_words;
 use quorate_core::Event;
 
 const FILE: &str = "models/specification/properties/messages.rs";
@@ -29,8 +30,8 @@ fn refuses_nothing(change: &ServerChange<'_>) -> Verdict {
     for event in change.events {
         if let Event::Refused { from, why } = event {
             let state = &change.after.state;
-            let (id, term) = (state.id, state.current_term);
-            return Err(format!("{id} in term {term} refused a message from {from}: {why:?}"));
+            let (id, term, why) = (state.id, state.current_term, refusal_in_words(*why));
+            return Err(format!("{id} in term {term} refused a message from {from}: {why}"));
         }
     }
     Ok(())

@@ -3,6 +3,7 @@
 use super::application::newly_committed;
 use super::text::entry;
 use super::{Check, ClusterState, Facts, Property, Requests, ServerChange, Verdict};
+use crate::scenario::describe::outcome_in_words;
 use quorate_cluster::{Command, Entry, Server, Waiting, WaitingKind};
 use quorate_core::{Index, Outcome, Payload, Reply, RequestId, Role};
 
@@ -154,8 +155,9 @@ fn answer_is_true(
         return Err(format!("{id} answered {request}, which is still waiting"));
     }
     if !waiting.kind.can_end_in(outcome) {
-        let kind = waiting.kind;
-        return Err(format!("{id} answered {request}, a {kind:?}, with {outcome:?}"));
+        let kind = if waiting.kind == WaitingKind::Write { "write" } else { "read" };
+        let outcome = outcome_in_words(outcome);
+        return Err(format!("{id} answered {request}, a {kind}: {outcome}"));
     }
     match outcome {
         Outcome::Written(index) => {

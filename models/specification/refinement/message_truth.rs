@@ -16,6 +16,7 @@
 //! | RequestPreVote, PreVoteGranted, TimeoutNow | nothing; every server may enter any term and start elections |
 
 use crate::abstract_protocol::{Abstract, Leadership, logs};
+use quorate_cluster::notation::Written;
 use quorate_cluster::{Command, Entry, Envelope};
 use quorate_core::{Index, LogPosition, Message, ServerId, Snapshot, Term};
 
@@ -62,7 +63,7 @@ pub fn is_fact(state: &Abstract<Command>, envelope: &Envelope) -> Result<(), Str
 /// Describes a message that does not state a fact.
 pub(crate) fn describe(envelope: &Envelope, why: &str) -> String {
     let Envelope { from, to, term, message } = envelope;
-    format!("{from} sent to {to} in term {term}: {message:?}, but {why}")
+    format!("{from} sent to {to} in term {term}: {}, but {why}", Written(message))
 }
 
 /// Checks that a server is a candidate of a term with a log that ends at `last`.

@@ -26,6 +26,7 @@ use core::fmt;
 use coupling::{coupled, coupled_server, nodes_are_disks};
 use extra_check::{AbstractStep, ExtraCheck, FORMULAS};
 use message_truth::{describe, is_fact};
+use quorate_cluster::notation::Written;
 use quorate_cluster::{Cluster, Command, History, Server, ServerStep};
 use quorate_core::{AbstractAction, Applied, Event, Index, Payload};
 use std::borrow::Cow;
@@ -212,8 +213,11 @@ impl<'a, 't> Comparison<'a, 't> {
             }
         }
         if applied != step.effects.apply {
-            let (server, effect) = (step.server, step.effects.apply);
-            let why = format!("{server} applies {effect:?}, but its events say {applied:?}");
+            let [effect, applied] = [step.effects.apply, applied].map(|range| match range {
+                Some(Applied { first, last }) => format!("{first} to {last}"),
+                None => "nothing".to_owned(),
+            });
+            let why = format!("{} applies {effect}, but its events say {applied}", step.server);
             return Err(self.diverged(&why));
         }
         Ok(())
@@ -229,13 +233,14 @@ impl<'a, 't> Comparison<'a, 't> {
         let before = self.extra_check.map(|check| (check, self.state.clone(), payload.clone()));
         let exercised = self.state.exercised_by(action);
         let performed = self.state.perform(action, payload);
-        performed.map_err(|failed| self.diverged(&format!("{cause}: {action:?}: {failed}")))?;
+        let written = Written(action);
+        performed.map_err(|failed| self.diverged(&format!("{cause}: {written}: {failed}")))?;
         self.exercised.add(exercised);
         let Some((extra_check, before, payload)) = before else { return Ok(()) };
         let payload = payload.as_ref();
         let step = AbstractStep { before: &before, action, payload, after: self.state };
         let agrees = extra_check.check_step(&step);
-        agrees.map_err(|why| self.violation(FORMULAS, &format!("{cause}: {action:?}: {why}")))
+        agrees.map_err(|why| self.violation(FORMULAS, &format!("{cause}: {written}: {why}")))
     }
 }
 

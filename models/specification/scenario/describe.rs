@@ -132,16 +132,20 @@ fn describe_event(event: &Event) -> String {
                 format!("refuses the change: it would depend on {server}, which is not caught up")
             }
         },
-        Event::Refused { from, why } => format!(
-            "refuses a message from {from}: {}",
-            match why {
-                Refusal::Misaddressed => "misaddressed",
-                Refusal::Malformed => "malformed",
-                Refusal::NeverRequested => "reply to no request",
-                Refusal::SecondLeader => "the term has another leader",
-                Refusal::ReplacesCommitted => "it replaces a committed entry",
-            }
-        ),
+        Event::Refused { from, why } => {
+            format!("refuses a message from {from}: {}", refusal_in_words(*why))
+        }
+    }
+}
+
+/// Describes why a server refuses a message.
+pub(crate) const fn refusal_in_words(refusal: Refusal) -> &'static str {
+    match refusal {
+        Refusal::Misaddressed => "misaddressed",
+        Refusal::Malformed => "malformed",
+        Refusal::NeverRequested => "reply to no request",
+        Refusal::SecondLeader => "the term has another leader",
+        Refusal::ReplacesCommitted => "it replaces a committed entry",
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests that each coupling predicate can fail.
 
-use crate::runs::{Run, n, setup};
+use crate::runs::{Run, assert_is_notation, n, setup};
 use quorate_cluster::{Action, Cluster, Command, Server, State};
 use quorate_core::{Candidate, Index, Role, ServerId, Term};
 use quorate_specification::{Abstract, COUPLING, coupled, coupled_server};
@@ -204,6 +204,7 @@ fn every_predicate_can_fail() {
         let fails = |server: &Server| holds(&state, server).is_err();
         assert!(cluster.servers.iter().any(fails), "{name} holds for a corrupt cluster");
         for server in &cluster.servers {
+            holds(&state, server).unwrap_or_else(|why| assert_is_notation(&why));
             let seen = coupled_server(&state, server, &cluster.history.committed).is_err();
             assert!(seen || !fails(server), "{name} is not among those of one server");
         }

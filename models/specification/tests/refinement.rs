@@ -41,6 +41,7 @@ impl Step {
         let violation = self.refine().expect_err(name);
         assert_eq!(violation.property, "Refinement");
         assert!(violation.why.contains(name), "{} does not name {name}", violation.why);
+        crate::runs::assert_is_notation(&violation.why);
     }
 
     fn effects(&mut self) -> &mut quorate_cluster::Effects {

@@ -1,6 +1,8 @@
 //! Coupling predicates for disks and for the pending writes that servers track.
 
+use super::text::entries;
 use crate::abstract_protocol::{Abstract, ensure};
+use quorate_cluster::notation::{Notation, Written};
 use quorate_cluster::{Command, Server};
 use quorate_core::{Durable, Index};
 
@@ -17,14 +19,14 @@ pub(crate) fn nodes_are_disks(
         )
     })?;
     ensure(node.log == *disk.log.entries(), || {
-        let (log, expected) = (disk.log.entries(), &node.log);
-        format!("the disk of {id} has the log {log:?}, the abstract protocol has {expected:?}")
+        let (log, expected) = (entries(&disk.log.entries()), entries(&node.log));
+        format!("the disk of {id} has the log {log}, the abstract protocol has {expected}")
     })?;
     let voted = state.voted.get(&(node.term, id)).copied();
     ensure(voted == disk.voted_for, || {
-        let (term, vote) = (node.term, disk.voted_for);
+        let (term, vote, voted) = (node.term, Written(&disk.voted_for), Written(&voted));
         format!(
-            "the disk of {id} has vote {vote:?} in term {term}, the abstract protocol has {voted:?}"
+            "the disk of {id} has vote {vote} in term {term}, the abstract protocol has {voted}"
         )
     })
 }
@@ -43,14 +45,12 @@ pub(super) fn volatile_is_settled(
         )
     })?;
     ensure(settled.voted_for == server.voted_for, || {
-        format!(
-            "{id} has vote {:?}, but its writes lead to {:?}",
-            server.voted_for, settled.voted_for
-        )
+        let (vote, settled) = (Written(&server.voted_for), Written(&settled.voted_for));
+        format!("{id} has vote {vote}, but its writes lead to {settled}")
     })?;
     ensure(settled.log == server.log, || {
-        let (log, settled) = (server.log.entries(), settled.log.entries());
-        format!("{id} has the log {log:?}, but its writes lead to {settled:?}")
+        let (log, settled) = (Written(&server.log), Written(&settled.log));
+        format!("{id} has the log {log}, but its writes lead to {settled}")
     })
 }
 
@@ -65,9 +65,10 @@ pub(super) fn unfinished_is_mirrored(
         (write.truncate_to, length, write.term, write.voted_for)
     });
     ensure(remembered.eq(issued), || {
-        let (remembered, issued) = (&server.pending_writes, &disk.pending_writes);
+        let remembered = Vec::from_iter(server.pending_writes.iter().cloned()).to_notation();
+        let issued = Vec::from_iter(disk.pending_writes.iter().cloned()).to_notation();
         format!(
-            "{} remembers the writes {remembered:?}, but its disk has {issued:?} pending",
+            "{} remembers the writes {remembered}, but its disk has {issued} pending",
             server.id
         )
     })
@@ -81,6 +82,7 @@ pub(super) fn confirmed_is_durable(
     let index = touched.fold(disk.log.last_index(), Index::min);
     let durable = Durable { term: disk.term, voted_for: disk.voted_for, index };
     ensure(server.durable == durable, || {
-        format!("{} counts {:?} as durable, but it is {durable:?}", server.id, server.durable)
+        let (counted, durable) = (Written(&server.durable), Written(&durable));
+        format!("{} counts {counted} as durable, but it is {durable}", server.id)
     })
 }

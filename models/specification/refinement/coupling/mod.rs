@@ -16,6 +16,7 @@
 pub(crate) mod disks;
 pub(crate) mod pending_messages;
 pub(crate) mod roles;
+mod text;
 
 pub(crate) use disks::nodes_are_disks;
 

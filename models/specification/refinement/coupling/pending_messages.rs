@@ -1,6 +1,8 @@
 //! The coupling predicate for pending writes, and for the messages that a server sends after them.
 
+use super::text::{as_disk, entries};
 use crate::abstract_protocol::{Abstract, ensure};
+use quorate_cluster::notation::Written;
 use quorate_cluster::{Command, Disk, Server, Write};
 use quorate_core::{AbstractAction, Index, Role, ServerId, ServerSet};
 
@@ -17,7 +19,8 @@ pub(super) fn pending_writes_refine(
     let mut disk = server.disk.clone();
     for write in &server.disk.pending_writes {
         let performed = later.perform(&write.action, None);
-        performed.map_err(|why| format!("a pending write of {id}: {:?}: {why}", write.action))?;
+        let action = Written(&write.action);
+        performed.map_err(|why| format!("a pending write of {id}: {action}: {why}"))?;
         disk.sync(1);
         write_performs_its_action(&later, id, &disk, write)?;
     }
@@ -64,9 +67,9 @@ fn write_performs_its_action(
     let log = disk.log.entries();
     let held = (disk.term, disk.voted_for, &*log);
     ensure(held == (node.term, voted, &node.log[..]), || {
-        let action = &write.action;
-        let wanted = (node.term, voted, &node.log);
-        format!("a pending write of {id}: {action:?}: it leads to {held:?}, not {wanted:?}")
+        let (action, held) = (Written(&write.action), as_disk(&log, disk.term, disk.voted_for));
+        let wanted = as_disk(&node.log, node.term, voted);
+        format!("a pending write of {id}: {action}: it leads to {held}, not {wanted}")
     })
 }
 
@@ -76,11 +79,13 @@ fn writes_lead_to_memory(later: &Abstract<Command>, server: &Server) -> Result<(
     let id = server.id;
     let Some(node) = later.nodes.get(&id) else { return Err(format!("there is no server {id}")) };
     ensure(node.term == server.current_term && node.log == *server.log.entries(), || {
-        format!("the pending writes of {id} lead to {node:?}")
+        let (term, log) = (node.term, entries(&node.log));
+        format!("the pending writes of {id} lead to term {term} and the log {log}")
     })?;
     let voted = later.voted.get(&(node.term, id)).copied();
     ensure(voted == server.voted_for, || {
-        format!("the pending writes of {id} lead to vote {voted:?}, not {:?}", server.voted_for)
+        let (voted, vote) = (Written(&voted), Written(&server.voted_for));
+        format!("the pending writes of {id} lead to vote {voted}, not {vote}")
     })
 }
 
@@ -94,9 +99,8 @@ fn pending_messages_are_true(later: &mut Abstract<Command>, server: &Server) -> 
         Role::Candidate(_) => {
             let standing = later.candidates.get(&(term, id)).map(Vec::as_slice);
             ensure(standing == Some(&*server.log.entries()), || {
-                format!(
-                    "candidate {id} of term {term} will ask for votes with the log {standing:?}"
-                )
+                let standing = standing.map_or_else(|| "no log".to_owned(), entries);
+                format!("candidate {id} of term {term} will ask for votes with {standing}")
             })
         }
         // The server will count its own whole log.

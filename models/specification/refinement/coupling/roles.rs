@@ -1,7 +1,9 @@
 //! Coupling predicates for the roles of servers, and for committed and applied entries.
 
+use super::text::entries;
 use crate::abstract_protocol::{Abstract, ensure, logs};
 use crate::refinement::message_truth::{is_chosen, leads};
+use quorate_cluster::notation::{Notation, Written};
 use quorate_cluster::{Command, Server};
 use quorate_core::{Index, Leader, Role};
 
@@ -15,10 +17,9 @@ pub(super) fn candidate_log_matches(
     }
     let standing = state.candidates.get(&(term, id)).map(Vec::as_slice);
     ensure(standing == Some(&*server.log.entries()), || {
-        format!(
-            "candidate {id} of term {term} has the log {:?}, but asked for votes with {standing:?}",
-            server.log
-        )
+        let (log, asked) =
+            (Written(&server.log), standing.map_or_else(|| "no log".into(), entries));
+        format!("candidate {id} of term {term} has the log {log}, but asked for votes with {asked}")
     })
 }
 
@@ -45,8 +46,8 @@ pub(super) fn counted_votes_were_cast(
     };
     let missing = votes.iter().find(|voter| state.voted.get(&(term, *voter)) != Some(&id));
     missing.map_or(Ok(()), |voter| {
-        let cast = state.voted.get(&(term, voter));
-        Err(format!("{id} counts the vote of {voter} in term {term}, which was for {cast:?}"))
+        let cast = state.voted.get(&(term, voter)).copied().to_notation();
+        Err(format!("{id} counts the vote of {voter} in term {term}, which was for {cast}"))
     })
 }
 
@@ -59,8 +60,8 @@ pub(super) fn leader_log_matches(
     }
     let leader = leads(state, server.id, server.current_term)?;
     ensure(leader.log == *server.log.entries(), || {
-        let (id, log, led) = (server.id, server.log.entries(), &leader.log);
-        format!("leader {id} has the log {log:?}, the abstract protocol has {led:?}")
+        let (id, log, led) = (server.id, Written(&server.log), entries(&leader.log));
+        format!("leader {id} has the log {log}, the abstract protocol has {led}")
     })
 }
 
@@ -72,8 +73,8 @@ pub(super) fn first_index_begins_the_term(
     let first = server.log.entries().iter().position(|entry| entry.term == server.current_term);
     let first = first.map(|position| Index(position as u64 + 1));
     ensure(first == Some(leader.first_index), || {
-        let (id, log) = (server.id, server.log.entries());
-        format!("{id} has the first index {} of its term, but the log {log:?}", leader.first_index)
+        let (id, log) = (server.id, Written(&server.log));
+        format!("{id} has the first index {} of its term, but the log {log}", leader.first_index)
     })
 }
 
@@ -161,9 +162,9 @@ pub(super) fn verified_is_the_leaders(
     };
     let leader = leads(state, leader, term)?;
     ensure(logs::agree(&leader.log, &server.log.entries(), verified), || {
-        let (log, led) = (server.log.entries(), &leader.log);
+        let (log, led) = (Written(&server.log), entries(&leader.log));
         format!(
-            "{id} has verified index {verified} of {log:?}, but the leader of term {term} has {led:?}"
+            "{id} has verified index {verified} of {log}, but the leader of term {term} has {led}"
         )
     })
 }
@@ -190,7 +191,7 @@ pub(super) fn last_applied_is_applied(
         let found = applied.next().filter(|((_, at), _)| at.0 == index);
         let is_applied = found.is_some_and(|(_, applied)| applied.values().any(|a| a == entry));
         ensure(is_applied, || {
-            format!("{id} has applied index {last}, but not {entry:?} at index {index}")
+            format!("{id} has applied index {last}, but not {} at index {index}", Written(entry))
         })
     })
 }

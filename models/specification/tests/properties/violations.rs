@@ -242,7 +242,7 @@ fn reads_and_messages(cases: &mut Vec<Case>) {
         let refusal = Event::Refused { from: n(3), why: Refusal::SecondLeader };
         past.effects().events.push(refusal);
     };
-    let why = "n1 in term 1 refused a message from n3: SecondLeader";
+    let why = "n1 in term 1 refused a message from n3: the term has another leader";
     add(cases, "NoRefusal", beating.last(), refused, why);
 }
 
@@ -267,7 +267,7 @@ fn outcomes(cases: &mut Vec<Case>) {
     };
     add(cases, "OneOutcome", done(), unnoticed, "n1 answered r1, which is still waiting");
     let as_read = |past: &mut Past| past.effects().reply[0].outcome = Outcome::Readable(Index(2));
-    let why = "n1 answered r1, a Write, with Readable(Index(2))";
+    let why = "n1 answered r1, a write: readable at 2";
     add(cases, "OneOutcome", done(), as_read, why);
     let wrong = |past: &mut Past| past.effects().reply[0].outcome = Outcome::Written(Index(3));
     let why = "n1 answered that r1 is written at index 3, which has command 2 of term 1";

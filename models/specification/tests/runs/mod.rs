@@ -194,3 +194,10 @@ impl Run {
         self.play([Action::Propose { server, requests }]);
     }
 }
+
+/// Checks that the reason of a violation has no output of `Debug`.
+#[track_caller]
+pub(crate) fn assert_is_notation(why: &str) {
+    let marks = [" { ", "Some(", "None", "Term(", "Index(", "ServerId("];
+    assert!(!marks.iter().any(|mark| why.contains(mark)), "{why}");
+}
