@@ -51,7 +51,8 @@
 //!
 //! # Reading order
 //! 1. The inputs of a core without the content of commands: `input`.
-//! 2. The replay of one server and of the cluster: `replica`, `run`.
+//! 2. The replay of one server and of the cluster: `replica`, `run`. A server may receive a
+//!    `part` of a message.
 //! 3. The checks of each step: `checker`, with the ends of long logs in a `window`.
 //! 4. The audit of running servers: `live`.
 //! 5. Recordings in files: `recording`.
@@ -65,6 +66,7 @@ mod input;
 mod lane;
 mod live;
 mod merge;
+mod part;
 mod recording;
 mod replica;
 mod report;

@@ -148,7 +148,7 @@ fn merge(
         progress(lanes.iter().map(|lane| lane.recording.bytes_read).sum());
         let can_continue = pauses.iter().any(|pause| matches!(pause, Pause::Ready))
             || pauses.iter().any(|pause| match pause {
-                Pause::Waiting(message) => run.assume_sent(message),
+                Pause::Waiting(message) => run.send_part(message) || run.assume_sent(message),
                 _ => false,
             });
         if !can_continue {

@@ -5,6 +5,7 @@
 
 use crate::checker::Checker;
 use crate::input::{RecordedInput, with_commands, without_commands};
+use crate::part::part_of;
 use crate::recording::summary::Summary;
 use crate::replica::Replica;
 use crate::restore;
@@ -288,7 +289,8 @@ impl Run {
                 (Action::Propose { server, requests }, input)
             }
             RecordedInput::Receive(message) => {
-                let envelope = self.take(message).ok_or_else(|| never_sent(server, message))?;
+                let envelope = self.take(message).or_else(|| self.part(message));
+                let envelope = envelope.ok_or_else(|| never_sent(server, message))?;
                 (Action::Deliver(envelope.clone()), Input::Receive(envelope))
             }
         })
@@ -306,6 +308,20 @@ impl Run {
         *arrived -= 1;
         self.sent.insert(message.clone(), Sent { envelope, copies: 1 });
         true
+    }
+
+    /// Puts a message in flight that is a part of one in flight. Returns whether it is.
+    pub(crate) fn send_part(&mut self, message: &quorate_core::Envelope<()>) -> bool {
+        let Some(envelope) = self.part(message) else { return false };
+        let sent = self.sent.entry(message.clone());
+        sent.or_insert(Sent { envelope, copies: 0 }).copies += 1;
+        true
+    }
+
+    /// Returns a message with its commands, if it is a part of one in flight. The whole stays in
+    /// flight for its other parts. This reads all messages, including the lost ones.
+    fn part(&self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
+        self.sent.values().find_map(|sent| part_of(&sent.envelope, message))
     }
 
     fn next_request(&mut self) -> RequestId {

@@ -1,7 +1,9 @@
 //! An in-memory test cluster that passes its servers' inputs to recorders.
 
 use quorate_cluster::{Action, Changes, Cluster, Command, Envelope, Setup};
-use quorate_core::{Input, Parameters, Proposal, RequestId, ServerId, Successor};
+use quorate_core::{
+    Input, LogPosition, Message, Parameters, Proposal, RequestId, ServerId, Successor,
+};
 use quorate_runtime::Recorder;
 use std::path::PathBuf;
 use std::{fmt, fs};
@@ -110,6 +112,36 @@ impl RecordedCluster {
         let first = self.cluster.next_request().0;
         let requests = (first..first + count).map(RequestId).collect();
         self.perform(&Action::Propose { server: n(1), requests });
+        self.settle();
+    }
+
+    /// Writes three entries with the leader n1. n2 receives them in two messages, after `change`
+    /// has edited the second one.
+    pub(crate) fn write_in_parts(&mut self, change: fn(&mut Message<Command>)) {
+        let first = self.cluster.next_request().0;
+        let requests = (first..first + 3).map(RequestId).collect();
+        self.perform(&Action::Propose { server: n(1), requests });
+        let whole = self.cluster.network.in_flight.keys().find(|sent| sent.to == n(2)).cloned();
+        let whole = whole.expect("n1 sends the entries");
+        self.perform(&Action::Drop(whole.clone()));
+        let Message::AppendEntries { previous, entries, commit_index, round } = whole.message
+        else {
+            panic!("a leader sends entries");
+        };
+        let part = |previous, entries: &[_]| Message::AppendEntries {
+            previous,
+            entries: entries.to_vec(),
+            commit_index,
+            round,
+        };
+        let middle = LogPosition { term: entries[0].term, index: previous.index.next() };
+        let mut parts = [part(previous, &entries[..1]), part(middle, &entries[1..])];
+        change(&mut parts[1]);
+        for message in parts {
+            let part = Envelope { from: whole.from, to: whole.to, term: whole.term, message };
+            self.cluster.network.send(part.clone());
+            self.perform(&Action::Deliver(part));
+        }
         self.settle();
     }
 

@@ -99,6 +99,13 @@ fn run_opens_as_scenario() {
 }
 
 #[test]
+fn parts_of_a_message_were_sent() {
+    let mut audited = with_leader();
+    audited.recorded.write_in_parts(|_| ());
+    assert_eq!(audited.audit.finding(), None);
+}
+
+#[test]
 fn invented_message_is_found() {
     let mut audited = with_leader();
     let vote = Envelope { from: n(2), to: n(1), term: Term(1), message: Message::VoteGranted };

@@ -170,6 +170,22 @@ fn message_that_was_never_sent_is_found() {
     assert_finds(&directory, 1, MESSAGES_WERE_SENT, "n3>n1@1 VoteGranted");
 }
 
+#[test]
+fn parts_of_a_message_were_sent_unless_they_differ() {
+    let (directory, mut cluster) = small_recording("parts");
+    cluster.write_in_parts(|_| ());
+    assert!(is_whole(&report(&directory)), "{:#?}", report(&directory));
+    cluster.write_in_parts(|part| {
+        let Message::AppendEntries { commit_index, .. } = part else { unreachable!() };
+        *commit_index = commit_index.next();
+    });
+    // The sender leaves the term, and so cannot send the message later.
+    cluster.perform(&Action::ElectionTimeout(n(3)));
+    cluster.settle();
+    drop(cluster);
+    assert_finds(&directory, 2, MESSAGES_WERE_SENT, "n1>n2@1 AppendEntries");
+}
+
 /// The state of a server with a different core does not follow from its inputs.
 #[test]
 fn other_core_is_found() {
