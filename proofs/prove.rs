@@ -5,7 +5,7 @@
 //! on time, so that results do not depend on the machine.
 
 use crate::ast::Description;
-use crate::queries::{About, Query};
+use crate::queries::{About, Query, with_few_elements};
 use crate::solver::{Answer, Attempt, Limits, Solver, ask};
 use crate::structure::{Structure, structure};
 use std::path::PathBuf;
@@ -54,6 +54,9 @@ pub struct QueryResult {
 
 /// The default random seeds for z3.
 pub const SEEDS: [u32; 3] = [1, 2, 3];
+
+/// The limits on the elements of each sort with which z3 searches for a small counterexample.
+const FEW_ELEMENTS: [usize; 4] = [2, 3, 4, 6];
 
 /// Runs all queries, and returns their results in the order of the queries. Calls `done` after each
 /// query. If `should_stop` returns true, the remaining queries have no result.
@@ -146,17 +149,21 @@ impl Prover<'_> {
             && !query.must_be_satisfiable()
             && !matches!(query.about, About::Axiom { .. });
         if is_counterexample {
-            self.confirm(query, &mut result);
+            let is_small = result.by.is_some_and(|by| by.solver == Solver::Cvc5);
+            if !is_small && !self.confirm(query, &mut result) {
+                self.shrink(query, &mut result);
+            }
         }
         result.time = begun.elapsed();
         result
     }
 
     /// Runs cvc5 on a query for which z3 found a counterexample. The counterexample of cvc5 is
-    /// usually smaller. If cvc5 finds none, the query stays open.
-    fn confirm(&self, query: &Query, result: &mut QueryResult) {
+    /// usually smaller. If cvc5 finds none, the query stays open. Returns whether cvc5 has
+    /// answered.
+    fn confirm(&self, query: &Query, result: &mut QueryResult) -> bool {
         let cvc5 = self.plan.attempts.iter().find(|attempt| attempt.solver == Solver::Cvc5);
-        let Some(cvc5) = cvc5.filter(|cvc5| result.by != Some(**cvc5)) else { return };
+        let Some(cvc5) = cvc5 else { return false };
         match self.ask(*cvc5, query) {
             Answer::Satisfiable(model) => {
                 if let Some(smaller) = structure(self.description, &model) {
@@ -169,7 +176,28 @@ impl Prover<'_> {
                 result.given_up.extend(first.map(|first| (first, "says possible".to_owned())));
                 result.given_up.push((*cvc5, "says impossible".to_owned()));
             }
-            Answer::Unknown(why) => result.given_up.push((*cvc5, why)),
+            Answer::Unknown(why) => {
+                result.given_up.push((*cvc5, why));
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Asks z3 for a counterexample with few elements. Its first one can have so many that the
+    /// tables of its relations do not fit in memory.
+    fn shrink(&self, query: &Query, result: &mut QueryResult) {
+        let Some(z3) = result.by else { return };
+        let file = self.plan.directory.join(format!("{}.small.smt2", query.name));
+        let smaller = FEW_ELEMENTS.into_iter().find_map(|count| {
+            std::fs::write(&file, with_few_elements(self.description, query, count)).ok()?;
+            match ask(z3, &file, true, &self.plan.limits, self.should_stop) {
+                Answer::Satisfiable(model) => structure(self.description, &model),
+                Answer::Unsatisfiable | Answer::Unknown(_) => None,
+            }
+        });
+        if smaller.is_some() {
+            result.verdict = Verdict::Fails(smaller);
         }
     }
 }

@@ -22,6 +22,9 @@ use crate::ast::{Action, Claim, ClaimKind, Description, Expression, Sort, Variab
 use crate::smt;
 use crate::stratification::Assertion;
 
+/// The last command of a query.
+const CHECK: &str = "(check-sat)\n";
+
 /// A query for a solver.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Query {
@@ -272,9 +275,23 @@ impl<'a> Draft<'a> {
     }
 
     fn finish(mut self, name: String, about: About) -> Query {
-        self.text.push_str("(check-sat)\n");
+        self.text.push_str(CHECK);
         Query { name, about, text: self.text, assertions: self.assertions }
     }
+}
+
+/// Returns the text of a query about structures with at most `count` elements of each sort.
+pub(crate) fn with_few_elements(description: &Description, query: &Query, count: usize) -> String {
+    let mut text = query.text.trim_end_matches(CHECK).to_owned();
+    for sort in description.sorts.iter().map(|sort| &sort.name) {
+        let mut choices = String::new();
+        for element in (1..=count).map(|number| format!("element.{number}.{sort}")) {
+            text.push_str(&smt::constant(&element, &Sort::Named(sort.clone())));
+            choices.push_str(&format!(" (= x0 {element})"));
+        }
+        text.push_str(&format!("(assert (forall ((x0 {sort})) (or{choices})))\n"));
+    }
+    text + CHECK
 }
 
 /// Replaces variables by constants. Variables do not shadow each other, so none is captured.

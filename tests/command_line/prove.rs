@@ -169,7 +169,22 @@ fn wrong_arguments_are_refused() {
 #[ignore = "needs cvc5"]
 fn mutation_has_a_small_counterexample() {
     let mut session = Session::new("prove_mutation");
-    let run = session.run("prove --mutation vote_twice");
+    must_show_a_second_vote(&session.run("prove --mutation vote_twice"));
+}
+
+/// The first model of z3 4.8.12 has 72 servers, and takes long. The script answers in its place.
+#[test]
+#[ignore = "needs z3"]
+fn z3_alone_finds_a_small_counterexample() {
+    let path = std::env::var("PATH").expect("z3 is on the path");
+    let script =
+        format!("case \"$*\" in *.small.smt2) PATH='{path}'; exec z3 \"$@\";; *) echo sat;; esac");
+    let line = "prove --mutation vote_twice --solver z3";
+    must_show_a_second_vote(&run_with_programs("prove_small", &["z3"], &script, line));
+}
+
+#[track_caller]
+fn must_show_a_second_vote(run: &Run) {
     assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
     for line in [
         "\n  then       grant_vote with n = ",
