@@ -3,7 +3,7 @@
 use quorate_cluster::{Action, ActionKind, Cluster, NetworkKind, Setup};
 use quorate_core::Parameters;
 use quorate_models::Stopper;
-use quorate_models::simulation::minimise::minimise;
+use quorate_models::simulation::minimise::{minimise, minimise_until};
 use quorate_models::simulation::{
     Checks, Failure, Faults, Plan, SimulationResult, Summary, run_episode, simulate,
 };
@@ -156,6 +156,20 @@ fn stopped_simulation_is_incomplete() {
 }
 
 #[test]
+fn stop_ends_a_running_episode() {
+    let plan = Plan { episode: 1_000_000, ..plan(3, 24, 1_000_000) };
+    let stopper = Stopper::default();
+    let result = simulate(&plan, 1, &stopper, None, &mut |_| stopper.interrupt());
+    assert_eq!(result, SimulationResult { summary: Summary::default(), failure: None });
+}
+
+#[test]
+fn plan_without_actions_is_not_complete() {
+    let plan = plan(3, 1, 0);
+    assert!(!run_with(&plan, 1).is_complete(&plan));
+}
+
+#[test]
 fn script_of_a_failure_replays_its_violation() {
     for seed in 1..=10 {
         assert_replays(&failure(&with_wipes(3, seed, 10_000)));
@@ -182,6 +196,16 @@ fn minimised_failure_needs_every_action() {
         let again = minimise(&minimal, None);
         assert_eq!(again, minimal, "seed {seed}: not minimal");
     }
+}
+
+#[test]
+fn stopped_minimisation_keeps_its_progress() {
+    let found = failure(&with_wipes(3, 1, 10_000));
+    let unchanged = minimise_until(&found, None, &mut |_| true);
+    assert_eq!((&unchanged.failure, unchanged.is_minimal), (&found, false));
+    let shorter = minimise_until(&found, None, &mut |length| length < found.actions.len());
+    assert!(!shorter.is_minimal && shorter.failure.actions.len() < found.actions.len());
+    assert_replays(&shorter.failure);
 }
 
 #[test]

@@ -26,6 +26,21 @@ pub fn run_episode(
     extra_check: Option<&dyn ExtraCheck>,
     observe: &mut dyn FnMut(&Action),
 ) -> Result<Summary, Box<Failure>> {
+    run_episode_while(plan, number, known, extra_check, &mut |action| {
+        observe(action);
+        true
+    })
+}
+
+/// Runs an episode while `continues` returns true for the next action. The summary of an episode
+/// that is stopped is empty.
+pub(super) fn run_episode_while(
+    plan: &Plan,
+    number: u64,
+    known: GoalSet,
+    extra_check: Option<&dyn ExtraCheck>,
+    continues: &mut dyn FnMut(&Action) -> bool,
+) -> Result<Summary, Box<Failure>> {
     // Adding the number to the seed would repeat episodes for neighbouring seeds.
     let mut seeds = fastrand::Rng::with_seed(plan.seed);
     let mut random =
@@ -36,13 +51,15 @@ pub fn run_episode(
     let mut run = || {
         for _ in 0..plan.length_of(number) {
             let action = chooser.choose(&episode.cluster, &mut random);
-            observe(&action);
+            if !continues(&action) {
+                return Ok(Summary::default());
+            }
             episode.perform(action)?;
         }
-        episode.end()
+        episode.end().map(|()| episode.summary)
     };
     match run() {
-        Ok(()) => Ok(episode.summary),
+        Ok(summary) => Ok(summary),
         Err(violation) => {
             let Episode { setup, actions, .. } = episode;
             Err(Box::new(Failure { episode: number, violation, setup, actions }))
@@ -91,6 +108,9 @@ impl<'a> Episode<'a> {
         extra_check: Option<&'a dyn ExtraCheck>,
     ) -> Episode<'a> {
         let cluster = Cluster::new(&setup);
+        // An extra check reads the abstract actions.
+        let needs_refinement = extra_check.is_some() && !checks.refine();
+        let checks = if needs_refinement { Checks::Refinement } else { checks };
         Episode {
             setup,
             checks,

@@ -7,63 +7,96 @@
 
 use super::episode::Episode;
 use super::{Checks, Failure};
-use quorate_cluster::{Action, Setup};
-use quorate_specification::{ExtraCheck, Violation};
+use quorate_cluster::Action;
+use quorate_specification::ExtraCheck;
+use std::ops::Range;
+
+/// A failure after minimisation.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Minimised {
+    /// The shortest failure that was found.
+    pub failure: Failure,
+    /// Whether the minimisation ended, so that every action is needed.
+    pub is_minimal: bool,
+}
 
 /// Returns a minimal failure of the same property. `extra_check` must be that of the simulation.
+///
+/// The time grows at least with the square of the length. [`minimise_until`] can limit it.
 pub fn minimise(failure: &Failure, extra_check: Option<&dyn ExtraCheck>) -> Failure {
+    minimise_until(failure, extra_check, &mut |_| false).failure
+}
+
+/// Minimises a failure until `is_stopped` returns true. It is called before every action, with the
+/// length of the shortest failure so far.
+pub fn minimise_until(
+    failure: &Failure,
+    extra_check: Option<&dyn ExtraCheck>,
+    is_stopped: &mut dyn FnMut(usize) -> bool,
+) -> Minimised {
     let mut shortest = failure.clone();
-    let mut parts = 2;
-    while shortest.actions.len() > 1 {
-        let length = shortest.actions.len().div_ceil(parts);
-        let starts = (0..shortest.actions.len()).step_by(length);
+    let mut part = shortest.actions.len().div_ceil(2);
+    while part > 0 {
+        let length = shortest.actions.len();
         // Late actions come first, because fewer other actions depend on them.
-        let shorter = starts.rev().find_map(|start| {
-            let end = (start + length).min(shortest.actions.len());
-            let kept = shortest.actions[..start].iter().chain(&shortest.actions[end..]);
-            find_shorter(&shortest, &kept.cloned().collect::<Vec<Action>>(), extra_check)
-        });
-        match shorter {
-            Some(shorter) => {
-                shortest = shorter;
-                parts = (parts - 1).max(2);
+        let mut end = length;
+        while end > 0 && shortest.actions.len() > 1 {
+            let start = end.saturating_sub(part);
+            match without(&shortest, start..end, extra_check, is_stopped) {
+                Attempt::Fails(shorter) => shortest = *shorter,
+                Attempt::Differs => {}
+                Attempt::Stopped => return Minimised { failure: shortest, is_minimal: false },
             }
-            None if length == 1 => break,
-            None => parts = (parts * 2).min(shortest.actions.len()),
+            end = start.min(shortest.actions.len());
+        }
+        // The removal of one action can make another one unnecessary.
+        if part > 1 || shortest.actions.len() == length {
+            part = part.min(shortest.actions.len()) / 2;
         }
     }
-    shortest
+    Minimised { failure: shortest, is_minimal: true }
 }
 
-/// Runs these actions. Returns the failure if it violates the same property and is shorter.
-fn find_shorter(
+/// The result of a run without some actions.
+enum Attempt {
+    /// The run violates the same property.
+    Fails(Box<Failure>),
+    /// The run violates another property or none, or is empty.
+    Differs,
+    Stopped,
+}
+
+/// Runs the enabled actions of a failure with every check, except for the `removed` ones.
+fn without(
     failure: &Failure,
-    actions: &[Action],
+    removed: Range<usize>,
     extra_check: Option<&dyn ExtraCheck>,
-) -> Option<Failure> {
-    let (performed, violation) = run(failure.setup, actions, extra_check);
-    let violation = violation.filter(|found| found.property == failure.violation.property)?;
-    let is_shorter = performed.len() < failure.actions.len();
-    is_shorter.then(|| Failure { violation, actions: performed, ..failure.clone() })
-}
-
-/// Runs all enabled actions with every check. Returns the performed actions and the violation.
-fn run(
-    setup: Setup,
-    actions: &[Action],
-    extra_check: Option<&dyn ExtraCheck>,
-) -> (Vec<Action>, Option<Violation>) {
+    is_stopped: &mut dyn FnMut(usize) -> bool,
+) -> Attempt {
+    let Failure { episode: number, setup, ref actions, .. } = *failure;
     let mut episode = Episode::begin(setup, Checks::All, extra_check);
-    let mut violation = None;
-    for action in actions {
+    let mut result = Ok(());
+    for action in actions[..removed.start].iter().chain(&actions[removed.end..]) {
+        if is_stopped(actions.len()) {
+            return Attempt::Stopped;
+        }
         let Some(action) = enabled_action(&episode, action) else { continue };
-        if let Err(found) = episode.perform(action) {
-            violation = Some(found);
+        result = episode.perform(action);
+        if result.is_err() {
             break;
         }
     }
-    let violation = violation.or_else(|| episode.end().err());
-    (episode.into_actions(), violation)
+    let result = result.and_then(|()| episode.end());
+    let actions = episode.into_actions();
+    match result {
+        Err(violation)
+            if violation.property == failure.violation.property && !actions.is_empty() =>
+        {
+            Attempt::Fails(Box::new(Failure { episode: number, violation, setup, actions }))
+        }
+        _ => Attempt::Differs,
+    }
 }
 
 /// Returns the action if it is enabled. A request gets the next number.

@@ -20,7 +20,7 @@ mod summary;
 
 pub use episode::run_episode;
 pub use plan::{Checks, Faults, Plan};
-pub use run::{SimulationResult, simulate};
+pub use run::{SimulationResult, simulate, simulate_episodes};
 pub use summary::Summary;
 
 use core::fmt;

@@ -1,8 +1,10 @@
 //! Distributes the episodes of a simulation among threads.
 
-use super::{Failure, Plan, Summary, run_episode};
+use super::episode::run_episode_while;
+use super::{Failure, Plan, Summary};
 use crate::Stopper;
 use quorate_specification::ExtraCheck;
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::Duration;
@@ -19,9 +21,10 @@ pub struct SimulationResult {
 }
 
 impl SimulationResult {
-    /// Returns whether every episode of the plan succeeded.
+    /// Returns whether every episode of the plan succeeded. A plan without actions checks nothing,
+    /// and is never complete.
     pub fn is_complete(&self, plan: &Plan) -> bool {
-        self.failure.is_none() && self.summary.actions == plan.actions
+        self.failure.is_none() && self.summary.actions == plan.actions && plan.actions > 0
     }
 }
 
@@ -40,9 +43,24 @@ pub fn simulate(
     extra_check: Option<&dyn ExtraCheck>,
     progress: &mut dyn FnMut(u64),
 ) -> SimulationResult {
+    simulate_episodes(plan, 0..plan.episodes(), threads, stopper, extra_check, progress)
+}
+
+/// Runs some episodes of a simulation, as [`simulate`] runs all.
+///
+/// # Panics
+/// If a thread panics.
+pub fn simulate_episodes(
+    plan: &Plan,
+    episodes: Range<u64>,
+    threads: usize,
+    stopper: &Stopper,
+    extra_check: Option<&dyn ExtraCheck>,
+    progress: &mut dyn FnMut(u64),
+) -> SimulationResult {
     let counters = Counters {
-        next: AtomicU64::new(0),
-        end: AtomicU64::new(plan.episodes()),
+        next: AtomicU64::new(episodes.start),
+        end: AtomicU64::new(episodes.end.min(plan.episodes())),
         actions: AtomicU64::new(0),
     };
     std::thread::scope(|scope| {
@@ -102,7 +120,9 @@ fn run_episodes(
             break;
         }
         let known = result.summary.goals;
-        match run_episode(plan, episode, known, extra_check, &mut |_| ()) {
+        // An episode can take minutes. After the failure of an earlier one, it is not needed.
+        let is_needed = || episode < counters.end.load(Ordering::Relaxed) && !stopper.is_stopped();
+        match run_episode_while(plan, episode, known, extra_check, &mut |_| is_needed()) {
             Ok(summary) => {
                 result.summary.add(&summary);
                 counters.actions.fetch_add(summary.actions, Ordering::Relaxed);

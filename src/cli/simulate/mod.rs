@@ -1,6 +1,7 @@
 //! `quorate simulate`: runs random schedules with injected faults and checks them.
 
 pub(crate) mod arguments;
+pub(crate) mod minimise;
 mod render;
 
 use crate::cli::command_line::CommandLine;
@@ -11,7 +12,7 @@ use crate::cli::text::{grouped, seconds};
 use crate::cli::values::Format;
 use crate::cli::{coverage, explore, formulas, interrupt};
 use arguments::SimulateArguments;
-use quorate_models::simulation::{SimulationResult, Summary, minimise, run_episode, simulate};
+use quorate_models::simulation::{SimulationResult, simulate_episodes};
 use quorate_models::{Coverage, Stopper};
 use quorate_specification::ExtraCheck;
 use render::Finished;
@@ -29,11 +30,12 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     let (outcome, is_complete) = execute(arguments, &stopper, extra_check);
     let elapsed = begun.elapsed();
     let failure = outcome.failure.as_deref();
-    let minimal = failure.map(|failure| minimise::minimise(failure, extra_check));
+    let minimal = failure
+        .map(|failure| minimise::minimise(failure, extra_check, minimise::TIME_LIMIT, &stopper));
     let checks = arguments.plan().checks;
     let coverage = failure.is_none().then(|| Coverage::of_simulation(&outcome.summary, checks));
     let merged = coverage::merge(arguments.coverage.as_deref(), coverage)?;
-    if let Some(minimal) = &minimal {
+    if let Some(minimal) = minimal.as_ref().map(|minimal| &minimal.failure) {
         let script = minimal.script();
         arguments.save.iter().try_for_each(|file| write(file, &script))?;
         explore::save_page(arguments.html.as_deref(), minimal.violation.property, &script)?;
@@ -59,21 +61,19 @@ fn execute(
     extra_check: Option<&dyn ExtraCheck>,
 ) -> (SimulationResult, bool) {
     let (plan, begun) = (arguments.plan(), Instant::now());
-    if let Some(number) = arguments.only {
-        let ended = run_episode(&plan, number, 0, extra_check, &mut |_| ());
-        let is_complete = ended.is_ok();
-        let failure = ended.as_ref().err().cloned();
-        let summary = ended.unwrap_or_else(|_| Summary::default());
-        return (SimulationResult { summary, failure }, is_complete);
-    }
+    let (episodes, actions) = match arguments.only {
+        Some(number) => (number..number + 1, plan.length_of(number)),
+        None => (0..plan.episodes(), plan.actions),
+    };
     let mut line = ProgressLine::new();
     let mut show = |done| {
         let elapsed = begun.elapsed();
-        line.show(elapsed, || progress(elapsed, done, plan.actions));
+        line.show(elapsed, || progress(elapsed, done, actions));
     };
-    let outcome = simulate(&plan, arguments.threads, stopper, extra_check, &mut show);
+    let threads = arguments.threads;
+    let outcome = simulate_episodes(&plan, episodes, threads, stopper, extra_check, &mut show);
     line.end();
-    let is_complete = outcome.is_complete(&plan);
+    let is_complete = outcome.failure.is_none() && outcome.summary.actions == actions;
     (outcome, is_complete)
 }
 

@@ -10,6 +10,7 @@ use crate::cli::{coverage, diagram, explore, formulas};
 use quorate_cluster::ActionKind;
 use quorate_core::AbstractAction;
 use quorate_models::Coverage;
+use quorate_models::simulation::minimise::Minimised;
 use quorate_models::simulation::{Checks, Faults, SimulationResult};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::reachability;
@@ -18,13 +19,16 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
+/// The greatest number of actions in the diagram of a failure that is not minimal.
+const MAX_DIAGRAM: usize = 200;
+
 /// A finished simulation.
 pub(crate) struct Finished<'a> {
     pub(crate) arguments: &'a SimulateArguments,
     pub(crate) line: &'a CommandLine,
     pub(crate) outcome: SimulationResult,
     /// The failure after minimisation.
-    pub(crate) minimal: Option<quorate_models::simulation::Failure>,
+    pub(crate) minimal: Option<Minimised>,
     pub(crate) elapsed: Duration,
     /// Whether every episode was run and passed.
     pub(crate) is_complete: bool,
@@ -57,16 +61,20 @@ impl Finished<'_> {
         let mut out = String::new();
         let summary = &self.outcome.summary;
         if let (Some(failure), Some(minimal)) = (&self.outcome.failure, &self.minimal) {
-            let _ = writeln!(out, "{}", diagram::of_script(&minimal.script()));
+            let (all, few) =
+                (count(failure.actions.len(), "action"), minimal.failure.actions.len());
+            if minimal.is_minimal || few <= MAX_DIAGRAM {
+                let _ = writeln!(out, "{}", diagram::of_script(&minimal.failure.script()));
+            }
             out.push_str(&coloured(
                 &violation(failure.violation.property, &failure.violation.why, 10),
                 Colour::Red,
             ));
-            let (all, few) = (count(failure.actions.len(), "action"), minimal.actions.len());
+            let stopped = if minimal.is_minimal { "" } else { " before it was stopped" };
             let episode = failure.episode;
             out.push_str(&line(
                 "found",
-                &format!("in episode {episode} after {all}, minimised to {few}"),
+                &format!("in episode {episode} after {all}, minimised to {few}{stopped}"),
             ));
         } else {
             let (verdict, colour) = match self.is_complete {
@@ -184,8 +192,9 @@ impl Finished<'_> {
                 "why": failure.violation.why,
                 "episode": failure.episode,
                 "actions": failure.actions.len(),
-                "needed": minimal.actions.len(),
-                "script": minimal.script(),
+                "needed": minimal.failure.actions.len(),
+                "minimal": minimal.is_minimal,
+                "script": minimal.failure.script(),
                 "again": self.again(),
             })
         });

@@ -2,8 +2,9 @@
 
 pub(crate) mod arguments;
 mod log;
+pub(crate) mod minimise;
 mod progress;
-mod render;
+pub(crate) mod render;
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
@@ -12,7 +13,7 @@ use crate::cli::output_file::{must_be_writable, write};
 use crate::cli::terminal::{ProgressLine, print};
 use crate::cli::values::Format;
 use arguments::SimulateServersArguments;
-use quorate_simulation::{Goal, Total, minimise, run_series};
+use quorate_simulation::{Goal, Total, run_series};
 use render::Finished;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -57,12 +58,11 @@ pub(crate) fn run(
     let (progress_line, written) = shown.into_inner().unwrap_or_else(PoisonError::into_inner);
     progress_line.end();
     written?;
-    let minimise_until = Instant::now() + MINIMISE;
     // The log already shows the failed run, and a minimised one would not match it.
     let must_minimise = arguments.minimise && !arguments.log;
     let failure = failure.map(|failure| match must_minimise {
         false => failure,
-        true => minimise(failure, &|| is_stopped() || Instant::now() > minimise_until),
+        true => minimise::minimise(failure, MINIMISE, &is_stopped),
     });
     if let (Some(failure), Some(file)) = (&failure, &arguments.save) {
         let audited = || {

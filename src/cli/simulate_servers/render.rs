@@ -33,7 +33,7 @@ fn list(numbers: impl Iterator<Item = usize>) -> String {
 }
 
 /// Returns the command that reproduces a run.
-fn repeat(plan: &Plan) -> String {
+pub(crate) fn repeat(plan: &Plan) -> String {
     let faults = list(plan.faults.iter().map(|fault| fault.number));
     let changes = list(plan.changes.iter().map(|change| change.number));
     let Plan { seed, servers, clients, rate, duration, .. } = plan;
