@@ -105,7 +105,7 @@ fn audit_and_log_lines() {
 #[test]
 fn junit() {
     let directory = HARNESS.directory("junit");
-    output(&directory, "ci --budget 0.001s --threads 1 --junit report.xml", 2);
+    output(&directory, "ci --budget 1e-9s --threads 1 --junit report.xml", 1);
     let xml = fs::read_to_string(directory.join("report.xml")).expect("a report");
     let tags = xml.split('<').filter(|tag| tag.starts_with(|c: char| c.is_ascii_lowercase()));
     let actual = tags.flat_map(|tag| {

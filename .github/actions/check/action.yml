@@ -34,11 +34,11 @@ runs:
         PAGE: ${{ runner.temp }}/counterexample.html
       run: |
         echo "junit=$JUNIT" >> "$GITHUB_OUTPUT"
-        cargo build --release --locked --no-default-features --bin quorate
+        cargo build --release --locked --bin quorate
         status=0
         target/release/quorate ci --budget "$BUDGET" --junit "$JUNIT" --html "$PAGE" || status=$?
         if [ -f "$PAGE" ]; then echo "page=$PAGE" >> "$GITHUB_OUTPUT"; fi
-        # Exit code 2: nothing is violated, but some checks did not fit into the budget.
+        # Exit code 2: some checks have passed, and the others did not fit into the budget.
         if [ "$status" -eq 2 ] && [ "$INCOMPLETE" = allow ]; then exit 0; fi
         exit "$status"
     - name: Attach the counterexample

@@ -1,6 +1,6 @@
 //! Writes annotations and a job summary when `quorate ci` runs in GitHub Actions.
 
-use crate::cli::ci::job::{Kind, Outcome};
+use crate::cli::ci::outcome::{Kind, Outcome};
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::print;
 use crate::cli::text::{grouped, seconds};

@@ -1,10 +1,11 @@
 //! Renders the results of `quorate ci` as JUnit XML. Checks that are incomplete or were not run
 //! count as skipped tests.
 
-use crate::cli::ci::job::{Kind, Outcome};
+use crate::cli::ci::outcome::{Kind, Outcome};
 use std::fmt::Write;
 
-fn escaped(text: &str) -> String {
+/// Escapes a text for XML and HTML.
+pub(super) fn escaped(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 

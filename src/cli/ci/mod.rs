@@ -1,19 +1,26 @@
 //! `quorate ci`: runs all checks for a pull request within a time budget.
 //!
-//! The quick checks run first. A check that runs out of budget is INCOMPLETE, and later ones are
-//! NOT RUN. Neither counts as passed.
+//! The cheapest checks run first. A check that runs out of budget is INCOMPLETE, and later ones are
+//! NOT RUN. Neither counts as passed, and a run in which no check has ended fails.
 
+mod context;
 mod github;
 mod job;
 mod junit;
+mod model;
+mod outcome;
+mod page;
+#[cfg(feature = "servers")]
+mod servers;
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::interrupt;
 use crate::cli::output_file::{must_be_writable, write};
-use crate::cli::terminal::{ProgressLine, print};
+use crate::cli::terminal::print;
 use crate::cli::text::{grouped, seconds};
 use crate::cli::values;
-use crate::cli::{explore, interrupt};
-use job::{Job, Kind, Outcome};
+use job::Job;
+use outcome::{Kind, Outcome};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -27,8 +34,8 @@ pub(crate) struct CiArguments {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
     /// Save the first counterexample as an HTML page
-    #[arg(long, value_name = "FILE")]
-    html: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", default_value = "counterexample.html")]
+    html: PathBuf,
     /// Number of threads [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads, default_value_t = values::processors(), hide_default_value = true)]
     threads: usize,
@@ -36,32 +43,30 @@ pub(crate) struct CiArguments {
 
 pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     must_be_writable("--junit", arguments.junit.as_deref())?;
-    must_be_writable("--html", arguments.html.as_deref())?;
+    must_be_writable("--html", Some(&arguments.html))?;
     let (begun, stopper) = (Instant::now(), interrupt::stopper()?);
     let jobs = Job::all();
-    let width = jobs.iter().map(|job| job.name().len()).max().unwrap_or(0);
+    let width = jobs.iter().map(|job| job.name.len()).max().unwrap_or(0);
     print(&format!("{:width$}  {:13}  {:>11}  {:>8}\n", "check", "verdict", "states", "time"))?;
     let mut outcomes: Vec<Outcome> = Vec::new();
     for job in jobs {
         let left = arguments.budget.saturating_sub(begun.elapsed());
-        let is_over = left.is_zero() || stopper.is_interrupted();
-        // After a violation, more results would only delay the report.
-        let is_violated = outcomes.iter().any(|outcome| outcome.kind == Kind::Failed);
-        let outcome = if is_over || is_violated {
-            let why =
-                if is_violated { "an earlier check has failed" } else { "the budget is used up" };
-            Outcome::not_run(&job, why)
-        } else {
-            let mut line = ProgressLine::new();
-            let outcome = job.run(left, arguments.threads, &stopper.follow_up(), &mut line);
-            line.end();
-            outcome
+        // After a violation, more results would only delay the report. After a changed count or a
+        // missed goal, a later check may show the bug.
+        let outcome = match () {
+            () if outcomes.iter().any(Outcome::is_violated) => {
+                Outcome::not_run(job.name, "an earlier check has failed")
+            }
+            () if stopper.is_interrupted() => Outcome::not_run(job.name, "interrupted"),
+            () if left.is_zero() => Outcome::not_run(job.name, "the budget is used up"),
+            () => job.run(left, arguments.threads, &stopper),
         };
         let (name, verdict) = (&outcome.name, outcome.verdict);
         let (states, time) = (grouped(outcome.states), seconds(outcome.elapsed));
         print(&format!("{name:width$}  {verdict:13}  {states:>11}  {time:>8}\n"))?;
         outcomes.push(outcome);
     }
+    outcomes.extend(vacuous_run(&outcomes));
     for outcome in outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed) {
         print(&format!("\n{}:\n{}", outcome.name, outcome.details))?;
     }
@@ -70,11 +75,21 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     if let Some(file) = &arguments.junit {
         write(file, &junit::xml(&outcomes))?;
     }
-    if let Some((name, script)) = outcomes.iter().find_map(Outcome::counterexample) {
-        explore::save_page(arguments.html.as_deref(), name, script)?;
-    }
     github::report(&outcomes, &summary)?;
+    if let Some(violated) = outcomes.iter().find(|outcome| outcome.is_violated()) {
+        write(&arguments.html, &page::html(violated))?;
+        print(&format!("the counterexample is in {}\n", arguments.html.display()))?;
+    }
     Ok(exit(&outcomes))
+}
+
+/// Returns a failure if no check has ended. A job that allows incomplete checks would otherwise
+/// pass without any evidence.
+fn vacuous_run(outcomes: &[Outcome]) -> Option<Outcome> {
+    let has_ended = |outcome: &Outcome| matches!(outcome.kind, Kind::Passed | Kind::Failed);
+    let details = "VACUOUS: no check has ended\n  next       quorate ci --budget 10m\n";
+    let failure = Outcome::new(Kind::Failed, "VACUOUS", 0, details.to_owned());
+    (!outcomes.iter().any(has_ended)).then(|| Outcome { name: "budget".into(), ..failure })
 }
 
 /// Returns the numbers of outcomes of each kind.
@@ -102,7 +117,8 @@ fn exit(outcomes: &[Outcome]) -> Exit {
 
 #[cfg(test)]
 mod tests {
-    use super::{Exit, Kind, Outcome, exit, github, junit, summary};
+    use super::{Exit, Job, Kind, Outcome, exit, github, junit, page, summary, vacuous_run};
+    use quorate_models::NAMED;
     use std::time::Duration;
 
     fn outcome(name: &str, kind: Kind, verdict: &'static str) -> Outcome {
@@ -133,6 +149,32 @@ mod tests {
         assert_eq!(exit(&outcomes), Exit::Incomplete, "a check was not run");
         outcomes.remove(1);
         assert_eq!(exit(&outcomes), Exit::Holds);
+    }
+
+    #[test]
+    fn run_fails_unless_a_check_has_ended() {
+        let outcomes = outcomes();
+        let failure = vacuous_run(&outcomes[2..]).expect("incomplete, and not run");
+        assert_eq!(exit(&[failure]), Exit::Violated);
+        assert!(vacuous_run(&outcomes[..1]).is_none() && vacuous_run(&outcomes[1..]).is_none());
+    }
+
+    #[test]
+    fn every_model_runs_and_inductive_checks_come_early() {
+        let names: Vec<&str> = Job::all().iter().map(|job| job.name).collect();
+        assert!(NAMED.iter().all(|model| names.contains(&model.name)), "{names:?}");
+        let early: Vec<_> = names.iter().take_while(|name| **name != "smoke").collect();
+        assert!(early.contains(&&"inductive") && early.contains(&&"inductive-4"), "{names:?}");
+        assert_eq!(names.contains(&"servers"), cfg!(feature = "servers"));
+    }
+
+    #[test]
+    fn every_counterexample_has_a_page() {
+        let mut violated = outcome("smoke", Kind::Failed, "VIOLATED");
+        let text = page::html(&violated);
+        assert!(text.contains("VIOLATED &lt;smoke&gt;\nsecond line</pre>"), "{text}");
+        violated.script = quorate_explorer::NEW_RUN.into();
+        assert!(page::html(&violated).contains("\"frames\":"));
     }
 
     #[test]
