@@ -44,16 +44,27 @@ impl AtomicStep {
         bounds: &Bounds,
         action: Action,
     ) -> Result<AtomicStep, InvalidAction> {
+        AtomicStep::perform_with(cluster, parameters, bounds, action, &Cluster::clone)
+    }
+
+    /// Does the same, and copies clusters with `copy`.
+    pub(crate) fn perform_with(
+        cluster: Cluster,
+        parameters: &Parameters,
+        bounds: &Bounds,
+        action: Action,
+        copy: &dyn Fn(&Cluster) -> Cluster,
+    ) -> Result<AtomicStep, InvalidAction> {
         let mut performed = Vec::with_capacity(1);
         let (mut before, mut action) = (cluster, action);
         loop {
-            let mut after = before.clone();
+            let mut after = copy(&before);
             let Ok(result) = guarded(|| after.perform(parameters, &action)) else {
                 return Ok(AtomicStep { performed, failed: Some((before, action)) });
             };
             let result = result?;
             let due = after.due_action(bounds.sync, bounds.snapshots);
-            let due = due.map(|due| (after.clone(), due));
+            let due = due.map(|due| (copy(&after), due));
             performed.push(PerformedAction { before, action, result, after });
             let Some(due) = due else { return Ok(AtomicStep { performed, failed: None }) };
             (before, action) = due;

@@ -11,6 +11,7 @@ use crate::{Bounds, Counts, Mode, Options, Progress, Report, Search, SearchStatu
 use core::fmt;
 use quorate_specification::properties::{Check, PROPERTIES, PropertyInfo};
 use std::panic::{self, AssertUnwindSafe};
+use std::thread;
 use std::time::Instant;
 
 /// The number of states of the breadth-first search at the start. It takes a tenth of a second.
@@ -185,19 +186,25 @@ fn check_with(
     if let Some(error) = why_not_covering(bounds, options) {
         return Err(error);
     }
+    if let Some(report) = options.refusal(bounds) {
+        return Ok(CoveringReport { report, counts, phase });
+    }
     let (begun, memory) = (Instant::now(), None);
     let states = Counts { distinct: 0, generated: 0 };
     let mut run = Run { options, begun, phase, counts, states, memory, watch };
     let model = || search::fast_model(bounds, options, SearchStatus::new(options.stopper.clone()));
-    let first = run.search(&reduce(model()), shallow, CoveringPhase::Covering)?;
+    let first = run.search(reduce(model()), shallow, CoveringPhase::Covering)?;
     let result = match first {
         Some(result) => result,
         None => {
-            let again = run.search(&model(), shallow, CoveringPhase::AllVotes)?;
+            let again = run.search(model(), shallow, CoveringPhase::AllVotes)?;
             again.expect("this model forgets no votes")
         }
     };
     let Run { phase, counts, watch, .. } = run;
+    if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
+        return check_with(bounds, &search::without_reductions(options), shallow, reduce, watch);
+    }
     let is_shortest = phase == CoveringPhase::Shallow;
     let shortest = match result.violation.is_some() && !is_shortest {
         true => search::shorten(bounds, options, begun, &mut |progress| {
@@ -232,11 +239,11 @@ impl Run<'_> {
     /// Returns nothing if the model needs the votes that it has forgotten.
     fn search(
         &mut self,
-        model: &FastModel,
+        owned: FastModel,
         shallow: u64,
         phase: CoveringPhase,
     ) -> Result<Option<SearchResult>, CoveringError> {
-        let Options { stopper, limits, threads, .. } = self.options;
+        let (Options { stopper, limits, threads, .. }, model) = (self.options, &owned);
         let stopped = || Some(stopper.reason().unwrap_or(StopReason::Interrupted));
         (self.phase, self.counts) = (CoveringPhase::Shallow, CoveringCounts::default());
         let limit = shallow.min(limits.states.unwrap_or(u64::MAX)) as usize;
@@ -265,7 +272,13 @@ impl Run<'_> {
             Outcome::TooLarge => return Err(CoveringError::TooLarge),
             Outcome::Unrepeatable => return Err(CoveringError::Unrepeatable),
         };
-        Ok(Some(self.result(model, violation, stopped_by)))
+        let result = self.result(model, violation, stopped_by);
+        if result.violation.is_none() && stopped_by.is_none() {
+            // Freeing millions of cores takes seconds, and no second search needs their memory.
+            let tables = (search.into_tables(), owned);
+            let _ = thread::Builder::new().spawn(|| drop(tables));
+        }
+        Ok(Some(result))
     }
 
     fn observe_covering(&mut self, search: &Covering<'_>) {

@@ -3,7 +3,8 @@
 //! A check reads a cluster, but a state holds numbers. Assembling a cluster for each check costs
 //! more than the check. Successive states have most parts in common, so the cache keeps the last
 //! cluster and replaces only the parts that differ. It also keeps replaced parts, because the
-//! search soon returns to them.
+//! search soon returns to them. A step needs copies of a cluster, and reuses those of earlier steps
+//! in the same way.
 
 use super::part_tables::PartTables;
 use super::parts::Ghost;
@@ -15,12 +16,19 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaced parts with their numbers.
 #[derive(Debug)]
-struct ReplacedParts<T>(Vec<Option<(u32, T)>>);
+struct ReplacedParts<T> {
+    parts: Vec<(u32, T)>,
+    /// By number, the index of a part. It is arbitrary if the part is missing.
+    indices: Vec<u32>,
+    capacity: usize,
+    /// The number of parts that had to be made.
+    made: usize,
+}
 
 impl<T> ReplacedParts<T> {
     /// Creates a cache of 2^`bits` parts.
-    fn new(bits: u32) -> ReplacedParts<T> {
-        ReplacedParts((0..1_u32 << bits).map(|_| None).collect())
+    const fn new(bits: u32) -> ReplacedParts<T> {
+        ReplacedParts { parts: Vec::new(), indices: Vec::new(), capacity: 1 << bits, made: 0 }
     }
 
     /// Replaces a part by the part with number `new`, which `make` creates if the cache lost it.
@@ -28,12 +36,21 @@ impl<T> ReplacedParts<T> {
         if *number == new {
             return;
         }
-        let mask = self.0.len() - 1;
-        let cached = self.0[new as usize & mask].take_if(|(number, _)| *number == new);
-        let replacement = cached.map_or_else(make, |(_, part)| part);
-        let old = mem::replace(part, replacement);
-        self.0[*number as usize & mask] = Some((*number, old));
-        *number = new;
+        let needed = new.max(*number) as usize + 1;
+        self.indices.resize(self.indices.len().max(needed), 0);
+        let mut index = self.indices[new as usize] as usize;
+        if self.parts.get(index).is_none_or(|(cached, _)| *cached != new) {
+            index = self.made % self.capacity;
+            self.made += 1;
+            match self.parts.get_mut(index) {
+                Some(oldest) => *oldest = (new, make()),
+                None => self.parts.push((new, make())),
+            }
+        }
+        self.indices[*number as usize] = index as u32;
+        let (cached_number, cached) = &mut self.parts[index];
+        mem::swap(number, cached_number);
+        mem::swap(part, cached);
     }
 }
 
@@ -78,14 +95,51 @@ impl CachedCluster {
     }
 }
 
-/// The last clusters, one for each thread that runs checks.
+/// The greatest number of spare clusters of a thread.
+const SPARE: usize = 8;
+
+/// The clusters of one thread. They take two cache lines, because CPUs fetch lines in pairs.
 #[derive(Debug, Default)]
-pub(super) struct ClusterCache([Mutex<Vec<CachedCluster>>; SHARDS]);
+#[repr(align(128))]
+struct OwnClusters {
+    cached: Vec<CachedCluster>,
+    /// The clusters of finished steps.
+    spare: Vec<Cluster>,
+}
+
+/// The last clusters of each thread that runs checks.
+#[derive(Debug, Default)]
+pub(super) struct ClusterCache([Mutex<OwnClusters>; SHARDS]);
 
 impl ClusterCache {
     /// Returns the clusters of the calling thread. Those of another thread have other parts.
-    fn own(&self) -> MutexGuard<'_, Vec<CachedCluster>> {
+    fn own(&self) -> MutexGuard<'_, OwnClusters> {
         self.0[own_shard()].lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns a copy of a cluster. It clones only the parts that a spare cluster lacks.
+    pub(super) fn copy(&self, cluster: &Cluster) -> Cluster {
+        fn assign<T: Clone + PartialEq>(old: &mut T, new: &T) {
+            if old != new {
+                old.clone_from(new);
+            }
+        }
+        let Some(mut copy) = self.own().spare.pop() else { return cluster.clone() };
+        let Cluster { servers, network, clients, history } = &mut copy;
+        for (Server { state, disk }, new) in servers.iter_mut().zip(&cluster.servers) {
+            assign(state, &new.state);
+            assign(disk, &new.disk);
+        }
+        assign(network, &cluster.network);
+        assign(clients, &cluster.clients);
+        assign(history, &cluster.history);
+        copy
+    }
+
+    /// Keeps clusters of this model for later copies.
+    pub(super) fn recycle(&self, clusters: impl Iterator<Item = Cluster>) {
+        let spare = &mut self.own().spare;
+        spare.extend(clusters.take(SPARE - spare.len()));
     }
 
     /// Calls `read` with the cluster that a state stands for, without its messages.
@@ -95,11 +149,11 @@ impl ClusterCache {
         state: &FastState,
         read: impl FnOnce(&Cluster) -> T,
     ) -> T {
-        let cached = self.own().pop();
+        let cached = self.own().cached.pop();
         let mut cached = cached.unwrap_or_else(|| CachedCluster::new(parts, state));
         cached.update(parts, state);
         let result = read(&cached.cluster);
-        self.own().push(cached);
+        self.own().cached.push(cached);
         result
     }
 }
@@ -110,17 +164,17 @@ mod tests {
 
     #[test]
     fn part_is_made_again_only_after_its_slot_was_reused() {
-        let mut replaced = ReplacedParts::new(2);
+        let mut replaced = ReplacedParts::new(1);
         let (mut part, mut number) = ("part 1".to_owned(), 1);
         let mut made = Vec::new();
-        // 5 and 1 share a slot, which holds the one that was replaced last.
-        for new in [1, 2, 1, 5, 2, 1, 5, 1, 2] {
+        // The cache holds two parts besides the current one, so 7 displaces 1.
+        for new in [1, 2, 5, 2, 5, 7, 5, 2, 1] {
             replaced.replace(&mut part, &mut number, new, || {
                 made.push(new);
                 format!("part {new}")
             });
             assert_eq!((part.as_str(), number), (format!("part {new}").as_str(), new));
         }
-        assert_eq!(made, [2, 5, 1]);
+        assert_eq!(made, [2, 5, 7, 1]);
     }
 }

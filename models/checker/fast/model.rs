@@ -248,14 +248,22 @@ impl FastModel {
 
     /// Returns the effect of an action, unless it leaves the bounds or the model skips it. A
     /// repeated step is neither skipped nor searched for goals.
-    #[inline]
-    pub(super) fn effect<const IS_REPEATED: bool>(
+    fn effect<const IS_REPEATED: bool>(
         &self,
         state: &FastState,
         action: FastAction,
     ) -> Option<Effect<'_>> {
+        self.effect_of::<IS_REPEATED>(state, self.steps.step(state, action)?)
+    }
+
+    /// Returns the same for a step whose result at its server is known.
+    #[inline(always)]
+    pub(super) fn effect_of<'a, const IS_REPEATED: bool>(
+        &self,
+        state: &FastState,
+        Step { action, number, result }: Step<'a>,
+    ) -> Option<Effect<'a>> {
         let steps = &self.steps;
-        let (number, result) = steps.result(state, action)?;
         let changes_server = result.server != state.servers[usize::from(action.place)];
         let budget_use =
             self.budget_use_after(state.budget_use, action.kind, result, changes_server)?;

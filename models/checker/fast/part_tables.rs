@@ -20,15 +20,16 @@ use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 /// search finish their steps.
 const SPARE_MESSAGES: usize = 1_024;
 
-/// The entry of a server with its disk.
+/// The entry of a server with its disk. A step to it reads only the first cache line.
 #[derive(Debug)]
+#[repr(C, align(64))]
 pub(super) struct ServerPart {
-    pub(super) server: Server,
-    pub(super) summary: ServerSummary,
+    keys: Keys,
     pub(super) progress: u64,
+    pub(super) summary: ServerSummary,
     /// The results of steps at this server.
     pub(super) steps: StepSlots,
-    keys: Keys,
+    pub(super) server: Server,
     hashes: RenamedHashes,
 }
 

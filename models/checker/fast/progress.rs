@@ -7,6 +7,9 @@ use quorate_core::{Flow, Role};
 /// The bits of a digit.
 const DIGIT: u32 = 6;
 
+/// The greatest value of the last digit.
+pub(super) const LAST_DIGIT: u64 = (1 << DIGIT) - 1;
+
 /// Returns the progress of a server. It does not depend on the names of the servers.
 pub(super) fn progress(Server { state, disk }: &Server) -> u64 {
     let (role, within_role, least) = match &state.role {
@@ -37,5 +40,5 @@ pub(super) fn progress(Server { state, disk }: &Server) -> u64 {
         31_u64.saturating_sub(2 * disk.pending_writes.len() as u64) + u64::from(state.disk_lagging),
         least,
     ];
-    digits.into_iter().fold(0, |number, digit| number << DIGIT | digit.min((1 << DIGIT) - 1))
+    digits.into_iter().fold(0, |number, digit| number << DIGIT | digit.min(LAST_DIGIT))
 }

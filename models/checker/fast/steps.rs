@@ -24,6 +24,7 @@ use quorate_specification::properties::{Requests, ServerChange};
 use quorate_specification::{ASSERTIONS, reachability};
 use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
+use std::mem;
 
 /// The ghost state after a step, and the property that the step violates.
 pub(super) type GhostStep = (u32, Option<&'static str>);
@@ -92,6 +93,11 @@ impl Steps {
         }
     }
 
+    /// Returns an action with its result, unless the step leaves the bounds.
+    pub(super) fn step(&self, state: &FastState, action: FastAction) -> Option<Step<'_>> {
+        self.result(state, action).map(|(number, result)| Step { action, number, result })
+    }
+
     /// Returns whether an action removes its message from the network.
     pub(super) fn takes_message(&self, action: FastAction) -> bool {
         action.kind == ActionKind::Deliver && self.parts.setup.network != NetworkKind::Facts
@@ -114,20 +120,30 @@ impl Steps {
         FastAction { kind: ActionKind::Deliver, place, argument: message }
     }
 
-    /// Performs an action on the cluster that a state stands for. Only the delivered message is in
-    /// flight, because neither the action nor the checks of its step read others.
-    fn perform(&self, state: &FastState, action: FastAction) -> AtomicStep {
-        let mut cluster = self.with_cluster(state, Cluster::clone);
+    /// Performs an action on the cluster that a state stands for, and calls `read` with the step.
+    /// Only the delivered message is in flight, because neither the action nor the checks of its step
+    /// read others.
+    fn perform<T>(
+        &self,
+        state: &FastState,
+        action: FastAction,
+        read: impl FnOnce(&mut AtomicStep) -> T,
+    ) -> T {
+        let mut cluster = self.with_cluster(state, |cluster| self.clusters.copy(cluster));
         let action = self.parts.action(state, action);
         if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &action {
             cluster.network.send(envelope.clone());
         }
-        self.perform_on(cluster, action)
+        let mut step = self.perform_on(cluster, action);
+        let result = read(&mut step);
+        self.clusters
+            .recycle(step.performed.into_iter().flat_map(|done| [done.after, done.before]));
+        result
     }
 
     fn perform_on(&self, cluster: Cluster, action: Action) -> AtomicStep {
-        let parameters = &self.parts.setup.parameters;
-        let step = AtomicStep::perform(cluster, parameters, &self.bounds, action);
+        let (parameters, copy) = (&self.parts.setup.parameters, |old: &_| self.clusters.copy(old));
+        let step = AtomicStep::perform_with(cluster, parameters, &self.bounds, action, &copy);
         step.unwrap_or_else(|invalid| unreachable!("an enabled action is valid: {invalid}"))
     }
 
@@ -142,9 +158,17 @@ impl Steps {
     /// Computes the result of an action at its server.
     #[cold]
     fn compute_result(&self, state: &FastState, action: FastAction) -> Option<StepResult> {
+        self.perform(state, action, |step| self.result_of(state, action, step))
+    }
+
+    fn result_of(
+        &self,
+        state: &FastState,
+        action: FastAction,
+        step: &AtomicStep,
+    ) -> Option<StepResult> {
         let place = usize::from(action.place);
-        let step = self.perform(state, action);
-        let asymmetry = self.asymmetry(state, &step);
+        let asymmetry = self.asymmetry(state, step);
         let AtomicStep { performed, failed } = step;
         let before = state.servers[place];
         let mut result = StepResult {
@@ -157,10 +181,10 @@ impl Steps {
             affects_dead_messages: [false; 2],
             started_election: false,
             possible_goals: 0,
-            violated: asymmetry.or(failed.map(|_| ASSERTIONS)),
+            violated: asymmetry.or(failed.as_ref().map(|_| ASSERTIONS)),
         };
         let Bounds { max_term, max_log, .. } = self.bounds;
-        for performed in &performed {
+        for performed in performed {
             let server = &performed.after.servers[place].state;
             if server.current_term.0 > max_term || server.log.last_index().0 > max_log {
                 return None;
@@ -227,9 +251,18 @@ impl Steps {
     /// Computes the ghost state after an action, and the property that the step violates.
     #[cold]
     fn compute_ghost_step(&self, state: &FastState, action: FastAction) -> GhostStep {
-        let step = self.perform(state, action);
-        let mut refinement = self.parts.ghost(state.ghost).refinement.clone();
-        let mut violated = self.asymmetry(state, &step);
+        self.perform(state, action, |step| self.ghost_step_of(state, action, step))
+    }
+
+    fn ghost_step_of(
+        &self,
+        state: &FastState,
+        action: FastAction,
+        step: &mut AtomicStep,
+    ) -> GhostStep {
+        let old = self.parts.ghost(state.ghost);
+        let mut refinement = old.refinement.clone();
+        let mut violated = self.asymmetry(state, step);
         for performed in &step.performed {
             let transition = performed.transition();
             self.status.note_goals(&transition);
@@ -246,13 +279,17 @@ impl Steps {
             old_votes.watch(&step.performed, place);
         }
         // The result of the step reports a failed assertion.
-        let Some(mut last) = step.performed.into_iter().next_back() else {
+        let Some(last) = step.performed.last_mut() else {
             return (state.ghost, None);
         };
         if let Some(old_votes) = &self.old_votes {
             (old_votes.forget)(&mut last.after, place);
         }
-        let Cluster { history, clients, .. } = last.after;
+        let Cluster { history, clients, .. } = &mut last.after;
+        if (&*history, &*clients, &refinement) == (&old.history, &old.clients, &old.refinement) {
+            return (state.ghost, violated);
+        }
+        let (history, clients) = (mem::take(history), mem::take(clients));
         (self.parts.add_ghost(Ghost { history, clients, refinement }), violated)
     }
 
@@ -270,9 +307,9 @@ impl Steps {
         if self.recent_goal_searches.contains(key) {
             return;
         }
-        for performed in &self.perform(state, action).performed {
-            self.status.note_goals(&performed.transition());
-        }
+        self.perform(state, action, |step| {
+            step.performed.iter().for_each(|done| self.status.note_goals(&done.transition()));
+        });
         self.recent_goal_searches.insert(key);
     }
 
@@ -284,7 +321,14 @@ impl Steps {
         action: FastAction,
     ) -> Option<&'static str> {
         let action = self.parts.action(state, action);
-        let step = self.perform_on(self.parts.cluster(state), action);
+        let mut cluster = self.parts.cluster(state);
+        // The states of the covering search have no messages.
+        if let Action::Deliver(envelope) = &action
+            && !cluster.network.carries(envelope)
+        {
+            cluster.network.send(envelope.clone());
+        }
+        let step = self.perform_on(cluster, action);
         step.performed.iter().find_map(|performed| {
             self.checks.first_violation(|check| check.whole(&performed.transition()))
         })

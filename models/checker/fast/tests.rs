@@ -120,6 +120,7 @@ fn reads_heartbeats_and_leader_timeouts_lead_to_the_same_states() {
         leader_timeouts: true,
         ..bounds("pair")
     });
+    compare(Bounds { servers: 2, heartbeats: ANY, crashes: 1, ..Bounds::LEAST });
 }
 
 #[test]

@@ -64,6 +64,10 @@ fn required_goals_and_the_recorded_count_decide_the_verdict() {
         verdict(Options { required: &["write_done"], ..options(1) }),
         Verdict::Vacuous
     ));
+    assert!(matches!(
+        verdict(Options { property: Some("Nothing"), ..options(1) }),
+        Verdict::Vacuous
+    ));
 }
 
 #[test]
@@ -98,6 +102,14 @@ fn search_is_repeated_with_all_votes_if_it_needs_them() {
         assert!(matches!(report.verdict, Verdict::Exhausted), "{:?}", report.verdict);
         assert_eq!((counts.greatest, phase), (expected.counts.greatest, CoveringPhase::AllVotes));
     }
+}
+
+#[test]
+fn a_goal_about_an_ignored_message_is_found() {
+    let facts = Bounds { servers: 4, network: NetworkKind::Facts, ..Bounds::LEAST };
+    let goal = reachability::find("repeated_vote_ignored");
+    let found = counterexample(cover(facts, &Options { goal, ..options(1) }).report.verdict);
+    assert_eq!(found.property, "repeated_vote_ignored");
 }
 
 #[test]

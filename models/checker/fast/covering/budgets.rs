@@ -3,7 +3,7 @@
 //! A budget has one bit for each remaining unit, and an unlimited budget has none. All budgets lie
 //! in the first word of a supply.
 
-use super::supplies::BITS;
+use super::supplies::{BITS, Supplies};
 use crate::fast::state::PackedBudgetUse;
 use crate::{ANY, Bounds};
 use quorate_cluster::{ActionKind, NetworkKind};
@@ -134,6 +134,13 @@ impl Price {
     /// Returns whether a supply allows the action.
     pub(super) const fn is_met_by(&self, supply: &[u64]) -> bool {
         self.unit & !supply[0] | self.message & !supply[self.word] == 0
+    }
+
+    /// Appends to a list what the action leaves of each supply that allows it.
+    pub(super) fn pay_all(&self, supplies: &Supplies, rests: &mut Supplies) {
+        for (supply, origin) in supplies.iter().filter(|(supply, _)| self.is_met_by(supply)) {
+            self.pay(rests.push(supply.iter().copied(), origin));
+        }
     }
 
     /// Removes from a supply what the action uses.

@@ -7,9 +7,10 @@ use super::supplies::Supplies;
 use crate::fast::part_tables::PartTables;
 use crate::fast::remembered_steps::MAX_MESSAGES;
 use crate::fast::state::{FastState, MAX_SERVERS};
-use crate::hashing::mix;
 use quorate_search::Fingerprint;
 use rustc_hash::FxHashMap;
+use smallvec::SmallVec;
+use std::hint::black_box;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaces the origin of a supply that has been explored.
@@ -218,11 +219,12 @@ fn differences(supply: &[u64], entry: &[u8]) -> (u64, u64) {
     pairs.fold((0, 0), |(more, fewer), (word, known)| (more | word & !known, fewer | known & !word))
 }
 
-/// The number of shards of the table.
-const SHARDS: usize = 1 << 12;
+/// The number of shards for each thread.
+const SHARDS_PER_THREAD: usize = 256;
 
-/// The number of shards for the cores of one progress, for each thread.
-const SHARDS_PER_THREAD: usize = 8;
+/// The bytes of a cache line, and how many lines of a core are fetched ahead.
+const LINE: usize = 64;
+const PREFETCHED_LINES: usize = 3;
 
 /// Some cores by their fingerprints.
 pub(super) type Shard = FxHashMap<Fingerprint, Core>;
@@ -231,24 +233,36 @@ pub(super) type Shard = FxHashMap<Fingerprint, Core>;
 #[derive(Debug)]
 pub(super) struct Cores {
     shards: Box<[Mutex<Shard>]>,
-    /// The bits of a fingerprint that take part in choosing its shard.
-    spread: u64,
 }
 
 impl Cores {
     pub(super) fn new(threads: usize) -> Cores {
-        let spread = (SHARDS_PER_THREAD * threads).next_power_of_two() as u64 - 1;
-        Cores { shards: (0..SHARDS).map(|_| Mutex::default()).collect(), spread }
+        let count = (SHARDS_PER_THREAD * threads).next_power_of_two().min(1 << u16::BITS);
+        Cores { shards: (0..count).map(|_| Mutex::default()).collect() }
     }
 
-    /// Locks the shard of a core. Cores of equal progress lie in few shards. They are reached at
-    /// about the same time, so these shards stay in the caches of the CPU.
-    pub(super) fn lock(&self, progress: u64, core: Fingerprint) -> MutexGuard<'_, Shard> {
+    fn shard(&self, core: Fingerprint) -> &Mutex<Shard> {
         let [first, second, ..] = core.bytes();
-        let own = u64::from(u16::from_le_bytes([first, second])) & self.spread;
-        // Neighbours share a cache line, so the shards of one progress are none.
-        let shard = &self.shards[mix(progress ^ own.rotate_right(16)) as usize % SHARDS];
-        shard.lock().unwrap_or_else(PoisonError::into_inner)
+        &self.shards[usize::from(u16::from_le_bytes([first, second])) & (self.shards.len() - 1)]
+    }
+
+    /// Locks the shard of a core.
+    pub(super) fn lock(&self, core: Fingerprint) -> MutexGuard<'_, Shard> {
+        self.shard(core).lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Loads some cores into the cache of the CPU. Taking a lock waits for all earlier loads, so
+    /// only loads under locks that are held together overlap.
+    pub(super) fn prefetch(&self, cores: impl Iterator<Item = Fingerprint>) {
+        let mut locked: SmallVec<[(Fingerprint, MutexGuard<'_, Shard>); 32]> = SmallVec::new();
+        locked.extend(cores.filter_map(|core| Some((core, self.shard(core).try_lock().ok()?))));
+        let mut read = 0;
+        for Core { bytes, .. } in locked.iter().filter_map(|(core, shard)| shard.get(core)) {
+            let last = bytes.len() - 1;
+            (0..PREFETCHED_LINES).for_each(|line| read ^= bytes[last.min(line * LINE)]);
+            read ^= bytes[last];
+        }
+        black_box(read);
     }
 
     /// Calls `read` with every core.

@@ -207,6 +207,11 @@ impl<'a> Covering<'a> {
         }
     }
 
+    /// Returns the memory of a finished search.
+    pub(crate) fn into_tables(self) -> impl Send + use<> {
+        (self.cores, self.server_sets)
+    }
+
     fn work(&self, thread: usize) -> Trail {
         let mut worker = Worker::new(self, thread);
         match worker.run(thread == 0) {

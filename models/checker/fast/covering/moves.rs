@@ -10,6 +10,7 @@ use super::supplies::{BITS, Supplies, bits_in, has, set, width_for};
 use crate::SearchStatus;
 use crate::fast::model::{Effect, FastModel};
 use crate::fast::reductions::Lifetime;
+use crate::fast::remembered_steps::Step;
 use crate::fast::state::{FastAction, FastState};
 use quorate_cluster::ActionKind;
 use smallvec::SmallVec;
@@ -45,6 +46,8 @@ pub(super) struct Moves<'a> {
     /// The number of moves of each kind so far.
     pub(super) fired: [u64; ActionKind::COUNT],
     actions: Vec<FastAction>,
+    /// Steps whose effects are not known yet, each with the bit of its message.
+    found: Vec<(Step<'a>, Option<usize>)>,
     buffer: Vec<u64>,
 }
 
@@ -61,6 +64,7 @@ impl<'a> Moves<'a> {
             untried: Vec::new(),
             fired: [0; ActionKind::COUNT],
             actions: Vec::new(),
+            found: Vec::new(),
             buffer: Vec::new(),
         }
     }
@@ -71,7 +75,7 @@ impl<'a> Moves<'a> {
     /// A move needs one unit of a budget, or one message. So each move that the union of the
     /// supplies allows is a step of a reachable state, and its goals count.
     pub(super) fn find(&mut self, state: &mut FastState, supplies: &mut Supplies) {
-        let (model, parts) = (self.model, &self.model.steps.parts);
+        let (model, steps) = (self.model, &self.model.steps);
         self.leaving.clear();
         self.free.clear();
         self.paid.clear();
@@ -81,31 +85,33 @@ impl<'a> Moves<'a> {
             self.untried.extend(bits_in(index, word & !budgets));
         }
         state.budget_use = self.budgets.used(&self.offered);
-        let mut actions = std::mem::take(&mut self.actions);
-        model.actions(state, &mut actions);
-        for mut action in actions.drain(..) {
+        model.actions(state, &mut self.actions);
+        // Short loops find the results, so that their cache misses overlap.
+        let mut found = std::mem::take(&mut self.found);
+        for mut action in self.actions.drain(..) {
             if matches!(action.kind, ActionKind::Propose | ActionKind::Read) {
                 // The supplies may differ in how many of the requests were reads.
-                action.argument = parts.ghost(state.ghost).clients.issued as u32 + 1;
+                action.argument = steps.parts.ghost(state.ghost).clients.issued as u32 + 1;
             }
-            if let Some(effect) = model.effect::<false>(state, action) {
-                let price = self.budgets.price(action.kind, effect.budget_use != state.budget_use);
+            found.extend(steps.step(state, action).map(|step| (step, None)));
+        }
+        while !(found.is_empty() && self.untried.is_empty()) {
+            for bit in self.untried.drain(..) {
+                let message = self.messages[bit - self.budgets.units].message();
+                let step = steps.step(state, steps.deliver(u32::from(message)));
+                found.extend(step.map(|step| (step, Some(bit))));
+            }
+            for (step, bit) in found.drain(..) {
+                let action = step.action;
+                let Some(effect) = model.effect_of::<false>(state, step) else { continue };
+                let price = match bit {
+                    Some(bit) => Price::of_arrival(bit, effect.takes_message),
+                    None => self.budgets.price(action.kind, effect.budget_use != state.budget_use),
+                };
                 self.add(state, Move { action, effect, price });
             }
         }
-        self.actions = actions;
-        while let Some(bit) = self.untried.pop() {
-            let message = self.messages[bit - self.budgets.units].message();
-            let action = model.steps.deliver(u32::from(message));
-            // A check of whole clusters repeats the action on this state.
-            state.messages.push(message);
-            let effect = model.effect::<false>(state, action);
-            state.messages.clear();
-            if let Some(effect) = effect {
-                let price = Price::of_arrival(bit, effect.takes_message);
-                self.add(state, Move { action, effect, price });
-            }
-        }
+        self.found = found;
         supplies.widen(width_for(self.budgets.units + self.messages.len()));
     }
 

@@ -4,6 +4,7 @@
 //! visit. Threads take the first cores without waiting for each other. A supply that arrives late
 //! only causes another visit.
 
+use crate::fast::progress::LAST_DIGIT;
 use quorate_search::Fingerprint;
 use std::collections::BTreeMap;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -17,6 +18,17 @@ pub(super) struct Position {
     pub(super) sweep: u32,
     /// The sum of the progress of its servers.
     pub(super) progress: u64,
+}
+
+impl Position {
+    /// Returns the position after a step that changes the progress of a server. A core far behind,
+    /// as after a crash, waits for the next sweep. A small step back closes a short cycle, such as a
+    /// timeout and a heartbeat, which is finished first.
+    pub(super) fn after_step(self, before: u64, after: u64) -> Position {
+        let is_behind = after + LAST_DIGIT < before;
+        let sweep = self.sweep.saturating_add(u32::from(is_behind));
+        Position { sweep, progress: self.progress - before + after }
+    }
 }
 
 #[derive(Debug)]

@@ -9,8 +9,9 @@ use super::trail::{START, Trail};
 use super::translation::{Arrival, Translation};
 use super::{Covering, Halt, Tally};
 use crate::fast::state::FastState;
-use quorate_cluster::ActionKind;
+use crate::fast::symmetry::Renamings;
 use quorate_search::Fingerprint;
+use smallvec::SmallVec;
 use stateright::Model;
 
 /// A thread of a search.
@@ -20,8 +21,17 @@ pub(super) struct Worker<'a> {
     batch: Supplies,
     /// Their successors after one move, or after the stays.
     successors: Supplies,
+    /// The target of each move that leaves the core.
+    targets: Vec<Target>,
     table: TableWriter<'a>,
     pub(super) trail: Trail,
+}
+
+/// The core to which a move leads.
+struct Target {
+    state: FastState,
+    renamings: Renamings,
+    position: Position,
 }
 
 /// The access of a thread to the table of cores.
@@ -44,6 +54,7 @@ impl<'a> Worker<'a> {
             moves: Moves::new(search.model, &search.budgets),
             batch: Supplies::default(),
             successors: Supplies::default(),
+            targets: Vec::new(),
             table: TableWriter { search, translation, added, reached, tally },
             trail: Trail::new(thread, search.threads),
         }
@@ -73,6 +84,7 @@ impl<'a> Worker<'a> {
     fn work(&mut self) -> Result<(), Halt> {
         let (search, mut taken) = (self.table.search, Vec::new());
         while let Some(position) = search.queue.exchange(&mut self.table.reached, &mut taken) {
+            search.cores.prefetch(taken.iter().copied());
             taken.drain(..).try_for_each(|core| self.visit(core, position))?;
             search.report(&mut self.table.tally);
         }
@@ -84,7 +96,7 @@ impl<'a> Worker<'a> {
         let search = self.table.search;
         search.proceed()?;
         let mut state = {
-            let mut shard = search.cores.lock(position.progress, key);
+            let mut shard = search.cores.lock(key);
             let core = shard.get_mut(&key).expect("a queued core is in the table");
             core.is_queued = false;
             core.take_new(&mut self.batch);
@@ -99,7 +111,9 @@ impl<'a> Worker<'a> {
         self.stay(&mut state, position)?;
         self.trail.record(key, &mut self.batch.origins).ok_or(Halt::TooLarge)?;
         self.table.tally.explored += self.batch.len() as u64;
-        (0..self.moves.leaving.len()).try_for_each(|index| self.leave(index, &state, position))
+        self.find_targets(&state, position);
+        search.cores.prefetch(self.targets.iter().map(|target| target.state.fingerprint));
+        (0..self.targets.len()).try_for_each(|index| self.leave(index))
     }
 
     /// Adds the supplies that stays lead to, both to the core and to the batch.
@@ -118,37 +132,39 @@ impl<'a> Worker<'a> {
         Ok(())
     }
 
+    /// Computes the core to which each move leads.
+    fn find_targets(&mut self, state: &FastState, from: Position) {
+        let (model, parts) = (self.table.search.model, &self.table.search.model.steps.parts);
+        self.targets.clear();
+        for Move { action, effect, .. } in &self.moves.leaving {
+            let mut state = FastState { messages: SmallVec::new(), ..*state };
+            model.replace_core(&mut state, *action, effect);
+            let [before, after] = [effect.result.before, effect.result.server];
+            let position =
+                from.after_step(parts.server(before).progress, parts.server(after).progress);
+            self.targets.push(Target { state, renamings: Renamings::new(), position });
+        }
+        for target in &mut self.targets {
+            target.renamings = parts.complete_core(&mut target.state);
+        }
+    }
+
     /// Takes a move from all supplies of the batch that allow it.
-    fn leave(&mut self, index: usize, state: &FastState, from: Position) -> Result<(), Halt> {
-        let Covering { model, budgets, .. } = self.table.search;
-        let Move { action, effect, price } = &self.moves.leaving[index];
+    fn leave(&mut self, index: usize) -> Result<(), Halt> {
+        let Move { effect, price, .. } = &self.moves.leaving[index];
+        let Target { state, renamings, position } = &self.targets[index];
         self.successors.reset(self.batch.width());
-        for price in [*price].into_iter().chain(budgets.duplicate(price)) {
-            for (supply, origin) in self.batch.iter().filter(|(supply, _)| price.is_met_by(supply))
-            {
-                price.pay(self.successors.push(supply.iter().copied(), origin));
-            }
+        price.pay_all(&self.batch, &mut self.successors);
+        if let Some(price) = self.table.search.budgets.duplicate(price) {
+            price.pay_all(&self.batch, &mut self.successors);
         }
         let Some(&origin) = self.successors.origins.first() else { return Ok(()) };
         if effect.violated.is_some() {
             return Err(Halt::Violation { origin, core: None });
         }
-        let parts = &model.steps.parts;
-        let mut next = state.with(state.budget_use, false);
-        model.replace_core(&mut next, *action, effect);
-        let renamings = &parts.complete_core(&mut next);
-        let [before, after] = [effect.result.before, effect.result.server];
-        let progress = from.progress - parts.server(before).progress + parts.server(after).progress;
-        // A crash falls far behind. Other steps back close short cycles, which are finished first.
-        let is_behind = progress < from.progress && action.kind == ActionKind::Crash;
-        let position = Position { sweep: from.sweep.saturating_add(is_behind.into()), progress };
         let (messages, supplies) = (&self.moves.messages[..], &self.successors);
-        let sends = &effect.result.sends[..];
-        self.table.add(
-            &Arrival { state: &next, renamings, messages, supplies, sends },
-            position,
-            false,
-        )
+        let arrival = Arrival { state, renamings, messages, supplies, sends: &effect.result.sends };
+        self.table.add(&arrival, *position, false)
     }
 }
 
@@ -157,7 +173,7 @@ impl TableWriter<'_> {
     /// new. If `are_explored`, the current visit explores them.
     fn add(&mut self, arrival: &Arrival<'_>, at: Position, are_explored: bool) -> Result<(), Halt> {
         let (search, Arrival { state, supplies, .. }) = (self.search, arrival);
-        let mut shard = search.cores.lock(at.progress, state.fingerprint);
+        let mut shard = search.cores.lock(state.fingerprint);
         let mut is_new = false;
         let core = shard.entry(state.fingerprint).or_insert_with(|| {
             is_new = true;
