@@ -130,7 +130,7 @@ const TABLE: &[Row] = &[
 ];
 
 /// The only crates that may use the model checker.
-const CHECKERS: &[&str] = &["quorate-search", "quorate-models", "quorate"];
+const CHECKERS: &[&str] = &["quorate-search", "quorate-models", "quorate", "quorate-bench"];
 
 /// Checks every manifest against the table.
 pub(crate) fn check_members(manifests: &[Manifest]) -> Vec<String> {

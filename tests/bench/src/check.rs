@@ -1,7 +1,7 @@
 //! The exhaustive check: its speed, its memory, and the states that the fast mode avoids.
 //!
 //! One run measures all figures, so the ratios compare searches on the same machine within minutes.
-//! Each check is a process.
+//! Each check is a process, except those of the module `covering`.
 
 use crate::checker::{Checked, Checker, all_flags};
 use crate::figure::{Figure, Goal, HEADER};
@@ -51,6 +51,7 @@ pub(crate) fn run() -> u8 {
             return summary.finish();
         }
     };
+    crate::covering::measure(&mut summary);
     let mut rate = Err(format!("{} was not measured", MODELS[0]));
     for name in MODELS {
         let rounds = measure_model(&checker, name);

@@ -4,7 +4,7 @@
 //! and the median round, and the ratio to the target. To find a few percent, use a profiler.
 //!
 //! Four options run the command `quorate` as a process:
-//! - `--check` measures the exhaustive check;
+//! - `--check` measures the exhaustive check, and its searches in this process;
 //! - `--processes` measures the same in several processes;
 //! - `--cluster` measures three servers under load and during failovers;
 //! - `--models` writes the cost of each named model into `models/README.md`.
@@ -17,6 +17,7 @@ mod child;
 mod clients;
 mod cluster;
 mod compile;
+mod covering;
 mod figure;
 mod linearizability;
 mod log;
