@@ -17,7 +17,8 @@ use promises::Promises;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use quorate_core::{
-    CommitNotice, Configuration, Effects, Input, Parameters, ServerId, State, step, step_into,
+    CommitNotice, Configuration, Effects, Envelope, Index, Input, Message, Parameters, Round,
+    ServerId, State, Term, step, step_into,
 };
 
 /// Returns a configuration with a fixed seed.
@@ -162,6 +163,26 @@ proptest! {
             prop_assert_eq!(read, (run.state.clone(), input, effects, run.parameters));
         }
     }
+}
+
+/// One acknowledgement lets a leader announce a commit, and send the next configuration.
+#[test]
+fn leader_that_leaves_a_joint_configuration_violates_no_rule() {
+    let parameters =
+        Parameters { careful_changes: false, pre_vote: false, ..Parameters::default() };
+    let first = Configuration::new([id(1)].into_iter().collect()).unwrap();
+    let joint = first.joint([id(1), id(2)].into_iter().collect()).unwrap();
+    let message = Message::AppendAccepted { match_index: Index(2), round: Round::ZERO };
+    let accepted = Input::Receive(Envelope { from: id(2), to: id(1), term: Term(1), message });
+    let synced = Input::Persisted(1);
+    let elected = [Input::ElectionTimeout, synced.clone(), synced.clone()];
+    let (mut state, mut sent) = (State::new(id(1), first), 0);
+    for input in elected.into_iter().chain([Input::Change(joint.into()), synced, accepted]) {
+        let (after, effects) = step(&parameters, state.clone(), input.clone());
+        rules::check_step(&state, &input, &after, &effects);
+        (state, sent) = (after, effects.send.len());
+    }
+    assert_eq!((*state.configuration(), sent), (joint.settled(), 2));
 }
 
 /// The random runs are not vacuous: they reach commits, reads, conflicts, every refusal and every

@@ -115,7 +115,7 @@ pub(crate) fn check_step(
     check_write(before, input, after, effects);
     check_apply(before, after, effects);
     effects.send.iter().for_each(|envelope| check_sent(after, envelope));
-    check_number_of_messages(effects);
+    check_number_of_messages(before, after, effects);
     check_refusal(before, after, effects);
 }
 
@@ -238,13 +238,18 @@ fn hears_leader(state: &State<u8>) -> bool {
     state.role.is_leader() || state.role.follower().is_some_and(Follower::hears_leader)
 }
 
-/// Checks that a step sends each server at most one message. There are three exceptions:
+/// Checks that a step sends each server at most one message. There are four exceptions:
 ///
 /// - A heartbeat or a read round may follow a snapshot.
 /// - A leader may send several batches of entries.
 /// - An acknowledgement may follow a vote that became durable with it. In this case the candidate
 ///   has won without this vote.
-fn check_number_of_messages(effects: &Effects<u8>) {
+/// - A leader that announces the commit of a joint configuration leaves it in the same step. So
+///   entries or a snapshot may follow its heartbeat.
+fn check_number_of_messages(before: &State<u8>, after: &State<u8>, effects: &Effects<u8>) {
+    let leaves_joint = after.role.is_leader()
+        && before.configuration().is_joint()
+        && !after.configuration().is_joint();
     let has_entries = |envelope: &Envelope<u8>| {
         let Message::AppendEntries { entries, .. } = &envelope.message else { return false };
         !entries.is_empty()
@@ -259,6 +264,8 @@ fn check_number_of_messages(effects: &Effects<u8>) {
                 !has_entries(other)
             } else if is_accepted(other) {
                 is_granted
+            } else if leaves_joint && !has_entries(envelope) {
+                has_entries(other) || matches!(other.message, Message::InstallSnapshot(_))
             } else {
                 has_entries(envelope) && has_entries(other)
             }
