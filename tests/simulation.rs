@@ -242,5 +242,6 @@ fn cluster_that_accepts_no_command_does_not_recover() {
     let setup = setup(0);
     let violation = recover(&setup, &Cluster::new(&setup)).expect_err("no command is accepted");
     assert_eq!(violation.property, RECOVERABILITY);
-    assert_eq!(violation.why, "not recovered after 10 rounds without faults");
+    let why = "not recovered after 10 rounds without faults: leader n1 accepts no command";
+    assert_eq!(violation.why, why);
 }

@@ -6,7 +6,7 @@ use crate::abstract_protocol::INVARIANT;
 use crate::assertions::ASSERTIONS;
 use crate::client_history::LINEARIZABILITY;
 use crate::properties::{PROPERTIES, Property};
-use crate::recovery::RECOVERABILITY;
+use crate::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use crate::refinement::REFINEMENT;
 use crate::refinement::coupling::COUPLED;
 use crate::refinement::extra_check::FORMULAS;
@@ -14,7 +14,7 @@ use crate::refinement::extra_check::FORMULAS;
 /// Returns the names of all properties. If an action violates several, the first is reported.
 pub fn property_names() -> impl Iterator<Item = &'static str> {
     let properties = PROPERTIES.iter().map(|property| property.name);
-    properties.chain([REFINEMENT, COUPLED, ASSERTIONS, RECOVERABILITY])
+    properties.chain([REFINEMENT, COUPLED, ASSERTIONS, RECOVERABILITY, TRANSFER_COMPLETES])
 }
 
 /// The definition of a property.
@@ -81,9 +81,16 @@ const OTHERS: &[Source] = &[
     },
     Source {
         property: RECOVERABILITY,
-        file: "models/specification/recovery.rs",
+        file: "models/specification/recovery/recoverability.rs",
         broken_by: "a lost message that is never repeated, by votes that are refused to every \
-                    candidate, and by entries that are never committed or never applied",
+                    candidate, by entries that are never committed or never applied, and by a \
+                    leader that waits for a server that is down",
+    },
+    Source {
+        property: TRANSFER_COMPLETES,
+        file: "models/specification/recovery/transfer.rs",
+        broken_by: "a leader that hands over too early, never or to another server, and by a \
+                    successor that does not start an election at once",
     },
     Source {
         property: LINEARIZABILITY,

@@ -3,11 +3,11 @@
 use crate::cli::text::{labelled, wrapped};
 use quorate_models::{ASSERTIONS, SYMMETRY};
 use quorate_specification::properties::{END_TO_END, PROPERTIES};
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use quorate_specification::{COUPLED, Definition, FORMULAS, REFINEMENT, definition};
 
 /// The properties that cannot be decided from a cluster state alone.
-const OTHERS: [(&str, &str); 7] = [
+const OTHERS: [(&str, &str); 8] = [
     (
         REFINEMENT,
         "Every step is a sequence of actions of the abstract protocol (--refinement yes).",
@@ -17,7 +17,11 @@ const OTHERS: [(&str, &str); 7] = [
     (ASSERTIONS, "No assertion of a server fails (always checked)."),
     (
         RECOVERABILITY,
-        "Once faults end, the cluster commits a new command and applies it everywhere.",
+        "Once faults end, the cluster applies a new command, even with a minority down.",
+    ),
+    (
+        TRANSFER_COMPLETES,
+        "Without faults, a transfer ends at the named server, with no election timeout.",
     ),
     (SYMMETRY, "The names of servers have no meaning (--validate)."),
     (END_TO_END, "All properties that state the purpose of the protocol, without the local ones."),

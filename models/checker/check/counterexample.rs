@@ -4,7 +4,7 @@ use crate::Bounds;
 use crate::check::symmetry::{SYMMETRY, SymmetryCheck};
 use quorate_cluster::{Action, Cluster, Permute, Setup};
 use quorate_specification::properties::PropertyInfo;
-use quorate_specification::recovery::{RECOVERABILITY, recover};
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{
     ExtraCheck, Refinement, Transition, describe, guarded, properties, script,
 };
@@ -75,8 +75,8 @@ impl Counterexample {
                 break;
             }
         }
-        if property == RECOVERABILITY {
-            why = recover(&setup, &cluster).err().map_or(why, |violation| violation.why);
+        if let Some(possibility) = Possibility::named(property) {
+            why = possibility.check(&setup, &cluster).err().map_or(why, |violation| violation.why);
         }
         // A scenario can expect violations of the specification only.
         let expected = quorate_specification::property_names().find(|known| *known == property);

@@ -3,7 +3,7 @@
 use crate::fast::Reductions;
 use crate::{Limits, Stopper};
 use quorate_search::Checkpoint;
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{ExtraCheck, Goal};
 use std::sync::Arc;
 use std::thread;
@@ -57,8 +57,8 @@ pub struct Options {
     /// searched. The verdict is [`Vacuous`](crate::Verdict::Vacuous), and
     /// [`missing`](crate::Report::missing) has the name.
     pub property: Option<&'static str>,
-    /// Whether the cluster must recover from every set of servers. Only a search for every property
-    /// or for this one tests it.
+    /// Whether the cluster must recover, and complete transfers, from every set of servers. Only a
+    /// search for every property or for one of these two tests it.
     pub recovery: bool,
     /// The limits.
     pub limits: Limits,
@@ -117,8 +117,13 @@ impl Options {
         self.search == Search::Bfs && self.threads > 1
     }
 
-    /// Returns whether the search tests recovery.
-    pub(crate) fn tests_recovery(&self) -> bool {
-        self.recovery && self.property.is_none_or(|property| property == RECOVERABILITY)
+    /// Returns the possibility properties that the search tests.
+    pub(crate) fn possibilities(&self) -> Vec<Possibility> {
+        let is_asked = |name| self.recovery && self.property.is_none_or(|asked| asked == name);
+        Possibility::ALL
+            .iter()
+            .copied()
+            .filter(|possibility| is_asked(possibility.name()))
+            .collect()
     }
 }

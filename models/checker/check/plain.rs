@@ -5,14 +5,14 @@
 
 use crate::check::atomic_step::{AtomicStep, starts_election};
 use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
-use crate::check::recoveries::{TestedServers, recovers};
+use crate::check::recoveries::{RecoveryCheck, TestedServers};
 use crate::check::selection::assert_is_known;
 use crate::hashing::fingerprint;
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::properties::{self, Check, PropertyInfo};
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::{Possibility, RECOVERABILITY};
 use quorate_specification::{ASSERTIONS, ExtraCheck, Goal, Refinement, Transition};
 use stateright::{Model, Path, Property};
 use std::sync::Arc;
@@ -97,8 +97,8 @@ pub struct PlainModel {
     goal: Option<&'static str>,
     checks_refinement: bool,
     extra_check: Option<Arc<dyn ExtraCheck>>,
-    /// The sets of servers from which recovery was tested, if the search tests it.
-    recoveries: Option<TestedServers>,
+    /// The recovery tests, if the search includes them.
+    recoveries: Option<RecoveryCheck>,
     status: SearchStatus,
     /// For each of [`property_names`](crate::property_names), and then for the goal, whether a
     /// violation was reported.
@@ -145,8 +145,13 @@ impl PlainModel {
     /// Adds a recovery test for every set of servers, if `is_tested`.
     #[must_use]
     pub fn with_recovery(self, is_tested: bool) -> PlainModel {
-        let recoveries = is_tested.then(TestedServers::default);
-        PlainModel { recoveries, ..self }
+        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] })
+    }
+
+    /// Tests these properties for every set of servers.
+    #[must_use]
+    pub(crate) fn with_possibilities(self, possibilities: &[Possibility]) -> PlainModel {
+        PlainModel { recoveries: RecoveryCheck::new(self.setup, possibilities), ..self }
     }
 
     /// Returns the status of the search.
@@ -239,11 +244,14 @@ impl PlainModel {
     }
 }
 
-/// Returns whether the cluster recovers from a state. Each set of servers is tested once.
+/// Returns whether the cluster recovers from a state. Each set of servers is tested once. The
+/// search knows all possibility properties by one name, and `explain` tells them apart.
 fn recovery_holds(model: &PlainModel, state: &PlainState) -> bool {
     let cluster = &state.cluster;
-    let holds = |recoveries: &TestedServers| {
-        !recoveries.insert(fingerprint(&cluster.servers)) || recovers(&model.setup, cluster)
+    let holds = |check: &RecoveryCheck| {
+        !check.tested.insert(fingerprint(&cluster.servers))
+            || check.passes(cluster.servers.iter().map(|server| &server.state))
+            || check.violated(cluster).is_none()
     };
     let holds = state.violated.is_some() || model.recoveries.as_ref().is_none_or(holds);
     model.report_once(RECOVERABILITY, holds)
@@ -363,7 +371,7 @@ impl ProtocolModel for PlainModel {
     }
 
     fn recoveries(&self) -> Option<&TestedServers> {
-        self.recoveries.as_ref()
+        self.recoveries.as_ref().map(|check| &check.tested)
     }
 
     fn explain(&self, discovered: &'static str, path: Path<PlainState, Action>) -> ViolatingPath {
@@ -379,6 +387,7 @@ impl ProtocolModel for PlainModel {
             }
             actions.extend(failed.map(|(_, action)| action));
         }
-        (discovered, actions)
+        let check = self.recoveries.as_ref().filter(|_| discovered == RECOVERABILITY);
+        (check.and_then(|check| check.violated(&cluster)).unwrap_or(discovered), actions)
     }
 }

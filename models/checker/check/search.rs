@@ -88,7 +88,7 @@ fn plain_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> Plai
         Some(goal) => PlainModel::with_goal(*bounds, goal, status),
         None => PlainModel::new(*bounds, options.property, status),
     };
-    model.with_extra_check(options.extra_check.clone()).with_recovery(options.tests_recovery())
+    model.with_extra_check(options.extra_check.clone()).with_possibilities(&options.possibilities())
 }
 
 pub(super) fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastModel {
@@ -97,7 +97,7 @@ pub(super) fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatu
         None => FastModel::new(*bounds, options.reductions, options.property, status),
     };
     let model = model.with_extra_check(options.extra_check.clone());
-    let model = model.with_recovery(options.tests_recovery());
+    let model = model.with_possibilities(&options.possibilities());
     if options.validate { model.validating() } else { model }
 }
 

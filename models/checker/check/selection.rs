@@ -4,7 +4,7 @@ use crate::fast::Reductions;
 use crate::{Bounds, Counts, Mode, Options, Report, SYMMETRY, Verdict};
 use quorate_cluster::ActionKind;
 use quorate_specification::properties::{self, END_TO_END};
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{ASSERTIONS, FORMULAS};
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ impl Options {
     fn checks(&self, property: &str, bounds: &Bounds) -> bool {
         match property {
             ASSERTIONS => true,
-            RECOVERABILITY => self.recovery,
+            _ if Possibility::named(property).is_some() => self.recovery,
             SYMMETRY => self.validate && bounds.mode(self.mode) == Mode::Fast,
             _ if self.goal.is_some() => false,
             FORMULAS => bounds.refinement && self.extra_check.is_some(),

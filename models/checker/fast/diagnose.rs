@@ -6,12 +6,11 @@ use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use crate::check::atomic_step::AtomicStep;
 use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
-use crate::check::recoveries::{TestedServers, recovers};
+use crate::check::recoveries::TestedServers;
 use crate::{SYMMETRY, SearchStatus};
 use quorate_cluster::Cluster;
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::ASSERTIONS;
-use quorate_specification::recovery::RECOVERABILITY;
 use stateright::Path;
 
 impl Searchable for FastModel {
@@ -57,7 +56,7 @@ impl ProtocolModel for FastModel {
     }
 
     fn recoveries(&self) -> Option<&TestedServers> {
-        self.states.recovery.as_ref().map(|recovery| &recovery.tested)
+        self.states.recovery.as_ref().map(|recovery| &recovery.check.tested)
     }
 
     /// Repeats the path on whole clusters, up to the first property that fails.
@@ -100,8 +99,9 @@ impl ProtocolModel for FastModel {
         if is_marked && checks.rename.is_some() {
             return (SYMMETRY, actions);
         }
-        if self.states.recovery.is_some() && !recovers(setup, &cluster) {
-            return (RECOVERABILITY, actions);
+        let recovery = self.states.recovery.as_ref();
+        if let Some(property) = recovery.and_then(|recovery| recovery.check.violated(&cluster)) {
+            return (property, actions);
         }
         unreachable!("whole clusters do not show the violation that the fast model reports")
     }

@@ -14,6 +14,7 @@ use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use crate::{ANY, Bounds, BudgetUse, SearchStatus};
 use quorate_cluster::{ActionKind, Cluster, NetworkKind, Permute, Snapshots};
 use quorate_specification::properties::{self, PropertyInfo};
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{ExtraCheck, Goal};
 use stateright::{Model, Property};
 use std::sync::Arc;
@@ -140,8 +141,14 @@ impl FastModel {
 
     /// Adds a recovery test for every set of servers, if `is_tested`.
     #[must_use]
-    pub fn with_recovery(mut self, is_tested: bool) -> FastModel {
-        self.states.recovery = is_tested.then(RecoveryTests::default);
+    pub fn with_recovery(self, is_tested: bool) -> FastModel {
+        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] })
+    }
+
+    /// Tests these properties for every set of servers.
+    #[must_use]
+    pub(crate) fn with_possibilities(mut self, possibilities: &[Possibility]) -> FastModel {
+        self.states.recovery = RecoveryTests::new(self.steps.parts.setup, possibilities);
         self
     }
 

@@ -4,11 +4,12 @@ use super::lossy_cache::{Key, RecentKeys};
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
-use crate::check::recoveries::{TestedServers, recovers};
+use crate::check::recoveries::RecoveryCheck;
 use dashmap::DashSet;
-use quorate_cluster::{ActionKind, Cluster};
+use quorate_cluster::{ActionKind, Cluster, Setup};
 use quorate_search::Fingerprint;
 use quorate_specification::coupled_server;
+use quorate_specification::recovery::Possibility;
 use rustc_hash::FxBuildHasher;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -97,20 +98,20 @@ impl StateChecks {
 /// finish their writes, so one test serves all sets of servers that are equal afterwards.
 #[derive(Debug)]
 pub(super) struct RecoveryTests {
-    pub(super) tested: TestedServers,
+    pub(super) check: RecoveryCheck,
     recent: RecentKeys,
-}
-
-impl Default for RecoveryTests {
-    fn default() -> RecoveryTests {
-        RecoveryTests { tested: TestedServers::default(), recent: RecentKeys::new(16) }
-    }
 }
 
 /// The number of the initial ghost state, which names no server.
 const INITIAL_GHOST: u32 = 0;
 
 impl RecoveryTests {
+    /// Returns the tests of these properties, unless there are none.
+    pub(super) fn new(setup: Setup, possibilities: &[Possibility]) -> Option<RecoveryTests> {
+        let check = RecoveryCheck::new(setup, possibilities)?;
+        Some(RecoveryTests { check, recent: RecentKeys::new(16) })
+    }
+
     /// Returns whether the cluster recovers. One violation ends the search, so known servers are
     /// not tested again.
     fn hold(&self, steps: &Steps, state: &FastState) -> bool {
@@ -119,15 +120,18 @@ impl RecoveryTests {
             return true;
         }
         self.recent.insert(key);
-        !self.tested.insert(servers_fingerprint(steps, state)) || self.recovers(steps, state)
+        !self.check.tested.insert(servers_fingerprint(steps, state)) || self.recovers(steps, state)
     }
 
     #[cold]
     fn recovers(&self, steps: &Steps, state: &FastState) -> bool {
         let finished = with_finished_writes(steps, state);
-        self.tested.recover(servers_fingerprint(steps, &finished), || {
-            steps.with_cluster(&finished, |cluster| recovers(&steps.parts.setup, cluster))
-        })
+        let server = |number: &u32| &steps.parts.server(*number).server.state;
+        let passes = || self.check.passes(finished.servers().iter().map(server));
+        // A snapshot may follow a finished write. So only the state itself can show a violation,
+        // and the search reaches the finished one later.
+        self.check.tested.recover(servers_fingerprint(steps, &finished), passes)
+            || steps.with_cluster(state, |cluster| self.check.violated(cluster)).is_none()
     }
 }
 

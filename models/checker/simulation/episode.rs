@@ -171,8 +171,8 @@ impl<'a> Episode<'a> {
         }
     }
 
-    /// Ends the episode. Checks the replies to clients, and that the cluster recovers without
-    /// faults.
+    /// Ends the episode. Checks the replies to clients, and that the cluster recovers and can
+    /// transfer its leadership without faults.
     pub(super) fn end(&mut self) -> Result<(), Violation> {
         self.check_cluster()?;
         for (_, operation) in self.clients.recorded.operations() {
@@ -183,6 +183,6 @@ impl<'a> Episode<'a> {
         self.clients.check()?;
         self.summary.record_end(&self.cluster);
         self.summary.recovery_rounds = recovery::recover(&self.setup, &self.cluster)?;
-        Ok(())
+        recovery::Possibility::Transfer.check(&self.setup, &self.cluster)
     }
 }

@@ -298,7 +298,8 @@ fn stopped_search_is_cut_but_can_repeat_its_paths() {
 
 #[test]
 fn every_search_shows_the_same_shortest_violation() {
-    let properties = ["VoteOnce", "ElectionSafety", "Refinement", "Recoverability"];
+    let properties =
+        ["VoteOnce", "ElectionSafety", "Refinement", "Recoverability", "TransferCompletes"];
     for property in std::iter::once(None).chain(properties.map(Some)) {
         let bounds = Bounds { refinement: property == Some("Refinement"), ..with_wipe() };
         let mut first: Option<Counterexample> = None;
@@ -324,6 +325,7 @@ fn both_modes_find_the_same_violations_at_the_same_depth() {
         (wipe, None),
         (wipe, Some("ElectionSafety")),
         (wipe, Some("Recoverability")),
+        (wipe, Some("TransferCompletes")),
         (refinement, Some("Refinement")),
         (refinement, Some("Coupling")),
         (refinement, None),

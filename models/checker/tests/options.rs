@@ -6,7 +6,7 @@ use quorate_models::{
     Verdict, check, check_on_disk,
 };
 use quorate_specification::properties::END_TO_END;
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use quorate_specification::{COUPLED, FORMULAS, LINEARIZABILITY, REFINEMENT, reachability};
 use std::path::Path;
 use std::time::Duration;
@@ -59,7 +59,7 @@ fn property_that_is_not_checked_is_vacuous() {
 fn every_other_property_is_searched() {
     let bounds = Bounds { servers: 1, refinement: true, ..PAIR };
     let names = ["VoteOnce", END_TO_END, ASSERTIONS, RECOVERABILITY, REFINEMENT, COUPLED, SYMMETRY];
-    for property in names {
+    for property in names.into_iter().chain([TRANSFER_COMPLETES]) {
         let report = in_memory(&bounds, &Options { validate: true, ..only(property) });
         assert!(matches!(report.verdict, Verdict::Exhausted), "{property}: {report:?}");
     }

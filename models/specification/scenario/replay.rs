@@ -9,7 +9,7 @@ use super::expectation::Expectation;
 use super::pattern::{Pattern, everything_in_flight};
 use super::{Command, Handling, Instruction, Scenario, ScenarioError};
 use crate::assertions::ASSERTIONS;
-use crate::recovery::{RECOVERABILITY, next_to_settle, recover};
+use crate::recovery::Possibility;
 use crate::transition::Violation;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster, Envelope};
@@ -134,14 +134,20 @@ impl Run {
             }
             Command::Elect(candidate, voters) => self.elect(line, *candidate, *voters),
             Command::Settle(among) => self.settle(line, *among),
-            // No single action violates this property.
-            Command::Expect(Expectation::Violated(property)) if property == RECOVERABILITY => {
-                let CheckedCluster { setup, cluster, .. } = &self.checked;
-                self.note(line, recover(setup, cluster).err());
-                Ok(())
-            }
-            Command::Expect(claim) => claim.check(&self.checked.cluster, &self.checked.answers),
+            Command::Expect(claim) => self.expect(line, claim),
         }
+    }
+
+    fn expect(&mut self, line: usize, claim: &Expectation) -> Result<(), String> {
+        let CheckedCluster { setup, cluster, answers, .. } = &self.checked;
+        // No single action violates a possibility property.
+        if let Expectation::Violated(property) = claim
+            && let Some(possibility) = Possibility::named(property)
+        {
+            self.note(line, possibility.check(setup, cluster).err());
+            return Ok(());
+        }
+        claim.check(cluster, answers)
     }
 
     /// Performs an action, unless the run has ended with a violation.
@@ -290,6 +296,17 @@ impl Run {
         }
         Err(format!("not settled after {SETTLE_LIMIT} actions"))
     }
+}
+
+/// Returns the next action that brings a group of servers to rest: a sync of all pending writes of
+/// the first server that has some, or else a delivery.
+fn next_to_settle(cluster: &Cluster, among: ServerSet) -> Option<Action> {
+    let mut members = cluster.servers.iter().filter(|server| among.contains(server.state.id));
+    if let Some(busy) = members.find(|server| !server.disk.pending_writes.is_empty()) {
+        return Some(Action::Sync { server: busy.state.id, count: busy.disk.pending_writes.len() });
+    }
+    let is_within = |e: &&Envelope| among.contains(e.from) && among.contains(e.to);
+    cluster.network.arriving().find(is_within).cloned().map(Action::Deliver)
 }
 
 fn is_candidate(role: &Role) -> bool {

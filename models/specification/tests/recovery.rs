@@ -1,10 +1,13 @@
-//! Tests of recoverability, with the number of rounds.
+//! Tests of the possibility properties, with the number of rounds of a recovery.
 
-use crate::runs::{beginning, parameters, setup};
-use quorate_cluster::{Cluster, NetworkKind, Setup};
+use crate::runs::{beginning, n, parameters, random_action, random_setting, setup};
+use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
 use quorate_core::{CommitNotice, Parameters};
-use quorate_specification::recovery::{RECOVERABILITY, recover};
-use quorate_specification::{CheckedCluster, Scenario, Violation, replay};
+use quorate_specification::recovery::{
+    Possibility, RECOVERABILITY, RecoveryCache, TRANSFER_COMPLETES, recover,
+};
+use quorate_specification::{CheckedCluster, Replay, Scenario, Violation, replay};
+use std::hash::{BuildHasherDefault, DefaultHasher};
 
 /// Recovers a cluster of three that starts with these servers.
 fn recovered(parameters: Parameters, servers: &[&str]) -> Result<u64, Violation> {
@@ -109,7 +112,8 @@ fn violation_names_the_bound() {
     for (servers, bound) in [(vec![], 10), (terms_apart.to_vec(), 11)] {
         let violation = recovered(refusing, &servers).expect_err("the leader refuses all commands");
         assert_eq!(violation.property, RECOVERABILITY);
-        assert_eq!(violation.why, format!("not recovered after {bound} rounds without faults"));
+        let why = format!("not recovered after {bound} rounds without faults");
+        assert_eq!(violation.why, format!("{why}: leader n1 accepts no command"));
     }
 }
 
@@ -124,4 +128,111 @@ fn script_can_expect_a_violation_of_recoverability() {
             replay(&Scenario::parse(&script).expect("a scenario")).expect("a replayable scenario");
         assert_eq!(run.as_expected().is_ok(), is_expected, "{:?}", run.violation);
     }
+}
+
+/// The setting of three servers.
+const THREE: &str = "servers=3 network=faulty";
+
+/// Runs a script.
+fn run(setting: &str, script: &str) -> Replay {
+    let text = format!("scenario version=1\nsetting {setting}\n{script}\nend\n");
+    let scenario = Scenario::parse(&text).unwrap_or_else(|why| panic!("{text}: {why}"));
+    replay(&scenario).unwrap_or_else(|why| panic!("{text}: {why}"))
+}
+
+/// Returns why a script ends in a state that violates a property, if it does.
+fn why(property: &str, setting: &str, script: &str) -> Option<String> {
+    let run = run(setting, &format!("{script}\nexpect violated {property}"));
+    run.violation.filter(|violation| violation.property == property).map(|violation| violation.why)
+}
+
+#[test]
+fn leader_gives_up_on_a_successor_that_stays_down() {
+    for setting in [THREE, "servers=3 network=faulty pre_vote=yes"] {
+        for property in [RECOVERABILITY, TRANSFER_COMPLETES] {
+            assert_eq!(why(property, setting, "elect n1 {n2}\nsettle\ntransfer n1 n3"), None);
+        }
+    }
+}
+
+/// The leader of the last term can commit, but no server can follow it.
+#[test]
+fn cluster_that_depends_on_its_leader_violates_both_properties() {
+    let last = u64::MAX;
+    let servers = [1, 2, 3].map(|server| format!("n{server} follower term={} log=[]", last - 1));
+    let script = format!("{}\nelect n1 {{n2}}\nsettle", servers.join("\n"));
+    let stuck = format!("n2 remains a follower in term {last}");
+    assert_eq!(
+        why(RECOVERABILITY, THREE, &script).expect("a violation"),
+        format!("not recovered after 10 rounds while n1 is down: no leader is elected; {stuck}")
+    );
+    assert_eq!(
+        why(TRANSFER_COMPLETES, THREE, &script).expect("a violation"),
+        format!("a transfer from n1 to n2 leaves no leader until an election timeout: {stuck}")
+    );
+}
+
+/// A leader never resends the entries that a server has acknowledged and then lost.
+#[test]
+fn violations_name_the_server_that_is_behind() {
+    let script = "elect n1 {n2}\nsettle\npropose n1 r1\nsettle {n1,n2}\nwipe n3";
+    assert_eq!(
+        why(RECOVERABILITY, THREE, script).expect("a violation"),
+        "not recovered after 11 rounds without faults: a new command is written at index 3, but \
+         not applied by n3"
+    );
+    assert_eq!(
+        why(TRANSFER_COMPLETES, THREE, script).expect("a violation"),
+        "a transfer from n1 to n3 has not ended after 10 heartbeats: n3 has acknowledged 1 of 2 \
+         entries"
+    );
+}
+
+/// n1, n3 and n4 are a quorum of every configuration, but they cannot elect a leader without n2.
+#[test]
+fn majority_that_a_learner_blocks_need_not_recover() {
+    let script = "elect n1 {n2}\nsettle\nchange n1 {n1,n2,n3}+{n4}\nsettle\n\
+                  change n1 {n1,n2,n3,n4}\nsettle {n1}\ndrop all n1>n2\ndrop all n1>n3\n\
+                  drop all n1>n4\nelect n2 {n3}\nsettle {n2,n4}\ncrash n1 keep=0";
+    let timeouts =
+        ["n1", "n3", "n4"].map(|id| format!("election_timeout {id}\nsettle {{n1,n3,n4}}"));
+    let script = format!("{script}{}", format!("\n{}", timeouts.join("\n")).repeat(3));
+    let setting = "servers=4 voters=3 network=faulty";
+    let run = run(setting, &script);
+    assert_eq!(run.violation, None);
+    let leaders = run.end.servers.iter().filter(|server| server.state.role.is_leader());
+    assert_eq!(leaders.map(|server| server.state.id).collect::<Vec<_>>(), [n(2)]);
+    assert_eq!(why(RECOVERABILITY, setting, &script), None);
+}
+
+/// The runs include learners, joint configurations and transfers. In some, a disk is lost late, so
+/// that the cache also meets violations.
+#[test]
+fn random_states_have_both_properties_and_the_cache_agrees() {
+    let mut violations = [0; 2];
+    for seed in 0..60 {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let setup = random_setting(&mut rng, 3 + seed as u8 % 3);
+        let mut cluster = Cluster::new(&setup);
+        // Such a small cache often starts anew.
+        let mut cache =
+            RecoveryCache::<BuildHasherDefault<DefaultHasher>>::new(setup.parameters, 500);
+        for step in 1..=400 {
+            let is_wiped = step == 400;
+            let action =
+                if is_wiped { Action::Wipe(n(2)) } else { random_action(&mut rng, &cluster) };
+            cluster.perform(&setup.parameters, &action).expect("a possible action");
+            if step % 40 != 0 {
+                continue;
+            }
+            for (possibility, count) in Possibility::ALL.iter().zip(&mut violations) {
+                let result = possibility.check(&setup, &cluster);
+                assert!(is_wiped || result.is_ok(), "seed {seed}, step {step}: {result:?}");
+                let states = cluster.servers.iter().map(|server| &server.state);
+                assert_eq!(cache.hold(&[*possibility], states), result.is_ok(), "seed {seed}");
+                *count += usize::from(result.is_err());
+            }
+        }
+    }
+    assert!(violations.iter().all(|count| *count > 0), "{violations:?}");
 }

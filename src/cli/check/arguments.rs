@@ -8,7 +8,7 @@ use quorate_cluster::NetworkKind;
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{BOUNDS, Bound, Bounds, Domain, Limits, Mode, NAMED, Named, memory_available};
 use quorate_specification::properties::END_TO_END;
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -186,7 +186,7 @@ impl CheckArguments {
         let bounds = self.changes.apply(model.bounds);
         let is_given = self.changes.0.iter().any(|(bound, _)| bound.flag == "refinement");
         let subject = format!("--property: {property:?}");
-        if property == RECOVERABILITY && !self.recovery {
+        if Possibility::named(property).is_some() && !self.recovery {
             return refuse(&subject, "--recovery yes", &line.with("--recovery", "yes"));
         }
         if property == FORMULAS && !self.formulas {

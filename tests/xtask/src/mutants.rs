@@ -55,7 +55,8 @@ const UNTIL_A_VIOLATION: [&str; 4] = ["--seeds", "1000000", "--minimise", "no"];
 /// fail earlier, with a less precise result.
 const WITHOUT_RECOVERY: [&str; 2] = ["--recovery", "no"];
 
-const RECOVERABILITY: &str = "Recoverability";
+/// The properties that these options switch off.
+const POSSIBILITIES: [&str; 2] = ["Recoverability", "TransferCompletes"];
 
 /// The mutations that each change must find, so that each kind of check has found one.
 /// `cargo xtask mutants` runs all.
@@ -295,7 +296,7 @@ fn options(patch: &Patch) -> Vec<&'static str> {
     }
     let mut options = DETERMINISTIC.to_vec();
     if let Expected::Killed(killed_by) = &patch.expected
-        && !killed_by.iter().any(|name| name == RECOVERABILITY)
+        && !killed_by.iter().any(|name| POSSIBILITIES.contains(&name.as_str()))
     {
         options.extend(WITHOUT_RECOVERY);
     }
