@@ -13,6 +13,7 @@
 //! unchanged files are not written again. The command is built as by `cargo quorate`, with the
 //! incremental profile `edit`. So cargo compiles only what a patch changes.
 
+pub(crate) mod compile;
 mod harness;
 mod matrix;
 mod patch;

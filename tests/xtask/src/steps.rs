@@ -234,12 +234,13 @@ pub(crate) const CI: &[Step] = &[
         ]),
     },
     Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
+    Step { name: "patches", needs: &[CARGO, GIT], work: Work::Call(mutants::compile::run) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Call(mutants::run_sample) },
 ];
 
 /// The steps that compile in target directories of their own. They run beside the other steps, many
 /// of which wait, or use only one core.
-pub(crate) const INDEPENDENT: [&str; 4] = ["lint", "docs", "seeds", "mutations"];
+pub(crate) const INDEPENDENT: [&str; 5] = ["lint", "docs", "seeds", "patches", "mutations"];
 
 /// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
 pub(crate) const FULL: &[Step] = &[

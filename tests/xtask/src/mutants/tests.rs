@@ -1,3 +1,4 @@
+use super::compile::find_broken;
 use super::matrix::{CheckResult, MutationResult, agrees, page, printed};
 use super::patch::{EndToEnd, EndToEndExpected, Expected};
 use super::patch::{parse, read_all};
@@ -293,5 +294,51 @@ fn restoring_the_copy_keeps_unchanged_files_and_links() {
     assert_eq!(fs::read_to_string(copy.join("file")).unwrap(), "old\n");
     assert!(!copy.join("stray").exists());
     assert_eq!(written("inner/equal"), before);
+    fs::remove_dir_all(folder).unwrap();
+}
+
+#[test]
+fn only_patches_that_fail_alone_are_broken() {
+    if GIT.ensure().is_err() {
+        return;
+    }
+    let folder = scratch("compile");
+    let (source, copy) = (folder.join("source"), folder.join("copy"));
+    // Each has a name, the file that it changes, and the old and the new line.
+    let changes = [
+        ("left", "a", "old", "left"),
+        ("overlapping", "a", "old", "error"),
+        ("right", "b", "old", "right"),
+        ("outdated", "b", "right", "new"),
+        ("wrong", "c", "old", "error"),
+    ];
+    let patches = changes.map(|(name, file, old, new)| {
+        fs::write(source.join(file), "old\n").unwrap();
+        let text = GOOD.replace("example", name).replace("/file", &format!("/{file}"));
+        let text = text.replace("-old\n+new", &format!("-{old}\n+{new}"));
+        let path = folder.join(format!("{name}.patch"));
+        fs::write(&path, &text).unwrap();
+        parse(&path, &text).unwrap()
+    });
+    let (tree, patches) = (Tree::new(source, copy.clone()), patches.each_ref());
+    // The patches `left` and `right` contradict each other.
+    let mut compile = || {
+        let text = ["a", "b", "c"].map(|file| fs::read_to_string(copy.join(file)).unwrap());
+        let text = text.concat();
+        if text.contains("error") || text.contains("left\nright") { Err(text) } else { Ok(()) }
+    };
+    let problems = find_broken(&tree, &patches, &mut compile).unwrap();
+    let expected = [
+        "outdated.patch: the patch does not apply",
+        "wrong.patch: the patch does not compile",
+        "overlapping.patch: the patch does not compile",
+    ];
+    assert_eq!(problems.len(), expected.len(), "{problems:?}");
+    assert!(
+        problems.iter().zip(expected).all(|(found, text)| found.contains(text)),
+        "{problems:?}"
+    );
+    let never = find_broken(&tree, &patches, &mut || Err("error".into()));
+    assert_eq!(never, Err("without a patch: error".into()));
     fs::remove_dir_all(folder).unwrap();
 }
