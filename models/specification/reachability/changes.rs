@@ -1,9 +1,10 @@
 //! Reachability goals for membership changes.
 
-use super::elections::stepped_down;
-use super::{Step, entry_at, performed, step};
+use super::clients::read_served;
+use super::elections::{leader_elected, stepped_down};
+use super::{Step, arrival, entry_at, leads, performed, step};
 use crate::transition::Transition;
-use quorate_core::{AbstractAction, Configuration, ServerSet, StepDown};
+use quorate_core::{AbstractAction, Configuration, Message, ServerSet, StepDown};
 
 /// Returns whether a leader appended a configuration that passes a test. The test receives the
 /// configuration in force before.
@@ -62,4 +63,28 @@ pub(super) fn new_voter_decided(transition: &Transition<'_>) -> bool {
 
 pub(super) fn leader_handed_over(transition: &Transition<'_>) -> bool {
     stepped_down(transition, StepDown::HandedOver)
+}
+
+pub(super) fn learner_acknowledged(transition: &Transition<'_>) -> bool {
+    arrival(transition).is_some_and(|(Step { before, .. }, envelope)| {
+        matches!(envelope.message, Message::AppendAccepted { .. })
+            && leads(before)
+            && envelope.term == before.current_term
+            && before.configuration().learners().contains(envelope.from)
+    })
+}
+
+/// Returns whether a step begins and ends in a joint configuration.
+fn stays_joint(transition: &Transition<'_>) -> bool {
+    step(transition).is_some_and(|Step { before, after, .. }| {
+        before.configuration().is_joint() && after.configuration().is_joint()
+    })
+}
+
+pub(super) fn elected_while_joint(transition: &Transition<'_>) -> bool {
+    stays_joint(transition) && leader_elected(transition)
+}
+
+pub(super) fn read_served_while_joint(transition: &Transition<'_>) -> bool {
+    stays_joint(transition) && read_served(transition)
 }

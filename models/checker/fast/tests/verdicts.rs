@@ -181,6 +181,11 @@ const REACHED: &[(Bounds, &[&str])] = &[
         Bounds { voters: 1, max_term: 1, max_log: 3, elections: 1, changes: 2, ..OPERATED },
         &["server_replaced", "learner_promoted", "leader_removed_itself", "leader_handed_over"],
     ),
+    (
+        Bounds { voters: 1, reads: 1, changes: 1, ..OPERATED },
+        &["learner_acknowledged", "read_served_while_joint"],
+    ),
+    (Bounds { voters: 1, max_log: 3, changes: 1, ..OPERATED }, &["elected_while_joint"]),
     (Bounds { max_log: 2, changes: 1, ..THREE }, &["change_rolled_back"]),
     (Bounds { voters: 2, max_log: 3, changes: 1, ..THREE }, &["new_voter_decided"]),
     (

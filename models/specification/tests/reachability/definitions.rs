@@ -5,9 +5,10 @@
 
 use super::observations::{
     acting, answer, asked_for_vote, came, confirmed, crashed, elected, ended, follows, grows,
-    has_leader, has_no_leader, installs, is_write, leads, learned, led_before, newly_committed,
-    nothing_new, older_leaders, others, overwritten, pre_vote_came, proposes, reads, reconfigured,
-    says, sends, snapshot, stands, stepped, stood, takes, term, vote_came, whole,
+    has_leader, has_no_leader, has_outgoing_voters, installs, is_write, leads, learned, led_before,
+    newly_committed, nothing_new, older_leaders, others, overwritten, pre_vote_came, proposes,
+    reads, reconfigured, says, sends, snapshot, stands, stepped, stood, takes, term, vote_came,
+    whole,
 };
 use quorate_cluster::{Action, Command, Server, Waiting, WaitingKind};
 use quorate_core::{Event, Flow, Index, Message, Outcome, Payload, Role, StepDown};
@@ -247,6 +248,20 @@ pub(crate) const DEFINITIONS: &[(&str, Seen)] = &[
         elected(t) && stepped(t, |[was, is]| !was.state.configuration().is_quorum(founders(is)))
     }),
     ("leader_handed_over", |t| sends(t, |message| matches!(message, Message::TimeoutNow))),
+    ("learner_acknowledged", |t| {
+        came(t, |[was, _], envelope| {
+            let configuration = was.state.configuration();
+            matches!(envelope.message, Message::AppendAccepted { .. })
+                && leads(was)
+                && envelope.term.0 == term(was)
+                && configuration.has_member(envelope.from)
+                && !configuration.has_voter(envelope.from)
+        })
+    }),
+    ("elected_while_joint", |t| elected(t) && has_outgoing_voters(t)),
+    ("read_served_while_joint", |t| {
+        ended(t, |_, outcome| matches!(outcome, Outcome::Readable(_))) && has_outgoing_voters(t)
+    }),
     ("snapshot_made", |t| {
         grows(t) && stepped(t, |[was, is]| was.disk.log.snapshot() != is.disk.log.snapshot())
     }),

@@ -21,6 +21,11 @@ pub(crate) fn reconfigured(
     })
 }
 
+/// Returns whether a server has outgoing voters before and after its step.
+pub(crate) fn has_outgoing_voters(t: &Transition<'_>) -> bool {
+    stepped(t, |both| both.iter().all(|server| !server.state.configuration().outgoing().is_empty()))
+}
+
 /// Returns all entries of a log. Those in its snapshot are in the history.
 pub(crate) fn whole(t: &Transition<'_>, log: &Log) -> Vec<Entry> {
     let committed = t.after.history.committed.iter().map(|known| &known.entry);

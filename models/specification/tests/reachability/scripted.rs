@@ -225,8 +225,22 @@ fn servers_change() -> Run {
         "learner_promoted",
         "new_voter_decided",
         "leader_handed_over",
+        "learner_acknowledged",
     ];
     assert_reached(run, &seen)
+}
+
+/// n2 has a joint configuration that is not committed. It confirms a read of n1, and then leads.
+fn joint_configuration_lasts() -> Run {
+    let mut run = Run::new(3);
+    run.elect(1, &[1, 2, 3]);
+    run.change(1, |current| current.joint([n(1), n(2)].into_iter().collect()));
+    run.read(1);
+    run.deliver(1, 2);
+    run.deliver(2, 1);
+    run.sync(2);
+    run.win(2, &[1]);
+    assert_reached(run, &["read_served_while_joint", "elected_while_joint"])
 }
 
 /// n1 replicates alone with n2 and compacts its log. n3 needs the snapshot, but crashes before it
@@ -294,12 +308,13 @@ fn entries_before_a_snapshot_arrive() -> Run {
 }
 
 /// Returns all scripted runs.
-pub(crate) fn scripted() -> [Run; 12] {
+pub(crate) fn scripted() -> [Run; 13] {
     [
         follower_needs_a_snapshot(),
         snapshot_conflicts(),
         entries_before_a_snapshot_arrive(),
         servers_change(),
+        joint_configuration_lasts(),
         old_entry_on_a_majority_is_overwritten(),
         old_entry_on_a_half_is_overwritten(),
         old_leader_takes_requests(),
