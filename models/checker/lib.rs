@@ -18,7 +18,7 @@ pub mod simulation;
 pub mod without_leader;
 
 pub use check::*;
-pub use named::{NAMED, Named, count_line, find};
+pub use named::{NAMED, Named, count_line, covering_line, find, sets_line};
 pub use quorate_specification::ASSERTIONS;
 
 pub use quorate_search::{Checkpoint, CheckpointError, on_disk};

@@ -5,8 +5,8 @@ use quorate_cluster::Action;
 use quorate_cluster::notation::Notation;
 use quorate_explorer::Search;
 use quorate_models::{
-    Bounds, Counterexample, Limits, Mode, NAMED, Named, Options, Search as Order, Verdict, check,
-    memory_available,
+    Bounds, Counterexample, Limits, NAMED, Named, Options, Progress, Search as Order, Verdict,
+    check, check_covering, memory_available,
 };
 use std::time::Duration;
 
@@ -18,26 +18,28 @@ const PATIENCE: Duration = Duration::from_secs(5);
 ///
 /// The models that must reach the goal come first, then the model of the run, then the others. A
 /// run's parameters differ from those of most models, so a path may be impossible in the run. The
-/// search then continues with the next model.
+/// search then continues with the next model. Within each group, models of the covering search
+/// are last, because they have far more states than their counts say.
 pub(crate) fn search_models(search: &Search) {
     let (setup, goal) = (search.setup(), search.goal());
     let has_size = |model: &&Named| model.bounds.servers == setup.servers;
     let mut models: Vec<&Named> = NAMED.iter().filter(has_size).collect();
     models.sort_by_key(|model| {
         let is_required = model.required.contains(&goal.name);
-        (!is_required, model.bounds.setup() != *setup, model.recorded(Mode::Fast))
+        let size = (model.covers_by_default(), model.recorded_by_default());
+        (!is_required, model.bounds.setup() != *setup, size)
     });
     for model in models {
-        if search.is_over() || finds(search, &model.bounds) {
+        if search.is_over() || finds(search, model) {
             return;
         }
     }
 }
 
 /// Searches a model. Returns whether the run has accepted a path to the goal.
-fn finds(search: &Search, bounds: &Bounds) -> bool {
+fn finds(search: &Search, model: &Named) -> bool {
     for order in [Order::Bfs, Order::Dfs] {
-        match check_model(search, bounds, order) {
+        match check_model(search, model, order) {
             Verdict::Violated(found) if actions(&found).is_some_and(|path| search.offer(&path)) => {
                 return true;
             }
@@ -48,15 +50,16 @@ fn finds(search: &Search, bounds: &Bounds) -> bool {
     false
 }
 
-/// Searches for the goal within some bounds. A breadth-first search gets only a short time.
-fn check_model(search: &Search, bounds: &Bounds, order: Order) -> Verdict {
+/// Searches a model for the goal. A breadth-first search gets only a short time. The covering search
+/// replaces a depth-first one, if it is the model's default.
+fn check_model(search: &Search, model: &Named, order: Order) -> Verdict {
     let parameters = &search.setup().parameters;
     let bounds = Bounds {
         batch: parameters.batch as u64,
         window: parameters.window as u64,
         commit_notice: parameters.commit_notice,
         pre_vote: parameters.pre_vote,
-        ..*bounds
+        ..model.bounds
     };
     let memory = memory_available().map(|bytes| bytes / 10 * 9);
     let options = Options {
@@ -67,15 +70,21 @@ fn check_model(search: &Search, bounds: &Bounds, order: Order) -> Verdict {
         limits: Limits { time: (order == Order::Bfs).then_some(PATIENCE), memory, states: None },
         ..Options::default()
     };
-    let report = check(&bounds, &options, &mut |progress| {
+    let mut watch = |progress: &Progress| {
         // The depth belongs to a different search, and says nothing about the shortest path.
         search.note_states(progress.counts.distinct, 0);
         // The run minimises the path faster than a second search.
         if search.is_over() || progress.is_shortening {
             options.stopper.interrupt();
         }
-    });
-    report.verdict
+    };
+    if order == Order::Dfs
+        && model.covers_by_default()
+        && let Ok(covered) = check_covering(&bounds, &options, &mut |now| watch(&now.progress))
+    {
+        return covered.report.verdict;
+    }
+    check(&bounds, &options, &mut watch).verdict
 }
 
 fn actions(path: &Counterexample) -> Option<Vec<Action>> {

@@ -5,7 +5,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::properties::described;
 use crate::cli::terminal::print;
 use crate::cli::text::{grouped, labelled};
-use quorate_models::{Mode, NAMED, Named};
+use quorate_models::{NAMED, Named};
 use quorate_specification::{GOALS, GUARDS};
 
 /// List models, properties, goals and guards
@@ -13,7 +13,9 @@ use quorate_specification::{GOALS, GUARDS};
 pub(crate) struct ListArguments {}
 
 pub(crate) fn run() -> Result<Exit, Failure> {
-    let mut out = String::from("Models and their distinct states, for quorate check MODEL:\n");
+    let mut out = String::from(
+        "Models and their states, for quorate check MODEL. Those with * use the covering search:\n",
+    );
     let purpose = "a register with quorums and no leader, which returns stale data";
     let models = NAMED.iter().map(|model| (model.name, states(model), model.purpose));
     for (name, states, purpose) in models.chain([(QUORUM_WITHOUT_LEADER, String::new(), purpose)]) {
@@ -41,7 +43,8 @@ pub(crate) fn run() -> Result<Exit, Failure> {
     Ok(Exit::Holds)
 }
 
+/// Returns the recorded number of states of the default search.
 fn states(model: &Named) -> String {
-    let mode = model.bounds.mode(Mode::Fast);
-    model.recorded(mode).map_or_else(String::new, grouped)
+    let mark = if model.covers_by_default() { "*" } else { "" };
+    format!("{mark}{}", model.recorded_by_default().map_or_else(String::new, grouped))
 }

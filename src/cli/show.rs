@@ -7,7 +7,7 @@ use crate::cli::text::{count, grouped, labelled, seconds};
 use crate::cli::values::{self, one_of};
 use crate::cli::{diagram, explore, interrupt};
 use quorate_models::{
-    Counterexample, Limits, Mode, NAMED, Named, Options, Search, Verdict, check, memory_available,
+    Counterexample, Limits, NAMED, Named, Options, Search, Verdict, check, memory_available,
 };
 use quorate_specification::{GOALS, Goal};
 use std::path::PathBuf;
@@ -97,5 +97,7 @@ fn describe(goal: &Goal, model: &Named, run: &Counterexample, is_verbose: bool) 
 /// Returns the model with the fewest states that must reach a goal, or the default model.
 fn smallest_model(goal: &Goal) -> &'static Named {
     let models = NAMED.iter().filter(|model| model.required.contains(&goal.name));
-    models.min_by_key(|model| model.recorded(Mode::Fast)).unwrap_or(&NAMED[0])
+    // A model of the covering search has far more states than its count says.
+    let size = |model: &&Named| (model.covers_by_default(), model.recorded_by_default());
+    models.min_by_key(size).unwrap_or(&NAMED[0])
 }

@@ -9,7 +9,8 @@ fn checks_beyond_the_budget_do_not_count_as_passed() {
     command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", &summary);
     let run = Run::of(&command.output().expect("the command was built"));
     assert_eq!(run.code, Some(2), "{}{}", run.stdout, run.stderr);
-    assert!(run.stdout.contains("\ndeep           NOT RUN "), "{}", run.stdout);
+    let is_row = |line: &str| line.starts_with("deep ") && line.contains(" NOT RUN ");
+    assert!(run.stdout.lines().any(is_row), "{}", run.stdout);
     assert!(run.stdout.contains("::warning title=quorate deep%3A NOT RUN::"), "{}", run.stdout);
     let junit = session.read("junit.xml");
     assert!(junit.contains("<skipped message=\"NOT RUN: the budget is used up\"/>"), "{junit}");

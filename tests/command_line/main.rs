@@ -3,6 +3,7 @@
 mod check;
 mod ci;
 mod coverage;
+mod covering;
 mod errors;
 mod explore;
 mod inductive;

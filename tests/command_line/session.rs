@@ -35,7 +35,9 @@ impl Run {
     pub(crate) fn of(output: &Output) -> Run {
         let stderr = String::from_utf8_lossy(&output.stderr);
         // Progress depends on the speed of the machine.
-        let is_progress = |line: &&str| line.contains(" s: ") && line.contains(" a second");
+        let is_progress = |line: &&str| {
+            (line.contains(" s: ") && line.contains(" a second")) || line.starts_with("hint: ")
+        };
         let stderr = stderr.lines().filter(|line| !is_progress(line));
         Run {
             code: output.status.code(),

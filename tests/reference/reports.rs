@@ -33,6 +33,7 @@ fn check_and_coverage() {
     let check = |options, code| report(&directory, &format!("check {options} --threads 1"), code);
     let mut samples = vec![
         check("pair", 0),
+        check("pair --search covering", 0),
         check("small --servers 1 --refinement yes --formulas --coverage coverage.json", 0),
         check("small --servers 1 --validate --search disk --checkpoint states", 0),
         check("small --servers 1 --wipes 1", 1),

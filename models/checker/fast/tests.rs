@@ -81,7 +81,8 @@ fn shrunk(bounds: Bounds) -> Bounds {
 
 #[test]
 fn shrunk_named_models_have_the_same_states() {
-    for named in NAMED.iter().filter(|named| named.bounds.servers > 1) {
+    for named in NAMED.iter().filter(|named| named.bounds.servers > 1 && !named.covers_by_default())
+    {
         eprintln!("{}", named.name);
         compare(shrunk(named.bounds));
     }

@@ -1,7 +1,7 @@
 //! The list of named models.
 //!
 //! The default comes first, then quick models, then a model for each kind of failure, and then the
-//! largest models.
+//! large ones. The models of the covering search follow, in which the features meet.
 
 use super::Named;
 use crate::{ANY, Bounds};
@@ -11,6 +11,52 @@ use quorate_core::CommitNotice;
 /// The base bounds of a large model. Its servers take snapshots as soon as they can, which adds few
 /// states, except in models with membership changes.
 const LARGE: Bounds = Bounds { snapshots: Snapshots::Immediate, ..Bounds::LEAST };
+
+/// The base bounds of the covering search. Unlimited repetitions make it cheaper, because one state
+/// then covers most others. Disks that finish each write at once leave room for more features.
+const COVERED: Bounds = Bounds {
+    network: NetworkKind::Facts,
+    max_term: 2,
+    max_log: 2,
+    sync: SyncGranularity::Immediate,
+    ..LARGE
+};
+
+/// The same with the replication of real servers.
+const REAL: Bounds =
+    Bounds { batch: 64, window: 16, commit_notice: CommitNotice::Immediate, ..COVERED };
+
+/// Every feature at once. One server starts without a vote, so that operators can make it a
+/// learner, add it, or let it replace a voter. A transfer leads to the second term.
+const SHIPPED: Bounds = Bounds {
+    voters: 2,
+    crashes: 1,
+    commands: 1,
+    reads: 1,
+    changes: 1,
+    requested_changes: Changes::Operators,
+    transfers: 1,
+    pre_vote: true,
+    ..REAL
+};
+
+/// The goals that show every feature at work.
+const EVERY_FEATURE: &[&str] = &[
+    "pre_votes_won",
+    "pre_vote_refused_for_leader",
+    "leader_after_leader",
+    "follower_learned_commit",
+    "batches_pipelined",
+    "crash_of_leader",
+    "write_done",
+    "read_served",
+    "leader_removed_itself",
+    "leader_handed_over",
+    "learner_acknowledged",
+    "read_served_while_joint",
+    "snapshot_installed",
+    "restart_with_snapshot",
+];
 
 /// The named models. The first is the default.
 pub const NAMED: &[Named] = &[
@@ -150,7 +196,7 @@ pub const NAMED: &[Named] = &[
             "restart_with_vote",
         ],
     },
-    // The other models have no pre-votes, so any server may start an election at any time.
+    // Most models have no pre-votes, so any server may start an election at any time.
     // Pre-votes only rule out some of these elections, so the same properties hold. They add
     // one kind of step, which this model must reach: a server enters a term because a pre-vote
     // names it. Pre-vote requests can arrive in any term and multiply the states, so this model has
@@ -466,7 +512,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "deep",
-        purpose: "the largest model: two elections, two commands, two duplicates and a crash, in minutes",
+        purpose: "two elections, two commands, two duplicates and a crash, in minutes",
         bounds: Bounds {
             max_term: 2,
             max_log: 4,
@@ -490,5 +536,131 @@ pub const NAMED: &[Named] = &[
             "write_done",
             "write_unknown",
         ],
+    },
+    Named {
+        name: "shipped-small",
+        purpose: "the parameters of real servers and every feature at once, on two servers, in seconds",
+        bounds: Bounds { servers: 2, voters: 1, max_log: 3, elections: 2, ..SHIPPED },
+        required: EVERY_FEATURE,
+    },
+    Named {
+        name: "shipped-medium",
+        purpose: "the parameters of real servers and every feature at once, on three servers",
+        bounds: SHIPPED,
+        required: EVERY_FEATURE,
+    },
+    Named {
+        name: "pre-vote-4",
+        purpose: "four servers with pre-votes, where a leader and its successor are not a majority",
+        bounds: Bounds { servers: 4, max_term: 1, max_log: 1, pre_vote: true, ..REAL },
+        required: &["pre_votes_won", "pre_vote_refused_for_leader", "follower_learned_commit"],
+    },
+    Named {
+        name: "transfer-reads",
+        purpose: "a deposed leader hands over while a read waits",
+        bounds: Bounds { elections: 2, reads: 1, transfers: 1, ..REAL },
+        required: &[
+            "two_leaders_at_once",
+            "read_served",
+            "read_at_old_leader",
+            "leader_handed_over",
+        ],
+    },
+    Named {
+        name: "snapshot-terms",
+        purpose: "the snapshot of a later leader replaces the conflicting log of a follower",
+        bounds: Bounds { elections: 2, crashes: 1, commands: 1, heartbeats: ANY, ..REAL },
+        required: &[
+            "leader_after_leader",
+            "snapshot_installed",
+            "snapshot_replaced_conflict",
+            "snapshot_replaced_longer_log",
+            "restart_with_snapshot",
+        ],
+    },
+    Named {
+        name: "joint-reads",
+        purpose: "a deposed leader reads in a joint configuration, with any new voters",
+        bounds: Bounds {
+            elections: 2,
+            reads: 1,
+            changes: 1,
+            requested_changes: Changes::Joint,
+            ..COVERED
+        },
+        required: &[
+            "two_leaders_at_once",
+            "read_at_old_leader",
+            "change_rolled_back",
+            "read_served_while_joint",
+        ],
+    },
+    Named {
+        name: "learners",
+        purpose: "a learner is added, and then becomes a voter or replaces one",
+        bounds: Bounds {
+            voters: 2,
+            max_log: 3,
+            elections: 2,
+            changes: 2,
+            requested_changes: Changes::Operators,
+            ..REAL
+        },
+        required: &[
+            "leader_after_leader",
+            "learner_acknowledged",
+            "learner_promoted",
+            "elected_while_joint",
+            "server_replaced",
+            "snapshot_installed",
+        ],
+    },
+    // Only with three voters can the others elect a leader behind the back of the old one.
+    Named {
+        name: "learner-reads",
+        purpose: "a deposed leader that still reaches a learner answers no read",
+        bounds: Bounds {
+            servers: 4,
+            voters: 3,
+            elections: 2,
+            reads: 1,
+            changes: 1,
+            requested_changes: Changes::Operators,
+            snapshots: Snapshots::Never,
+            ..COVERED
+        },
+        required: &[
+            "two_leaders_at_once",
+            "read_at_old_leader",
+            "learner_acknowledged",
+            "read_served_while_joint",
+        ],
+    },
+    Named {
+        name: "changes-4",
+        purpose: "two membership changes over three terms and four servers",
+        bounds: Bounds {
+            servers: 4,
+            voters: 2,
+            max_term: 3,
+            max_log: 3,
+            elections: 3,
+            changes: 2,
+            snapshots: Snapshots::Never,
+            ..COVERED
+        },
+        required: &[
+            "leader_after_leader",
+            "two_leaders_at_once",
+            "change_rolled_back",
+            "leader_removed_itself",
+            "new_voter_decided",
+        ],
+    },
+    Named {
+        name: "shipped",
+        purpose: "the parameters of real servers and every feature at once, with writes that a crash can lose",
+        bounds: Bounds { sync: SyncGranularity::WholeQueue, ..SHIPPED },
+        required: EVERY_FEATURE,
     },
 ];

@@ -4,8 +4,8 @@
 use quorate_cluster::Action;
 use quorate_models::fast::{FastModel, Reductions};
 use quorate_models::{
-    Bounds, Counterexample, Counts, Limits, Mode, NAMED, Named, Options, PlainModel, Report,
-    Search, SearchStatus, StopReason, Stopper, Verdict, check, find,
+    Bounds, Counterexample, Counts, Limits, Mode, Named, Options, PlainModel, Report, Search,
+    SearchStatus, StopReason, Stopper, Verdict, check, find,
 };
 use quorate_specification::{Scenario, replay};
 use stateright::{Checker, HasDiscoveries, Model};
@@ -209,11 +209,6 @@ fn validating_run_finds_the_same_states() {
         assert!(matches!(report.verdict, Verdict::Exhausted), "{:?}", report.verdict);
         assert!(report.validated > 0);
     }
-}
-
-#[test]
-fn every_named_model_has_a_recorded_count() {
-    assert!(NAMED.iter().all(|model| model.recorded(model.bounds.mode(Mode::Fast)).is_some()));
 }
 
 #[test]

@@ -26,6 +26,21 @@ pub(crate) enum Engine {
     Dfs,
     Bfs,
     Disk,
+    Covering,
+}
+
+impl Engine {
+    const ALL: [Engine; 4] = [Engine::Dfs, Engine::Bfs, Engine::Disk, Engine::Covering];
+
+    /// Returns the value of `--search`.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Engine::Dfs => "dfs",
+            Engine::Bfs => "bfs",
+            Engine::Disk => "disk",
+            Engine::Covering => "covering",
+        }
+    }
 }
 
 /// Explore every interleaving of a small cluster
@@ -52,9 +67,10 @@ pub(crate) struct CheckArguments {
     /// Threads per process [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads)]
     threads: Option<usize>,
-    /// Depth-first, breadth-first, or breadth-first search on disk [default: dfs, then disk if
-    /// memory runs out]
-    #[arg(long, value_parser = one_of([("dfs", Engine::Dfs), ("bfs", Engine::Bfs), ("disk", Engine::Disk)]))]
+    /// Depth-first, breadth-first, breadth-first on disk, or only the states that no other state
+    /// covers [default: covering if `quorate list` marks the model; else dfs, then disk if memory
+    /// runs out]
+    #[arg(long, value_parser = one_of(Engine::ALL.map(|engine| (engine.name(), engine))))]
     pub(crate) search: Option<Engine>,
     /// Stop after this time, such as 90s, 5m or 2h
     #[arg(long, value_name = "TIME", value_parser = values::time_limit)]
@@ -130,9 +146,24 @@ impl CheckArguments {
         self.bounds(model).mode(if self.plain { Mode::Plain } else { Mode::Fast })
     }
 
+    /// Returns whether the search is the covering one.
+    pub(crate) fn covers(&self, model: &Named) -> bool {
+        self.search.map_or_else(|| model.covers_by_default(), |engine| engine == Engine::Covering)
+    }
+
     /// Returns the recorded state count, which is valid only for the model's own bounds.
     pub(crate) fn recorded(&self, model: &Named) -> Option<u64> {
-        model.recorded(self.mode(model)).filter(|_| self.bounds(model) == model.bounds)
+        let recorded = match self.covers(model) {
+            true => model.recorded_covering(),
+            false => model.recorded(self.mode(model)),
+        };
+        recorded.filter(|_| self.bounds(model) == model.bounds)
+    }
+
+    /// Returns the recorded number of sets of servers, which every search in fast mode must find.
+    pub(crate) fn recorded_sets(&self, model: &Named) -> Option<u64> {
+        let is_valid = self.mode(model) == Mode::Fast && self.bounds(model) == model.bounds;
+        model.recorded_sets().filter(|_| is_valid)
     }
 
     /// Returns the required goals. If bounds are overridden, they may be unreachable.
@@ -203,7 +234,7 @@ impl CheckArguments {
     }
 
     /// Rejects conflicts between the engine and process options.
-    fn validate_engine(&self, line: &CommandLine) -> Result<(), Failure> {
+    fn validate_engine(&self, model: &Named, line: &CommandLine) -> Result<(), Failure> {
         let on_disk = line.with("--search", "disk");
         if self.hosts.is_some() && self.processes.is_some() {
             let expected = "either --processes or --hosts";
@@ -216,8 +247,19 @@ impl CheckArguments {
             let local = line.without("--process").with("--processes", "2");
             return refuse("--process", "--hosts too", &local);
         }
-        if self.is_on_disk() && self.search.is_some_and(|engine| engine != Engine::Disk) {
+        let is_distributed = self.processes.is_some() || self.hosts.is_some();
+        let is_in_memory = matches!(self.search, Some(Engine::Dfs | Engine::Bfs));
+        if is_distributed && (is_in_memory || self.covers(model)) {
             return refuse("--search", "disk with several processes", &on_disk);
+        }
+        if self.checkpoint.is_some() && self.covers(model) {
+            let subject = "--checkpoint: the covering search saves none";
+            let resumable = if self.checkpoint.as_deref().is_some_and(has_checkpoint) {
+                on_disk
+            } else {
+                line.with("--search", "dfs")
+            };
+            return refuse(subject, "a depth-first or on-disk search", &resumable);
         }
         if self.checkpoint.is_some() && self.search == Some(Engine::Bfs) {
             return refuse("--checkpoint", "a depth-first or on-disk search", &on_disk);
@@ -242,7 +284,7 @@ impl CheckArguments {
             };
         };
         self.validate_property(model, line)?;
-        self.validate_engine(line)?;
+        self.validate_engine(model, line)?;
         let bounds = self.changes.apply(model.bounds);
         let is_given = |flag| self.changes.0.iter().any(|(bound, _)| bound.flag == flag);
         if self.formulas && !self.bounds(model).refinement {

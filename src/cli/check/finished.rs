@@ -1,12 +1,22 @@
 //! A finished check, with the facts that its text and JSON reports share.
 
-use crate::cli::check::arguments::CheckArguments;
+use crate::cli::check::arguments::{CheckArguments, Engine};
 use crate::cli::command_line::CommandLine;
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
-use quorate_models::{Bounds, Coverage, FINGERPRINT_BITS, Named, Report};
+use quorate_models::{
+    Bounds, Coverage, CoveringCounts, CoveringPhase, FINGERPRINT_BITS, Mode, Named, Report, Verdict,
+};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::GOALS;
 use std::path::PathBuf;
+
+/// What a covering search reports in addition.
+#[derive(Clone, Copy)]
+pub(crate) struct Covered {
+    pub(crate) counts: CoveringCounts,
+    /// The phase that gave the verdict.
+    pub(crate) phase: CoveringPhase,
+}
 
 /// A finished check.
 pub(crate) struct Finished<'a> {
@@ -14,6 +24,7 @@ pub(crate) struct Finished<'a> {
     pub(crate) line: &'a CommandLine,
     pub(crate) model: &'static Named,
     pub(crate) report: Report,
+    pub(crate) covered: Option<Covered>,
     /// Statistics on the proof formulas, if they were evaluated.
     pub(crate) evaluated: Option<Evaluated>,
     /// The merged coverage of the file to which this run was added.
@@ -26,6 +37,44 @@ pub(crate) struct Finished<'a> {
 impl Finished<'_> {
     pub(crate) fn bounds(&self) -> Bounds {
         self.arguments.bounds(self.model)
+    }
+
+    /// Returns the search that ran.
+    pub(crate) fn engine(&self) -> Engine {
+        match self.arguments.search {
+            _ if self.covered.is_some() => Engine::Covering,
+            _ if self.report.on_disk.is_some() => Engine::Disk,
+            Some(Engine::Bfs) => Engine::Bfs,
+            _ => Engine::Dfs,
+        }
+    }
+
+    /// Returns the counts of a covering search, unless it ended in its breadth-first beginning.
+    /// The report then counts ordinary states.
+    pub(crate) fn covering_counts(&self) -> Option<CoveringCounts> {
+        let covered = self.covered.filter(|covered| covered.phase != CoveringPhase::Shallow);
+        covered.map(|covered| covered.counts)
+    }
+
+    /// Returns the number of sets of servers, if this process has counted all that the search
+    /// reached, up to the names of servers.
+    pub(crate) fn server_sets(&self) -> Option<u64> {
+        let is_fast = self.arguments.mode(self.model) == Mode::Fast;
+        let is_whole = self.processes == 1 && self.report.restored == 0;
+        let covered = self.covering_counts().map(|counts| counts.server_sets);
+        covered.or(self.report.recoveries).filter(|_| is_fast && is_whole)
+    }
+
+    /// Fails a complete search that has not found the recorded sets of servers. All searches share
+    /// that record, so it compares them on models of any size.
+    pub(crate) fn compare_sets(&mut self) {
+        if matches!(self.report.verdict, Verdict::Exhausted)
+            && !self.arguments.update_counts
+            && let Some(recorded) = self.arguments.recorded_sets(self.model)
+            && self.server_sets().is_some_and(|sets| sets != recorded)
+        {
+            self.report.verdict = Verdict::CountChanged(recorded);
+        }
     }
 
     /// Returns the kinds of actions that the bounds allow.

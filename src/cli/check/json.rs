@@ -25,15 +25,24 @@ impl Finished<'_> {
             BOUNDS.iter().map(|bound| (bound.flag.to_owned(), json!(bound.show(&self.bounds()))));
         let fired = |kind| json!(report.fired[kind as usize]);
         let actions = self.possible_actions().map(|kind| (kind.name().to_owned(), fired(kind)));
+        let covering = self.covering_counts().map(|counts| {
+            json!({ "cores": counts.cores, "greatest": counts.greatest, "explored": counts.explored })
+        });
+        let recorded = arguments.recorded(model).map(|distinct| {
+            json!({ "distinct": distinct, "server_sets": arguments.recorded_sets(model) })
+        });
         json!({
             "model": model.name,
             "bounds": bounds.collect::<Map<String, Value>>(),
             "property": arguments.property,
             "mode": arguments.mode(model).name(),
+            "search": self.engine().name(),
             "verdict": verdict,
             "distinct": report.counts.distinct,
             "generated": report.counts.generated,
-            "recorded": arguments.recorded(model).map(|distinct| json!({ "distinct": distinct })),
+            "covering": covering,
+            "server_sets": self.server_sets(),
+            "recorded": recorded,
             "depth": report.depth,
             "seconds": report.elapsed.as_secs_f64(),
             "memory_bytes": report.memory,

@@ -3,6 +3,7 @@
 pub(crate) mod arguments;
 mod checkpoint;
 mod counts;
+mod covering;
 mod finished;
 mod json;
 mod on_disk;
@@ -21,7 +22,7 @@ use crate::cli::values::Format;
 use crate::cli::{coverage, explore, formulas, inductive, interrupt};
 use arguments::{CheckArguments, Engine};
 use checkpoint::Subject;
-use finished::Finished;
+use finished::{Covered, Finished};
 use progress::ProgressPrinter;
 use quorate_models::fast::Reductions;
 use quorate_models::on_disk::{ErrorKind, Workers};
@@ -45,6 +46,9 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     request_huge_pages();
     let formulas = arguments.formulas.then(formulas::prepared);
     let check = Check { arguments, line, model, begun, formulas };
+    if arguments.covers(model) {
+        return check.covering();
+    }
     if !arguments.is_on_disk() {
         return check.in_memory();
     }
@@ -73,7 +77,7 @@ impl Check<'_> {
         {
             return Ok(Exit::Violated);
         }
-        let mut printer = self.announce();
+        let mut printer = self.announce().with_hint(self.hint(&options));
         let report =
             check(&arguments.bounds(model), &options, &mut move |progress| printer.show(progress));
         if let Verdict::Incomplete(StopReason::Memory(limit)) = report.verdict
@@ -86,7 +90,7 @@ impl Check<'_> {
             options.checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
             return Err(on_disk::start_again(line, limit, begun));
         }
-        self.finish(report, arguments.checkpoint.clone(), 1)
+        self.finish(report, None, arguments.checkpoint.clone(), 1)
     }
 
     /// Searches on disk. Adds the processes that it starts to `children`.
@@ -104,7 +108,7 @@ impl Check<'_> {
         if is_child {
             (options.limits.time, options.limits.states) = (None, None);
         }
-        let mut printer = (!is_child).then(|| self.announce());
+        let mut printer = (!is_child).then(|| self.announce().with_hint(self.hint(&options)));
         let result = check_on_disk(&arguments.bounds(model), &options, &storage, workers, &mut {
             move |progress| printer.iter_mut().for_each(|printer| printer.show(progress))
         });
@@ -114,7 +118,7 @@ impl Check<'_> {
         }
         let report = match result {
             Ok(report) if process == 0 => {
-                return self.finish(report, Some(storage.folder), processes);
+                return self.finish(report, None, Some(storage.folder), processes);
             }
             Ok(report) => report,
             Err(error) if is_child && (error.kind, error.process) != (ErrorKind::Lost, Some(0)) => {
@@ -185,6 +189,7 @@ impl Check<'_> {
     fn finish(
         &self,
         mut report: Report,
+        covered: Option<Covered>,
         folder: Option<PathBuf>,
         processes: usize,
     ) -> Result<Exit, Failure> {
@@ -200,8 +205,18 @@ impl Check<'_> {
             Err(failure) => (None, Some(failure)),
         };
         let evaluated = self.formulas.as_ref().map(|formulas| formulas.evaluated());
-        let finished =
-            Finished { arguments, line, model, report, evaluated, merged, folder, processes };
+        let mut finished = Finished {
+            arguments,
+            line,
+            model,
+            report,
+            covered,
+            evaluated,
+            merged,
+            folder,
+            processes,
+        };
+        finished.compare_sets();
         match arguments.format {
             Format::Human => print(&finished.text())?,
             Format::Json => print(&format!("{:#}\n", finished.json()))?,
@@ -209,9 +224,7 @@ impl Check<'_> {
         let report = &finished.report;
         if arguments.update_counts {
             match report.verdict {
-                Verdict::Exhausted => {
-                    counts::record(model.name, arguments.mode(model), report.counts.distinct)?
-                }
+                Verdict::Exhausted => counts::record(&finished)?,
                 _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
             }
         }

@@ -1,4 +1,4 @@
-//! Renders the report of a check as text: an eight-line summary, or a counterexample.
+//! Renders the report of a check as text: a short summary, or a counterexample.
 
 use crate::cli::check::arguments::{Engine, QUORUM_WITHOUT_LEADER};
 use crate::cli::check::finished::Finished;
@@ -63,6 +63,7 @@ impl Finished<'_> {
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&line("states", &self.states()));
+        out.push_str(&self.meaning());
         out.push_str(&line("actions", &self.actions()));
         out.push_str(&line("goals", &self.goals()));
         out.push_str(&self.took());
@@ -85,7 +86,11 @@ impl Finished<'_> {
                     Some(property) => format!("{property} holds"),
                     None => "every property holds".to_owned(),
                 };
-                (format!("EXHAUSTED: {holds} in all {states} states"), Colour::Green)
+                let states = match self.covered {
+                    Some(_) => format!("{states} states that cover all others"),
+                    None => format!("all {states} states"),
+                };
+                (format!("EXHAUSTED: {holds} in {states}"), Colour::Green)
             }
             Verdict::Vacuous => {
                 let missing = self.report.missing.join(", ");
@@ -93,9 +98,16 @@ impl Finished<'_> {
                 (text, Colour::Red)
             }
             Verdict::CountChanged(recorded) => {
+                let is_of_sets = self.arguments.recorded_sets(self.model) == Some(*recorded);
+                let (what, found) = match self.server_sets() {
+                    Some(sets) if is_of_sets && sets != *recorded => {
+                        ("sets of servers", grouped(sets))
+                    }
+                    _ => ("states", states),
+                };
                 let recorded = grouped(*recorded);
                 let text = format!(
-                    "COUNT CHANGED: no violation, but {recorded} states are recorded, not {states}"
+                    "COUNT CHANGED: no violation, but {recorded} {what} are recorded, not {found}"
                 );
                 (text, Colour::Red)
             }
@@ -130,7 +142,33 @@ impl Finished<'_> {
             _ => "",
         };
         let (distinct, generated) = (grouped(distinct), grouped(generated));
-        format!("{distinct} distinct{recorded}; {generated} generated; depth {}", self.report.depth)
+        if let Some(counts) = self.covering_counts() {
+            let (cores, sets) = (grouped(counts.cores), grouped(counts.server_sets));
+            return format!("{distinct} greatest{recorded}; {cores} cores; {sets} sets of servers");
+        }
+        let counts = format!("{distinct} distinct{recorded}; {generated} generated");
+        match self.covered {
+            Some(_) => counts,
+            None => format!("{counts}; depth {}", self.report.depth),
+        }
+    }
+
+    /// Explains the numbers of a covering search.
+    fn meaning(&self) -> String {
+        let text = "a core is the servers with their history; a state covers those with the same \
+                    core, fewer messages and smaller budgets; no other state covers a greatest one";
+        self.covering_counts().map_or_else(String::new, |_| line("covering", text))
+    }
+
+    /// Names the search that ran.
+    fn search(&self) -> &'static str {
+        match self.engine() {
+            Engine::Dfs => "depth first",
+            Engine::Bfs => "breadth first",
+            Engine::Disk => "breadth first on disk",
+            Engine::Covering if self.covering_counts().is_some() => "covering search",
+            Engine::Covering => "breadth first, before the covering search",
+        }
     }
 
     fn actions(&self) -> String {
@@ -158,7 +196,7 @@ impl Finished<'_> {
         let memory =
             self.report.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
         let (elapsed, rate) = (seconds(self.report.elapsed), grouped(rate as u64));
-        line("took", &format!("{elapsed}, {rate} states a second{memory}"))
+        line("took", &format!("{elapsed}, {rate} states a second{memory}; {}", self.search()))
     }
 
     /// Returns the additional lines requested by options.
@@ -218,11 +256,7 @@ impl Finished<'_> {
             (Mode::Plain, Some(why)) => format!("plain mode, because {why}"),
             (mode, _) => format!("{} mode", mode.name()),
         };
-        let order = match self.arguments.search {
-            _ if report.on_disk.is_some() => "breadth first on disk",
-            Some(Engine::Bfs) => "breadth first",
-            _ => "depth first",
-        };
+        let order = self.search();
         let threads = count(self.arguments.threads() * self.processes, "thread");
         out.push_str(&line("search", &format!("{order}, {threads}, {mode}")));
         let fired = |kind| {
@@ -326,8 +360,8 @@ impl Finished<'_> {
         let on_disk = self.line.without("--checkpoint").with("--search", "disk");
         match (self.report.on_disk, &self.folder) {
             (Some(_), _) => vec![more.to_string()],
-            (None, Some(_)) => vec![more.to_string(), on_disk.to_string()],
-            (None, None) => vec![on_disk.to_string()],
+            (None, None) if self.covered.is_none() => vec![on_disk.to_string()],
+            (None, _) => vec![more.to_string(), on_disk.to_string()],
         }
     }
 }

@@ -1,17 +1,19 @@
 //! `cargo xtask models`: checks the named models and writes `models/README.md`.
 //!
-//! A depth-first search with two threads measures time and memory. For models that are small
-//! enough, a breadth-first search with one thread finds the depth, which is the greatest distance
-//! of a state from the initial state. Both searches must find the recorded number of states.
+//! A depth-first and a covering search with two threads measure CPU time and memory, each if the
+//! model has a recorded count for it. For models that are small enough, a breadth-first search with
+//! one thread finds the depth, which is the greatest distance of a state from the initial state.
+//! All searches must find their recorded counts.
 
 use crate::checker::{COUNT_CHANGED, Checked, Checker};
-use crate::readme::{Cost, costs, introduction, recorded, render, row};
+use crate::readme::{Cost, Usage, costs, introduction, recorded, render, row};
 use crate::summary::prints_rows;
 use quorate_models::{NAMED, Named};
 use std::path::PathBuf;
 
 const NAME: &str = "models/README.md";
 const DEPTH_FIRST: [&str; 4] = ["--search", "dfs", "--threads", "2"];
+const COVERING: [&str; 4] = ["--search", "covering", "--threads", "2"];
 const BREADTH_FIRST: [&str; 4] = ["--search", "bfs", "--threads", "1"];
 /// The maximum number of distinct states for a breadth-first search.
 const MAX_STATES_FOR_DEPTH: u64 = 5_000_000;
@@ -75,7 +77,7 @@ fn write(wanted: &[String]) -> Result<bool, String> {
 fn how_to_record(name: &str) -> String {
     format!(
         "{name}: all named models hold; after you have explained the change, run: \
-         quorate check {name} --update-counts"
+         quorate check {name} --update-counts, with --search dfs and with --search covering"
     )
 }
 
@@ -85,20 +87,28 @@ fn readme() -> PathBuf {
 
 fn measure(checker: &Checker, named: &Named) -> Result<Cost, String> {
     let name = named.name;
-    let distinct = recorded(named)
-        .ok_or_else(|| format!("no recorded count; run: quorate check {name} --update-counts"))?;
+    if named.recorded_by_default().is_none() {
+        return Err(format!("no recorded count; run: quorate check {name} --update-counts"));
+    }
     let check = |search: &[&str]| {
         let arguments: Vec<String> =
             [&[name][..], search].concat().into_iter().map(String::from).collect();
         checker.check(&arguments).and_then(Checked::complete)
     };
-    let timed = check(&DEPTH_FIRST)?;
-    let depth = match distinct {
-        ..=MAX_STATES_FOR_DEPTH => Some(check(&BREADTH_FIRST)?.depth),
+    let usage = |search: &[&str]| -> Result<Usage, String> {
+        let Checked { cpu_seconds, peak_memory, .. } = check(search)?;
+        let (cpu_seconds, bytes) = cpu_seconds
+            .zip(peak_memory)
+            .ok_or("the system does not report the CPU time and memory of a process")?;
+        Ok(Usage { cpu_seconds, bytes })
+    };
+    let all = recorded(named).map(|_| usage(&DEPTH_FIRST)).transpose()?;
+    let covering = named.recorded_covering().map(|_| usage(&COVERING)).transpose()?;
+    let depth = match recorded(named) {
+        Some(..=MAX_STATES_FOR_DEPTH) => Some(check(&BREADTH_FIRST)?.depth),
         _ => None,
     };
-    let memory = timed.peak_memory.ok_or("the system does not report the memory of a process")?;
-    Ok(Cost::new(depth, timed.seconds, memory))
+    Ok(Cost::new(depth, all, covering))
 }
 
 #[cfg(test)]

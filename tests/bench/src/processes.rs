@@ -1,7 +1,8 @@
 //! `cargo xtask bench-processes`: the check on disk and in several processes.
 //!
 //! Without names, it compares two processes with one. With names of models, or `all`, it checks
-//! that each has its recorded number of states with 1, 2 and 4 processes.
+//! that each has its recorded number of states with 1, 2 and 4 processes. `all` leaves out the
+//! models of the covering search, which runs in one process.
 
 use crate::checker::{Checked, Checker};
 use crate::figure::{Figure, Goal, HEADER};
@@ -13,7 +14,10 @@ const ROUNDS: usize = 3;
 /// Runs the benchmark, and returns the exit code.
 pub(crate) fn run(names: &[String]) -> u8 {
     let names: Vec<&str> = match names {
-        [all] if all == "all" => NAMED.iter().map(|model| model.name).collect(),
+        [all] if all == "all" => {
+            let models = NAMED.iter().filter(|model| !model.covers_by_default());
+            models.map(|model| model.name).collect()
+        }
         _ => names.iter().map(String::as_str).collect(),
     };
     if let Some(unknown) = names.iter().find(|name| find(name).is_none()) {

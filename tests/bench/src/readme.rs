@@ -12,50 +12,61 @@ use std::fmt::Write;
 /// The line between the introduction and the generated text.
 pub(crate) const MARKER: &str =
     "<!-- `cargo xtask models` generates the rest from models/checker/named/list.rs. -->";
-const NOT_MEASURED: &str = "not measured";
-/// The depth of models that are too large for a breadth-first search.
-const NO_DEPTH: &str = "-";
+/// The cell of a number that is not recorded or not measured.
+const NONE: &str = "-";
 /// Shorter times are too inaccurate.
 const MIN_SECONDS: f64 = 0.1;
 /// The memory of a process without states.
 const MIN_MEBIBYTES: f64 = 64.0;
 
-/// The cost of a model as text.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Cost {
-    depth: String,
-    time: String,
-    memory: String,
+/// The CPU time and the peak memory of one search.
+#[derive(Clone, Copy)]
+pub(crate) struct Usage {
+    pub(crate) cpu_seconds: f64,
+    pub(crate) bytes: u64,
 }
+
+/// The measured cells of a row: the depth, and the CPU time and memory of the depth-first and of
+/// the covering search.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Cost([String; 5]);
+
+/// The units of these cells.
+const UNITS: [&str; 5] = ["", " s", " MiB", " s", " MiB"];
 
 /// The costs of models by name.
 pub(crate) type Costs = BTreeMap<String, Cost>;
 
 impl Cost {
     /// Formats a measured cost.
-    pub(crate) fn new(depth: Option<u64>, seconds: f64, bytes: u64) -> Cost {
+    pub(crate) fn new(depth: Option<u64>, all: Option<Usage>, covering: Option<Usage>) -> Cost {
         let at_least = |value: f64, least: f64| {
             if value < least { format!("< {least}") } else { two_digits(value) }
         };
-        let mebibytes = bytes as f64 / 1_048_576.0;
-        Cost {
-            depth: depth.map_or_else(|| NO_DEPTH.to_owned(), grouped),
-            time: format!("{} s", at_least(seconds, MIN_SECONDS)),
-            memory: format!("{} MiB", at_least(mebibytes, MIN_MEBIBYTES)),
-        }
+        let time = |usage: Usage| format!("{} s", at_least(usage.cpu_seconds, MIN_SECONDS));
+        let memory = |usage: Usage| {
+            format!("{} MiB", at_least(usage.bytes as f64 / 1_048_576.0, MIN_MEBIBYTES))
+        };
+        let cells = [
+            depth.map(grouped),
+            all.map(time),
+            all.map(memory),
+            covering.map(time),
+            covering.map(memory),
+        ];
+        Cost(cells.map(|cell| cell.unwrap_or_else(|| NONE.to_owned())))
     }
 
     /// Parses the cells of a row.
-    fn parse(depth: &str, time: &str, memory: &str) -> Option<Cost> {
+    fn parse(cells: [&str; 5]) -> Option<Cost> {
         let is_number = |text: &str| {
             let digits = text.trim_start_matches("< ").replace(',', "");
             digits.parse::<f64>().is_ok_and(f64::is_finite)
         };
-        let is_depth = depth == NO_DEPTH || is_number(depth);
-        let is_time = time.strip_suffix(" s").is_some_and(is_number);
-        let is_memory = memory.strip_suffix(" MiB").is_some_and(is_number);
-        let cost = || Cost { depth: depth.into(), time: time.into(), memory: memory.into() };
-        (is_depth && is_time && is_memory).then(cost)
+        let is_valid = |(cell, unit): (&str, &str)| {
+            cell == NONE || cell.strip_suffix(unit).is_some_and(is_number)
+        };
+        cells.into_iter().zip(UNITS).all(is_valid).then(|| Cost(cells.map(String::from)))
     }
 }
 
@@ -66,17 +77,19 @@ pub(crate) fn introduction(text: &str) -> Result<&str, String> {
     Ok(&text[..end.ok_or_else(missing)?])
 }
 
-/// Returns the costs in a text, except those of models with another number of states.
+/// Returns the costs in a text, except those of models with other counts.
 pub(crate) fn costs(text: &str) -> Costs {
     text.lines().filter_map(cost_in).collect()
 }
 
 fn cost_in(line: &str) -> Option<(String, Cost)> {
     let cells: Vec<&str> = line.split('|').map(str::trim).collect();
-    let ["", name, distinct, depth, time, memory, ""] = cells[..] else { return None };
+    let ["", name, distinct, greatest, sets, ref measured @ .., ""] = cells[..] else {
+        return None;
+    };
     let named = NAMED.iter().find(|named| link(named.name) == name)?;
-    let is_current = distinct == grouped(recorded(named)?);
-    let cost = Cost::parse(depth, time, memory).filter(|_| is_current)?;
+    let is_current = counts(named) == [distinct, greatest, sets];
+    let cost = Cost::parse(measured.try_into().ok()?).filter(|_| is_current)?;
     Some((named.name.to_owned(), cost))
 }
 
@@ -86,8 +99,11 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
         "{introduction}\n\n## States and costs\n\n\
          `cargo xtask reproduce models` repeats this table.\n\n"
     );
-    out.push_str("| model | distinct states | depth | time ± 50 % | memory ± 20 % |\n");
-    out.push_str("|---|---|---|---|---|\n");
+    out.push_str(
+        "| model | distinct states | greatest states | sets of servers | depth | depth first, CPU ± 50 % \
+         | depth first, memory ± 20 % | covering, CPU ± 50 % | covering, memory ± 20 % |\n\
+         |---|---|---|---|---|---|---|---|---|\n",
+    );
     for named in NAMED {
         out.push_str(&row(named, costs.get(named.name)));
     }
@@ -105,11 +121,14 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
 
 /// Returns the row of a model in the table.
 pub(crate) fn row(named: &Named, cost: Option<&Cost>) -> String {
-    let distinct = recorded(named).map_or_else(|| "not recorded".to_owned(), grouped);
-    let [depth, time, memory] =
-        cost.map_or([NOT_MEASURED; 3], |cost| [&*cost.depth, &*cost.time, &*cost.memory]);
-    let link = link(named.name);
-    format!("| {link} | {distinct} | {depth} | {time} | {memory} |\n")
+    let measured = cost.cloned().unwrap_or_else(|| Cost::new(None, None, None)).0;
+    format!("| {} | {} | {} |\n", link(named.name), counts(named).join(" | "), measured.join(" | "))
+}
+
+/// Returns the cells with the recorded counts of a model.
+fn counts(named: &Named) -> [String; 3] {
+    let counts = [recorded(named), named.recorded_covering(), named.recorded_sets()];
+    counts.map(|count| count.map_or_else(|| NONE.to_owned(), grouped))
 }
 
 /// Returns the section about a model.
@@ -121,6 +140,7 @@ fn section(named: &Named) -> String {
     let mode = bounds.mode(Mode::Fast);
     let modes = match (bounds.why_plain(), mode, named.recorded(Mode::Plain), recorded(named)) {
         (Some(why), ..) => format!("only plain, because {why}."),
+        _ if named.covers_by_default() => "fast, with the covering search.".to_owned(),
         (None, Mode::Fast, Some(plain), Some(fast)) => format!(
             "fast. Plain mode has {} distinct states, {} times as many.",
             grouped(plain),
@@ -147,8 +167,7 @@ pub(crate) fn recorded(named: &Named) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Cost, Costs, MARKER, costs, introduction, render, row};
-    use crate::numbers::grouped;
+    use super::{Cost, Costs, MARKER, Usage, costs, introduction, render, row};
     use quorate_models::{Bounds, NAMED, Named};
 
     const COMMAND: &str = "cargo xtask models";
@@ -159,26 +178,23 @@ mod tests {
     fn the_readme_is_up_to_date() {
         let text = std::fs::read_to_string(README).expect("models/README.md exists");
         let introduction = introduction(&text).expect("a marker after the introduction");
-        let measured = costs(&text);
-        let unmeasured = NAMED.iter().map(|named| named.name);
-        let unmeasured: Vec<&str> =
-            unmeasured.filter(|name| !measured.contains_key(*name)).collect();
-        let names = unmeasured.join(" ");
-        assert!(names.is_empty(), "models/README.md: not measured: {names}; run {COMMAND} {names}");
-        let now = render(introduction, &measured);
+        let now = render(introduction, &costs(&text));
+        if std::env::var_os("UPDATE").is_some_and(|value| value == "1") {
+            return std::fs::write(README, now).expect("models/README.md can be written");
+        }
         let (old, new): (Vec<&str>, Vec<&str>) = (text.lines().collect(), now.lines().collect());
         let differs = |line: &usize| old.get(*line) != new.get(*line);
         let difference = (0..old.len().max(new.len())).find(differs);
         if let Some(line) = difference {
             let [old, new] = [old, new].map(|lines| lines.get(line).copied().unwrap_or_default());
             let line = line + 1;
-            panic!("models/README.md:{line}: {old:?}\nexpected {new:?}; run {COMMAND} smoke");
+            panic!("models/README.md:{line}: {old:?}\nexpected {new:?}; run {COMMAND} NAME");
         }
     }
 
     fn all_measured() -> Costs {
-        let cost =
-            |named: &Named| (named.name.to_owned(), Cost::new(Some(1_234), 1.23, 4_567 << 20));
+        let usage = Some(Usage { cpu_seconds: 1.23, bytes: 4_567 << 20 });
+        let cost = |named: &Named| (named.name.to_owned(), Cost::new(Some(1_234), usage, usage));
         NAMED.iter().map(cost).collect()
     }
 
@@ -192,11 +208,12 @@ mod tests {
 
     #[test]
     fn outdated_and_invalid_costs_are_ignored() {
-        let cost = Cost::new(None, 1.0, 1 << 20);
+        let cost = Cost::new(None, Some(Usage { cpu_seconds: 1.0, bytes: 1 << 20 }), None);
         let row = row(&NAMED[0], Some(&cost));
         assert_eq!(costs(&row).len(), 1);
-        let distinct = grouped(super::recorded(&NAMED[0]).expect("recorded"));
-        assert!(costs(&row.replacen(&distinct, "1", 1)).is_empty());
+        for count in super::counts(&NAMED[0]) {
+            assert!(costs(&row.replacen(&count, "1", 1)).is_empty(), "{count}");
+        }
         for (from, to) in [("1.0 s", "soon"), ("< 64 MiB", "not measured"), ("| - |", "| deep |")] {
             assert!(row.contains(from) && costs(&row.replace(from, to)).is_empty(), "{row}");
         }
@@ -205,17 +222,13 @@ mod tests {
     #[test]
     fn models_without_counts_and_costs_have_a_row() {
         let new = Named { name: "new", bounds: Bounds::LEAST, ..NAMED[0] };
-        let expected =
-            "| [new](#new) | not recorded | not measured | not measured | not measured |\n";
-        assert_eq!(row(&new, None), expected);
-        assert!(super::section(&new).contains("No search in plain mode has ended."));
+        assert_eq!(row(&new, None), "| [new](#new) | - | - | - | - | - | - | - | - |\n");
+        assert!(super::section(&new).contains("with the covering search."));
     }
 
     #[test]
     fn small_costs_are_limits() {
-        assert_eq!(
-            Cost::new(Some(7), 0.02, 1 << 20),
-            Cost { depth: "7".into(), time: "< 0.1 s".into(), memory: "< 64 MiB".into() }
-        );
+        let small = Usage { cpu_seconds: 0.02, bytes: 1 << 20 };
+        assert_eq!(Cost::new(Some(7), None, Some(small)).0, ["7", "-", "-", "< 0.1 s", "< 64 MiB"]);
     }
 }

@@ -38,7 +38,8 @@ fn must_reach_all(bounds: Bounds) {
 
 #[test]
 fn shrunk_named_models_reach_all_states() {
-    for named in NAMED.iter().filter(|named| named.bounds.servers > 1) {
+    for named in NAMED.iter().filter(|named| named.bounds.servers > 1 && !named.covers_by_default())
+    {
         must_reach_all(Bounds { refinement: false, ..shrunk(named.bounds) });
     }
 }

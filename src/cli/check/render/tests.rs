@@ -33,16 +33,18 @@ fn described(line: &str, report: Report) -> Checked {
     let (arguments, line) = parse(line);
     let model = arguments.model().expect("a model of the protocol");
     let (arguments, line) = (&arguments, &line);
-    let finished = Finished {
+    let mut finished = Finished {
         arguments,
         line,
         model,
         report,
+        covered: None,
         evaluated: None,
         merged: None,
         folder: None,
         processes: 1,
     };
+    finished.compare_sets();
     let (text, json) = (finished.text(), finished.json());
     let next = text.lines().find_map(|line| line.strip_prefix("  next       "));
     let next = next.unwrap_or_default().to_owned();
@@ -67,6 +69,22 @@ fn changed_count_names_both_counts() {
     let verdict = "COUNT CHANGED: no violation, but 1,000 states are recorded, not 2,897";
     assert_eq!((found.verdict.as_str(), found.next.as_str()), (verdict, "quorate inductive"));
     assert_eq!(found.json["verdict"], "count changed");
+}
+
+#[test]
+fn other_sets_of_servers_fail_a_search_with_the_recorded_states() {
+    let right = checked("pair", &Options::default());
+    assert_eq!(right.json["verdict"], "exhausted");
+    let report = Report { recoveries: Some(655), ..right.report };
+    let found = described("pair", report.clone());
+    let verdict = "COUNT CHANGED: no violation, but 656 sets of servers are recorded, not 655";
+    assert_eq!(found.verdict, verdict);
+    // These searches do not count all sets, or count other ones.
+    let resumed = described("pair", Report { restored: 1, ..report.clone() });
+    assert_eq!(resumed.json["verdict"], "exhausted");
+    for line in ["pair --plain", "pair --crashes 0", "pair --update-counts"] {
+        assert_eq!(described(line, report.clone()).json["verdict"], "exhausted", "{line}");
+    }
 }
 
 #[test]

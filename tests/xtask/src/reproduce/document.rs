@@ -2,6 +2,7 @@
 //!
 //! A table belongs to a result if its section contains the command that repeats this result. The
 //! header of a column states the tolerance: `time ± 50 %`. Without a tolerance, a column is exact.
+//! With one, a dash stands for a number that is not published, and agrees with any measurement.
 
 /// The environment variable that makes a command print rows instead of changing documents.
 pub(super) const ROWS: &str = "QUORATE_ROWS";
@@ -97,7 +98,7 @@ fn agree(old: &str, new: &str, tolerance: Option<f64>) -> bool {
         let ((old, old_unit), (new, new_unit)) = (number(old)?, number(new)?);
         Some(old_unit == new_unit && (new - old).abs() <= tolerance? * old)
     };
-    old == new || is_close() == Some(true)
+    old == new || (old == "-" && tolerance.is_some()) || is_close() == Some(true)
 }
 
 /// Parses a number with its unit. Small numbers are published as a limit: `< 0.1 s`.
@@ -157,6 +158,13 @@ More:
         assert_eq!(differences, ["large, states: 4,001; published: 4,000"]);
         assert_eq!(large.differences("| `large` | 4,000 |").len(), 1);
         assert_eq!(rows()[0].differences("| [small](#small) | 3,125 | 0.12 s |"), [""; 0]);
+    }
+
+    #[test]
+    fn a_cost_that_is_not_published_agrees_with_any_measurement() {
+        let row = Row { text: "| x | - | - |".into(), ..rows().remove(0) };
+        assert_eq!(row.differences("| x | - | 3.0 s |"), [""; 0]);
+        assert_eq!(row.differences("| x | 7 | - |"), ["x, states: 7; published: -"]);
     }
 
     #[test]
