@@ -38,7 +38,7 @@ const OTHERS: &[Job] = &[
     Job { name: "inductive-4", cost: 100, work: Work::Inductive { servers: 4 } },
     Job { name: "simulation", cost: 3_000, work: Work::Simulation },
     #[cfg(feature = "servers")]
-    Job { name: "servers", cost: 10_000, work: Work::Servers(1..41) },
+    Job { name: "servers", cost: 15_000, work: Work::Servers(1..41) },
 ];
 
 impl Job {

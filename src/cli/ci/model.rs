@@ -1,16 +1,40 @@
-//! Checks a named model for `quorate ci`.
+//! Checks a named model for `quorate ci`, with the search that is faster for it.
 
 use crate::cli::ci::context::Context;
 use crate::cli::ci::outcome::{Kind, Outcome};
 use crate::cli::text::grouped;
 use quorate_models::{
-    Counterexample, Limits, Mode, Named, Options, Verdict, check, memory_available,
+    Counterexample, Limits, Mode, Named, Options, Progress, Report, Verdict, check, check_covering,
+    memory_available,
 };
 use quorate_specification::Violation;
 
-/// Estimates the CPU time of a check in milliseconds.
+/// The models without a recorded covering count for which that search is known to be faster.
+const FASTER_IF_COVERED: [&str; 1] = ["deep"];
+
+/// Returns whether the covering search is faster. It gains nothing in a small model, without
+/// messages, or when the abstract protocol distinguishes the states.
+fn is_covered(model: &Named) -> bool {
+    let is_large = model.recorded(Mode::Fast).is_some_and(|states| states > 100_000);
+    let gains = is_large && model.bounds.servers > 1 && !model.bounds.refinement;
+    model.covers_by_default()
+        || FASTER_IF_COVERED.contains(&model.name)
+        || (gains && model.recorded_covering().is_some())
+}
+
+/// Returns the recorded number of states of the faster search.
+fn recorded(model: &Named) -> Option<u64> {
+    match is_covered(model) {
+        true => model.recorded_covering(),
+        false => model.recorded(model.bounds.mode(Mode::Fast)),
+    }
+}
+
+/// Estimates the CPU time of a check in milliseconds. Each set of servers needs a test of recovery.
 pub(super) fn cost(model: &Named) -> u64 {
-    model.recorded(model.bounds.mode(Mode::Fast)).map_or(u64::MAX, |states| states / 500)
+    let states = recorded(model).or_else(|| model.recorded(Mode::Fast));
+    let sets = model.recorded_sets().unwrap_or(0);
+    states.map_or(u64::MAX, |states| states / 500 + sets / 25)
 }
 
 /// Checks a model.
@@ -22,17 +46,28 @@ pub(super) fn run(model: &'static Named, context: &Context) -> Outcome {
         begun: context.begun,
         stopper: context.stopper.clone(),
         required: model.required,
-        recorded: model.recorded(model.bounds.mode(Mode::Fast)),
+        recorded: recorded(model),
         ..Options::default()
     };
-    let report =
-        check(&model.bounds, &options, &mut |progress| context.watch(progress.counts.distinct));
-    let (states, command) = (report.counts.distinct, format!("quorate check {}", model.name));
+    let watch = |progress: &Progress| context.watch(progress.counts.distinct);
+    let command = format!("quorate check {}", model.name);
+    if !is_covered(model) {
+        return outcome(check(&model.bounds, &options, &mut { watch }), &command);
+    }
+    match check_covering(&model.bounds, &options, &mut |covering| watch(&covering.progress)) {
+        Ok(covering) => outcome(covering.report, &format!("{command} --search covering")),
+        Err(error) => Outcome::incomplete(0, error.to_string()),
+    }
+}
+
+/// Converts the report of a search that `command` repeats.
+fn outcome(report: Report, command: &str) -> Outcome {
+    let states = report.counts.distinct;
     match report.verdict {
         Verdict::Exhausted => Outcome::passed("EXHAUSTED", states),
         Verdict::Violated(found) => {
             let Counterexample { property, why, script, .. } = *found;
-            Outcome::of_script(&Violation { property, why }, states, &command, script)
+            Outcome::of_script(&Violation { property, why }, states, command, script)
         }
         Verdict::Vacuous => {
             let details = format!("the model never reached {}\n", report.missing.join(", "));
