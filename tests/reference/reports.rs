@@ -33,6 +33,7 @@ fn check_and_coverage() {
     let check = |options, code| report(&directory, &format!("check {options} --threads 1"), code);
     let mut samples = vec![
         check("pair", 0),
+        check("pair --search covering", 0),
         check("small --servers 1 --refinement yes --formulas --coverage coverage.json", 0),
         check("small --servers 1 --validate --search disk --checkpoint states", 0),
         check("small --servers 1 --wipes 1", 1),
@@ -105,7 +106,7 @@ fn audit_and_log_lines() {
 #[test]
 fn junit() {
     let directory = HARNESS.directory("junit");
-    output(&directory, "ci --budget 0.001s --threads 1 --junit report.xml", 2);
+    output(&directory, "ci --budget 1e-9s --threads 1 --junit report.xml", 1);
     let xml = fs::read_to_string(directory.join("report.xml")).expect("a report");
     let tags = xml.split('<').filter(|tag| tag.starts_with(|c: char| c.is_ascii_lowercase()));
     let actual = tags.flat_map(|tag| {

@@ -3,7 +3,7 @@
 use crate::fast::Reductions;
 use crate::{Limits, Stopper};
 use quorate_search::Checkpoint;
-use quorate_specification::recovery::RECOVERABILITY;
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{ExtraCheck, Goal};
 use std::sync::Arc;
 use std::thread;
@@ -52,9 +52,13 @@ pub struct Options {
     pub threads: usize,
     /// The only property to check, or [`END_TO_END`](quorate_specification::properties::END_TO_END)
     /// for a group of them. Failed assertions of servers are always reported.
+    ///
+    /// If the name is unknown, or the bounds or other options exclude the property, nothing is
+    /// searched. The verdict is [`Vacuous`](crate::Verdict::Vacuous), and
+    /// [`missing`](crate::Report::missing) has the name.
     pub property: Option<&'static str>,
-    /// Whether the cluster must recover from every set of servers. Only a search for every property
-    /// or for this one tests it.
+    /// Whether the cluster must recover, and complete transfers, from every set of servers. Only a
+    /// search for every property or for one of these two tests it.
     pub recovery: bool,
     /// The limits.
     pub limits: Limits,
@@ -70,7 +74,7 @@ pub struct Options {
     /// protocol.
     pub extra_check: Option<Arc<dyn ExtraCheck>>,
     /// The goal of a search that checks no property. A run that reaches it is reported as a
-    /// violation.
+    /// violation. Reductions can hide a goal, so a search that misses it is repeated without them.
     pub goal: Option<&'static Goal>,
     /// The reductions of the fast mode.
     pub reductions: Reductions,
@@ -113,8 +117,13 @@ impl Options {
         self.search == Search::Bfs && self.threads > 1
     }
 
-    /// Returns whether the search tests recovery.
-    pub(crate) fn tests_recovery(&self) -> bool {
-        self.recovery && self.property.is_none_or(|property| property == RECOVERABILITY)
+    /// Returns the possibility properties that the search tests.
+    pub(crate) fn possibilities(&self) -> Vec<Possibility> {
+        let is_asked = |name| self.recovery && self.property.is_none_or(|asked| asked == name);
+        Possibility::ALL
+            .iter()
+            .copied()
+            .filter(|possibility| is_asked(possibility.name()))
+            .collect()
     }
 }

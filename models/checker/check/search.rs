@@ -4,7 +4,7 @@ use crate::check::limits::{memory_used, time_to_shorten};
 use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::check::recoveries::TestedServers;
 use crate::check::saving::Saver;
-use crate::fast::FastModel;
+use crate::fast::{FastModel, Reductions};
 use crate::{
     Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
     SearchStatus, StopReason, Stopper, Verdict,
@@ -20,12 +20,18 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 /// The interval between two polls of a running search.
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Explores every state within the bounds. Calls `watch` with the progress at short intervals.
 pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress)) -> Report {
+    if let Some(refusal) = options.refusal(bounds) {
+        return refusal;
+    }
     let begun = Instant::now();
     let result = Watcher::new(options, begun, false, watch).explore(bounds);
+    if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
+        return check(bounds, &without_reductions(options), watch);
+    }
     let shortest = match options.finds_shortest() || result.violation.is_none() {
         true => None,
         false => shorten(bounds, options, begun, watch),
@@ -47,8 +53,13 @@ pub fn check_on_disk(
     workers: Workers,
     watch: &mut dyn FnMut(&Progress),
 ) -> Result<Report, on_disk::Error> {
+    if let Some(refusal) = options.refusal(bounds) {
+        return Ok(refusal);
+    }
     let (begun, is_first) = (Instant::now(), workers.process == 0);
-    let options = &Options { search: Search::Bfs, ..options.clone() };
+    // The workers can search only once.
+    let unreduced = options.can_miss_goal(bounds).then(|| without_reductions(options));
+    let options = &Options { search: Search::Bfs, ..unreduced.unwrap_or_else(|| options.clone()) };
     let mut watcher = Watcher::new(options, begun, false, watch);
     // The workers stop together. A model that stopped by itself would lose states.
     let status = SearchStatus::new(Stopper::default());
@@ -67,23 +78,31 @@ pub fn check_on_disk(
     Ok(report(bounds, options, begun, result, shortest))
 }
 
-fn plain_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> PlainModel {
-    let model = PlainModel::new(*bounds, options.property, status);
-    model.with_extra_check(options.extra_check.clone()).with_recovery(options.tests_recovery())
+/// Returns the options of a search without reductions, which has other states.
+pub(super) fn without_reductions(options: &Options) -> Options {
+    Options { reductions: Reductions::NONE, recorded: None, checkpoint: None, ..options.clone() }
 }
 
-fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastModel {
+fn plain_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> PlainModel {
+    let model = match options.goal {
+        Some(goal) => PlainModel::with_goal(*bounds, goal, status),
+        None => PlainModel::new(*bounds, options.property, status),
+    };
+    model.with_extra_check(options.extra_check.clone()).with_possibilities(&options.possibilities())
+}
+
+pub(super) fn fast_model(bounds: &Bounds, options: &Options, status: SearchStatus) -> FastModel {
     let model = match options.goal {
         Some(goal) => FastModel::with_goal(*bounds, options.reductions, goal, status),
         None => FastModel::new(*bounds, options.reductions, options.property, status),
     };
     let model = model.with_extra_check(options.extra_check.clone());
-    let model = model.with_recovery(options.tests_recovery());
+    let model = model.with_possibilities(&options.possibilities());
     if options.validate { model.validating() } else { model }
 }
 
 /// Computes the verdict. `shortest` is the violation that a second search has found.
-fn report(
+pub(super) fn report(
     bounds: &Bounds,
     options: &Options,
     begun: Instant,
@@ -128,11 +147,11 @@ fn report(
 }
 
 /// The result of one search.
-struct SearchResult {
+pub(super) struct SearchResult {
     /// The violation with the shortest path that the search found.
-    violation: Option<ViolatingPath>,
+    pub(super) violation: Option<ViolatingPath>,
     /// The reason why the search left states unexplored, if it did.
-    stopped_by: Option<StopReason>,
+    pub(super) stopped_by: Option<StopReason>,
     /// The final counts, with the highest memory.
     progress: Progress,
     action_counts: [u64; ActionKind::COUNT],
@@ -144,7 +163,7 @@ struct SearchResult {
 
 impl SearchResult {
     /// Returns the result of a complete search without a violation.
-    fn of(model: &impl ProtocolModel, progress: Progress) -> SearchResult {
+    pub(super) fn of(model: &impl ProtocolModel, progress: Progress) -> SearchResult {
         let status = model.status();
         SearchResult {
             violation: None,
@@ -161,7 +180,7 @@ impl SearchResult {
 
 /// Searches for the shortest path to any violation, if time and limits permit. The result does not
 /// depend on the violation that the first search found.
-fn shorten(
+pub(super) fn shorten(
     bounds: &Bounds,
     options: &Options,
     begun: Instant,
@@ -335,7 +354,7 @@ fn first_violation<M: ProtocolModel>(
 }
 
 /// Returns the limit that a search has reached, if any.
-fn exceeded_limit(options: &Options, progress: &Progress) -> Option<StopReason> {
+pub(super) fn exceeded_limit(options: &Options, progress: &Progress) -> Option<StopReason> {
     let Options { limits, begun, .. } = options;
     let time = limits.time.filter(|limit| begun.elapsed() >= *limit).map(StopReason::Time);
     let states = limits.states.filter(|limit| progress.counts.distinct >= *limit);

@@ -1,6 +1,7 @@
 //! The fast model: the actions of a state, and the states that they lead to.
 
 use super::checks::Checks;
+use super::old_votes::{self, OldVotes};
 use super::part_tables::PartTables;
 use super::partial_order::StepFilter;
 use super::parts::Ghost;
@@ -13,6 +14,7 @@ use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use crate::{ANY, Bounds, BudgetUse, SearchStatus};
 use quorate_cluster::{ActionKind, Cluster, NetworkKind, Permute, Snapshots};
 use quorate_specification::properties::{self, PropertyInfo};
+use quorate_specification::recovery::Possibility;
 use quorate_specification::{ExtraCheck, Goal};
 use stateright::{Model, Property};
 use std::sync::Arc;
@@ -32,27 +34,32 @@ pub struct FastModel {
 }
 
 /// The effect of an action in a state.
-struct Effect<'a> {
-    result: &'a StepResult,
+pub(super) struct Effect<'a> {
+    pub(super) result: &'a StepResult,
     /// The number of the result.
     number: u32,
     ghost: u32,
-    budget_use: PackedBudgetUse,
-    violated: Option<&'static str>,
+    pub(super) budget_use: PackedBudgetUse,
+    pub(super) violated: Option<&'static str>,
     /// Whether the action removes its message from the network.
-    takes_message: bool,
+    pub(super) takes_message: bool,
 }
 
 impl Effect<'_> {
     /// Returns whether the action leads to another state.
     fn changes(&self, last: &FastState, action: FastAction) -> bool {
         let is_new = |sent: &u16| last.messages.binary_search(sent).is_err();
-        self.result.server != last.servers[usize::from(action.place)]
+        self.changes_core(last, action)
             || self.takes_message
-            || self.violated.is_some()
-            || self.ghost != last.ghost
             || self.budget_use != last.budget_use
             || self.result.sends.iter().any(is_new)
+    }
+
+    /// Returns whether the action changes its server or the ghost state, or violates a property.
+    pub(super) fn changes_core(&self, last: &FastState, action: FastAction) -> bool {
+        self.result.server != last.servers[usize::from(action.place)]
+            || self.violated.is_some()
+            || self.ghost != last.ghost
     }
 }
 
@@ -60,13 +67,15 @@ impl FastModel {
     /// Creates a model that checks one property, the end-to-end properties, or all.
     ///
     /// # Panics
-    /// Panics if [`Bounds::why_plain`] returns a reason against these bounds.
+    /// Panics if no property has this name, or if [`Bounds::why_plain`] returns a reason against
+    /// these bounds.
     pub fn new(
         bounds: Bounds,
         reductions: Reductions,
         property: Option<&str>,
         status: SearchStatus,
     ) -> FastModel {
+        crate::check::selection::assert_is_known(property);
         let asked = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
         let refinement = bounds.compares(property);
         FastModel::with_properties(bounds, reductions, asked.collect(), refinement, status)
@@ -132,8 +141,14 @@ impl FastModel {
 
     /// Adds a recovery test for every set of servers, if `is_tested`.
     #[must_use]
-    pub fn with_recovery(mut self, is_tested: bool) -> FastModel {
-        self.states.recovery = is_tested.then(RecoveryTests::default);
+    pub fn with_recovery(self, is_tested: bool) -> FastModel {
+        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] })
+    }
+
+    /// Tests these properties for every set of servers.
+    #[must_use]
+    pub(crate) fn with_possibilities(mut self, possibilities: &[Possibility]) -> FastModel {
+        self.states.recovery = RecoveryTests::new(self.steps.parts.setup, possibilities);
         self
     }
 
@@ -152,6 +167,31 @@ impl FastModel {
     pub fn skipping_steps(mut self) -> FastModel {
         self.skipped = (!self.checks_clusters).then(StepFilter::new);
         self
+    }
+
+    /// Forgets the votes of terms that the voter has left, unless a check may read them or a server
+    /// can lose its disk.
+    #[must_use]
+    pub(crate) fn forgetting_old_votes(mut self) -> FastModel {
+        let Steps { bounds, checks, .. } = &self.steps;
+        let forgets = self.reductions.drop_dead_fields
+            && bounds.wipes == 0
+            && checks.properties.iter().all(|property| old_votes::are_ignored_by(property));
+        self.steps.old_votes = forgets.then(OldVotes::default);
+        self
+    }
+
+    /// Forgets old votes even where that is unsound.
+    #[cfg(test)]
+    pub(crate) fn always_forgetting_old_votes(mut self) -> FastModel {
+        self.steps.old_votes = Some(OldVotes::default());
+        self
+    }
+
+    /// Returns whether a step could have contradicted a forgotten vote. The search must then be
+    /// repeated with all votes.
+    pub(crate) fn needs_old_votes(&self) -> bool {
+        self.steps.old_votes.as_ref().is_some_and(OldVotes::are_needed)
     }
 
     /// Returns the cluster that this model visits in the place of one that the plain model visits.
@@ -182,7 +222,7 @@ impl FastModel {
         result: &StepResult,
         changes_server: bool,
     ) -> Option<PackedBudgetUse> {
-        let Bounds { elections, crashes, .. } = self.steps.bounds;
+        let Bounds { elections, crashes, heartbeats, .. } = self.steps.bounds;
         match kind {
             ActionKind::ElectionTimeout => {
                 budget_use.elections += u8::from(result.started_election && elections != ANY);
@@ -191,7 +231,7 @@ impl FastModel {
             ActionKind::Propose => budget_use.commands += 1,
             ActionKind::Read => budget_use.reads += 1,
             ActionKind::Duplicate => budget_use.duplicates += 1,
-            ActionKind::HeartbeatTimeout => budget_use.heartbeats += 1,
+            ActionKind::HeartbeatTimeout => budget_use.heartbeats += u8::from(heartbeats != ANY),
             ActionKind::Wipe => budget_use.wipes += 1,
             // A refused request does not count.
             ActionKind::Change => budget_use.changes += u8::from(changes_server),
@@ -220,8 +260,17 @@ impl FastModel {
         state: &FastState,
         action: FastAction,
     ) -> Option<Effect<'_>> {
+        self.effect_of::<IS_REPEATED>(state, self.steps.step(state, action)?)
+    }
+
+    /// Returns the same for a step whose result at its server is known.
+    #[inline(always)]
+    pub(super) fn effect_of<'a, const IS_REPEATED: bool>(
+        &self,
+        state: &FastState,
+        Step { action, number, result }: Step<'a>,
+    ) -> Option<Effect<'a>> {
         let steps = &self.steps;
-        let (number, result) = steps.result(state, action)?;
         let changes_server = result.server != state.servers[usize::from(action.place)];
         let budget_use =
             self.budget_use_after(state.budget_use, action.kind, result, changes_server)?;
@@ -262,13 +311,24 @@ impl FastModel {
 
     /// Replaces the parts of a state that an action changes.
     fn apply_step(&self, state: &mut FastState, action: FastAction, effect: &Effect<'_>) {
+        if effect.takes_message {
+            let message = state.messages.binary_search(&(action.argument as u16));
+            self.steps.parts.remove_message(state, message.expect("the message is in flight"));
+        }
+        self.replace_core(state, action, effect);
+    }
+
+    /// Replaces the server and the ghost state that an action changes.
+    #[inline(always)]
+    pub(super) fn replace_core(
+        &self,
+        state: &mut FastState,
+        action: FastAction,
+        effect: &Effect<'_>,
+    ) {
         let parts = &self.steps.parts;
         if effect.ghost != state.ghost {
             parts.replace_ghost(state, effect.ghost);
-        }
-        if effect.takes_message {
-            let message = state.messages.binary_search(&(action.argument as u16));
-            parts.remove_message(state, message.expect("the message is in flight"));
         }
         let place = usize::from(action.place);
         if effect.result.server != state.servers[place] {

@@ -4,11 +4,12 @@ use super::lossy_cache::{Key, RecentKeys};
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
-use crate::check::recoveries::{TestedServers, recovers};
+use crate::check::recoveries::RecoveryCheck;
 use dashmap::DashSet;
-use quorate_cluster::{ActionKind, Cluster};
+use quorate_cluster::{ActionKind, Cluster, Setup};
 use quorate_search::Fingerprint;
 use quorate_specification::coupled_server;
+use quorate_specification::recovery::Possibility;
 use rustc_hash::FxBuildHasher;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -51,12 +52,23 @@ impl StateChecks {
         self.is_reported.swap(true, Ordering::Relaxed)
     }
 
-    fn parts_hold(&self, steps: &Steps, state: &FastState) -> bool {
+    /// Returns whether every check of the servers and the ghost state succeeds. It tests the
+    /// recovery of each set of servers once.
+    pub(super) fn parts_hold(&self, steps: &Steps, state: &FastState) -> bool {
+        self.are_safe(steps, state)
+            && self.recovery.as_ref().is_none_or(|recovery| recovery.hold(steps, state))
+    }
+
+    /// Returns whether some check of the servers and the ghost state fails, even if it has before.
+    pub(super) fn fail(&self, steps: &Steps, state: &FastState) -> bool {
+        !self.are_safe(steps, state)
+            || self.recovery.as_ref().is_some_and(|recovery| !recovery.recovers(steps, state))
+    }
+
+    fn are_safe(&self, steps: &Steps, state: &FastState) -> bool {
         let violated =
             |cluster: &Cluster| steps.checks.first_violation(|check| check.state(cluster));
-        steps.with_cluster(state, violated).is_none()
-            && self.is_coupled(steps, state)
-            && self.recovery.as_ref().is_none_or(|recovery| recovery.hold(steps, state))
+        steps.with_cluster(state, violated).is_none() && self.is_coupled(steps, state)
     }
 
     /// Returns whether every server is coupled with the abstract protocol, if it belongs to the
@@ -86,20 +98,20 @@ impl StateChecks {
 /// finish their writes, so one test serves all sets of servers that are equal afterwards.
 #[derive(Debug)]
 pub(super) struct RecoveryTests {
-    pub(super) tested: TestedServers,
+    pub(super) check: RecoveryCheck,
     recent: RecentKeys,
-}
-
-impl Default for RecoveryTests {
-    fn default() -> RecoveryTests {
-        RecoveryTests { tested: TestedServers::default(), recent: RecentKeys::new(16) }
-    }
 }
 
 /// The number of the initial ghost state, which names no server.
 const INITIAL_GHOST: u32 = 0;
 
 impl RecoveryTests {
+    /// Returns the tests of these properties, unless there are none.
+    pub(super) fn new(setup: Setup, possibilities: &[Possibility]) -> Option<RecoveryTests> {
+        let check = RecoveryCheck::new(setup, possibilities)?;
+        Some(RecoveryTests { check, recent: RecentKeys::new(16) })
+    }
+
     /// Returns whether the cluster recovers. One violation ends the search, so known servers are
     /// not tested again.
     fn hold(&self, steps: &Steps, state: &FastState) -> bool {
@@ -108,15 +120,18 @@ impl RecoveryTests {
             return true;
         }
         self.recent.insert(key);
-        !self.tested.insert(servers_fingerprint(steps, state)) || self.recovers(steps, state)
+        !self.check.tested.insert(servers_fingerprint(steps, state)) || self.recovers(steps, state)
     }
 
     #[cold]
     fn recovers(&self, steps: &Steps, state: &FastState) -> bool {
         let finished = with_finished_writes(steps, state);
-        self.tested.recover(servers_fingerprint(steps, &finished), || {
-            steps.with_cluster(&finished, |cluster| recovers(&steps.parts.setup, cluster))
-        })
+        let server = |number: &u32| &steps.parts.server(*number).server.state;
+        let passes = || self.check.passes(finished.servers().iter().map(server));
+        // A snapshot may follow a finished write. So only the state itself can show a violation,
+        // and the search reaches the finished one later.
+        self.check.tested.recover(servers_fingerprint(steps, &finished), passes)
+            || steps.with_cluster(state, |cluster| self.check.violated(cluster)).is_none()
     }
 }
 
@@ -138,6 +153,6 @@ fn with_finished_writes(steps: &Steps, state: &FastState) -> FastState {
 }
 
 /// Returns the fingerprint of the servers only. It is the same if they differ only in names.
-fn servers_fingerprint(steps: &Steps, state: &FastState) -> Fingerprint {
+pub(super) fn servers_fingerprint(steps: &Steps, state: &FastState) -> Fingerprint {
     steps.parts.state(state.servers(), INITIAL_GHOST).fingerprint
 }

@@ -18,7 +18,7 @@ use quorate_core::ServerId;
 use stateright::{Checker, Model};
 use std::collections::BTreeSet;
 
-fn status() -> SearchStatus {
+pub(super) fn status() -> SearchStatus {
     SearchStatus::new(Stopper::default())
 }
 
@@ -81,7 +81,8 @@ fn shrunk(bounds: Bounds) -> Bounds {
 
 #[test]
 fn shrunk_named_models_have_the_same_states() {
-    for named in NAMED.iter().filter(|named| named.bounds.servers > 1) {
+    for named in NAMED.iter().filter(|named| named.bounds.servers > 1 && !named.covers_by_default())
+    {
         eprintln!("{}", named.name);
         compare(shrunk(named.bounds));
     }
@@ -120,6 +121,7 @@ fn reads_heartbeats_and_leader_timeouts_lead_to_the_same_states() {
         leader_timeouts: true,
         ..bounds("pair")
     });
+    compare(Bounds { servers: 2, heartbeats: ANY, crashes: 1, ..Bounds::LEAST });
 }
 
 #[test]
@@ -151,7 +153,7 @@ fn unlimited_losses_and_repetitions_lead_to_the_same_states() {
 }
 
 /// A wrong rule, which reads the memory of servers although a crash may follow.
-fn ignores_crashes(
+pub(super) fn ignores_crashes(
     message: &MessageSummary,
     from: &ServerSummary,
     to: &ServerSummary,

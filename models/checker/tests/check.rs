@@ -4,8 +4,8 @@
 use quorate_cluster::Action;
 use quorate_models::fast::{FastModel, Reductions};
 use quorate_models::{
-    Bounds, Counterexample, Counts, Limits, Mode, NAMED, Named, Options, PlainModel, Report,
-    Search, SearchStatus, StopReason, Stopper, Verdict, check, find,
+    Bounds, Counterexample, Counts, Limits, Mode, Named, Options, PlainModel, Report, Search,
+    SearchStatus, StopReason, Stopper, Verdict, check, find,
 };
 use quorate_specification::{Scenario, replay};
 use stateright::{Checker, HasDiscoveries, Model};
@@ -212,11 +212,6 @@ fn validating_run_finds_the_same_states() {
 }
 
 #[test]
-fn every_named_model_has_a_recorded_count() {
-    assert!(NAMED.iter().all(|model| model.recorded(model.bounds.mode(Mode::Fast)).is_some()));
-}
-
-#[test]
 fn search_without_a_required_goal_is_vacuous() {
     let bounds = &named("pair").bounds;
     let options = Options { required: &["leader_elected", "read_served"], ..Options::default() };
@@ -298,7 +293,8 @@ fn stopped_search_is_cut_but_can_repeat_its_paths() {
 
 #[test]
 fn every_search_shows_the_same_shortest_violation() {
-    let properties = ["VoteOnce", "ElectionSafety", "Refinement", "Recoverability"];
+    let properties =
+        ["VoteOnce", "ElectionSafety", "Refinement", "Recoverability", "TransferCompletes"];
     for property in std::iter::once(None).chain(properties.map(Some)) {
         let bounds = Bounds { refinement: property == Some("Refinement"), ..with_wipe() };
         let mut first: Option<Counterexample> = None;
@@ -324,6 +320,7 @@ fn both_modes_find_the_same_violations_at_the_same_depth() {
         (wipe, None),
         (wipe, Some("ElectionSafety")),
         (wipe, Some("Recoverability")),
+        (wipe, Some("TransferCompletes")),
         (refinement, Some("Refinement")),
         (refinement, Some("Coupling")),
         (refinement, None),

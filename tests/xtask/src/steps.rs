@@ -157,13 +157,15 @@ pub(crate) const QUICK: &[Step] = &[
             &["single"],
             &["pair"],
             &["elections"],
-            &["elections-4"],
             &["snapshots"],
-            &["pipeline"],
-            &["async-disk"],
-            &["reads"],
-            &["outcomes"],
-            &["figure-8"],
+            &["elections-4", "--search", "covering"],
+            &["pipeline", "--search", "covering"],
+            &["async-disk", "--search", "covering"],
+            &["reads", "--search", "covering"],
+            &["outcomes", "--search", "covering"],
+            &["figure-8", "--search", "covering"],
+            &["shipped-small"],
+            &["pre-vote-4"],
         ]),
     },
     Step {
@@ -226,20 +228,26 @@ pub(crate) const CI: &[Step] = &[
         name: "models",
         needs: &[CARGO],
         work: Work::Models(&[
-            &["pre-vote"],
-            &["change", "--reads", "1"],
+            &["pre-vote", "--search", "covering"],
+            &["change", "--reads", "1", "--network", "facts", "--search", "covering"],
             &["replace", "--elections", "1", "--refinement", "yes"],
             &["refinement"],
-            &["standard"],
+            &["standard", "--search", "covering"],
+            &["shipped-medium"],
+            &["transfer-reads"],
+            &["snapshot-terms"],
+            &["joint-reads"],
+            &["learners"],
         ]),
     },
     Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
+    Step { name: "patches", needs: &[CARGO, GIT], work: Work::Call(mutants::compile::run) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Call(mutants::run_sample) },
 ];
 
 /// The steps that compile in target directories of their own. They run beside the other steps, many
 /// of which wait, or use only one core.
-pub(crate) const INDEPENDENT: [&str; 4] = ["lint", "docs", "seeds", "mutations"];
+pub(crate) const INDEPENDENT: [&str; 5] = ["lint", "docs", "seeds", "patches", "mutations"];
 
 /// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
 pub(crate) const FULL: &[Step] = &[
@@ -247,6 +255,16 @@ pub(crate) const FULL: &[Step] = &[
         name: "models",
         needs: &[CARGO],
         work: Work::Models(&[
+            // Earlier tiers check these with the covering search, and the same sets of servers.
+            &["elections-4"],
+            &["pipeline"],
+            &["async-disk"],
+            &["reads"],
+            &["outcomes"],
+            &["figure-8"],
+            &["pre-vote"],
+            &["standard"],
+            // The others.
             &["waiting-reads"],
             &["five"],
             &["unbounded"],
@@ -254,6 +272,9 @@ pub(crate) const FULL: &[Step] = &[
             &["replace"],
             &["change"],
             &["deep"],
+            &["changes-4"],
+            &["learner-reads"],
+            &["shipped"],
         ]),
     },
     Step {

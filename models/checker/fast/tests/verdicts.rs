@@ -1,6 +1,7 @@
 //! Both modes reach the same verdict on a property, for all kinds of checks.
 
 use super::status;
+use crate::fast::covering::{self, Covering, Outcome};
 use crate::fast::symmetry::Symmetry;
 use crate::fast::{FastModel, Reductions};
 use crate::{Bounds, PlainModel};
@@ -180,6 +181,11 @@ const REACHED: &[(Bounds, &[&str])] = &[
         Bounds { voters: 1, max_term: 1, max_log: 3, elections: 1, changes: 2, ..OPERATED },
         &["server_replaced", "learner_promoted", "leader_removed_itself", "leader_handed_over"],
     ),
+    (
+        Bounds { voters: 1, reads: 1, changes: 1, ..OPERATED },
+        &["learner_acknowledged", "read_served_while_joint"],
+    ),
+    (Bounds { voters: 1, max_log: 3, changes: 1, ..OPERATED }, &["elected_while_joint"]),
     (Bounds { max_log: 2, changes: 1, ..THREE }, &["change_rolled_back"]),
     (Bounds { voters: 2, max_log: 3, changes: 1, ..THREE }, &["new_voter_decided"]),
     (
@@ -281,6 +287,9 @@ fn checks_have_the_same_arguments_in_both_modes() {
     // Here old messages also reach servers that have forgotten in a crash what they sent.
     let facts = Bounds { network: NetworkKind::Facts, commands: 0, ..bounds };
     must_have_same_calls(facts, &RECORDS_VOTES, 500);
+    let small = Bounds { max_log: 1, leader_timeouts: false, ..facts };
+    must_cover_same_calls(Bounds { network: NetworkKind::InFlight, ..small }, &RECORDS_CALLS);
+    must_cover_same_calls(small, &RECORDS_VOTES);
 }
 
 /// Explores two servers in both modes, and compares the arguments of the checks.
@@ -298,4 +307,21 @@ fn must_have_same_calls(bounds: Bounds, property: &'static PropertyInfo, least: 
     let difference = in_plain.symmetric_difference(&in_fast).next();
     assert_eq!(difference, None, "{} and {} calls", in_plain.len(), in_fast.len());
     assert!(in_plain.len() > least, "{}", in_plain.len());
+}
+
+/// Compares the arguments of the checks in plain mode and in a covering search, which must keep old
+/// votes for a check that reads them.
+fn must_cover_same_calls(bounds: Bounds, property: &'static PropertyInfo) {
+    let in_plain = calls_in(&plain(bounds, property), |state| {
+        property.state(&state.cluster).expect("the check only records");
+    });
+    assert!(in_plain.len() > 100, "{}", in_plain.len());
+    let mut model = fast(bounds, property);
+    model.steps.parts.symmetry = Symmetry::none(bounds.servers);
+    let reads_votes = property.checks.iter().any(|check| matches!(check, Check::Votes(_)));
+    let model = model.forgetting_old_votes();
+    assert_eq!(model.steps.old_votes.is_none(), reads_votes);
+    assert!(matches!(covering::tests::run(&Covering::new(&model, 1)), Outcome::Exhausted));
+    let in_covering = mem::take(&mut *CALLS.lock().unwrap_or_else(PoisonError::into_inner));
+    assert_eq!(in_plain.symmetric_difference(&in_covering).next(), None);
 }
