@@ -194,10 +194,14 @@ fn next(
 /// The reason why a new server cannot have the id, and the remedy.
 pub fn check_new_id(now: &Membership, id: ServerId) -> Result<(), String> {
     match now.greatest_id {
+        Some(greatest) if greatest.get() == u32::MAX => Err(format!(
+            "{greatest} has used the greatest possible id, and ids are never reused; back up the data, \
+             and restore them as a new cluster"
+        )),
         Some(greatest) if id <= greatest => Err(format!(
             "{id} is not a new id, and ids are never reused; start the new server with a new log and \
              id {} or a greater one",
-            greatest.get().saturating_add(1)
+            greatest.get() + 1
         )),
         _ => Ok(()),
     }

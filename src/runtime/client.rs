@@ -6,6 +6,7 @@ use crate::error::Error;
 use crate::events::ServerEvent;
 use crate::machine::StateMachine;
 use crate::mailbox::Closed;
+use crate::problem::Problem;
 use crate::request::{Operation, PendingReply, ReplySink, Request};
 use crate::status::{QueueLengths, RoleName, Status, StatusWatch};
 use quorate_core::{Index, Successor};
@@ -105,6 +106,7 @@ impl<M: StateMachine> Client<M> {
     }
 
     /// Transfers leadership to another server. Like [`Client::change`], waits only for the driver.
+    /// Requests are refused during a transfer, so it begins only when the successor has caught up.
     ///
     /// # Errors
     /// The server does not lead or answer, or the successor cannot take over.
@@ -159,6 +161,11 @@ impl<M: StateMachine> Client<M> {
     /// Returns the current status of the server.
     pub fn status(&self) -> Status {
         self.status.get()
+    }
+
+    /// Returns the current problems of the server and, on a leader, those of its followers.
+    pub fn problems(&self) -> Vec<Problem> {
+        self.status.problems()
     }
 
     /// Returns the current lengths of the server's queues.

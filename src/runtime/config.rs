@@ -60,8 +60,8 @@ pub struct Limits {
     /// The maximum number of messages from peers in the server's mailbox. Further messages are
     /// dropped. Default 4,096.
     pub peer_mailbox: usize,
-    /// The maximum number of accepted requests since the oldest one without an outcome. Further
-    /// requests get [`Busy`](crate::Error::Busy). Default 65,536.
+    /// The maximum number of accepted requests without an outcome. Further requests get
+    /// [`Busy`](crate::Error::Busy). Default 65,536.
     pub waiting_requests: usize,
     /// The maximum number of writes that are not durable yet. When it is reached, messages from
     /// peers are dropped. Default 4,096.
@@ -147,7 +147,8 @@ impl Config {
         // A server that joins later has a greater id.
         if !founders.contains(self.id) && founders.iter().any(|founder| founder > self.id) {
             let names: Vec<String> = founders.iter().map(|founder| founder.to_string()).collect();
-            let expected = format!("one of the founders {}, or a greater id", names.join(", "));
+            let expected =
+                format!("one of the initial members {}, or a greater id", names.join(", "));
             return Err(invalid("id", self.id, expected));
         }
         self.timing.validate()?;

@@ -17,6 +17,7 @@ use crate::changes::{Answer, OperatorRequest};
 use crate::clock::{Clock, Timer};
 use crate::combiner::{Drive, SHUT_DOWN};
 use crate::config::Limits;
+use crate::detector::Detector;
 use crate::error::Error;
 use crate::events::EventRecorder;
 use crate::inbox::{DiskReport, Inbox};
@@ -59,6 +60,7 @@ pub(crate) struct Driver<M: StateMachine, T: Transport<Command = M::Command>, K:
     pub(crate) batch: Batch<M::Command>,
     pub(crate) recorder: Option<Box<dyn Recorder<M::Command>>>,
     pub(crate) operator: OperatorState,
+    pub(crate) detector: Detector,
     /// Whether there were writes since the idle timer was set.
     pub(crate) has_written: bool,
     /// Whether the server shuts down after the pending requests.
@@ -146,8 +148,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 if self.can_install(&delivery, snapshot) {
                     self.perform();
                     self.step(Input::Receive(delivery.message));
+                } else {
+                    self.detector.note_postponed_snapshot(&self.state);
                 }
             } else {
+                self.detector.note_received(&self.state, &delivery.message, || self.timers.now());
                 self.step(Input::Receive(delivery.message));
             }
         }
@@ -190,7 +195,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         let Limits { waiting_requests, max_log_bytes, .. } = self.limits;
         match operation {
             _ if self.is_draining => Some(Error::Stopped { reason: Arc::from(SHUT_DOWN) }),
-            _ if self.applier.pending().queue_length() >= waiting_requests => Some(Error::Busy),
+            _ if self.applier.pending().count() >= waiting_requests => Some(Error::Busy),
             Operation::Write(_) if self.is_log_full() => {
                 Some(Error::OutOfSpace { limit: max_log_bytes })
             }
@@ -207,7 +212,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
     /// Takes the step that an operator requests.
     fn operate(&mut self, request: OperatorRequest, answer: Answer) {
-        let result = match self.operator.plan(&self.state, request) {
+        let result = match self.operator.plan(&self.state, request, &self.detector.problems()) {
             _ if self.is_draining => Err(Error::Stopped { reason: Arc::from(SHUT_DOWN) }.into()),
             Ok(input) => {
                 self.counters.change_refused = None;
@@ -237,17 +242,23 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                     self.snapshots.note_heard(&self.state);
                     self.step(Input::ElectionTimeout);
                 }
-                Timer::Heartbeat => {
-                    self.step(Input::HeartbeatTimeout);
-                    if let Some(input) = self.operator.raise_version(&self.state) {
-                        self.step(input);
-                    }
-                }
+                Timer::Heartbeat => self.step_heartbeat(),
                 Timer::Requests => self.applier.expire(self.timers.now()),
                 Timer::Idle => self.check_idle(),
             }
         }
         self.timers.restart(mem::take(&mut self.batch.timers), &self.state);
+    }
+
+    /// Steps the core with a heartbeat timeout, and does the periodic work of a leader.
+    fn step_heartbeat(&mut self) {
+        self.step(Input::HeartbeatTimeout);
+        if let Some(input) = self.operator.raise_version(&self.state) {
+            self.step(input);
+        }
+        self.operator.note_heartbeat(&self.state);
+        self.detector.note_heartbeat(&self.state, || self.timers.now());
+        self.snapshots.note_unreadable(&self.state);
     }
 
     /// Tells the storage that it is idle, or sets the timer again if there were writes.
@@ -279,6 +290,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         let (batch, metrics) = (&mut self.batch, &mut self.counters.metrics);
         if !batch.messages.is_empty() {
             metrics.messages_sent += batch.messages.len() as u64;
+            self.detector.note_sent(&self.state, &batch.messages, || self.timers.now());
             self.transport.send(&mut batch.messages);
             batch.messages.clear();
         }
@@ -316,8 +328,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
     }
 
-    /// Publishes the status and the events.
+    /// Publishes the status, the events and the problems.
     fn publish_status(&mut self) {
+        if let Some(problems) = self.detector.new_problems(&self.state) {
+            self.status.publish_problems(problems);
+        }
         self.counters.metrics.requests = *self.applier.metrics();
         let new_cluster = self.operator.new_status(&self.state);
         if let Some(cluster) = &new_cluster {
@@ -349,7 +364,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     fn refuses_writes(&self) -> Option<Error> {
         let Limits { waiting_requests, max_log_bytes, .. } = self.limits;
         let uncommitted = self.state.log.last_index().beyond(self.state.last_applied);
-        let is_busy = self.applier.pending().queue_length() >= waiting_requests
+        let is_busy = self.applier.pending().count() >= waiting_requests
             || uncommitted >= self.parameters.max_uncommitted;
         match &self.state.role {
             Role::Follower(_) | Role::Candidate(_) => None,
@@ -407,7 +422,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     }
 
     /// Saves the state that the state machine has frozen, unless another snapshot is under way.
-    /// Freezes it if the log grows too long.
+    /// Freezes it if the log grows too long, or the last snapshot is damaged.
     fn save_snapshot(&mut self) {
         let last_applied = self.state.last_applied;
         if self.snapshots.can_save(last_applied)

@@ -80,7 +80,7 @@
 //! 5. Membership changes: `cluster_status`, `changes`, `operator`. Snapshots: `snapshot_store`,
 //!    `snapshots`.
 //! 6. Settings, startup and shutdown: `config`, `server`, `error`. Without threads: [`simulation`].
-//! 7. Observability: `status`, `metrics`, `events`, `recorder`.
+//! 7. Observability: `status`, `metrics`, `events`, `recorder`, `problem` with `detector`.
 //! 8. An in-memory disk, network and clock: [`memory`].
 //!
 //! # Limitations
@@ -96,6 +96,7 @@ mod clock;
 mod cluster_status;
 mod combiner;
 mod config;
+mod detector;
 mod driver;
 mod error;
 mod events;
@@ -107,6 +108,7 @@ pub mod memory;
 mod metrics;
 mod operator;
 mod pending_requests;
+mod problem;
 mod recorder;
 mod request;
 mod server;
@@ -131,6 +133,7 @@ pub use error::Error;
 pub use events::ServerEvent;
 pub use machine::{Frozen, StateMachine};
 pub use metrics::{DiskMetrics, Histogram, Metrics, OutcomeCounts, RequestMetrics, StepDowns};
+pub use problem::Problem;
 pub use recorder::Recorder;
 pub use request::{Operation, PendingReply, ReplySink, Request};
 pub use server::{Parts, Server, StartError};

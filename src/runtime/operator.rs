@@ -7,9 +7,11 @@ use crate::changes::{
 };
 use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
+use crate::problem::Problem;
 use crate::transport::{Delivery, Origin};
 use quorate_core::{
-    ChangeRefusal, Index, Input, Membership, ServerId, ServerSet, State, Successor, Term,
+    ChangeRefusal, Configuration, Index, Input, Membership, ServerId, ServerSet, State, Successor,
+    Term,
 };
 use std::mem;
 use std::sync::Arc;
@@ -28,6 +30,8 @@ pub(crate) struct OperatorState {
     published: Option<(Index, Term, bool, ServerSet)>,
     /// The index of a committed configuration without this server, if it was removed.
     pub(crate) removed: Option<Index>,
+    /// The commit indices at the last two heartbeats, the older one first.
+    commits: [Index; 2],
     answers: Vec<(Answer, ChangeResult)>,
 }
 
@@ -40,6 +44,7 @@ impl OperatorState {
             announced: Vec::new(),
             published: None,
             removed: None,
+            commits: [Index::ZERO; 2],
             answers: Vec::new(),
         }
     }
@@ -83,20 +88,28 @@ impl OperatorState {
         Arc::new(ClusterStatus { membership, index, is_committed, leaving: leaving(state) })
     }
 
+    /// Notes the commit index at a heartbeat, against which a successor is measured.
+    pub(crate) fn note_heartbeat<C>(&mut self, state: &State<C>) {
+        self.commits = [self.commits[1], state.commit_index];
+    }
+
     /// Returns the input of the core for the next step that an operator requests, or the answer if
     /// no step is necessary or possible.
     pub(crate) fn plan<C>(
         &self,
         state: &State<C>,
         request: OperatorRequest,
+        problems: &[Problem],
     ) -> Result<Input<C>, ChangeResult> {
         let hint = state.leader_hint();
         if hint != Some(state.id) {
             return Err(Err(Error::NotLeader { hint }.into()));
         }
         match request {
-            OperatorRequest::Change(change) => self.plan_change(state, &change),
-            OperatorRequest::Transfer(successor) => plan_transfer(state, successor),
+            OperatorRequest::Change(change) => self.plan_change(state, &change, problems),
+            OperatorRequest::Transfer(successor) => {
+                plan_transfer(state, successor, self.commits[0], problems)
+            }
         }
     }
 
@@ -104,10 +117,14 @@ impl OperatorState {
         &self,
         state: &State<C>,
         change: &MemberChange,
+        problems: &[Problem],
     ) -> Result<Input<C>, ChangeResult> {
         let index = state.log.last_membership_index();
         match next_membership(self.membership(state), change) {
-            Ok(Some(next)) => Ok(Input::Change(next)),
+            Ok(Some(next)) => match check_disks(&next.configuration, problems) {
+                Ok(()) => Ok(Input::Change(next)),
+                Err(why) => Err(Err(ChangeError::Refused(why))),
+            },
             Ok(None) if index <= state.commit_index => Err(Ok(ChangeProgress::Done(index))),
             Ok(None) => Err(Ok(ChangeProgress::Waiting(format!(
                 "the change at index {index} is not committed yet"
@@ -158,8 +175,34 @@ impl OperatorState {
     }
 }
 
+/// Returns the problem of a server whose disk went back in time.
+fn rollback_of(problems: &[Problem], server: ServerId) -> Option<&Problem> {
+    problems.iter().find(|problem| problem.is_rollback_of(server))
+}
+
+/// Checks that a configuration has a majority without the servers whose disks went back in time.
+/// They answer, so the core takes them for servers that have caught up.
+fn check_disks(next: &Configuration, problems: &[Problem]) -> Result<(), String> {
+    let is_intact = |voter| rollback_of(problems, voter).is_none();
+    match next.all_voters().iter().find(|voter| !is_intact(*voter)) {
+        Some(voter) if !next.has_majority(is_intact) => Err(format!(
+            "the cluster would depend on {voter}, whose disk went back in time; remove it first"
+        )),
+        _ => Ok(()),
+    }
+}
+
 /// Returns the input with which the leader hands over, or the answer if it cannot.
-fn plan_transfer<C>(state: &State<C>, successor: Successor) -> Result<Input<C>, ChangeResult> {
+///
+/// A leader accepts no requests until its successor has the whole log [Ongaro14 §3.10]. So it
+/// begins only if the successor has an entry of this term, and all that were `committed` one or two
+/// heartbeats ago. Under load, even a healthy follower may never have the very last ones.
+fn plan_transfer<C>(
+    state: &State<C>,
+    successor: Successor,
+    committed: Index,
+    problems: &[Problem],
+) -> Result<Input<C>, ChangeResult> {
     let (me, voters) = (state.id, state.configuration().voters());
     let mut others = voters.iter().filter(|id| *id != me);
     let refused = |why: String| Err(Err(ChangeError::Refused(why)));
@@ -173,14 +216,26 @@ fn plan_transfer<C>(state: &State<C>, successor: Successor) -> Result<Input<C>, 
         Successor::Any if others.next().is_none() => {
             return refused(format!("{me} is the only server with a vote; promote another one"));
         }
-        Successor::Server(id) => ServerSet::only(id),
+        Successor::Server(id) => match rollback_of(problems, id) {
+            Some(problem) => return refused(problem.to_string()),
+            None => ServerSet::only(id),
+        },
         Successor::Any => voters,
     };
-    let heard = state.role.leader().map(|leader| leader.recently_heard).unwrap_or_default();
-    if candidates.iter().any(|id| id != me && heard.contains(id)) {
-        return Ok(Input::Transfer(successor));
+    let waiting = |why: String| Err(Ok(ChangeProgress::Waiting(why)));
+    let closest = state.role.leader().and_then(|leader| {
+        let answers = |id| candidates.contains(id) && leader.recently_heard.contains(id);
+        let answering = leader.progress.iter().filter(|progress| answers(progress.server));
+        Some((answering.max_by_key(|progress| progress.match_index)?, leader.first_index))
+    });
+    match closest {
+        None => waiting("the successor does not answer; start it".into()),
+        Some((progress, first)) if progress.match_index < committed.max(first) => waiting(format!(
+            "{}, and clients would have to wait for it; let it catch up, or choose another server",
+            distance_of(state, progress.server)
+        )),
+        Some(_) => Ok(Input::Transfer(successor)),
     }
-    Err(Ok(ChangeProgress::Waiting("the successor does not answer; start it".into())))
 }
 
 /// Returns the outcome of a step that an operator has requested. `refused` is the reason of the
@@ -209,7 +264,7 @@ pub(crate) fn outcome<C>(state: &State<C>, refused: Option<ChangeRefusal>) -> Ch
     }
 }
 
-/// Describes how far a new server is behind.
+/// Describes how far a server is behind.
 fn distance_of<C>(state: &State<C>, server: ServerId) -> String {
     let progress = state.role.leader().and_then(|leader| leader.progress_of(server));
     let durable = progress.map_or(Index::ZERO, |progress| progress.match_index);

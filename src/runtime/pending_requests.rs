@@ -3,14 +3,21 @@
 //! Request ids follow the order of arrival, and outcomes come in nearly the same order. A queue
 //! with gaps therefore finds a request by subtraction, without a hash table. All requests have the
 //! same timeout, so the front of the queue is the next one to expire.
+//!
+//! While one write waits for a disk, any number of reads can overtake it and leave gaps. Such a
+//! request moves to a map, so that the gaps take bounded memory.
 
 use crate::error::Error;
 use crate::machine::StateMachine;
 use crate::request::ReplySink;
 use quorate_core::RequestId;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// The number of gaps at which the front of the queue counts as overtaken.
+const MAX_GAPS: usize = 16_384;
 
 /// A request without an outcome.
 pub(crate) struct PendingRequest<M: StateMachine> {
@@ -44,27 +51,30 @@ pub(crate) struct PendingRequests<M: StateMachine> {
     queue: VecDeque<Option<PendingRequest<M>>>,
     /// The id of the front.
     first: u64,
-    /// The number of requests, without gaps.
+    /// The requests before the front, by their ids.
+    overtaken: BTreeMap<u64, PendingRequest<M>>,
+    /// The number of requests in the queue, without gaps.
     count: usize,
     timeout: Duration,
 }
 
 impl<M: StateMachine> PendingRequests<M> {
     pub(crate) fn new(timeout: Duration) -> PendingRequests<M> {
-        PendingRequests { queue: VecDeque::new(), first: 1, count: 0, timeout }
+        let (queue, overtaken) = (VecDeque::new(), BTreeMap::new());
+        PendingRequests { queue, first: 1, overtaken, count: 0, timeout }
     }
 
     pub(crate) fn count(&self) -> usize {
-        self.count
-    }
-
-    /// Returns the length of the queue, with gaps.
-    pub(crate) fn queue_length(&self) -> usize {
-        self.queue.len()
+        self.count + self.overtaken.len()
     }
 
     /// Adds a request and returns its id.
     pub(crate) fn add(&mut self, request: PendingRequest<M>) -> RequestId {
+        if self.queue.len() - self.count >= MAX_GAPS {
+            let first = self.first;
+            let front = self.remove(RequestId(first));
+            self.overtaken.extend(front.map(|front| (first, front)));
+        }
         let id = RequestId(self.first + self.queue.len() as u64);
         self.queue.push_back(Some(request));
         self.count += 1;
@@ -73,7 +83,7 @@ impl<M: StateMachine> PendingRequests<M> {
 
     /// Removes a request, unless it has been removed already.
     pub(crate) fn remove(&mut self, id: RequestId) -> Option<PendingRequest<M>> {
-        let position = self.position(id)?;
+        let Some(position) = self.position(id) else { return self.overtaken.remove(&id.0) };
         let request = self.queue.get_mut(position)?.take()?;
         self.count -= 1;
         self.drop_gaps();
@@ -82,29 +92,42 @@ impl<M: StateMachine> PendingRequests<M> {
 
     /// Returns the query of a pending read.
     pub(crate) fn query(&self, id: RequestId) -> Option<&M::Query> {
-        self.queue.get(self.position(id)?)?.as_ref()?.query.as_ref()
+        let request = match self.position(id) {
+            Some(position) => self.queue.get(position)?.as_ref(),
+            None => self.overtaken.get(&id.0),
+        };
+        request?.query.as_ref()
     }
 
     fn position(&self, id: RequestId) -> Option<usize> {
         usize::try_from(id.0.checked_sub(self.first)?).ok()
     }
 
+    /// Returns the oldest request, which expires first.
+    fn oldest(&self) -> Option<(RequestId, &PendingRequest<M>)> {
+        match self.overtaken.first_key_value() {
+            Some((id, request)) => Some((RequestId(*id), request)),
+            None => Some((RequestId(self.first), self.queue.front()?.as_ref()?)),
+        }
+    }
+
     /// Returns when the next request expires.
     pub(crate) fn next_deadline(&self) -> Option<Duration> {
-        self.queue.front()?.as_ref().map(|request| request.accepted + self.timeout)
+        self.oldest().map(|(_, request)| request.accepted + self.timeout)
     }
 
     /// Removes the first request if it has expired.
     pub(crate) fn remove_expired(&mut self, now: Duration) -> Option<PendingRequest<M>> {
         self.next_deadline().filter(|deadline| *deadline <= now)?;
-        self.remove(RequestId(self.first))
+        let (id, _) = self.oldest()?;
+        self.remove(id)
     }
 
     /// Removes all requests.
     pub(crate) fn drain(&mut self) -> impl Iterator<Item = PendingRequest<M>> {
         self.first += self.queue.len() as u64;
         self.count = 0;
-        self.queue.drain(..).flatten()
+        mem::take(&mut self.overtaken).into_values().chain(self.queue.drain(..).flatten())
     }
 
     fn drop_gaps(&mut self) {
@@ -112,5 +135,58 @@ impl<M: StateMachine> PendingRequests<M> {
             self.queue.pop_front();
             self.first += 1;
         }
+    }
+}
+
+#[cfg(all(test, not(quorate_loom)))]
+mod tests {
+    use super::{MAX_GAPS, PendingRequest, PendingRequests};
+    use crate::machine::StateMachine;
+    use crate::request::PendingReply;
+    use quorate_core::Index;
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    struct Echo;
+
+    impl StateMachine for Echo {
+        type Command = ();
+        type Query = u64;
+        type Reply = ();
+
+        fn apply(&mut self, _: Index, (): &()) {}
+
+        fn query(&self, _: &u64) {}
+    }
+
+    #[test]
+    fn overtaken_requests_stay_pending_without_their_gaps() {
+        let (timeout, seconds) = (Duration::from_secs(5), Duration::from_secs);
+        let (_, sink) = PendingReply::<()>::new(false, timeout);
+        let request = |tag| PendingRequest::<Echo> {
+            query: Some(tag),
+            sink: Arc::clone(&sink) as _,
+            tag,
+            accepted: seconds(tag),
+        };
+        let mut pending = PendingRequests::new(timeout);
+        let slow = [0, 1, 2, 3].map(|tag| {
+            let slow = pending.add(request(tag));
+            for _ in 0..MAX_GAPS + 2 {
+                let fast = pending.add(request(tag));
+                assert!(pending.remove(fast).is_some() && pending.queue.len() <= MAX_GAPS + 1);
+            }
+            slow
+        });
+        pending.add(request(4));
+        assert_eq!((pending.count(), pending.overtaken.len()), (5, 4));
+        assert_eq!(pending.query(slow[1]), Some(&1));
+        assert_eq!(pending.remove(slow[1]).map(|request| request.tag), Some(1));
+        assert!(pending.remove(slow[1]).is_none() && pending.query(slow[1]).is_none());
+        let expired = std::iter::from_fn(|| pending.remove_expired(seconds(7)));
+        assert_eq!(expired.map(|request| request.tag).collect::<Vec<_>>(), [0, 2]);
+        assert_eq!(pending.next_deadline(), Some(seconds(8)));
+        assert_eq!(pending.drain().map(|request| request.tag).collect::<Vec<_>>(), [3, 4]);
+        assert_eq!(pending.count(), 0);
     }
 }

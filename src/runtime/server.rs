@@ -6,6 +6,7 @@ use crate::client::Client;
 use crate::clock::Clock;
 use crate::combiner::{Combiner, SHUT_DOWN};
 use crate::config::{Config, InvalidConfig};
+use crate::detector::Detector;
 use crate::driver::{Counters, Driver};
 use crate::error::Error;
 use crate::events::EventRecorder;
@@ -116,7 +117,7 @@ where
 {
     config.validate()?;
     let Config { id, founders, version, hold_version, timing, limits, parameters, seed } = config;
-    let Parts { mut machine, storage, recovered, mut transport, clock, mut recorder } = parts;
+    let Parts { mut machine, mut storage, recovered, mut transport, clock, mut recorder } = parts;
     let Recovered { term, voted_for, log } = recovered;
     // Servers with the same seed must not start elections at the same time.
     let seed = seed.map(|seed| seed ^ (u64::from(id.get()) << 32));
@@ -124,11 +125,11 @@ where
         let reason = format!("terms of the log decrease, or exceed the server's term {term}");
         return Err(StartError::Recovered(reason));
     }
+    storage.set_limit(limits.max_log_bytes);
     let store = storage.snapshots();
     let recorded = log.snapshot().last;
     restore(&mut machine, recorded, store.as_deref())?;
-    let access =
-        store.and_then(|store| Some(Access { source: transport.share_snapshots(&store)?, store }));
+    let access = store.and_then(|store| Access::share(store, &mut transport));
     let state = State::recover(id, founders.configuration, term, voted_for, log);
     let mut operator = OperatorState::new(founders, version, hold_version);
     if let Some(reason) = operator.unknown_version(&state) {
@@ -160,6 +161,7 @@ where
         batch: Batch::default(),
         recorder,
         operator,
+        detector: Detector::new(timing),
         has_written: false,
         is_draining: false,
     };

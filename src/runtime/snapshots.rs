@@ -16,16 +16,22 @@
 //! thread. Only then does the core hear of the snapshot, so the two state machines can be swapped
 //! at once. The leader repeats its message with each heartbeat, so nothing has to be remembered. If
 //! a transfer is interrupted, the next one resumes after the part that is on the disk.
+//!
+//! If a leader cannot read the snapshot that it names, it saves a new one from its memory. The core
+//! then drops the entries at once, so that it names the new one.
 
 mod progress;
+mod shared;
 
 use crate::config::Limits;
 use crate::machine::{Frozen, StateMachine};
 use crate::snapshot_store::{Part, SnapshotData, SnapshotSource, SnapshotStore};
 use crate::sync::{Mutex, panic_text};
+use crate::transport::Transport;
 pub use progress::SnapshotProgress;
 use progress::{Arriving, Counted, Reporter, broken_off};
 use quorate_core::{Index, LogPosition, ServerId, ServerSet, Snapshot, State};
+use shared::Unreadable;
 use std::io::{self, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -52,6 +58,19 @@ pub struct SnapshotStatus {
 pub(crate) struct Access {
     pub(crate) store: Arc<dyn SnapshotStore>,
     pub(crate) source: Arc<dyn SnapshotSource>,
+    unreadable: Unreadable,
+}
+
+impl Access {
+    /// Offers a store to the peers. Returns `None` if the transport carries no snapshots.
+    pub(crate) fn share(
+        store: Arc<dyn SnapshotStore>,
+        transport: &mut impl Transport,
+    ) -> Option<Access> {
+        let unreadable = Unreadable::new();
+        let source = transport.share_snapshots(&unreadable.watch(&store))?;
+        Some(Access { store, source, unreadable })
+    }
 }
 
 /// The result of a job.
@@ -85,12 +104,12 @@ pub(crate) type ReportJob<M> = Arc<dyn Fn(Finished<M>) + Send + Sync>;
 /// The number of snapshots that a leader makes while it keeps the entries for a slow follower.
 const MAX_NEWER: u32 = 4;
 
-/// The time after which a server with a full log retries a snapshot, because the disk may have free
-/// space again.
+/// The time after which a server with a half-full log retries a snapshot, because the disk may have
+/// free space again.
 const RETRY: Duration = Duration::from_secs(60);
 
-/// After an error of its own disk, a server waits before it fetches a snapshot again: this many
-/// times as long as the failed attempt took. So a full disk costs the leader little.
+/// After an error of its own disk, a server waits before it repeats an urgent job: this many times
+/// as long as the failed attempt took. So a full disk costs the leader little.
 const PAUSE: u32 = 4;
 
 /// The shortest and the longest pause.
@@ -127,13 +146,15 @@ pub(crate) struct Snapshots<M> {
     partial: Option<LogPosition>,
     /// The snapshot of the leader, ready to be installed.
     loaded: Option<(LogPosition, M)>,
+    /// The snapshot with which the log of the core begins, if a peer could not get it.
+    damaged: Option<LogPosition>,
     /// The last attempt to make a snapshot.
     last_attempt: Attempt,
     /// The reason why the last job has failed.
     failure: Option<Arc<str>>,
     /// The time at which the last job has begun.
     begun: Duration,
-    /// The time before which no snapshot is fetched.
+    /// The time before which a failed job is not repeated.
     paused_until: Duration,
     /// The progress of the job. Dropping this cancels the job.
     progress: Arc<Mutex<SnapshotProgress>>,
@@ -162,6 +183,7 @@ impl<M: StateMachine> Snapshots<M> {
             heard: ServerSet::EMPTY,
             partial: None,
             loaded: None,
+            damaged: None,
             last_attempt: Attempt::default(),
             failure: None,
             begun: Duration::ZERO,
@@ -191,11 +213,28 @@ impl<M: StateMachine> Snapshots<M> {
 
     /// Returns whether a new snapshot up to this index can be saved now.
     pub(crate) fn can_save(&self, index: Index) -> bool {
-        self.access.is_some() && !self.is_busy && index > self.recorded.index
+        let is_new = index > self.recorded.index;
+        let is_replacement = index == self.recorded.index && self.is_recorded_damaged();
+        self.access.is_some() && !self.is_busy && (is_new || is_replacement)
     }
 
-    /// Returns whether a snapshot must be made now, because the log would otherwise reach its limit
-    /// before the state machine wants one.
+    fn is_recorded_damaged(&self) -> bool {
+        self.damaged == Some(self.recorded)
+    }
+
+    /// Notes whether a peer has failed to get the snapshot that the core names. Peers may also ask
+    /// for others, which are rightly gone.
+    pub(crate) fn note_unreadable<C>(&mut self, state: &State<C>) {
+        let named = state.log.snapshot().last;
+        if named.index > Index::ZERO
+            && self.access.as_ref().is_some_and(|access| access.unreadable.take() == Some(named))
+        {
+            self.damaged = Some(named);
+        }
+    }
+
+    /// Returns whether a snapshot must be made before the state machine wants one: the last one is
+    /// damaged, the log is full, or it would soon be.
     pub(crate) fn is_urgent(
         &self,
         log_bytes: u64,
@@ -203,6 +242,11 @@ impl<M: StateMachine> Snapshots<M> {
         now: impl FnOnce() -> Duration,
     ) -> bool {
         let limit = limits.max_log_bytes;
+        // A full log cannot grow. The entries that filled it may have been applied only after the
+        // last snapshot began.
+        if log_bytes >= limit || self.is_recorded_damaged() {
+            return now() >= self.paused_until;
+        }
         let Attempt { log_bytes: before, time } = self.last_attempt;
         let has_grown = log_bytes.saturating_sub(before) >= limit / 8;
         log_bytes >= limit / 2 && (has_grown || now().saturating_sub(time) >= RETRY)
@@ -245,7 +289,7 @@ impl<M: StateMachine> Snapshots<M> {
         }
         (self.partial, self.fetched) = (Some(last), self.fetched + 1);
         let snapshot = snapshot.clone();
-        self.start(Some(from), state, now, move |Access { store, source }, reporter| {
+        self.start(Some(from), state, now, move |Access { store, source, .. }, reporter| {
             let part = store.part(last)?;
             let fetched = source.fetch(from, &snapshot, part).map_err(broken_off)?;
             let SnapshotData { offset, length, data } = fetched;
@@ -262,7 +306,7 @@ impl<M: StateMachine> Snapshots<M> {
     /// disk begins with its snapshot now.
     pub(crate) fn take_loaded(&mut self, index: Index) -> Option<M> {
         let (last, machine) = self.loaded.take_if(|(last, _)| last.index == index)?;
-        (self.recorded, self.next, self.newer) = (last, None, 0);
+        (self.recorded, self.next, self.newer, self.damaged) = (last, None, 0, None);
         Some(machine)
     }
 
@@ -335,6 +379,10 @@ impl<M: StateMachine> Snapshots<M> {
     pub(crate) fn note_recorded(&mut self, last: LogPosition, log_bytes: u64) {
         (self.is_busy, self.failure) = (false, None);
         (self.recorded, self.last_attempt.log_bytes) = (last, log_bytes);
+        if self.damaged.take_if(|damaged| *damaged == last).is_some() {
+            // The file is replaced, and the log of the core already begins there.
+            return;
+        }
         match self.next {
             None => self.next = Some(last),
             Some(_) => self.newer += 1,
@@ -348,13 +396,18 @@ impl<M: StateMachine> Snapshots<M> {
     }
 
     /// Returns the end of the next snapshot if the core should drop its entries now: after
-    /// [`Limits::kept_entries`] further ones, or when there is a newer snapshot.
+    /// [`Limits::kept_entries`] further ones, when there is a newer snapshot, or when the one that
+    /// the core names is damaged.
     ///
     /// The core keeps them while a follower that answers lacks some. Otherwise, a follower that
     /// installs a snapshot would need the next one at once, and so on. A follower that is too slow
     /// does not fill the memory: it has to start over.
     pub(crate) fn due_compaction<C>(&mut self, state: &State<C>, limits: &Limits) -> Option<Index> {
         let next = self.next?;
+        if self.damaged.take().is_some() {
+            (self.next, self.newer) = (None, 0);
+            return Some(self.recorded.index);
+        }
         let later = state.last_applied.beyond(next.index);
         let is_due = later >= limits.kept_entries || self.newer > 0;
         if !is_due || self.newer < MAX_NEWER && self.is_needed(state, next.index) {

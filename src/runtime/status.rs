@@ -4,6 +4,7 @@ use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
 use crate::events::{EventQueue, ServerEvent};
 use crate::metrics::Metrics;
+use crate::problem::Problem;
 use crate::snapshots::SnapshotStatus;
 use crate::sync::{Condvar, Mutex};
 use quorate_core::{Flow, Index, Log, Progress, Role, ServerId, State, StepDown, Term};
@@ -257,17 +258,28 @@ pub(crate) struct StatusWatch {
 struct Inner {
     status: Status,
     events: EventQueue,
+    problems: Vec<Problem>,
 }
 
 impl StatusWatch {
     pub(crate) fn new(status: Status) -> StatusWatch {
-        let inner = Inner { status, events: EventQueue::default() };
+        let inner = Inner { status, events: EventQueue::default(), problems: Vec::new() };
         StatusWatch { inner: Mutex::new(inner), changed: Condvar::new() }
     }
 
     /// Returns a copy of the status.
     pub(crate) fn get(&self) -> Status {
         self.inner.lock().status.clone()
+    }
+
+    /// Returns a copy of the problems.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        self.inner.lock().problems.clone()
+    }
+
+    /// Replaces the problems.
+    pub(crate) fn publish_problems(&self, problems: Vec<Problem>) {
+        self.inner.lock().problems = problems;
     }
 
     /// Changes the status, and moves the events out of the vector.

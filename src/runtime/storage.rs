@@ -35,6 +35,11 @@ pub trait Storage: Send + 'static {
         Ok(())
     }
 
+    /// Announces [`Limits::max_log_bytes`](crate::Limits::max_log_bytes), once, before any write.
+    /// After a snapshot of all its entries, the log should be well below this size. Otherwise a
+    /// leader refuses writes forever.
+    fn set_limit(&mut self, _max_log_bytes: u64) {}
+
     /// Returns the files of the snapshots, if this storage has any.
     fn snapshots(&self) -> Option<Arc<dyn SnapshotStore>> {
         None

@@ -5,7 +5,7 @@ use super::{Access, Finished, Snapshots};
 use crate::config::Limits;
 use crate::machine::{Frozen, StateMachine};
 use crate::memory::{Disk, Network};
-use crate::snapshot_store::Part;
+use crate::snapshot_store::{Part, SnapshotSource};
 use crate::storage::Storage;
 use crate::sync::Mutex;
 use quorate_core::{
@@ -37,6 +37,7 @@ impl StateMachine for Nothing {
 /// The snapshots of a follower with 100 applied entries. Jobs run at once.
 struct Server {
     access: Access,
+    network: Network<u64>,
     snapshots: Snapshots<Nothing>,
     state: State<u64>,
     finished: Arc<Mutex<Vec<Finished<Nothing>>>>,
@@ -59,7 +60,8 @@ impl Server {
         let mut state = State::recover(id, configuration, Term(1), None, log);
         state.last_applied = Index(100);
         let store = Disk::<u64>::new().storage().snapshots().expect("a disk in memory has some");
-        let access = Access { store, source: Arc::new(Network::<u64>::new()) };
+        let network = Network::new();
+        let access = Access::share(store, &mut network.transport(id)).expect("it carries them");
         let finished = Arc::new(Mutex::new(Vec::new()));
         let results = Arc::clone(&finished);
         let run = Box::new(|job: super::Job, _| {
@@ -68,7 +70,7 @@ impl Server {
         });
         let report = Arc::new(move |result| results.lock().push(result));
         let snapshots = Snapshots::new(Some(access.clone()), run, report, LogPosition::default());
-        Server { access, snapshots, state, finished }
+        Server { access, network, snapshots, state, finished }
     }
 
     /// Saves a snapshot, but does not record it.
@@ -91,6 +93,19 @@ impl Server {
         let index = self.snapshots.due_compaction(&self.state, &limits)?;
         self.state.log.compact(index);
         Some(index)
+    }
+
+    /// Lets a peer ask for a snapshot that is missing.
+    fn lose(&mut self, index: u64) {
+        let others = [10, 20, 100].map(end).into_iter().filter(|last| *last != end(index));
+        self.access.store.retain(&others.collect::<Vec<_>>()).expect("memory does not fail");
+        let fetched = self.network.fetch(self.state.id, &snapshot(index), Part::default());
+        assert!(fetched.is_err());
+        self.snapshots.note_unreadable(&self.state);
+    }
+
+    fn is_urgent(&self, log_bytes: u64, seconds: u64) -> bool {
+        self.snapshots.is_urgent(log_bytes, &Limits::default(), || Duration::from_secs(seconds))
     }
 
     /// Returns which of these snapshots exist.
@@ -197,14 +212,63 @@ fn entries_stay_until_a_follower_that_answers_has_them() {
 }
 
 #[test]
-fn full_log_is_tried_again() {
-    let (mut server, limits) = (Server::new(), Limits::default());
-    let full = limits.max_log_bytes;
-    let is_urgent = |server: &Server, seconds| {
-        server.snapshots.is_urgent(full, &limits, || std::time::Duration::from_secs(seconds))
-    };
-    assert!(is_urgent(&server, 0));
+fn half_full_log_is_tried_again_after_a_minute() {
+    let (mut server, half) = (Server::new(), Limits::default().max_log_bytes / 2);
+    assert!(server.is_urgent(half, 0));
+    server.save(10);
+    server.snapshots.note_recorded(end(10), half);
+    assert!(!server.is_urgent(half, 1) && server.is_urgent(half, 60));
+}
+
+#[test]
+fn full_log_is_tried_again_at_once_unless_the_disk_has_failed() {
+    let (mut server, full) = (Server::new(), Limits::default().max_log_bytes);
     server.save(10);
     server.snapshots.note_recorded(end(10), full);
-    assert!(!is_urgent(&server, 1) && is_urgent(&server, 60));
+    assert!(server.is_urgent(full, 0));
+    assert!(!server.snapshots.can_save(Index(10)) && server.snapshots.can_save(Index(11)));
+    let failed = Finished::Failed(ErrorKind::StorageFull.into());
+    server.snapshots.finish(failed, Duration::from_secs(2));
+    assert!(!server.is_urgent(full, 9) && server.is_urgent(full, 10));
+}
+
+#[test]
+fn unreadable_snapshot_gives_way_to_a_newer_one() {
+    for has_newer in [false, true] {
+        let mut server = Server::new();
+        server.save(10);
+        server.snapshots.note_recorded(end(10), 0);
+        assert_eq!(server.compact(0), Some(Index(10)));
+        server.lose(5);
+        assert!(!server.is_urgent(0, 0), "the core does not name that snapshot");
+        let save_newer = |server: &mut Server| {
+            server.save(20);
+            server.snapshots.note_recorded(end(20), 0);
+        };
+        if has_newer {
+            save_newer(&mut server);
+        }
+        assert_eq!(server.compact(1000), None);
+        server.lose(10);
+        assert_eq!(server.is_urgent(0, 0), !has_newer);
+        if !has_newer {
+            save_newer(&mut server);
+        }
+        assert_eq!(server.compact(1000), Some(Index(20)));
+        assert!(!server.is_urgent(0, 0) && server.compact(0).is_none());
+    }
+}
+
+#[test]
+fn unreadable_snapshot_of_all_entries_is_saved_again() {
+    let mut server = Server::new();
+    server.save(100);
+    server.snapshots.note_recorded(end(100), 0);
+    assert_eq!(server.compact(0), Some(Index(100)));
+    server.lose(100);
+    assert!(server.is_urgent(0, 0));
+    server.save(100);
+    server.snapshots.note_recorded(end(100), 0);
+    assert_eq!((server.files(&[100]), server.compact(0)), (vec![100], None));
+    assert!(!server.is_urgent(0, 0) && !server.snapshots.can_save(Index(100)));
 }

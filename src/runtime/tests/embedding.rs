@@ -30,7 +30,7 @@ fn invalid_settings_are_reported_with_the_valid_values() {
     let cases: [(Change, &str); 10] = [
         (
             |c| c.founders = without_the_first(),
-            "id: n1; expected one of the founders n2, n3, or a greater id",
+            "id: n1; expected one of the initial members n2, n3, or a greater id",
         ),
         (|c| c.timing.heartbeat = Duration::ZERO, "heartbeat: 0ns; expected 1ms to 24h"),
         (

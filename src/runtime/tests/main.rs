@@ -7,5 +7,6 @@ mod common;
 mod embedding;
 mod examples;
 mod members;
+mod problems;
 mod simulation;
 mod snapshots;

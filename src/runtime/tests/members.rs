@@ -155,6 +155,29 @@ fn impossible_changes_are_refused_with_a_remedy() {
 }
 
 #[test]
+fn remedies_of_refused_changes_work() {
+    let mut cluster = Cluster::start(1);
+    let refusal = |cluster: &Cluster, change: &MemberChange| {
+        cluster.ask(|leader| leader.change(change.clone())).expect_err("refused").to_string()
+    };
+    let (first, last) = (MemberChange::Remove(id(1)), ServerId::new(u32::MAX).expect("an id"));
+    assert!(refusal(&cluster, &first).ends_with("add and promote another one first"));
+    cluster.complete(&MemberChange::Add(member(2)));
+    let replace = MemberChange::Replace { old: id(2), new: member(3) };
+    assert!(refusal(&cluster, &replace).ends_with("remove it instead"));
+    cluster.complete(&MemberChange::Remove(id(2)));
+    assert!(refusal(&cluster, &MemberChange::Add(member(2))).ends_with("id 3 or a greater one"));
+    cluster.start_server(3, |config| config);
+    cluster.complete(&MemberChange::Add(member(3)));
+    cluster.complete(&MemberChange::Promote(id(3)));
+    cluster.complete(&first);
+    cluster.write(1);
+    // There is no greater id that a message could name.
+    cluster.complete(&MemberChange::Add(Member { id: last, ..member(4) }));
+    assert!(refusal(&cluster, &MemberChange::Add(member(5))).ends_with("as a new cluster"));
+}
+
+#[test]
 fn a_server_that_does_not_run_gets_no_vote() {
     let cluster = Cluster::start(1);
     let add = || cluster.ask(|leader| leader.change(MemberChange::Add(member(2))));

@@ -3,32 +3,41 @@
 use crate::common::{Journal, config, id, parts, without_pre_vote};
 use quorate_runtime::memory::{Disk, ManualClock, MemoryStorage, Network};
 use quorate_runtime::simulation::ManualServer;
-use quorate_runtime::{Client, Error, Operation, RoleName, Timer};
+use quorate_runtime::{Client, Config, Error, Operation, RoleName, Timer};
 use std::time::Duration;
 
 type TestServer = ManualServer<Journal, MemoryStorage<u64>>;
 
 /// Three servers in one thread.
-struct Simulation {
-    disks: Vec<Disk<u64>>,
-    clocks: Vec<ManualClock>,
-    network: Network<u64>,
-    servers: Vec<(TestServer, Client<Journal>)>,
+pub(crate) struct Simulation {
+    pub(crate) disks: Vec<Disk<u64>>,
+    pub(crate) clocks: Vec<ManualClock>,
+    pub(crate) network: Network<u64>,
+    pub(crate) servers: Vec<(TestServer, Client<Journal>)>,
+    /// The servers whose log writers do not run.
+    pub(crate) hung_disks: Vec<usize>,
+    configure: fn(&mut Config),
 }
 
 impl Simulation {
     fn start() -> Simulation {
+        Simulation::start_with(|_| {})
+    }
+
+    pub(crate) fn start_with(configure: fn(&mut Config)) -> Simulation {
         let mut simulation = Simulation {
             disks: (0..3).map(|_| Disk::new()).collect(),
             clocks: (0..3).map(|_| ManualClock::new()).collect(),
             network: Network::new(),
             servers: Vec::new(),
+            hung_disks: Vec::new(),
+            configure,
         };
         simulation.servers = (0..3).map(|index| simulation.start_server(index)).collect();
         simulation
     }
 
-    fn start_server(
+    pub(crate) fn start_server(
         &self,
         index: usize,
     ) -> (ManualServer<Journal, MemoryStorage<u64>>, Client<Journal>) {
@@ -36,21 +45,22 @@ impl Simulation {
         let transport = self.network.transport(id(number));
         let clock = self.clocks[index].clone();
         let parts = parts(&Journal::default(), &self.disks[index], transport, clock);
-        ManualServer::start(without_pre_vote(config(number, 3)), parts)
-            .expect("the settings are valid")
+        let mut config = without_pre_vote(config(number, 3));
+        (self.configure)(&mut config);
+        ManualServer::start(config, parts).expect("the settings are valid")
     }
 
     /// Runs all servers until none has work. Returns the number of function calls.
-    fn run(&mut self) -> usize {
+    pub(crate) fn run(&mut self) -> usize {
         let mut calls = 0;
         loop {
             let before = calls;
-            for (server, _) in &mut self.servers {
+            for (index, (server, _)) in self.servers.iter_mut().enumerate() {
                 if server.driver_is_ready() {
                     assert_eq!(server.run_driver(), None);
                     calls += 1;
                 }
-                if server.log_is_ready() {
+                if server.log_is_ready() && !self.hung_disks.contains(&index) {
                     server.take_writes();
                     assert!(server.finish_writes(Duration::from_millis(1)));
                     calls += 1;
@@ -62,7 +72,7 @@ impl Simulation {
         }
     }
 
-    fn elect(&mut self, index: usize) {
+    pub(crate) fn elect(&mut self, index: usize) {
         assert!(self.clocks[index].fire(Timer::Election));
         self.run();
         assert_eq!(self.servers[index].1.status().role, RoleName::Leader);

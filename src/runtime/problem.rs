@@ -1,0 +1,73 @@
+//! The lasting problems that a server reports to its operator.
+
+use quorate_core::{Index, ServerId};
+use std::fmt;
+
+/// A fault that the protocol tolerates, but does not repair at once. Its text names the remedy, if
+/// the operator has to act.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Problem {
+    /// This server leads, and a follower lacks entries that it has acknowledged. Its disk went back
+    /// in time, so it may also have forgotten a vote.
+    #[non_exhaustive]
+    RolledBack {
+        /// The follower.
+        follower: ServerId,
+        /// The last entry that it has acknowledged.
+        acknowledged: Index,
+    },
+    /// This server leads, and has waited a whole request timeout for the next commit.
+    NoCommit,
+    /// This server follows, and has waited a whole request timeout for its disk.
+    DiskHung,
+    /// This server follows, and cannot accept entries until it has fetched a snapshot.
+    NeedsSnapshot,
+    /// This server follows, and the leader does not send the entries that its log lacks.
+    #[non_exhaustive]
+    MissingEntries {
+        /// The last index of the log.
+        last_index: Index,
+    },
+}
+
+impl Problem {
+    /// Returns whether clients should use another server.
+    pub fn prevents_service(&self) -> bool {
+        !matches!(self, Problem::RolledBack { .. })
+    }
+
+    /// Returns whether this is the problem of a server whose disk went back in time.
+    pub(crate) fn is_rollback_of(&self, server: ServerId) -> bool {
+        matches!(self, Problem::RolledBack { follower, .. } if *follower == server)
+    }
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Problem::RolledBack { follower, acknowledged } => write!(
+                f,
+                "the disk of {follower} went back in time: it lacks entries up to index \
+                 {acknowledged} that it has acknowledged, and may have forgotten a vote; stop \
+                 {follower}, and replace it by a new server: `quorate member replace`"
+            ),
+            Problem::NoCommit => f.write_str(
+                "no write is committed, because no majority stores it; start the other servers, and \
+                 check their disks",
+            ),
+            Problem::DiskHung => {
+                f.write_str("the log cannot catch up, because the disk does not finish a write")
+            }
+            Problem::NeedsSnapshot => {
+                f.write_str("the log cannot catch up until the leader's snapshot has arrived")
+            }
+            Problem::MissingEntries { last_index } => write!(
+                f,
+                "the log cannot catch up: it ends at index {last_index}, and the leader's entries do \
+                 not continue it; if the leader reports that this disk went back in time, replace \
+                 this server"
+            ),
+        }
+    }
+}
