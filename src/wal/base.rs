@@ -21,11 +21,13 @@ impl Base {
     /// Adds the initial members.
     pub(crate) fn found(&mut self, founders: Founders, me: &Identity) -> Result<(), String> {
         if let Some(before) = &self.founders {
-            return Err(format!("founds the cluster again, after the founders {before}"));
+            return Err(format!(
+                "bootstraps the cluster again, after the initial members {before}"
+            ));
         }
         if !me.can_follow(&founders) {
             let (server, log) = (me.owner.server, me.log);
-            return Err(format!("has the founder {server} with another log than {log}"));
+            return Err(format!("has the initial member {server} with another log than {log}"));
         }
         self.founders = Some(founders);
         Ok(())
@@ -34,7 +36,7 @@ impl Base {
     /// Adds the start.
     pub(crate) fn start(&mut self) -> Result<(), String> {
         match (&self.founders, self.is_started) {
-            (None, _) => Err("starts before its founders are recorded".into()),
+            (None, _) => Err("starts before the initial members are recorded".into()),
             (Some(_), true) => Err("starts a second time".into()),
             (Some(_), false) => {
                 self.is_started = true;

@@ -14,6 +14,9 @@ use std::path::{Path, PathBuf};
 /// The number of zeros in one write.
 const PIECE: u64 = 1 << 20;
 
+/// The name of the file that a process locks.
+const LOCK: &str = "lock";
+
 /// The directory of a log.
 pub(crate) struct Directory<F> {
     pub(crate) files: F,
@@ -62,17 +65,28 @@ impl<F: Files> Directory<F> {
     }
 
     pub(crate) fn lock(&self) -> Result<F::Lock, WalError> {
-        let path = self.path.join("lock");
-        match self.files.lock(&path).map_err(WalError::io("take the lock", path))? {
-            Some(lock) => Ok(lock),
-            None => Err(WalError::Locked { directory: self.path.clone() }),
-        }
+        self.taken(self.files.lock(&self.path.join(LOCK)))
+    }
+
+    /// Keeps servers out of the directory without changing it. A copy may have no lock file.
+    pub(crate) fn lock_shared(&self) -> Result<Option<F::Lock>, WalError> {
+        let has_file = self.names()?.iter().any(|name| name == LOCK);
+        has_file.then(|| self.taken(self.files.lock_shared(&self.path.join(LOCK)))).transpose()
+    }
+
+    fn taken(&self, attempt: io::Result<Option<F::Lock>>) -> Result<F::Lock, WalError> {
+        let lock = attempt.map_err(WalError::io("take the lock", self.path.join(LOCK)))?;
+        lock.ok_or_else(|| WalError::Locked { directory: self.path.clone() })
+    }
+
+    /// Returns the names of all files.
+    pub(crate) fn names(&self) -> Result<Vec<String>, WalError> {
+        self.files.list(&self.path).map_err(WalError::io("list the directory", &self.path))
     }
 
     /// Lists the files of the log.
     pub(crate) fn contents(&self) -> Result<Contents, WalError> {
-        let listed = self.files.list(&self.path);
-        let names = listed.map_err(WalError::io("list the directory", &self.path))?;
+        let names = self.names()?;
         let mut segments: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
         segments.sort_unstable();
         let has_snapshots = names.iter().any(|name| is_snapshot(name));

@@ -130,14 +130,14 @@ impl WalError {
 const NEWER: &str = "a newer release wrote it; use that release or a later one";
 
 /// The remedy for a log of an older release.
-const OLDER: &str = "an older release wrote it, and its logs cannot be converted; create a new cluster \
-    with --init";
+const OLDER: &str = "an older release wrote it, and its logs cannot be converted; use that release, \
+    or bootstrap a new cluster in an empty directory";
 
 /// The remedy for damage.
-const RESTORE: &str = "keep this server stopped; the others continue while they are a majority; \
-    restore an undamaged copy of the file that was made after the server last ran; never use an older \
-    copy or an empty directory, which could lose acknowledged writes; `quorate log DIR` shows the \
-    readable part";
+const REPLACE: &str = "keep this server stopped, and replace it by a new server: \
+    `quorate member replace`; without a majority, begin a new cluster from the remaining directories: \
+    `quorate restore`; never start it from an older copy or an empty directory, which could lose \
+    acknowledged writes; `quorate log DIR` shows the readable part";
 
 impl WalError {
     /// Returns the file or directory of the error, if it has one.
@@ -159,83 +159,108 @@ impl WalError {
             WalError::Options { .. } => None,
         }
     }
+
+    /// Returns the file and the fault, without the remedy. That is meant for a server, so a program
+    /// that only reads a log names its own.
+    pub fn fault(&self) -> String {
+        let fault = match self {
+            WalError::Io { doing, source, .. } => format!("cannot {doing}: {source}"),
+            WalError::NotInitialised { .. } => "contains no log".into(),
+            WalError::Unfinished { .. } => "contains a snapshot, but no log".into(),
+            WalError::AlreadyInitialised { .. } => "already contains a log".into(),
+            WalError::Locked { .. } => "in use by another process".into(),
+            WalError::Foreign { found, expected, .. } => {
+                format!("offset 0: belongs to {found}; expected {expected}")
+            }
+            WalError::Format { found, supported, .. } => {
+                format!("offset 8: log format {found}; expected log format {supported}")
+            }
+            WalError::UnknownRecord { offset, kind, .. } => {
+                format!("offset {offset}: a record of unknown kind {kind}")
+            }
+            WalError::Corrupt { offset, found, expected, .. } => {
+                format!("offset {offset}: {found}; expected {expected}")
+            }
+            WalError::MissingSegment { newest, .. } => {
+                format!("missing; expected every segment up to {newest} that no snapshot covers")
+            }
+            WalError::Options { found, expected } => format!("{found}; expected {expected}"),
+            WalError::Discontinuous { reason, .. } => {
+                format!("the record does not continue the log: it {reason}; nothing was written")
+            }
+            WalError::Encoding { reason, .. } => {
+                format!("a command cannot be encoded: {reason}; nothing was written")
+            }
+            WalError::Poisoned { reason, .. } => format!(
+                "closed after a failure, because the content of the disk is unknown; the failure \
+                 was: {reason}"
+            ),
+        };
+        match self.path() {
+            Some(path) => format!("{}: {fault}", path.display()),
+            None => fault,
+        }
+    }
+
+    /// Returns what the operator of a server can do, unless the fault says it.
+    fn remedy(&self) -> Option<&'static str> {
+        Some(match self {
+            WalError::Io { source, .. } => hint(source),
+            WalError::NotInitialised { .. } => {
+                "check the path; if this server has never run, create an empty log with --init or \
+                 --join, or one from a backup with `quorate restore`; if it has lost its log, replace \
+                 it: `quorate member replace`"
+            }
+            WalError::Unfinished { .. } => {
+                "if `quorate restore` was interrupted, repeat it; otherwise the log is lost: replace \
+                 this server, `quorate member replace`"
+            }
+            WalError::AlreadyInitialised { .. } => {
+                "start without --init, or choose another directory"
+            }
+            WalError::Locked { .. } => "stop the other server, or choose another directory",
+            WalError::Foreign { .. } => {
+                "correct --id and --cluster, or give each server its own directory, and check that \
+                 none was moved or copied"
+            }
+            WalError::Format { found, supported, .. } if found < supported => OLDER,
+            WalError::Format { .. } | WalError::UnknownRecord { .. } => NEWER,
+            WalError::Corrupt { .. } | WalError::MissingSegment { .. } => REPLACE,
+            WalError::Discontinuous { .. } => "this is a bug: please report it",
+            WalError::Encoding { .. } => "use a type that serde can encode without field names",
+            WalError::Options { .. } | WalError::Poisoned { .. } => return None,
+        })
+    }
 }
 
 impl fmt::Display for WalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(path) = self.path() {
-            write!(f, "{}: ", path.display())?;
-        }
-        match self {
-            WalError::Io { doing, source, .. } => {
-                write!(f, "cannot {doing}: {source}; {}", hint(source.kind()))
-            }
-            WalError::NotInitialised { .. } => f.write_str(
-                "contains no log; check the path; if this server has never run, create an empty log with \
-                 --init, or one from a backup with `quorate restore`",
-            ),
-            WalError::Unfinished { .. } => f.write_str(
-                "contains a snapshot, but no log; if `quorate restore` was interrupted, repeat it; \
-                 otherwise the log is lost: replace this server, `quorate member replace`",
-            ),
-            WalError::AlreadyInitialised { .. } => f.write_str(
-                "already contains a log; start without --init, or choose another directory",
-            ),
-            WalError::Locked { .. } => f.write_str(
-                "in use by another process; stop the other server, or choose another directory",
-            ),
-            WalError::Foreign { found, expected, .. } => write!(
-                f,
-                "offset 0: belongs to {found}; expected {expected}; give each server its own \
-                 directory, and check that none was moved or copied"
-            ),
-            WalError::Format { found, supported, .. } => {
-                let remedy = if found > supported { NEWER } else { OLDER };
-                write!(f, "offset 8: log format {found}; expected log format {supported}; {remedy}")
-            }
-            WalError::UnknownRecord { offset, kind, .. } => {
-                write!(f, "offset {offset}: a record of unknown kind {kind}; {NEWER}")
-            }
-            WalError::Corrupt { offset, found, expected, .. } => {
-                write!(f, "offset {offset}: {found}; expected {expected}; {RESTORE}")
-            }
-            WalError::MissingSegment { newest, .. } => {
-                write!(f, "missing; expected every segment from 1 to {newest}; {RESTORE}")
-            }
-            WalError::Options { found, expected } => write!(f, "{found}; expected {expected}"),
-            WalError::Discontinuous { reason, .. } => write!(
-                f,
-                "the record does not continue the log: it {reason}; nothing was written; this is a \
-                 bug: please report it"
-            ),
-            WalError::Encoding { reason, .. } => write!(
-                f,
-                "a command cannot be encoded: {reason}; nothing was written; use a type that serde \
-                 can encode without field names"
-            ),
-            WalError::Poisoned { reason, .. } => write!(
-                f,
-                "closed after a failure, because the content of the disk is unknown; the failure \
-                 was: {reason}"
-            ),
-        }
+        f.write_str(&self.fault())?;
+        self.remedy().map_or(Ok(()), |remedy| write!(f, "; {remedy}"))
     }
 }
 
-/// The remedy for a faulty disk.
-const CHECK_DISK: &str = "check the disk, then restart the server";
+/// The error numbers ENFILE and EMFILE, which have no [`io::ErrorKind`]. They are the same on Linux,
+/// macOS and the BSDs.
+const TOO_MANY_FILES: [i32; 2] = [23, 24];
 
 /// Returns the remedy for an error of the operating system.
-fn hint(kind: io::ErrorKind) -> &'static str {
-    match kind {
-        io::ErrorKind::NotFound => "check the path",
-        io::ErrorKind::PermissionDenied | io::ErrorKind::ReadOnlyFilesystem => {
-            "give the server's user read and write permission"
+fn hint(error: &io::Error) -> &'static str {
+    use io::ErrorKind as Kind;
+    match error.kind() {
+        Kind::NotFound | Kind::NotADirectory | Kind::IsADirectory | Kind::AlreadyExists => {
+            "check the path"
         }
-        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+        Kind::PermissionDenied => "give the server's user read and write permission",
+        Kind::ReadOnlyFilesystem => "check the disk, and mount it with write access",
+        Kind::StorageFull | Kind::QuotaExceeded => {
             "make room for at least one more segment, then restart the server"
         }
-        _ => CHECK_DISK,
+        Kind::FileTooLarge => "raise the limit on the size of files, then restart the server",
+        _ if error.raw_os_error().is_some_and(|number| TOO_MANY_FILES.contains(&number)) => {
+            "raise the limit on open files, then restart the server"
+        }
+        _ => "check the disk, then restart the server",
     }
 }
 

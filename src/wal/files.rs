@@ -111,6 +111,15 @@ pub trait Files: Clone + Send + Sync + 'static {
     /// Any error of the operating system.
     fn lock(&self, path: &Path) -> io::Result<Option<Self::Lock>>;
 
+    /// Locks an existing file against [`Files::lock`], without write permission. Returns `None` if
+    /// another process holds that lock.
+    ///
+    /// # Errors
+    /// Any error of the operating system.
+    fn lock_shared(&self, path: &Path) -> io::Result<Option<Self::Lock>> {
+        self.lock(path)
+    }
+
     /// Waits as long as a write has taken, but at most 0.1 s, if the thread has a lower priority
     /// than others. So the log has the disk to itself half of the time. A simulated file system
     /// does not wait.
@@ -133,6 +142,17 @@ pub struct RealFiles;
 /// The lock on a file of the operating system.
 #[derive(Debug)]
 pub struct RealLock(File);
+
+impl RealLock {
+    /// Returns the lock after an attempt to take it, or `None` if another process holds it.
+    fn after(attempt: Result<(), TryLockError>, file: File) -> io::Result<Option<RealLock>> {
+        match attempt {
+            Ok(()) => Ok(Some(RealLock(file))),
+            Err(TryLockError::WouldBlock) => Ok(None),
+            Err(TryLockError::Error(error)) => Err(error),
+        }
+    }
+}
 
 impl Drop for RealLock {
     fn drop(&mut self) {
@@ -221,11 +241,12 @@ impl Files for RealFiles {
         let options =
             OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path);
         let file = options?;
-        match file.try_lock() {
-            Ok(()) => Ok(Some(RealLock(file))),
-            Err(TryLockError::WouldBlock) => Ok(None),
-            Err(TryLockError::Error(error)) => Err(error),
-        }
+        RealLock::after(file.try_lock(), file)
+    }
+
+    fn lock_shared(&self, path: &Path) -> io::Result<Option<RealLock>> {
+        let file = File::open(path)?;
+        RealLock::after(file.try_lock_shared(), file)
     }
 
     fn rest(&self, begun: Instant) {
@@ -281,10 +302,10 @@ fn pass_cache(_: &File, _: bool) -> bool {
 /// Creates a directory and its missing parents. The name of each parent is synced before anything
 /// is created in it, even if the parent exists: an earlier call may have been killed before the
 /// sync. After a crash, every existing directory therefore has durable parents, and the call can be
-/// repeated.
-pub(crate) fn create_directories<F: Files>(files: &F, path: &Path) -> io::Result<()> {
+/// repeated. Returns whether the directory is new.
+pub(crate) fn create_directories<F: Files>(files: &F, path: &Path) -> io::Result<bool> {
     if files.list(path).is_ok() {
-        return Ok(());
+        return Ok(false);
     }
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     if let Some(parent) = parent {
@@ -299,7 +320,7 @@ pub(crate) fn create_directories<F: Files>(files: &F, path: &Path) -> io::Result
             synced => synced?,
         }
     }
-    files.create_directory(path)
+    files.create_directory(path).map(|()| true)
 }
 
 /// Fills a buffer with the bytes at an offset.

@@ -20,7 +20,7 @@
 //! 5. `files`: the file system. [`testing`] simulates one with faults and crashes.
 //! 6. `snapshots`: the files that replace old segments. `removal` removes these segments.
 //!    `snapshot_file`: the format of these files, also for backups.
-//! 7. `inspect`: a read-only view of a log.
+//! 7. `inspect`: a read-only view of a log. `stopped`: its content, to rescue the data.
 //!
 //! # Limitations
 //! - Damage to the very last batch looks like a torn write, and is trimmed. The log therefore seals
@@ -29,7 +29,7 @@
 //!   notices a loss before any surviving batch.
 //! - A physical sector can contain several batches. If a power failure destroys a sector during a
 //!   write, and the disk reports no read error, the log trims the durable batches in it, too.
-//! - An old copy of the whole directory looks like the log. Never restore one.
+//! - An old copy of the whole directory looks like the log. Never start a server from one.
 //! - Opening or inspecting a log does not verify its snapshot's data. The server verifies the data
 //!   when it reads it.
 //! - Checksums protect against accidents, not against forgery.
@@ -51,6 +51,7 @@ mod replay;
 mod scan;
 mod snapshot_file;
 mod snapshots;
+mod stopped;
 mod storage;
 pub mod testing;
 mod wal;
@@ -63,4 +64,5 @@ pub use options::Options;
 pub use recovery::{Notes, Recovered, Trimmed};
 pub use snapshot_file::{SnapshotReader, save_snapshot};
 pub use snapshots::{SnapshotFiles, snapshots_in};
+pub use stopped::StoppedLog;
 pub use wal::Wal;

@@ -83,9 +83,9 @@ pub(crate) struct Opened<C, File> {
 }
 
 /// The state after some segments.
-struct Recovery<C> {
-    chain: Chain,
-    replay: Replay<C>,
+pub(crate) struct Recovery<C> {
+    pub(crate) chain: Chain,
+    pub(crate) replay: Replay<C>,
     /// The segment that contains the last batch.
     last: Option<(SegmentHeader, Vec<u8>)>,
     /// The offset of each batch in it, and the end of its content.
@@ -102,15 +102,7 @@ pub(crate) fn recover<C: DeserializeOwned, F: Files>(
 ) -> Result<Opened<C, F::File>, WalError> {
     let contents = directory.contents()?;
     check_numbers(directory, &contents)?;
-    let mut reading = Recovery::<C> {
-        chain: Chain::new(contents.segments.first().copied().unwrap_or(1)),
-        replay: Replay::new(),
-        last: None,
-        batches: Vec::new(),
-        bytes: 0,
-        segments: VecDeque::new(),
-        trimmed: None,
-    };
+    let mut reading = Recovery::<C>::new(&contents);
     let mut log = None;
     for number in &contents.segments {
         let bytes = directory.read(*number)?;
@@ -212,8 +204,21 @@ fn no_beginning<F: Files>(directory: &Directory<F>) -> WalError {
 }
 
 impl<C: DeserializeOwned> Recovery<C> {
+    /// Returns the state before the first of these segments.
+    pub(crate) fn new(contents: &Contents) -> Recovery<C> {
+        Recovery {
+            chain: Chain::new(contents.segments.first().copied().unwrap_or(1)),
+            replay: Replay::new(),
+            last: None,
+            batches: Vec::new(),
+            bytes: 0,
+            segments: VecDeque::new(),
+            trimmed: None,
+        }
+    }
+
     /// Reads all batches of a segment.
-    fn take_segment<F: Files>(
+    pub(crate) fn take_segment<F: Files>(
         &mut self,
         directory: &Directory<F>,
         header: SegmentHeader,

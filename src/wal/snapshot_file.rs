@@ -192,15 +192,20 @@ impl<F: Files> SnapshotReader<F> {
 
     fn damaged(&self, found: &str) -> io::Error {
         let (path, offset) = (self.path.display(), self.offset);
-        let remedy = match self.last() {
+        let text = format!("{path}: offset {offset}: {found}; {}", self.remedy());
+        io::Error::new(ErrorKind::InvalidData, text)
+    }
+
+    /// Returns the remedy for a file that is damaged or missing.
+    fn remedy(&self) -> &'static str {
+        match self.last() {
             Some(_) => {
-                "the server cannot use this snapshot; replace it by a new server, which gets its data \
-                 from the others: `quorate member replace`"
+                "a leader saves a new snapshot when a follower needs this one; if a server does not \
+                 start, replace it: `quorate member replace`; without a majority, give the other \
+                 directories or a backup to `quorate restore`"
             }
             None => "use another backup, or make a new one with `quorate backup`",
-        };
-        let text = format!("{path}: offset {offset}: {found}; {remedy}");
-        io::Error::new(ErrorKind::InvalidData, text)
+        }
     }
 
     /// Returns the next bytes of the file.
@@ -209,6 +214,9 @@ impl<F: Files> SnapshotReader<F> {
         let read = read_all(&self.files, &self.path, self.offset, &mut bytes);
         read.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof => self.damaged("the end of the file, too early"),
+            kind @ ErrorKind::NotFound => {
+                io::Error::new(kind, format!("{}: {error}; {}", self.path.display(), self.remedy()))
+            }
             kind => io::Error::new(kind, format!("{}: {error}", self.path.display())),
         })?;
         self.offset += count as u64;

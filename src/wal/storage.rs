@@ -22,6 +22,10 @@ impl<C: Serialize + 'static, F: Files> Storage for Wal<C, F> {
         Wal::idle(self).map_err(StorageError::new)
     }
 
+    fn set_limit(&mut self, max_log_bytes: u64) {
+        Wal::set_limit(self, max_log_bytes);
+    }
+
     fn snapshots(&self) -> Option<Arc<dyn SnapshotStore>> {
         Some(Arc::new(self.snapshot_files()))
     }

@@ -33,6 +33,7 @@ use quorate_runtime::WriteData;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
+use std::io::ErrorKind;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
 
@@ -54,6 +55,8 @@ pub struct Wal<C, F: Files = RealFiles> {
     bytes: u64,
     /// All segments, the oldest first, with the last entry before each of them and their size.
     segments: VecDeque<SegmentSize>,
+    /// The size of the log at which its server refuses writes.
+    limit: u64,
     /// The removal of older ones.
     removal: Removal,
     /// The memory of the last batch, for reuse.
@@ -320,7 +323,7 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
         options.check()?;
         let directory = Directory { files, path: directory.into() };
         let lock = match directory.lock() {
-            Err(WalError::Io { source, .. }) if source.kind() == std::io::ErrorKind::NotFound => {
+            Err(WalError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => {
                 return Err(WalError::NotInitialised { directory: directory.path });
             }
             lock => lock?,
@@ -340,6 +343,7 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
             buffer: Vec::new(),
             failure: None,
             _lock: lock,
+            limit: u64::MAX,
             removal: Removal::default(),
             commands: PhantomData,
         };
@@ -360,6 +364,13 @@ impl<C, F: Files> Wal<C, F> {
         SnapshotFiles::of(&self.directory)
     }
 
+    /// Sets the size at which the server refuses writes. Only whole segments are removed, so a
+    /// snapshot then closes a segment that holds more than a quarter of this size. Such a segment
+    /// comes from a restore, or from other options.
+    pub fn set_limit(&mut self, bytes: u64) {
+        self.limit = bytes;
+    }
+
     /// Records durably that the log begins after a snapshot, and removes the segments that the
     /// snapshot covers entirely.
     ///
@@ -375,16 +386,37 @@ impl<C, F: Files> Wal<C, F> {
             .map_err(|reason| self.discontinuous(reason))?;
         let batch =
             put_snapshot(self.new_batch(), &compaction).map_err(|reason| self.encoding(reason))?;
+        // The record must lie in a segment that stays.
+        if self.needs_new_segment(snapshot.last.index) {
+            let begun = self.begin_segment(aligned(batch.len() as u64));
+            self.keep_failure(begun)?;
+        }
         self.append_batch(batch)?;
         let removed = self.remove_segments(snapshot.last.index);
         self.keep_failure(removed)
     }
 
-    /// Removes the segments before the last one that begins at or before an index.
+    /// Returns whether a new segment would let a snapshot up to this index, or the next one, remove
+    /// a large part of the log that would otherwise stay.
+    fn needs_new_segment(&self, index: Index) -> bool {
+        let first = match index == self.base.bounds.length {
+            true => self.covered_segments(index),
+            false => self.segments.len().saturating_sub(1),
+        };
+        self.segments.range(first..).map(|segment| segment.bytes).sum::<u64>() > self.limit / 4
+    }
+
+    /// Returns the number of segments before the last one that begins at or before an index. After
+    /// a truncation, an earlier one can begin later.
+    fn covered_segments(&self, index: Index) -> usize {
+        self.segments.iter().rposition(|segment| segment.after <= index).unwrap_or(0)
+    }
+
+    /// Removes the segments that a snapshot up to this index covers.
     fn remove_segments(&mut self, index: Index) -> Result<(), WalError> {
         let mut old = Vec::new();
-        while self.segments.get(1).is_some_and(|next| next.after <= index) {
-            let Some(segment) = self.segments.pop_front() else { break };
+        let covered = self.covered_segments(index);
+        for segment in self.segments.drain(..covered) {
             old.push(self.directory.segment(segment.number));
             self.bytes -= segment.bytes;
         }
@@ -469,7 +501,7 @@ fn prepare_directory<F: Files>(
         let found = format!("cluster: {:?}", owner.cluster);
         return Err(WalError::Options { found, expected: "a name of 1 to 64 bytes" });
     }
-    create_directories(&files, directory)
+    let is_new = create_directories(&files, directory)
         .map_err(WalError::io("create the directory", directory))?;
     let directory = Directory { files, path: directory.into() };
     let lock = directory.lock()?;
@@ -484,7 +516,12 @@ fn prepare_directory<F: Files>(
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),
     };
-    sync_directory(&directory.files, parent)?;
+    match sync_directory(&directory.files, parent) {
+        // A sync needs read permission. The owner of such a parent has created the directory.
+        Err(WalError::Io { source, .. })
+            if !is_new && source.kind() == ErrorKind::PermissionDenied => {}
+        synced => synced?,
+    }
     Ok((directory, contents, lock))
 }
 

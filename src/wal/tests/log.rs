@@ -218,7 +218,7 @@ fn other_formats_are_refused() {
     let files = written(&History::random(4, 3, 100));
     let original = files.content(&segment(1)).expect("written");
     for (format, advice) in [
-        (0, "restore an undamaged copy"),
+        (0, "replace it by a new server"),
         (1, "an older release wrote it, and its logs cannot be converted"),
         (3, "a newer release wrote it"),
         (u32::MAX, "a newer release wrote it"),
@@ -337,19 +337,22 @@ fn founders_come_first_and_only_once() {
     };
     let vote = || [write(0, vec![], 1, None)];
     refused(wal.append(&vote()), "writes before the server has started");
-    refused(wal.start(), "starts before its founders are recorded");
+    refused(wal.start(), "starts before the initial members are recorded");
     let other_log = alone(server(1), LogId(2));
-    refused(wal.found(&other_log), "has the founder n1 with another log than 0000");
+    refused(wal.found(&other_log), "has the initial member n1 with another log than 0000");
     assert_eq!(contents(&files), before);
     wal.found(&alone(server(1), LOG)).expect("found");
     let before = contents(&files);
-    refused(wal.found(&alone(server(1), LOG)), "founds the cluster again, after the founders n1");
+    refused(
+        wal.found(&alone(server(1), LOG)),
+        "bootstraps the cluster again, after the initial members n1",
+    );
     refused(wal.append(&vote()), "writes before the server has started");
     assert_eq!(contents(&files), before);
     wal.start().expect("start");
     refused(wal.start(), "starts a second time");
     wal.append(&vote()).expect("append");
-    refused(wal.found(&alone(server(1), LOG)), "founds the cluster again");
+    refused(wal.found(&alone(server(1), LOG)), "bootstraps the cluster again");
 }
 
 /// A command that cannot be encoded.

@@ -10,4 +10,5 @@ mod records;
 mod restore;
 mod small_disk;
 mod snapshots;
+mod stopped;
 mod storage;

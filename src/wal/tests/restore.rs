@@ -7,8 +7,8 @@ use crate::common::{
 use quorate_core::{Index, LogId, LogPosition, Term};
 use quorate_runtime::{Part, SnapshotStore};
 use quorate_wal::testing::{Fault, SimulatedFiles, alone};
-use quorate_wal::{Recovered, Wal, WalError, inspect};
-use std::io::Read;
+use quorate_wal::{Files, Recovered, Wal, WalError, inspect};
+use std::io::{ErrorKind, Read};
 
 const STATE: &[u8] = b"the state of an earlier cluster";
 
@@ -71,6 +71,23 @@ fn directories_with_a_log_are_refused() {
     let before = contents(&files);
     assert!(matches!(restore(&files), Err(WalError::AlreadyInitialised { .. })));
     assert_eq!(contents(&files), before);
+}
+
+#[test]
+fn existing_directory_needs_no_permission_to_read_its_parent() {
+    for exists in [true, false] {
+        let files = SimulatedFiles::new();
+        if exists {
+            files.create_directory(&directory()).expect("a directory");
+        }
+        let trial = files.fork();
+        init(&trial).expect("no faults");
+        let sync = trial.calls().iter().rposition(|call| call == "sync_directory /");
+        files.fault_after(sync.expect("a sync"), Fault::Fail(ErrorKind::PermissionDenied));
+        // The name of a new directory would not be durable.
+        assert_eq!(init(&files).is_ok(), exists);
+        assert_eq!(open(&files).is_ok(), exists);
+    }
 }
 
 #[test]

@@ -185,6 +185,75 @@ fn installed_snapshot_replaces_old_segments() {
     }
 }
 
+/// Returns a log of two entries in one segment, with a limit that this segment exceeds.
+fn full_segment() -> (SimulatedFiles, SimulatedWal) {
+    let files = SimulatedFiles::new();
+    init(&files);
+    let (mut wal, _) = open(&files).expect("open");
+    let entries = (1..=2).map(|index| entry(1, &command(index))).collect();
+    wal.append(&[write(0, entries, 1, None)]).expect("append");
+    wal.set_limit(wal.bytes());
+    (files, wal)
+}
+
+#[test]
+fn snapshot_removes_the_current_segment_of_a_full_log() {
+    let (mut call, mut is_done) = (0, false);
+    while !is_done {
+        for seed in 0..6 {
+            let (files, mut wal) = full_segment();
+            let (snapshot, before) = (save(&wal.snapshot_files(), 2).expect("saved"), wal.bytes());
+            files.fault_after(call, Fault::Stop);
+            is_done = wal.record_snapshot(&snapshot).is_ok();
+            assert!(!is_done || wal.bytes() < before / 2 && files.content(&segment(1)).is_none());
+            crash(&files, seed);
+            let what = format!("call {call}, seed {seed}");
+            let (wal, recovered) = open(&files).expect(&what);
+            let durable = Durable { length: 2, snapshot: if is_done { 2 } else { 0 } };
+            check(&recovered.log, &wal, &durable, &what);
+        }
+        call += 1;
+    }
+    assert!(call > 5, "only {call} calls");
+}
+
+#[test]
+fn snapshot_under_load_lets_the_next_one_remove_a_long_segment() {
+    let (files, mut wal) = full_segment();
+    for index in [1, 2] {
+        assert!(files.content(&segment(1)).is_some());
+        wal.record_snapshot(&save(&wal.snapshot_files(), index).expect("saved")).expect("recorded");
+        let more = write(index + 1, vec![entry(1, &command(index + 2))], 1, None);
+        wal.append(&[more]).expect("append");
+    }
+    assert!(files.content(&segment(1)).is_none());
+    drop(wal);
+    let (wal, recovered) = open(&files).expect("open again");
+    check(&recovered.log, &wal, &Durable { length: 4, snapshot: 2 }, "after a restart");
+}
+
+#[test]
+fn snapshot_removes_segments_of_truncated_entries() {
+    let (mut call, mut is_done) = (0, false);
+    while !is_done {
+        let (files, mut wal) = full_segment();
+        for index in 3..=12 {
+            let more = write(index - 1, vec![entry(1, &command(index))], 1, None);
+            wal.append(&[more]).expect("append");
+        }
+        wal.append(&[write(1, Vec::new(), 2, None)]).expect("truncate");
+        let snapshot = save(&wal.snapshot_files(), 1).expect("saved");
+        files.fault_after(call, Fault::Stop);
+        is_done = wal.record_snapshot(&snapshot).is_ok();
+        assert!(!is_done || wal.bytes() <= 1024, "{} bytes", wal.bytes());
+        crash(&files, call as u64);
+        let what = format!("call {call}");
+        let (wal, recovered) = open(&files).expect(&what);
+        check(&recovered.log, &wal, &Durable { length: 1, snapshot: is_done.into() }, &what);
+        call += 1;
+    }
+}
+
 #[test]
 fn damaged_snapshots_are_refused() {
     let files = SimulatedFiles::new();
