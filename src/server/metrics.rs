@@ -3,7 +3,7 @@
 use crate::clients::{ClientRegistry, unix_time};
 use crate::strangers::Port;
 use quorate_peers::network::PeerStatus;
-use quorate_runtime::{Limits, QueueLengths, Status};
+use quorate_runtime::{Limits, Problem, QueueLengths, Status};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -81,6 +81,11 @@ impl Watcher {
             uptime: registry.uptime(),
             clock_behind: self.clock_behind(),
         }
+    }
+
+    /// Returns the current problems of the server and, on a leader, those of its followers.
+    pub fn problems(&self) -> Vec<Problem> {
+        self.registry.server.client.problems()
     }
 
     /// Returns how far this server's clock is behind the latest timestamp that a command has

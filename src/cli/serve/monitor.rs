@@ -8,7 +8,7 @@ use crate::cli::serve::credentials::Credentials;
 use quorate_cluster::notation::Written;
 use quorate_core::{Refusal, StepDown};
 use quorate_peers::network;
-use quorate_runtime::{Client, LogState, ServerEvent, SnapshotProgress, SnapshotStatus};
+use quorate_runtime::{Client, LogState, Problem, ServerEvent, SnapshotProgress, SnapshotStatus};
 use quorate_server::{KvServer, Machine, Port, RateLimit, Strangers};
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -113,6 +113,7 @@ pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiv
     let (mut log_state, mut disk) = (LogState::Ok, Disk::new(Instant::now()));
     let (mut clock, watcher) = (Clock::default(), node.watcher());
     let mut snapshots = Snapshots { before: node.client().status().snapshot, reported: None };
+    let mut problems = Vec::new();
     while stop.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
         let status = node.client().status();
         if let Some(why) = &status.stopped {
@@ -128,15 +129,27 @@ pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiv
             };
             tracing::warn!(
                 log_bytes,
-                "{what}; start the servers again with a larger --max-log-bytes"
+                "{what}; a snapshot makes room; if this recurs, start the servers again with a larger \
+                 --max-log-bytes"
             );
         }
         snapshots.update(status.snapshot, Instant::now());
+        log_problems(&mut problems, watcher.problems());
         let syncs = status.metrics.disk.sync_latency.count();
         disk.update(syncs, status.pending_writes, Instant::now());
         clock.update(watcher.clock_behind(), Instant::now());
         credentials.update(Instant::now());
     }
+}
+
+/// Logs each problem once, when it begins. Snapshots and a slow disk have lines of their own.
+fn log_problems(known: &mut Vec<Problem>, current: Vec<Problem>) {
+    for problem in current.iter().filter(|problem| !known.contains(problem)) {
+        if !matches!(problem, Problem::NeedsSnapshot | Problem::DiskHung) {
+            tracing::warn!("{problem}");
+        }
+    }
+    *known = current;
 }
 
 /// Logs new snapshots, the progress of an incoming one, and failures to save or fetch one.

@@ -43,7 +43,7 @@ impl<'a> Exchange<'a> {
     pub(super) fn answer(&mut self, watcher: Option<&Watcher>) -> io::Result<()> {
         let Some(Request { path, head_only }) = self.read()? else { return Ok(()) };
         let response = match path {
-            Ok(path) => page(&path, watcher.map(|watcher| || watcher.report())),
+            Ok(path) => page(&path, watcher),
             Err(response) if response == Response::unauthorized() => response,
             Err(response) => {
                 // The body can quote the request, which does not belong in the log.

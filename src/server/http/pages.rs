@@ -5,11 +5,12 @@
 
 use super::metrics;
 use super::response::{Code, Response, TEXT};
-use crate::metrics::Report;
+use crate::metrics::{Report, Watcher};
 use quorate_core::{ServerId, ServerSet};
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{
-    ClusterStatus, FollowerStatus, Histogram, LogTerm, OutcomeCounts, SnapshotStatus, Status,
+    ClusterStatus, FollowerStatus, Histogram, LogTerm, OutcomeCounts, Problem, SnapshotStatus,
+    Status,
 };
 use serde_json::{Value, json};
 
@@ -19,16 +20,16 @@ const UNAVAILABLE: Code = (503, "Service Unavailable");
 /// The content of `/`.
 const INDEX: &str = "\
 /healthz   200 while the server runs, 503 with the reason when it has stopped
-/readyz    200 while it knows a leader and, as leader, accepts writes; 503 with the reason otherwise
+/readyz    200 while it can serve requests, 503 with the reason otherwise
 /status    its state as JSON
 /metrics   its metrics in the OpenMetrics format
 ";
 
-/// Returns the page at a path. `report` reads the state of the server, and is `None` before its
+/// Returns the page at a path. `watcher` reads the state of the server, and is `None` before its
 /// start.
-pub(super) fn page(path: &str, report: Option<impl FnOnce() -> Report>) -> Response {
+pub(super) fn page(path: &str, watcher: Option<&Watcher>) -> Response {
     const WAITS: &str = "the server waits for the founders of its cluster";
-    let Some(report) = report else {
+    let Some(watcher) = watcher else {
         return match path {
             "/" => Response::new(OK, TEXT, INDEX),
             "/healthz" => verdict(Ok(WAITS.into())),
@@ -37,13 +38,13 @@ pub(super) fn page(path: &str, report: Option<impl FnOnce() -> Report>) -> Respo
     };
     match path {
         "/" => Response::new(OK, TEXT, INDEX),
-        "/healthz" => verdict(is_healthy(&report())),
-        "/readyz" => verdict(is_ready(&report())),
+        "/healthz" => verdict(is_healthy(&watcher.report())),
+        "/readyz" => verdict(is_ready(&watcher.report(), &watcher.problems())),
         "/status" => {
-            let text = format!("{:#}\n", status(&report()));
+            let text = format!("{:#}\n", status(&watcher.report(), &watcher.problems()));
             Response::new(OK, "application/json", text)
         }
-        "/metrics" => match metrics::text(report()) {
+        "/metrics" => match metrics::text(watcher.report()) {
             Ok(text) => Response::new(OK, metrics::CONTENT, text),
             Err(error) => {
                 Response::error((500, "Internal Server Error"), format!("metrics: {error}"))
@@ -73,28 +74,38 @@ fn is_healthy(report: &Report) -> Result<String, String> {
 }
 
 /// Returns a text if the server can execute requests, and the reason otherwise.
-fn is_ready(report: &Report) -> Result<String, String> {
+fn is_ready(report: &Report, problems: &[Problem]) -> Result<String, String> {
     is_healthy(report)?;
     let status = &report.status;
     let (id, term) = (status.id, status.term);
     if let Some(index) = status.removed {
         return Err(format!("{id} was removed, see the configuration at index {index}"));
     }
-    match status.leader {
-        Some(leader)
-            if leader == id
-                && let Some(why) = &status.refuses_writes =>
-        {
-            Err(format!("{id} leads in term {term} and refuses writes: {why}"))
+    let Some(leader) = status.leader else {
+        return Err(format!("{id} is {} in term {term} and knows no leader", status.role));
+    };
+    let role = match leader == id {
+        true => format!("{id} leads in term {term}"),
+        false => format!("{id} follows {leader} in term {term}"),
+    };
+    if let Some(why) = status.refuses_writes.as_ref().filter(|_| leader == id) {
+        return Err(format!("{role} and refuses writes: {why}"));
+    }
+    // A connection carries one direction, so a follower can hear a leader that it cannot reach.
+    if leader != id && !report.peers.iter().any(|peer| peer.peer == leader && peer.is_connected) {
+        return Err(format!("{role}, but cannot send requests to it: there is no connection"));
+    }
+    match (problems.iter().find(|problem| problem.prevents_service()), &status.snapshot.failure) {
+        (Some(problem @ Problem::NeedsSnapshot), Some(failure)) => {
+            Err(format!("{role}, but {problem}; the last attempt has failed: {failure}"))
         }
-        Some(leader) if leader == id => Ok(format!("{id} leads in term {term}")),
-        Some(leader) => Ok(format!("{id} follows {leader} in term {term}")),
-        None => Err(format!("{id} is {} in term {term} and knows no leader", status.role)),
+        (Some(problem), _) => Err(format!("{role}, but {problem}")),
+        (None, _) => Ok(role),
     }
 }
 
 /// Returns the state of a server.
-fn status(report: &Report) -> Value {
+fn status(report: &Report, problems: &[Problem]) -> Value {
     let Report { status, queues, limits, peers, clients, uptime, clock_behind } = report;
     let metrics = &status.metrics;
     json!({
@@ -154,6 +165,7 @@ fn status(report: &Report) -> Value {
             "forwarded": clients.forwarded,
             "executed_for_peers": clients.executed_for_peers,
         },
+        "problems": problems.iter().map(Problem::to_string).collect::<Vec<String>>(),
         "stopped": status.stopped.as_deref(),
     })
 }
