@@ -79,6 +79,7 @@ guide! {
     reference_reports,
     reference_scenarios,
     reference_settings,
+    repair_a_cluster,
     repeat_a_write,
     replicate_your_state_machine,
     run_a_cluster,

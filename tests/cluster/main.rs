@@ -19,6 +19,7 @@ mod recordings;
 mod redis_crate;
 mod redis_programs;
 mod refusals;
+mod repairs;
 mod replacements;
 mod restarts;
 mod security;

@@ -2,6 +2,7 @@
 
 use crate::harness::HARNESS;
 use crate::open_metrics::Metrics;
+use crate::refusals::prevent_snapshots;
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, TIMEOUT, wait_until};
 use std::collections::BTreeMap;
@@ -46,6 +47,15 @@ fn get(port: u16, path: &str) -> Answer {
 pub(crate) fn status(cluster: &Cluster, index: usize) -> serde_json::Value {
     let answer = get(cluster.http_port(index), "/status");
     serde_json::from_str(&answer.body).expect("JSON")
+}
+
+/// Returns the status code and the text of `/readyz`.
+pub(crate) fn readiness(cluster: &Cluster, index: usize) -> (u16, String) {
+    match try_exchange(cluster.http_port(index), b"GET /readyz HTTP/1.0\r\n\r\n") {
+        Ok(answer) => (answer.code, answer.body),
+        // A server that restarts has not logged its new port yet.
+        Err(error) => (0, error.to_string()),
+    }
 }
 
 pub(crate) fn metrics(port: u16) -> Metrics {
@@ -222,6 +232,7 @@ fn a_server_without_a_majority_is_healthy_but_not_ready() {
 fn a_full_log_is_announced_and_makes_the_leader_unready() {
     let cluster = HARNESS.start_with("log_fills_up", 1, &["--max-log-bytes", "1M"]);
     let (port, mut client) = (cluster.http_port(0), cluster.connect(0));
+    let obstacle = prevent_snapshots(&cluster, 0);
     let value = "v".repeat(10_000);
     let mut fill_until = |expected: &str| {
         wait_until("the log reaches the level", || {
@@ -245,6 +256,10 @@ fn a_full_log_is_announced_and_makes_the_leader_unready() {
     assert!(ready.body.ends_with(why), "{}", ready.body);
     assert_eq!(warnings("the log has reached 80 % of its limit"), 1);
     assert_eq!(get(port, "/healthz").code, 200);
+    // The whole log lies in one segment, which the next snapshot closes.
+    std::fs::remove_dir(obstacle).expect("removed");
+    wait_until("a snapshot has made room", || get(port, "/readyz").code == 200);
+    assert_eq!(client.request(&["SET", "k", &value]).expect("a reply"), Value::OK);
 }
 
 #[test]

@@ -2,10 +2,11 @@
 
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Process, Signal, TIMEOUT, free_ports, signal, wait_until};
+use quorate_support::{Client, Cluster, Process, Signal, TIMEOUT, free_ports, signal, wait_until};
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
+use std::path::PathBuf;
 use std::process::{Command, Output};
 
 /// Runs a command that must end.
@@ -153,9 +154,18 @@ fn invalid_bytes_end_only_their_connection() {
     assert_eq!(good.request(&["GET", "a"]).expect("a reply"), Value::bulk("1"));
 }
 
+/// Makes the snapshots of a running server fail, until the returned directory is removed. The server
+/// takes it for an old snapshot, which it must remove first.
+pub(crate) fn prevent_snapshots(cluster: &Cluster, index: usize) -> PathBuf {
+    let obstacle = cluster.data(index).join("snapshot-obstacle.snap");
+    fs::create_dir(&obstacle).expect("created");
+    obstacle
+}
+
 #[test]
 fn a_full_log_refuses_writes_but_not_reads() {
     let mut cluster = HARNESS.start_with("limit", 3, &["--max-log-bytes", "1M"]);
+    (0..3).for_each(|index| drop(prevent_snapshots(&cluster, index)));
     let value = "x".repeat(100_000);
     let mut client = cluster.connect(cluster.leader());
     let mut refusal = None;

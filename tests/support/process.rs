@@ -47,6 +47,17 @@ impl Process {
         })
     }
 
+    /// Makes each write to a file end at this offset. A write beyond it kills the process, without a
+    /// core dump.
+    #[cfg(target_os = "linux")]
+    pub fn limit_file_size(&self, bytes: u64) {
+        use rustix::process::{Resource, Rlimit, prlimit};
+        for (resource, limit) in [(Resource::Core, 0), (Resource::Fsize, bytes)] {
+            let limit = Rlimit { current: Some(limit), maximum: Some(limit) };
+            prlimit(Some(Pid::from_child(&self.0)), resource, limit).expect("a child");
+        }
+    }
+
     /// Sends SIGSTOP, and waits until all threads have stopped.
     pub fn pause(&self) {
         signal(Signal::STOP, self.id());

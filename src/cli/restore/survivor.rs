@@ -1,0 +1,85 @@
+//! Reads the directory of a stopped server.
+//!
+//! Only this file knows the format of a log. A [`Survivor`] and its [`History`] say what any format
+//! can say.
+
+use crate::cli::exit::{Exit, Failure};
+use quorate_core::{Configuration, Index, Log, LogId, LogPosition, ServerId};
+use quorate_server::LogCommand;
+use quorate_wal::{RealFiles, StoppedLog, WalError};
+use std::path::{Path, PathBuf};
+
+/// The description of a stopped server.
+pub(super) struct Survivor {
+    pub(super) directory: PathBuf,
+    pub(super) id: ServerId,
+    pub(super) cluster: Cluster,
+    /// The last entry of its log.
+    pub(super) last: LogPosition,
+    /// The last configuration in its log, committed or not, if it is known.
+    pub(super) configuration: Option<Configuration>,
+    /// The fault at which the readable part of the log ends.
+    pub(super) damage: Option<String>,
+}
+
+/// The identity of a cluster.
+#[derive(PartialEq, Eq)]
+pub(super) struct Cluster {
+    pub(super) name: String,
+    /// A random number that all of its servers know. It tells clusters with the same name apart.
+    pub(super) origin: LogId,
+}
+
+/// The data of a stopped server.
+pub(super) struct History {
+    /// The file with the state before the first entry, if there is one.
+    pub(super) snapshot: Option<PathBuf>,
+    pub(super) log: Log<LogCommand>,
+}
+
+/// Reads a directory, and changes nothing in it.
+pub(super) fn read(directory: &Path) -> Result<(Survivor, History), Failure> {
+    let StoppedLog { owner, founders, log, snapshot, damage, .. } =
+        StoppedLog::<LogCommand>::read(RealFiles, directory).map_err(|error| unusable(&error))?;
+    let first = founders.as_ref().and_then(|founders| founders.members().first());
+    let Some(origin) = first.map(|member| member.log) else {
+        let unused = || format!("{}: its server has never been in a cluster", directory.display());
+        let fault = damage.map_or_else(unused, |damage| damage.fault());
+        return Err(Failure::new(Exit::BadData, format_args!("{fault}; {LEAVE_OUT}")));
+    };
+    let initial = founders.and_then(|founders| founders.membership().ok());
+    let configuration = log.last_membership().or(initial.as_ref()).map(|last| last.configuration);
+    // The record that names the membership at a snapshot may lie behind the damage.
+    let is_known = damage.is_none() || log.snapshot().last.index == Index::ZERO;
+    let survivor = Survivor {
+        directory: directory.into(),
+        id: owner.server,
+        cluster: Cluster { name: owner.cluster, origin },
+        last: log.last_position(),
+        configuration: configuration.filter(|_| is_known),
+        damage: damage.map(|damage| damage.fault()),
+    };
+    Ok((survivor, History { snapshot, log }))
+}
+
+/// The remedy for a directory without a usable log.
+const LEAVE_OUT: &str = "leave this directory out; if no other is left, restore a backup, or a \
+    snapshot file that `quorate snapshot DIR` lists";
+
+fn unusable(error: &WalError) -> Failure {
+    let (exit, remedy) = match error {
+        WalError::Locked { .. } => (Exit::Unavailable, "stop its server first"),
+        WalError::NotInitialised { .. } => {
+            (Exit::NoInput, "expected the --data of a server; check the path, or leave it out")
+        }
+        WalError::Io { .. } => (
+            Exit::NoInput,
+            "run the command as a user who may read it, or leave this directory out",
+        ),
+        WalError::Format { .. } | WalError::UnknownRecord { .. } => {
+            return Failure::new(Exit::BadData, error);
+        }
+        _ => (Exit::BadData, LEAVE_OUT),
+    };
+    Failure::new(exit, format_args!("{}; {remedy}", error.fault()))
+}
