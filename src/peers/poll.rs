@@ -6,6 +6,7 @@ use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};
 use quorate_runtime::mailbox::{Content, Mailbox};
+use socket2::{SockRef, TcpKeepalive};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -21,6 +22,15 @@ const MAX_EVENTS: usize = 1024;
 const MAX_ACCEPTS: usize = 64;
 /// The pause after an error of the listener or of the poll.
 const PAUSE: Duration = Duration::from_millis(50);
+/// The listen backlog. The system lowers it to its own limit, `somaxconn`. With the 128 of the
+/// standard library, most clients of a burst would wait a second to retransmit their SYN.
+const BACKLOG: i32 = 65_535;
+/// The TCP keepalive of accepted connections. A machine that loses power sends nothing, so its
+/// connections would stay open forever. These probes close them after two minutes.
+const KEEPALIVE: TcpKeepalive = TcpKeepalive::new()
+    .with_time(Duration::from_secs(60))
+    .with_interval(Duration::from_secs(10))
+    .with_retries(6);
 
 impl Sockets for Poll {
     type Stream = MaybeTlsStream;
@@ -99,11 +109,12 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// Registers a bound listener.
+    /// Registers a bound listener, and raises its backlog.
     ///
     /// # Errors
     /// The system has no resources left.
     pub fn new(poll: &Poll, listener: std::net::TcpListener) -> io::Result<Acceptor> {
+        SockRef::from(&listener).listen(BACKLOG)?;
         listener.set_nonblocking(true)?;
         let mut listener = TcpListener::from_std(listener);
         poll.registry().register(&mut listener, LISTENER, Interest::READABLE)?;
@@ -133,8 +144,9 @@ impl Acceptor {
         for _ in 0..MAX_ACCEPTS {
             match self.listener.accept() {
                 Ok((stream, address)) => {
-                    // Without this option, the connection is only slower.
+                    // The connection also works without these options.
                     let _ = stream.set_nodelay(true);
+                    let _ = SockRef::from(&stream).set_tcp_keepalive(&KEEPALIVE);
                     on_connection(stream, address);
                 }
                 Err(error) => match error.kind() {
@@ -153,4 +165,22 @@ impl Acceptor {
         self.retry_at = Some(now);
         Ok(())
     }
+}
+
+#[test]
+fn a_burst_of_connections_is_accepted_with_keepalive() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let address = listener.local_addr().expect("it is bound");
+    let mut poll = Poll::new().expect("a poll");
+    let mut acceptor = Acceptor::new(&poll, listener).expect("it is registered");
+    let system = std::fs::read_to_string("/proc/sys/net/core/somaxconn").unwrap_or_default();
+    let burst = system.trim().parse().unwrap_or(100).min(200);
+    // Nothing accepts yet, so a connection beyond the backlog would time out.
+    let connect = |_| std::net::TcpStream::connect_timeout(&address, Duration::from_secs(10));
+    let _clients: Vec<_> = (0..burst).map(connect).collect::<io::Result<_>>().expect("a backlog");
+    let (mut events, mut keepalives) = (PollEvents::default(), Vec::new());
+    events.wait(&mut poll, None);
+    let record = |stream, _| keepalives.push(SockRef::from(&stream).keepalive().ok());
+    acceptor.accept(Instant::now(), &events, record).expect("they are accepted");
+    assert_eq!(keepalives, [Some(true); MAX_ACCEPTS]);
 }

@@ -38,7 +38,7 @@ pub struct ClientMetrics {
     pub accepted: u64,
     /// Clients refused because the limit was reached.
     pub refused: u64,
-    /// Clients disconnected because they read nothing or did not log in.
+    /// Clients disconnected because they read nothing, did not log in, or were idle at the limit.
     pub timed_out: u64,
     /// Logins refused because of a wrong name or password, those over HTTP included.
     pub refused_logins: u64,

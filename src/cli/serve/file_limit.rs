@@ -6,7 +6,7 @@
 
 use crate::cli::open_files::raise_limit;
 
-/// File descriptors reserved for the log, peers, operators and system libraries.
+/// File descriptors reserved for the log, peers, HTTP, operators and system libraries.
 const RESERVED: u64 = 256;
 
 /// Raises the open file limit for a number of clients. Returns the number of clients that it

@@ -11,14 +11,15 @@
 //! doubt), the commands pipelined behind it are not executed, because the client relies on their
 //! order.
 
+use crate::clients::admission::{Activity, RESERVE_TIMEOUT, is_operator_command};
 use crate::clients::batch::{BatchBuilder, ParsedCommand};
 use crate::clients::inbox::NewConnection;
-use crate::clients::registry::ClientRegistry;
+use crate::clients::registry::{ClientRegistry, FULL};
 use crate::clients::replies::{write_reply, write_result};
 use crate::operator::PendingCommand;
 use crate::state_machine::SharedStore;
 use bytes::BytesMut;
-use quorate_kv::resp::{self, Protocol, ProtocolError, Requests};
+use quorate_kv::resp::{self, Protocol, ProtocolError, Requests, Value};
 use quorate_kv::{ConnectionState, Parsed, Reply, commands};
 use quorate_peers::forwarding::{
     PendingBatch, RequestId, RequestResult, Router, SessionCommand, SessionReply,
@@ -71,6 +72,11 @@ pub(crate) struct Connection<S> {
     needs_login: bool,
     /// The time at which the client is disconnected if it has not logged in.
     login_until: Instant,
+    /// The time at which the connection must leave the reserve, while it is there.
+    reserve_until: Option<Instant>,
+    /// The last time at which bytes were read or written.
+    active_at: Instant,
+    activity: Arc<Activity>,
     /// Shared with CLIENT LIST of other connections.
     state: Arc<Mutex<ConnectionState>>,
     batch: BatchBuilder,
@@ -104,7 +110,8 @@ enum Pause {
 
 impl<S: Stream> Connection<S> {
     pub(crate) fn new(new: NewConnection<S>, slot: usize, context: &LoopContext) -> Connection<S> {
-        let NewConnection { stream, id, state } = new;
+        let NewConnection { stream, id, state, admitted } = new;
+        admitted.activity.set_waker(context.router.waker(slot));
         let needs_login = state.lock().unwrap_or_else(PoisonError::into_inner).needs_login();
         Connection {
             socket: Socket::new(stream),
@@ -114,6 +121,9 @@ impl<S: Stream> Connection<S> {
             requests: Requests::new(request_limits(needs_login, context)),
             needs_login,
             login_until: context.now + LOGIN_TIMEOUT,
+            reserve_until: admitted.is_in_reserve.then(|| context.now + RESERVE_TIMEOUT),
+            active_at: context.now,
+            activity: admitted.activity,
             state,
             batch: BatchBuilder::default(),
             held: None,
@@ -133,14 +143,27 @@ impl<S: Stream> Connection<S> {
         let stalled = self.stalled_since.map(|since| since + timeout);
         let pending = self.pending.as_ref().map(PendingBatch::deadline);
         let login = self.needs_login.then_some(self.login_until);
-        stalled.into_iter().chain(pending).chain(login).min()
+        stalled.into_iter().chain(pending).chain(login).chain(self.reserve_deadline()).min()
+    }
+
+    /// Returns the end of the time in the reserve. A command in progress postpones it.
+    fn reserve_deadline(&self) -> Option<Instant> {
+        self.reserve_until.filter(|_| !self.is_executing())
+    }
+
+    fn is_executing(&self) -> bool {
+        self.pending.is_some() || self.operator.is_some()
     }
 
     /// Reads, executes and writes as much as possible without blocking.
     ///
     /// # Errors
-    /// The client is gone, or reads nothing. The connection is over.
+    /// The client is gone, reads nothing, or was evicted. The connection is over.
     pub(crate) fn turn(&mut self, context: &mut LoopContext) -> io::Result<Next> {
+        if !self.activity.set_busy() {
+            context.registry.on_evicted(context.now);
+            return Err(ErrorKind::TimedOut.into());
+        }
         let timeout = context.registry.settings().output_timeout;
         if self.stalled_since.is_some_and(|since| since + timeout <= context.now) {
             context.registry.on_timeout(self.id, self.socket.unwritten(), context.now);
@@ -158,16 +181,41 @@ impl<S: Stream> Connection<S> {
                 context.registry.on_refused(&state, error, context.now);
             }
         });
+        let next = next.map(|next| if self.may_stay(context) { next } else { Next::Close });
         let next = next.and_then(|next| self.socket.write().map(|()| next));
-        self.stalled_since = match (self.socket.unwritten(), self.socket.take_progress()) {
+        let has_written = self.socket.take_progress();
+        if has_written {
+            self.active_at = context.now;
+        }
+        self.stalled_since = match (self.socket.unwritten(), has_written) {
             (0, _) => None,
             (_, true) => Some(context.now),
             (_, false) => self.stalled_since.or(Some(context.now)),
         };
         self.socket.return_buffer(&mut context.output);
         self.requests.return_buffer(&mut context.input);
-        let is_over = self.is_closing && self.results.len() == 0 && self.socket.unwritten() == 0;
-        if is_over { Ok(Next::Close) } else { next }
+        let has_replied = self.results.len() == 0 && self.socket.unwritten() == 0;
+        if has_replied && !self.is_executing() {
+            self.activity.set_idle(self.active_at);
+        }
+        if has_replied && self.is_closing { Ok(Next::Close) } else { next }
+    }
+
+    /// Leaves the reserve when the time there is over. Returns `false` if the server has no room,
+    /// and tells the client so.
+    fn may_stay(&mut self, context: &LoopContext) -> bool {
+        if self.reserve_deadline().is_none_or(|until| context.now < until) {
+            return true;
+        }
+        self.reserve_until = None;
+        if self.is_closing {
+            return false;
+        }
+        let is_client = context.registry.promote(self.id, false, context.now);
+        if !is_client {
+            resp::write_error(&mut self.socket.out, FULL);
+        }
+        is_client
     }
 
     /// Releases everything that is kept for the connection elsewhere.
@@ -198,7 +246,10 @@ impl<S: Stream> Connection<S> {
                     self.requests.borrow_buffer(&mut context.input);
                     let size = if self.needs_login { BEFORE_LOGIN } else { context.arrived.len() };
                     match self.socket.read(&mut context.arrived[..size])? {
-                        ReadResult::Bytes(bytes) => self.requests.feed(bytes),
+                        ReadResult::Bytes(bytes) => {
+                            self.active_at = context.now;
+                            self.requests.feed(bytes);
+                        }
                         ReadResult::Nothing => {}
                         ReadResult::End => self.is_ended = true,
                     }
@@ -301,6 +352,21 @@ impl<S: Stream> Connection<S> {
         }
         let before = state.protocol();
         let Some(request) = self.requests.next_request()? else { return Ok(None) };
+        if self.reserve_until.is_some()
+            && !self.needs_login
+            && !request.get(0).is_some_and(is_operator_command)
+        {
+            if !context.registry.promote(self.id, true, context.now) {
+                let request = Parsed::Quit(Value::Error(FULL.into()));
+                return Ok(Some(ParsedCommand {
+                    request,
+                    is_stale_read: false,
+                    before,
+                    after: before,
+                }));
+            }
+            self.reserve_until = None;
+        }
         let request = commands::parse(&request, state, &*context.registry, context.unix_time);
         let (is_stale_read, after) = (state.is_readonly(), state.protocol());
         Ok(Some(ParsedCommand { request, is_stale_read, before, after }))

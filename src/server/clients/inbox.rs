@@ -1,5 +1,6 @@
 //! The messages that other threads send to an event loop.
 
+use crate::clients::admission::Admitted;
 use quorate_kv::ConnectionState;
 use quorate_runtime::mailbox::Content;
 use std::sync::{Arc, Mutex};
@@ -10,6 +11,7 @@ pub(crate) struct NewConnection<S> {
     /// The client id, unique since the server started.
     pub(crate) id: u64,
     pub(crate) state: Arc<Mutex<ConnectionState>>,
+    pub(crate) admitted: Admitted,
 }
 
 /// The content of the inbox.

@@ -1,5 +1,6 @@
 //! Tracks the connected clients, and answers their queries about the server.
 
+use crate::clients::admission::Admission;
 use crate::clients::inbox::NewConnection;
 use crate::clients::settings::ClientSettings;
 use crate::member_list;
@@ -20,6 +21,9 @@ use std::time::{Duration, Instant};
 
 /// The minimum time between two log lines about the same problem.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The reply to a client beyond `max_clients`.
+pub(crate) const FULL: &str = "ERR max number of clients reached";
 
 /// The parts of a server that clients can ask about.
 pub(crate) struct Server {
@@ -51,25 +55,28 @@ pub(crate) struct ClientRegistry {
     refusals: RateLimit,
     timeouts: RateLimit,
     late_logins: RateLimit,
+    evictions: RateLimit,
 }
 
-#[derive(Default)]
 struct Open {
     last_id: u64,
+    admission: Admission,
     states: BTreeMap<u64, Arc<Mutex<ConnectionState>>>,
 }
 
 impl ClientRegistry {
     pub(crate) fn new(server: Server, settings: ClientSettings, now: Instant) -> ClientRegistry {
+        let admission = Admission::new(settings.max_clients, now);
         ClientRegistry {
             server,
             settings,
             started: now,
-            open: Mutex::new(Open::default()),
+            open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
             refusals: RateLimit::new(LOG_INTERVAL),
             timeouts: RateLimit::new(LOG_INTERVAL),
             late_logins: RateLimit::new(LOG_INTERVAL),
+            evictions: RateLimit::new(LOG_INTERVAL),
         }
     }
 
@@ -77,59 +84,75 @@ impl ClientRegistry {
         &self.settings
     }
 
-    /// Admits a client, or tells it why it is refused.
+    /// Admits a connection, or tells it why it is refused.
     pub(crate) fn admit<S: Write>(
         &self,
         mut stream: S,
         address: SocketAddr,
         now: Instant,
     ) -> Option<NewConnection<S>> {
-        match self.add(address, now) {
-            Ok((id, state)) => Some(NewConnection { stream, id, state }),
-            Err(refusal) => {
-                // The client may have gone.
-                let _ = stream.write_all(&refusal);
-                None
-            }
-        }
-    }
-
-    /// Adds a client. Returns its number and state.
-    ///
-    /// # Errors
-    /// `max_clients` is reached. The error is the reply for the client.
-    fn add(
-        &self,
-        address: SocketAddr,
-        now: Instant,
-    ) -> Result<(u64, Arc<Mutex<ConnectionState>>), Vec<u8>> {
         let mut open = self.lock();
-        let limit = self.settings.max_clients;
-        if open.states.len() >= limit {
+        let id = open.last_id + 1;
+        let Some(admitted) = open.admission.add(id) else {
             drop(open);
-            self.counters.refused.fetch_add(1, Ordering::Relaxed);
-            if let Some(refused) = self.refusals.record(now) {
-                tracing::warn!(limit, refused, "refused clients, because too many are connected");
-            }
+            self.on_full(now);
             let mut reply = Vec::new();
-            resp::write_error(&mut reply, "ERR max number of clients reached");
-            return Err(reply);
-        }
-        open.last_id += 1;
-        let id = open.last_id;
+            resp::write_error(&mut reply, FULL);
+            // The client may have gone.
+            let _ = stream.write_all(&reply);
+            return None;
+        };
+        open.last_id = id;
         let mut state = ConnectionState::new(id, address.to_string(), self.settings.sizes);
         state.update_access(self);
         let state = Arc::new(Mutex::new(state));
         open.states.insert(id, Arc::clone(&state));
         drop(open);
-        self.counters.accepted.fetch_add(1, Ordering::Relaxed);
+        self.counters.accepted.fetch_add(u64::from(!admitted.is_in_reserve), Ordering::Relaxed);
         tracing::debug!(client = id, %address, "accepted a client");
-        Ok((id, state))
+        Some(NewConnection { stream, id, state, admitted })
+    }
+
+    /// Turns a connection of the reserve into a client. Returns `false` if there is no room: the
+    /// connection is then counted as refused.
+    pub(crate) fn promote(&self, id: u64, may_evict: bool, now: Instant) -> bool {
+        let mut open = self.lock();
+        if may_evict {
+            open.admission.make_room(now);
+        }
+        let is_client = open.admission.promote(id);
+        drop(open);
+        if is_client {
+            self.counters.accepted.fetch_add(1, Ordering::Relaxed);
+        } else {
+            self.on_full(now);
+        }
+        is_client
     }
 
     /// Removes a client that has left.
     pub(crate) fn remove(&self, id: u64) {
-        self.lock().states.remove(&id);
+        let mut open = self.lock();
+        open.states.remove(&id);
+        open.admission.remove(id);
+    }
+
+    /// Counts and logs a client that is refused because of `max_clients`.
+    fn on_full(&self, now: Instant) {
+        self.counters.refused.fetch_add(1, Ordering::Relaxed);
+        if let Some(refused) = self.refusals.record(now) {
+            let limit = self.settings.max_clients;
+            tracing::warn!(limit, refused, "refused clients, because too many are connected");
+        }
+    }
+
+    /// Counts and logs an idle client that is disconnected to make room for another.
+    pub(crate) fn on_evicted(&self, now: Instant) {
+        self.counters.timed_out.fetch_add(1, Ordering::Relaxed);
+        if let Some(disconnected) = self.evictions.record(now) {
+            let limit = self.settings.max_clients;
+            tracing::warn!(limit, disconnected, "disconnected idle clients to admit new ones");
+        }
     }
 
     /// Counts and logs a client that is disconnected because it reads nothing.
@@ -166,7 +189,7 @@ impl ClientRegistry {
 
     /// Returns the number of connected clients.
     pub(crate) fn connected(&self) -> usize {
-        self.lock().states.len()
+        self.lock().admission.clients()
     }
 
     /// Returns the time since the start.

@@ -10,7 +10,8 @@ use std::time::Duration;
 /// Limits and users for clients, and the addresses to which clients can be redirected.
 #[derive(Clone, Debug)]
 pub struct ClientSettings {
-    /// The maximum number of connections. Default 10,000.
+    /// The maximum number of clients. Default 10,000. At the limit, a new client replaces one that
+    /// has been idle for 10 s, and 32 further connections can send the commands of operators.
     pub max_clients: usize,
     /// The limits of a command as it arrives.
     pub requests: resp::Limits,

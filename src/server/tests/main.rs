@@ -1,5 +1,6 @@
 //! The integration tests of this package, in one program to save compile time.
 
+mod admission;
 mod clients;
 mod common;
 mod expiry;

@@ -10,7 +10,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 
 /// Returns the line of a user in the list.
-fn user(name: &str, right: &str, password: &str) -> String {
+pub(crate) fn user(name: &str, right: &str, password: &str) -> String {
     let hash = digest(&SHA256, password.as_bytes());
     let digits: String = hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     format!("{name} {right} {digits}\n")
@@ -119,19 +119,45 @@ fn operators_need_a_password() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
     let settings = ClientSettings { users: users.clone(), ..ClientSettings::default() };
     let http = Http::start(listener, &settings).expect("it starts");
-    let refusal = request(http.address(), "GET /healthz", None);
+    let refusal = request(http.address(), "GET /status", None);
     assert!(refusal.starts_with("HTTP/1.1 401 Unauthorized\r\n"), "{refusal}");
     assert!(refusal.contains("\r\nWWW-Authenticate: Basic realm=\"quorate\"\r\n"), "{refusal}");
     http.show(cluster.servers[0].as_ref().expect("it runs").watcher());
-    for line in ["GET /healthz", "GET /readyz", "GET /metrics", "GET /nosuch", "POST /", "GET x"] {
+    for line in ["GET /", "GET /healthz/", "GET /metrics", "GET /nosuch", "POST /readyz", "GET x"] {
         for login in [None, Some("app:two"), Some("app"), Some("nobody:one")] {
             assert_eq!(request(http.address(), line, login), refusal, "{line} {login:?}");
         }
     }
-    let head = request(http.address(), "HEAD /healthz", None);
+    let head = request(http.address(), "HEAD /status", None);
     assert_eq!(Some(&*head), refusal.split_inclusive("\r\n\r\n").next());
     for login in ["app:one", "report:two"] {
         let metrics = request(http.address(), "GET /metrics", Some(login));
         assert!(metrics.contains("\nquorate_logins_refused_total 12\n"), "{metrics}");
     }
+}
+
+#[test]
+fn probes_need_no_password_and_learn_only_the_status_code() {
+    let (cluster, users) = start();
+    let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
+    let http = Http::start(listener, &ClientSettings { users, ..ClientSettings::default() });
+    let http = http.expect("it starts");
+    let expect = |line, login, code: u16, body: &str| {
+        let response = request(http.address(), line, login);
+        let is_expected = response.starts_with(&format!("HTTP/1.1 {code} "))
+            && response.ends_with(&format!("\r\n\r\n{body}"));
+        assert!(is_expected, "{line}: {response}");
+    };
+    expect("GET /healthz", None, 200, "OK\n");
+    expect("GET /readyz", None, 503, "Service Unavailable\n");
+    http.show(cluster.servers[0].as_ref().expect("it runs").watcher());
+    expect("GET /readyz?verbose", None, 200, "OK\n");
+    expect("HEAD /healthz", None, 200, "");
+    expect("GET /readyz", Some("report:two"), 200, "n70000 leads in term 1\n");
+    expect(
+        "GET /readyz",
+        Some("report:one"),
+        401,
+        "expected the name and the password of a user\n",
+    );
 }

@@ -110,9 +110,7 @@ impl Cluster {
     }
 
     pub(crate) fn connect(&self, place: usize) -> Connection {
-        let stream = TcpStream::connect(self.addresses[place].1).expect("it listens");
-        stream.set_read_timeout(Some(LIMIT)).expect("a timeout");
-        Connection { stream, arrived: Vec::new() }
+        Connection::new(TcpStream::connect(self.addresses[place].1).expect("it listens"))
     }
 }
 
@@ -122,6 +120,11 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
+    pub(crate) fn new(stream: TcpStream) -> Connection {
+        stream.set_read_timeout(Some(LIMIT)).expect("a timeout");
+        Connection { stream, arrived: Vec::new() }
+    }
+
     pub(crate) fn send(&mut self, bytes: &[u8]) {
         self.stream.write_all(bytes).expect("it is open");
     }

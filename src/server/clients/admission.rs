@@ -1,0 +1,166 @@
+//! Decides which connections count as clients, so that idle ones cannot lock out others.
+//!
+//! Beyond `max_clients`, a few connections wait in a *reserve*. There they can log in and send the
+//! commands of operators. Any other command needs the place of a client: a free one, or that of
+//! the client that has been idle for longest, which is *evicted*. So a server with room never
+//! closes an idle connection, and only a client that has logged in can evict another.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The maximum number of connections in the reserve.
+const RESERVE: usize = 32;
+/// The time that a connection may spend in the reserve.
+pub(crate) const RESERVE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The idle time after which a client can be evicted.
+const MIN_IDLE: Duration = Duration::from_secs(10);
+/// The pause after an unsuccessful search for an idle client. A search visits all clients.
+const SEARCH_PAUSE: Duration = Duration::from_millis(100);
+
+/// The commands that a connection can send from the reserve.
+const OPERATOR_COMMANDS: [&str; 7] =
+    ["auth", "hello", "quit", "info", "role", "member", "transfer"];
+
+/// The values of [`Activity::idle_since`] that are not times.
+const BUSY: u64 = u64::MAX;
+const EVICTED: u64 = u64::MAX - 1;
+
+/// Returns whether a connection can send the command with this name from the reserve.
+pub(crate) fn is_operator_command(name: &[u8]) -> bool {
+    OPERATOR_COMMANDS.iter().any(|known| name.eq_ignore_ascii_case(known.as_bytes()))
+}
+
+/// The activity of one connection, as other threads see it.
+pub(crate) struct Activity {
+    /// The start of the server.
+    epoch: Instant,
+    /// The milliseconds from `epoch` to the last activity, [`BUSY`] or [`EVICTED`].
+    idle_since: AtomicU64,
+    /// Gives the connection a turn.
+    wake: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+}
+
+impl Activity {
+    /// Sets the function that an eviction calls.
+    pub(crate) fn set_waker(&self, wake: impl FnOnce() + Send + 'static) {
+        *self.wake.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(wake));
+    }
+
+    /// Prevents an eviction until [`Activity::set_idle`]. Returns `false` if that is too late.
+    pub(crate) fn set_busy(&self) -> bool {
+        self.idle_since.swap(BUSY, Ordering::Relaxed) != EVICTED
+    }
+
+    /// Records that the connection has no command in progress, and when it was last active.
+    pub(crate) fn set_idle(&self, since: Instant) {
+        self.idle_since.store(milliseconds(self.epoch, since), Ordering::Relaxed);
+    }
+
+    /// Evicts the connection, unless it has been active after this time.
+    fn evict(&self, since: u64) -> bool {
+        let order = Ordering::Relaxed;
+        let is_evicted = self.idle_since.compare_exchange(since, EVICTED, order, order).is_ok();
+        let mut wake = self.wake.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(wake) = wake.take_if(|_| is_evicted) {
+            wake();
+        }
+        is_evicted
+    }
+}
+
+fn milliseconds(epoch: Instant, time: Instant) -> u64 {
+    time.saturating_duration_since(epoch).as_millis() as u64
+}
+
+/// The admission of one connection.
+pub(crate) struct Admitted {
+    pub(crate) activity: Arc<Activity>,
+    pub(crate) is_in_reserve: bool,
+}
+
+/// The connections of a server, by client id.
+pub(crate) struct Admission {
+    max_clients: usize,
+    epoch: Instant,
+    clients: BTreeMap<u64, Arc<Activity>>,
+    reserve: BTreeMap<u64, Arc<Activity>>,
+    /// The earliest time of the next search for an idle client.
+    next_search: Instant,
+}
+
+impl Admission {
+    pub(crate) fn new(max_clients: usize, now: Instant) -> Admission {
+        let (clients, reserve) = (BTreeMap::new(), BTreeMap::new());
+        Admission { max_clients, epoch: now, clients, reserve, next_search: now }
+    }
+
+    /// Returns the number of clients, without the reserve.
+    pub(crate) fn clients(&self) -> usize {
+        self.clients.len()
+    }
+
+    /// Adds a connection. Returns `None` if the reserve is full, too.
+    pub(crate) fn add(&mut self, id: u64) -> Option<Admitted> {
+        let is_in_reserve = self.is_full();
+        if is_in_reserve && self.reserve.len() >= RESERVE {
+            return None;
+        }
+        let (epoch, idle_since) = (self.epoch, AtomicU64::new(BUSY));
+        let activity = Arc::new(Activity { epoch, idle_since, wake: Mutex::default() });
+        let connections = if is_in_reserve { &mut self.reserve } else { &mut self.clients };
+        connections.insert(id, Arc::clone(&activity));
+        Some(Admitted { activity, is_in_reserve })
+    }
+
+    /// Turns a connection of the reserve into a client. Returns `false` if there is no room.
+    pub(crate) fn promote(&mut self, id: u64) -> bool {
+        let activity = if self.is_full() { None } else { self.reserve.remove(&id) };
+        activity.map(|activity| self.clients.insert(id, activity)).is_some()
+    }
+
+    /// Evicts the client that has been idle for longest, if there is no room and it has been idle
+    /// for [`MIN_IDLE`].
+    pub(crate) fn make_room(&mut self, now: Instant) {
+        let latest = milliseconds(self.epoch, now).checked_sub(MIN_IDLE.as_millis() as u64);
+        while self.is_full() && self.next_search <= now {
+            let clients = self.clients.iter();
+            let times =
+                clients.map(|(id, client)| (client.idle_since.load(Ordering::Relaxed), *id));
+            match times.min().filter(|(since, _)| Some(*since) <= latest) {
+                Some((since, id)) if self.clients[&id].evict(since) => self.remove(id),
+                // The client has just become active.
+                Some(_) => {}
+                None => self.next_search = now + SEARCH_PAUSE,
+            }
+        }
+    }
+
+    /// Removes a connection, unless an eviction has done so.
+    pub(crate) fn remove(&mut self, id: u64) {
+        self.clients.remove(&id);
+        self.reserve.remove(&id);
+    }
+
+    fn is_full(&self) -> bool {
+        self.clients.len() >= self.max_clients
+    }
+}
+
+#[test]
+fn the_reserve_is_bounded_and_busy_clients_are_never_evicted() {
+    let start = Instant::now();
+    let mut admission = Admission::new(2, start);
+    let mut admit = |id| admission.add(id);
+    let admitted: Vec<Admitted> = (0..100).map_while(&mut admit).collect();
+    assert_eq!((admitted.len(), admission.clients()), (2 + RESERVE, 2));
+    // The client 1 is idle for a moment. Connections in the reserve make no room.
+    admitted[1..].iter().for_each(|admitted| admitted.activity.set_idle(start));
+    assert!(admitted[1].activity.set_busy());
+    admission.make_room(start + 10 * MIN_IDLE);
+    assert!(!admission.promote(2));
+    admission.remove(0);
+    assert!(admission.promote(2) && !admission.promote(3));
+    assert!(admission.add(100).is_some_and(|admitted| admitted.is_in_reserve));
+}
