@@ -5,16 +5,19 @@
 //! of connections, their duration and the size of a request. If there are too many connections, the
 //! oldest one is closed: a normal request finishes quickly.
 //!
-//! If the server has users, every request must carry a user's name and password. Either right is
-//! sufficient, because this port is read-only.
+//! If the server has users, a request must carry a user's name and password. Either right is
+//! sufficient, because this port is read-only. Only the probes `/healthz` and `/readyz` need none,
+//! and then reveal nothing but their status code.
 //!
 //! # Reading order
 //! 1. `exchange`: one connection.
 //! 2. `request`, `response`: what it reads and writes.
 //! 3. `pages`: the content.
 //! 4. `metrics`: the OpenMetrics format. `src/guide/reference_metrics.md` lists all metrics.
+//!    `format`: the conversion to the Prometheus text format.
 
 mod exchange;
+mod format;
 mod metrics;
 mod pages;
 mod request;
@@ -74,8 +77,7 @@ struct Open {
 
 impl Http {
     /// Starts serving requests on a bound listener, with the same users and certificates as the
-    /// client port. Until [`Http::show`] is called, responses say that the server is waiting for
-    /// its cluster to bootstrap.
+    /// client port. Until [`Http::show`] is called, responses say that the server is starting.
     ///
     /// # Errors
     /// The listener has no address, or a thread cannot be spawned.

@@ -109,6 +109,34 @@ fn all_metrics_are_documented() {
 }
 
 #[test]
+fn the_text_format_describes_the_same_samples() {
+    let cluster = HARNESS.concurrent().start("metrics_as_text", 1);
+    let port = cluster.http_port(0);
+    wait_until("the server is ready", || get(port, "/readyz").code == 200);
+    let text = exchange(port, b"GET /metrics HTTP/1.0\r\nAccept: text/plain;version=0.0.4\r\n\r\n");
+    assert!(text.head.contains("\r\ncontent-type: text/plain; version=0.0.4;"), "{}", text.head);
+    let mut expected = Vec::new();
+    for (name, metric) in metrics(port).0 {
+        let (suffix, kind) = match metric.kind.as_str() {
+            "info" => ("_info", "gauge"),
+            "counter" => ("_total", "counter"),
+            kind => ("", kind),
+        };
+        expected.push(format!("# HELP {name}{suffix} {}", metric.help));
+        expected.push(format!("# TYPE {name}{suffix} {kind}"));
+        expected.extend(metric.samples.iter().map(|sample| format!("{name}{}", sample.suffix)));
+    }
+    let without_value = |line: &str| match line.starts_with('#') {
+        true => line.to_owned(),
+        false => line.split(['{', ' ']).next().unwrap_or_default().to_owned(),
+    };
+    let mut found: Vec<String> = text.body.lines().map(without_value).collect();
+    found.sort();
+    expected.sort();
+    assert_eq!(found, expected);
+}
+
+#[test]
 fn metrics_count_requests() {
     // An election would change the counts.
     let patient = ["--election-min", "5s", "--election-max", "6s"];

@@ -3,6 +3,7 @@
 //! Only the head of a request is read: GET and HEAD have no body. The connection is closed after
 //! the response [Fielding22 §9.6].
 
+use super::format::Format;
 use super::pages::page;
 use super::request::{MAX_HEAD, Request, parse, too_large};
 use super::response::Response;
@@ -41,9 +42,14 @@ impl<'a> Exchange<'a> {
 
     /// Reads a request and writes the response.
     pub(super) fn answer(&mut self, watcher: Option<&Watcher>) -> io::Result<()> {
-        let Some(Request { path, head_only }) = self.read()? else { return Ok(()) };
+        let Some(Request { path, head_only, status_only, accept }) = self.read()? else {
+            return Ok(());
+        };
         let response = match path {
-            Ok(path) => page(&path, watcher),
+            Ok(path) => {
+                let page = page(&path, Format::accepted(&accept), watcher);
+                if status_only { page.without_details() } else { page }
+            }
             Err(response) if response == Response::unauthorized() => response,
             Err(response) => {
                 // The body can quote the request, which does not belong in the log.

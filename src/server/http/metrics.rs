@@ -16,9 +16,6 @@ use quorate_runtime::{
 };
 use std::fmt;
 
-/// The media type of the text that [`text()`] returns.
-pub(super) const CONTENT: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
 /// All metrics of a server.
 pub(super) fn text(report: Report) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("quorate");
@@ -225,7 +222,7 @@ impl Metrics {
         out.counter("clients_accepted", "Accepted clients.", clients.accepted)?;
         let help = "Clients refused because the limit was reached.";
         out.counter("clients_refused", help, clients.refused)?;
-        let help = "Clients disconnected because they read nothing or did not log in.";
+        let help = "Clients disconnected because they read nothing, did not log in, or were idle at the limit.";
         out.counter("clients_timed_out", help, clients.timed_out)?;
         let help = "Logins refused because of a wrong name or password, those over HTTP included.";
         out.counter("logins_refused", help, clients.refused_logins)?;

@@ -3,6 +3,7 @@
 //! A server can be healthy without being ready. Without a leader, a restart would only delay the
 //! next election, but clients should use another server.
 
+use super::format::Format;
 use super::metrics;
 use super::response::{Code, Response, TEXT};
 use crate::metrics::{Report, Watcher};
@@ -22,13 +23,13 @@ const INDEX: &str = "\
 /healthz   200 while the server runs, 503 with the reason when it has stopped
 /readyz    200 while it can serve requests, 503 with the reason otherwise
 /status    its state as JSON
-/metrics   its metrics in the OpenMetrics format
+/metrics   its metrics in the OpenMetrics format, or the Prometheus text format for Accept: text/plain
 ";
 
 /// Returns the page at a path. `watcher` reads the state of the server, and is `None` before its
-/// start.
-pub(super) fn page(path: &str, watcher: Option<&Watcher>) -> Response {
-    const WAITS: &str = "the server waits for the founders of its cluster";
+/// start. `format` is that of the metrics.
+pub(super) fn page(path: &str, format: Format, watcher: Option<&Watcher>) -> Response {
+    const WAITS: &str = "the server is starting: it reads its log, or waits for other servers";
     let Some(watcher) = watcher else {
         return match path {
             "/" => Response::new(OK, TEXT, INDEX),
@@ -45,7 +46,7 @@ pub(super) fn page(path: &str, watcher: Option<&Watcher>) -> Response {
             Response::new(OK, "application/json", text)
         }
         "/metrics" => match metrics::text(watcher.report()) {
-            Ok(text) => Response::new(OK, metrics::CONTENT, text),
+            Ok(text) => Response::new(OK, format.content(), format.convert(text)),
             Err(error) => {
                 Response::error((500, "Internal Server Error"), format!("metrics: {error}"))
             }

@@ -9,6 +9,9 @@ pub(super) const MAX_HEAD: usize = 8 * 1024;
 /// The maximum number of header fields.
 const MAX_FIELDS: usize = 64;
 
+/// The paths that need no login. A kubelet and most load balancers cannot send one.
+const PROBES: [&str; 2] = ["/healthz", "/readyz"];
+
 /// The name and the password in a request.
 struct Login {
     name: Vec<u8>,
@@ -34,12 +37,16 @@ pub(super) struct Request {
     pub(super) path: Result<String, Response>,
     /// Whether the client wants only the head of the response.
     pub(super) head_only: bool,
+    /// Whether the client lacks a login, and may therefore learn only the status code.
+    pub(super) status_only: bool,
+    /// The values of the header field `Accept`.
+    pub(super) accept: String,
 }
 
 impl Request {
     /// Returns a malformed request, with its response.
     pub(super) fn refused(response: Response) -> Request {
-        Request { path: Err(response), head_only: false }
+        Request { path: Err(response), head_only: false, status_only: false, accept: String::new() }
     }
 }
 
@@ -50,8 +57,8 @@ pub(super) fn too_large() -> Response {
     Response::error((431, "Request Header Fields Too Large"), what)
 }
 
-/// Parses a request from this address, once its head is complete. If the server has users, only an
-/// authenticated request gets a path.
+/// Parses a request from this address, once its head is complete. If the server has users, only a
+/// probe or an authenticated request gets a path.
 pub(super) fn parse(arrived: &[u8], users: &Users, client: &str) -> Option<Request> {
     let mut fields = [httparse::EMPTY_HEADER; MAX_FIELDS];
     let mut request = httparse::Request::new(&mut fields);
@@ -60,10 +67,7 @@ pub(super) fn parse(arrived: &[u8], users: &Users, client: &str) -> Option<Reque
         Ok(httparse::Status::Complete(length)) if length > MAX_HEAD => {
             Request::refused(too_large())
         }
-        Ok(httparse::Status::Complete(_)) => {
-            let head_only = request.method == Some("HEAD");
-            Request { path: requested_path(&request, users, client), head_only }
-        }
+        Ok(httparse::Status::Complete(_)) => authorize(&request, users, client),
         Err(httparse::Error::TooManyHeaders) => Request::refused(too_large()),
         Err(error) => {
             let what = format!("no request of HTTP/1.1: {error}; expected GET /status HTTP/1.1");
@@ -72,24 +76,38 @@ pub(super) fn parse(arrived: &[u8], users: &Users, client: &str) -> Option<Reque
     })
 }
 
-/// Returns the path of a request, or the response to an invalid one. Without a login, the response
-/// does not depend on the rest of the request.
-fn requested_path(
-    request: &httparse::Request<'_, '_>,
-    users: &Users,
-    client: &str,
-) -> Result<String, Response> {
-    let values = |name: &'static str| {
-        let fields = request.headers.iter();
-        fields.filter(move |field| field.name.eq_ignore_ascii_case(name)).map(|field| field.value)
-    };
-    let login = values("authorization").next().and_then(Login::decode);
+/// Returns the values of the header fields with this name.
+fn values<'a>(
+    request: &'a httparse::Request<'_, '_>,
+    name: &'static str,
+) -> impl Iterator<Item = &'a [u8]> {
+    let fields = request.headers.iter();
+    fields.filter(move |field| field.name.eq_ignore_ascii_case(name)).map(|field| field.value)
+}
+
+/// Checks the login of a request. Without one, all requests but probes get the same response. A
+/// wrong login is refused for probes, too.
+fn authorize(request: &httparse::Request<'_, '_>, users: &Users, client: &str) -> Request {
+    let field = values(request, "authorization").next();
     let log_in = |Login { name, password }| users.log_in(client, &name, &password);
-    if !users.is_empty() && login.and_then(log_in).is_none() {
-        return Err(Response::unauthorized());
+    let is_authorized =
+        users.is_empty() || field.and_then(Login::decode).and_then(log_in).is_some();
+    let path = requested_path(request);
+    let is_probe = path.as_deref().is_ok_and(|path| PROBES.contains(&path));
+    let status_only = !is_authorized && field.is_none() && is_probe;
+    let accept: Vec<_> = values(request, "accept").map(String::from_utf8_lossy).collect();
+    Request {
+        path: if is_authorized || status_only { path } else { Err(Response::unauthorized()) },
+        head_only: request.method == Some("HEAD"),
+        status_only,
+        accept: accept.join(","),
     }
+}
+
+/// Returns the path of a request, or the response to an invalid one.
+fn requested_path(request: &httparse::Request<'_, '_>) -> Result<String, Response> {
     let (method, target) = (request.method.unwrap_or_default(), request.path.unwrap_or_default());
-    let (hosts, must_have_host) = (values("host").count(), request.version == Some(1));
+    let (hosts, must_have_host) = (values(request, "host").count(), request.version == Some(1));
     if hosts > 1 || (must_have_host && hosts == 0) {
         return Err(Response::bad(format!("{hosts} header fields Host; expected one")));
     }
@@ -117,7 +135,8 @@ mod tests {
 
     /// Returns the path or the status code, and whether the client wants only the head.
     fn status(request: &str) -> Option<(Result<String, u16>, bool)> {
-        let Request { path, head_only } = parse(request.as_bytes(), &Users::default(), "a client")?;
+        let Request { path, head_only, .. } =
+            parse(request.as_bytes(), &Users::default(), "a client")?;
         Some((path.map_err(|response| response.status.0), head_only))
     }
 

@@ -46,6 +46,11 @@ impl Response {
         Response { more: "Allow: GET, HEAD\r\n", ..response }
     }
 
+    /// Replaces the content by the reason phrase.
+    pub(super) fn without_details(self) -> Response {
+        Response::new(self.status, TEXT, format!("{}\n", self.status.1))
+    }
+
     /// Returns the status line and the header fields.
     pub(super) fn head(&self) -> Vec<u8> {
         let Response { status: (code, phrase), content, more, body } = self;

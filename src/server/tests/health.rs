@@ -25,7 +25,7 @@ fn failed_disk_is_reported() {
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
     let server = cluster.servers[0].as_ref().expect("it runs");
     let http = Http::start(listener, &ClientSettings::default()).expect("it starts");
-    let waits = "the server waits for the founders of its cluster\n";
+    let waits = "the server is starting: it reads its log, or waits for other servers\n";
     for (path, code) in [("/healthz", "200"), ("/readyz", "503"), ("/status", "503")] {
         assert_eq!(get(http.address(), path), (code.into(), waits.into()), "{path}");
     }

@@ -33,7 +33,8 @@ fn loaded(list: &str) -> Users {
 ///
 /// # Panics
 /// If a part of a request gives a different result from the whole, a path was not requested, a
-/// request is allowed without a password, or a response has more header fields than intended.
+/// request other than a probe is allowed without a password, or a response has more header fields
+/// than intended.
 pub fn http(bytes: &[u8]) {
     let mut numbers = Numbers(bytes);
     let (kind, cut) = (numbers.below(4), numbers.byte());
@@ -53,11 +54,13 @@ fn request(bytes: &[u8], cut: u8, users: &Users) {
     let contains = |text: &str| bytes.windows(text.len()).any(|part| part == text.as_bytes());
     match whole {
         None => {}
-        Some(Request { path: Ok(path), head_only }) => {
+        Some(Request { path: Ok(path), head_only, status_only, .. }) => {
             assert!(path.starts_with('/') && !path.contains('?'));
             assert!(path == "/" || contains(&path), "{path:?} was not requested");
             assert!(contains(if head_only { "HEAD " } else { "GET " }));
-            assert!(users.is_empty() || ENCODED.into_iter().any(contains), "without a password");
+            let is_probe = status_only && ["/healthz", "/readyz"].contains(&path.as_str());
+            let has_password = ENCODED.into_iter().any(contains);
+            assert!(users.is_empty() || is_probe || has_password, "without a password");
         }
         Some(Request { path: Err(response), .. }) => check(&response),
     }
