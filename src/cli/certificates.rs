@@ -5,15 +5,20 @@
 //! files.
 //!
 //! Later runs reuse the authority. They renew the certificates of the servers they name, and issue
-//! certificates to new ones. Passwords are left unchanged.
+//! certificates to new ones. Passwords are left unchanged. No certificate outlasts the authority,
+//! whose own certificate is renewed if its file is missing.
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::serve::credentials::USERS;
 use crate::cli::serve::settings::cluster_name;
-use crate::cli::terminal::print;
+use crate::cli::terminal::{note, print};
+use crate::cli::text::count;
 use crate::cli::values::{Expected, number, server};
 use quorate_core::ServerId;
-use quorate_peers::certificates::{ANY_SERVER, Certificates, FILES, certified_name, operator_name};
+use quorate_peers::certificates::{
+    ANY_SERVER, Certificates, FILES, certified_name, expiry, operator_name,
+};
+use quorate_replica::random_id;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
@@ -31,6 +36,9 @@ use std::time::{Duration, SystemTime};
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// The validity period of the certificate authority.
 const AUTHORITY_DAYS: u32 = 3_650;
+/// The remedy for an authority that expires.
+const RENEWAL: &str = "to renew it with the same key, remove this file, repeat the command, and \
+    give the new ca.crt to all servers and clients";
 
 /// Create TLS certificates and a password for a cluster
 #[derive(clap::Args)]
@@ -73,6 +81,7 @@ fn certified_server(text: &str) -> Result<CertifiedServer, Expected> {
 pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
     let CertificatesArguments { directory, servers, cluster, days } = arguments;
     let authority = Authority::open(&directory.join("authority"))?;
+    authority.check_expiry(*days)?;
     let operator = directory.join("operator");
     authority.issue(&operator, vec![operator_name(cluster)], *days)?;
     let password = password(&operator.join("password"))?;
@@ -105,23 +114,30 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
 struct Authority {
     folder: PathBuf,
     certificate: String,
+    expiry: SystemTime,
     parameters: CertificateParams,
     key: KeyPair,
 }
 
 impl Authority {
-    /// Loads the certificate authority from a directory, or creates it.
+    /// Loads the certificate authority from a directory, or creates it. A key without a certificate
+    /// gets a new one, which is valid for everything that the key has signed.
     fn open(folder: &Path) -> Result<Authority, Failure> {
         let [certificate, key] = ["ca.crt", "ca.key"].map(|file| folder.join(file));
         let mut parameters = parameters(Vec::new(), "quorate", AUTHORITY_DAYS)?;
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+        // By default, all certificates of one key would have the same serial number.
+        parameters.serial_number = Some(random_id().into());
+        let certify = |pair: &KeyPair| {
+            let signed = parameters.self_signed(pair).map_err(|error| failed(&key, &error))?;
+            write(&certificate, &signed.pem())
+        };
         if !key.exists() {
             create(folder)?;
             let new = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
                 .map_err(|error| failed(&key, &error))?;
-            let signed = parameters.self_signed(&new).map_err(|error| failed(&key, &error))?;
-            write(&certificate, &signed.pem())?;
+            certify(&new)?;
             write(&key, &new.serialize_pem())?;
         }
         let read = |file: &Path| {
@@ -131,12 +147,38 @@ impl Authority {
             };
             fs::read_to_string(file).map_err(no_input)
         };
-        let (certificate, pem) = (read(&certificate)?, read(&key)?);
-        let key = KeyPair::from_pem(&pem).map_err(|error| {
+        let pair = KeyPair::from_pem(&read(&key)?).map_err(|error| {
             let expected = "expected a private key in PEM format; try another directory";
             Failure::new(Exit::BadData, format_args!("{}: {error}; {expected}", key.display()))
         })?;
-        Ok(Authority { folder: folder.to_owned(), certificate, parameters, key })
+        if !certificate.exists() {
+            certify(&pair)?;
+        }
+        let pem = read(&certificate)?;
+        let expiry = expiry(pem.as_bytes()).ok_or_else(|| {
+            let message = format!("{}: no certificate; {RENEWAL}", certificate.display());
+            Failure::new(Exit::BadData, message)
+        })?;
+        Ok(Authority { folder: folder.to_owned(), certificate: pem, expiry, parameters, key: pair })
+    }
+
+    /// Refuses an authority that has expired, and warns if it ends within this number of days.
+    fn check_expiry(&self, days: u32) -> Result<(), Failure> {
+        let file = self.folder.join("ca.crt");
+        let file = file.display();
+        let Ok(left) = self.expiry.duration_since(SystemTime::now()) else {
+            let message = format!("{file}: the authority has expired; {RENEWAL}");
+            return Err(Failure::new(Exit::BadData, message));
+        };
+        let left = left.as_secs().div_ceil(DAY.as_secs());
+        if left < days.into() {
+            note(&format!(
+                "quorate: warning: {file}: the authority expires within {}, and the new certificates \
+                 with it; {RENEWAL}",
+                count(left as usize, "day")
+            ));
+        }
+        Ok(())
     }
 
     /// Writes a certificate with these names, and its key.
@@ -145,6 +187,7 @@ impl Authority {
         let fail = |error| failed(folder, &error);
         let holder = folder.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
         let mut parameters = parameters(names, &holder, days)?;
+        parameters.not_after = parameters.not_after.min(self.expiry.into());
         parameters.use_authority_key_identifier_extension = true;
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         parameters.extended_key_usages =

@@ -28,7 +28,7 @@ use rustls::{
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
 /// The name in the certificates of all servers.
@@ -45,6 +45,32 @@ pub fn certified_name(server: ServerId, cluster: &str) -> String {
 /// Returns the name of an operator in a certificate.
 pub fn operator_name(cluster: &str) -> String {
     format!("operator.{cluster}.{ANY_SERVER}")
+}
+
+/// Returns whether certificates can hold the name of a cluster. It becomes a part of DNS names.
+pub fn is_certifiable(cluster: &str) -> bool {
+    ServerName::try_from(operator_name(cluster)).is_ok()
+}
+
+/// Returns the expiry of the first certificate in a PEM file, or `None` if it is invalid.
+pub fn expiry(pem: &[u8]) -> Option<SystemTime> {
+    not_after(&CertificateDer::from_pem_slice(pem).ok()?)
+}
+
+/// Returns the end of the validity period of a certificate.
+///
+/// rustls has no accessor for it. But a verification checks the dates first, and its error names
+/// the end. No certificate is valid after the year 9999.
+fn not_after(certificate: &CertificateDer<'_>) -> Option<SystemTime> {
+    let parsed = ParsedCertificate::try_from(certificate).ok()?;
+    let never = UnixTime::since_unix_epoch(Duration::from_secs(1 << 40));
+    let no_roots = RootCertStore::empty();
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], never, &[]) {
+        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
+            Some(UNIX_EPOCH + Duration::from_secs(not_after.as_secs()))
+        }
+        _ => None,
+    }
 }
 
 /// The certificates of this process. Clones share them.
@@ -120,6 +146,26 @@ impl Certificates {
         let now = UnixTime::now().as_secs();
         let then = UnixTime::since_unix_epoch(Duration::from_secs(now) + time);
         self.loaded().is_some_and(|loaded| loaded.identity.check(None, then).is_err())
+    }
+
+    /// Returns the expiry of the authority that has signed the certificate, if it is known.
+    ///
+    /// Servers ignore the dates in `ca.crt`, as rustls does. Clients that use OpenSSL refuse a
+    /// server once its authority has expired.
+    pub fn authority_expiry(&self) -> Option<SystemTime> {
+        let loaded = self.loaded()?;
+        let (own, intermediates) = loaded.identity.chain.split_first()?;
+        let own = ParsedCertificate::try_from(own).ok()?;
+        let (now, algorithms) = (UnixTime::now(), provider().signature_verification_algorithms.all);
+        let has_signed = |root: &CertificateDer<'_>| {
+            let mut roots = RootCertStore::empty();
+            roots.add_parsable_certificates([root.clone()]);
+            verify_server_cert_signed_by_trust_anchor(&own, &roots, intermediates, now, algorithms)
+                .is_ok()
+        };
+        // During a rotation, the file has several authorities.
+        let roots = CertificateDer::pem_slice_iter(&loaded.files[0]).flatten();
+        roots.filter(has_signed).filter_map(|root| not_after(&root)).max()
     }
 
     /// Connects to the server at `host:port`. Reads and writes block, and each of them needs a

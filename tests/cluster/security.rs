@@ -3,13 +3,15 @@
 use crate::harness::{HARNESS, run};
 use crate::refusals::{assert_refused, serve};
 use quorate_kv::resp::Value;
+use quorate_peers::certificates::{FILES, expiry};
 use quorate_support::{Cluster, Ports, wait_for, wait_until};
+use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair};
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::Output;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 /// The SHA-256 of `secret`.
 const SECRET: &str = "2bb80d537b1da3e38bd30361aa855686bde0eacd7162fef6a25fe97bf527a25b";
@@ -205,6 +207,63 @@ fn ports_for_other_machines_need_certificates_and_users() {
 fn an_unprotected_port_is_announced() {
     let mut cluster = HARNESS.concurrent().prepare("insecure", 1, &[]);
     cluster.start_server(0, &["--init", "--insecure", "--http-listen=0.0.0.0:0"]);
-    let warning = "--http-listen: --insecure lets strangers use 0.0.0.0:";
+    let warning = "--http-listen: --insecure lets unauthenticated clients use 0.0.0.0:";
     wait_until("the server warns", || cluster.lines(0).contains(warning));
+}
+
+/// Replaces the certificate of an authority by one that ends at this time.
+fn set_expiry(authority: &Path, end: SystemTime) {
+    let key = KeyPair::from_pem(&fs::read_to_string(authority.join("ca.key")).expect("it exists"));
+    let mut parameters = CertificateParams::default();
+    parameters.distinguished_name.push(DnType::CommonName, "quorate");
+    (parameters.is_ca, parameters.not_after) =
+        (IsCa::Ca(BasicConstraints::Unconstrained), end.into());
+    let certificate = parameters.self_signed(&key.expect("a key")).expect("signed");
+    fs::write(authority.join("ca.crt"), certificate.pem()).expect("written");
+}
+
+#[test]
+fn the_end_of_the_authority_is_announced_and_its_renewal_keeps_old_certificates_valid() {
+    const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+    let mut cluster = HARNESS.concurrent().prepare("authority", 1, &["--init-if-empty"]);
+    let folder = cluster.certify(0..1);
+    let (authority, own) = (folder.join("authority"), folder.join("n1"));
+    let [all, credentials] = [&folder, &own].map(|path| path.to_str().expect("valid UTF-8"));
+    let renew = || run(&["certificates", all, "--cluster", "test", "1=127.0.0.1"]);
+    let end = |file: PathBuf| expiry(&fs::read(file).expect("it exists")).expect("a certificate");
+    let mut warnings_of_a_start = || {
+        let known = cluster.lines(0).len();
+        cluster.start_server(0, &["--credentials", credentials]);
+        let port = cluster.ports[0].clients.to_string();
+        wait_until("an operator is served", || {
+            operate(&folder, &["status", &port]).status.success()
+        });
+        cluster.stop(0);
+        let lines = cluster.lines(0).split_off(known);
+        lines.lines().filter(|line| line.contains("certificate")).collect::<String>()
+    };
+
+    set_expiry(&authority, SystemTime::now() + 10 * DAY);
+    let (code, _, stderr) = renew();
+    assert!(code == Some(0) && stderr.contains("authority expires within 10 days"), "{stderr}");
+    assert_eq!(end(own.join("tls.crt")), end(authority.join("ca.crt")));
+    assert!(warnings_of_a_start().contains("the authority in ca.crt expires within 30 days"));
+
+    set_expiry(&authority, SystemTime::now() - DAY);
+    let (code, _, stderr) = renew();
+    assert!(code == Some(65) && stderr.contains("has expired; to renew it"), "{stderr}");
+    let expired = fs::read_to_string(authority.join("ca.crt")).expect("it exists");
+    fs::write(own.join("ca.crt"), &expired).expect("written");
+    assert!(warnings_of_a_start().contains("the authority in ca.crt has expired"));
+
+    // The remedy. The operator still has the old files, and the server both authorities.
+    let old = FILES.map(|name| folder.join("operator").join(name));
+    let old = old.map(|file| (fs::read(&file).expect("it exists"), file));
+    fs::remove_file(authority.join("ca.crt")).expect("it exists");
+    let (code, _, stderr) = renew();
+    assert_eq!((code, stderr.as_str()), (Some(0), ""));
+    old.into_iter().for_each(|(bytes, file)| fs::write(file, bytes).expect("written"));
+    let renewed = fs::read_to_string(own.join("ca.crt")).expect("it exists");
+    fs::write(own.join("ca.crt"), expired + &renewed).expect("written");
+    assert_eq!(warnings_of_a_start(), "");
 }

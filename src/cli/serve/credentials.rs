@@ -8,7 +8,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 /// The name of the users file.
 pub(crate) const USERS: &str = "users";
@@ -34,7 +34,7 @@ pub(crate) struct Credentials {
     compared: Instant,
     /// The reason why the files cannot be used, and whether it is reported.
     problem: Option<(String, bool)>,
-    /// The time of the last warning about the certificate's expiry.
+    /// The time of the last warning about an expiry.
     reminded: Option<Instant>,
 }
 
@@ -58,6 +58,7 @@ impl Credentials {
         };
         let loaded = credentials.load();
         loaded.map_err(|why| Failure::new(Exit::NoInput, format_args!("credentials: {why}")))?;
+        credentials.remind(Instant::now());
         Ok(credentials)
     }
 
@@ -90,7 +91,7 @@ impl Credentials {
         let needs_users = name != "peer-listen";
         let expected = match &self.folder {
             _ if self.is_insecure => {
-                tracing::warn!("--{name}: --insecure lets strangers use {address}");
+                tracing::warn!("--{name}: --insecure lets unauthenticated clients use {address}");
                 return Ok(());
             }
             None => "expected certificates in --credentials; try quorate help certificates".into(),
@@ -128,8 +129,25 @@ impl Credentials {
                 problem => *problem = Some((why, false)),
             },
         }
-        let is_due = |last: Instant| now.saturating_duration_since(last) >= REMINDER;
-        if self.reminded.is_none_or(is_due) && self.certificates.expire_within(RENEWAL) {
+        self.remind(now);
+    }
+
+    /// Warns once a day if the certificate or its authority expires soon.
+    fn remind(&mut self, now: Instant) {
+        if self.reminded.is_some_and(|last| now.saturating_duration_since(last) < REMINDER) {
+            return;
+        }
+        let today = SystemTime::now();
+        if let Some(end) = self.certificates.authority_expiry().filter(|end| *end < today + RENEWAL)
+        {
+            self.reminded = Some(now);
+            let state = if end < today { "has expired" } else { "expires within 30 days" };
+            tracing::warn!(
+                "the authority in ca.crt {state}, and most clients refuse an expired one; renew it: \
+                 remove authority/ca.crt, repeat quorate certificates, and give the new files to all \
+                 servers and clients"
+            );
+        } else if self.certificates.expire_within(RENEWAL) {
             self.reminded = Some(now);
             tracing::warn!("the certificate ends within 30 days; try quorate help certificates");
         }

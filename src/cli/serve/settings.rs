@@ -9,6 +9,7 @@ use crate::cli::values::{
 };
 use quorate_audit::FileRecorder;
 use quorate_core::{Configuration, ServerId};
+use quorate_peers::certificates::is_certifiable;
 use quorate_runtime::{Config, Limits, Recorder, Timing};
 use quorate_server::{ClientSettings, LogCommand};
 use quorate_wal::Options;
@@ -28,7 +29,7 @@ pub(crate) struct Settings {
     #[arg(long, value_name = "DIR", value_parser = directory)]
     data: Option<PathBuf>,
     /// Cluster name; must be the same on all servers
-    #[arg(long, value_name = "NAME", value_parser = cluster_name)]
+    #[arg(long, value_name = "NAME", value_parser = any_cluster_name)]
     cluster: Option<String>,
     /// Another initial member: its id, peer address and optional client address; repeat for each
     /// one
@@ -114,7 +115,15 @@ fn directory(text: &str) -> Result<PathBuf, Expected> {
     is_path.then(|| text.into()).ok_or_else(|| Expected::new("a directory", "data/n1"))
 }
 
+/// Parses the name of a new cluster, which must be able to get certificates.
 pub(crate) fn cluster_name(text: &str) -> Result<String, Expected> {
+    let what = "parts of 1 to 63 characters between dots, without a dash at either end, as in DNS";
+    let name = any_cluster_name(text)?;
+    is_certifiable(&name).then_some(name).ok_or_else(|| Expected::new(what, "orders"))
+}
+
+/// Parses the name of a cluster that may already exist.
+fn any_cluster_name(text: &str) -> Result<String, Expected> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let is_name = (1..=64).contains(&text.len()) && text.bytes().all(is_allowed);
     let expected =
@@ -204,6 +213,12 @@ impl Settings {
             Failure::usage(format_args!("peer: {expected}; try quorate help serve"))
         })?;
         Ok(Identity { id, data, cluster, configuration })
+    }
+
+    /// Removes this server from the peers. Returns whether it was among them.
+    pub(super) fn remove_own_peer(&mut self) -> bool {
+        let own = self.peers.iter().position(|peer| Some(peer.id) == self.id);
+        own.map(|own| self.peers.remove(own)).is_some()
     }
 
     /// Returns the address of the HTTP port, unless it is disabled.

@@ -1,7 +1,9 @@
 //! Servers with TLS: which peers are admitted, and which packets get through.
 
 use crate::common::*;
-use quorate_peers::certificates::{ANY_SERVER, Certificates, FILES, certified_name, operator_name};
+use quorate_peers::certificates::{
+    ANY_SERVER, Certificates, FILES, certified_name, expiry, operator_name,
+};
 use quorate_peers::mesh::Mesh;
 use quorate_peers::snapshots::fetch_state;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
@@ -159,6 +161,13 @@ fn files_are_checked_and_read_again() {
     assert_eq!((load(&folder), load(&folder)), (Ok(true), Ok(false)));
     assert!(certificates.are_loaded());
     assert!(!certificates.expire_within(89 * DAY) && certificates.expire_within(91 * DAY));
+    // Only the authority that has signed the certificate counts.
+    let own = expiry(authority.certificate.as_bytes()).expect("a certificate");
+    let mut later = CertificateParams::default();
+    later.not_after = (own + DAY).into();
+    let later = later.self_signed(&KeyPair::generate().expect("a key")).expect("signed").pem();
+    fs::write(folder.join("ca.crt"), later + &authority.certificate).expect("written");
+    assert_eq!((load(&folder), certificates.authority_expiry()), (Ok(true), Some(own)));
 
     // Somebody replaces the files one after the other.
     let key = fs::read(folder.join("tls.key")).expect("it exists");
