@@ -9,6 +9,10 @@ use std::ffi::OsStr;
 
 /// The variable that the allocator reads.
 const TUNABLES: &str = "GLIBC_TUNABLES";
+/// The variable that marks the second start. `GLIBC_TUNABLES` cannot: glibc removes it for a program
+/// with a file capability or a setgid bit, which would then execute itself forever.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+const SECOND_START: &str = "QUORATE_SECOND_START";
 /// The value that requests pages of 2 MiB instead of 4 KiB.
 const HUGE_PAGES: &str = "glibc.malloc.hugetlb=1";
 /// The value that makes all threads share one malloc arena.
@@ -45,13 +49,19 @@ fn is_useful(policy: &str, tunables: Option<&OsStr>) -> bool {
 fn start_again(tunables: &str) {
     use std::os::unix::process::CommandExt;
     let mut arguments = env::args_os();
+    // After `ld.so quorate serve`, the executable is the loader, which hides its own arguments.
+    let words = std::fs::read("/proc/self/cmdline").unwrap_or_default();
+    let is_this_program = words.iter().filter(|byte| **byte == 0).count() == arguments.len();
+    if !is_this_program || env::var_os(SECOND_START).is_some() {
+        return;
+    }
     let Ok(program) = env::current_exe() else { return };
     let mut again = std::process::Command::new(program);
     if let Some(name) = arguments.next() {
         again.arg0(name);
     }
     // `exec` returns only if it fails. The command then continues without the tunables.
-    let _ = again.args(arguments).env(TUNABLES, tunables).exec();
+    let _ = again.args(arguments).env(TUNABLES, tunables).env(SECOND_START, "1").exec();
 }
 
 /// Other C libraries have no such variable.

@@ -79,6 +79,7 @@ const FIRST: [&str; 6] = ["check", "explore", "show", "simulate", "cluster", "li
 
 /// Runs the command with the arguments that follow the program name.
 pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
+    interrupt::respect_nohup();
     let line = CommandLine(words);
     let program = std::iter::once(OsString::from("quorate"));
     let ended = match command().try_get_matches_from(program.chain(line.0.iter().cloned())) {

@@ -73,31 +73,53 @@ fn searches_request_huge_pages_unless_the_variable_is_set() {
     }
 }
 
-/// A server re-executes itself, so that all threads share freed memory.
+#[test]
+fn a_search_under_nohup_survives_hangups() {
+    let mut command = Command::new("nohup");
+    command.arg(quorate().get_program()).args(["check", "elections", "--plain", "--threads", "1"]);
+    command.args(["--time-limit", "0.5s"]).stdin(Stdio::null());
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+    let mut child = child.expect("the system has nohup");
+    // After the first byte, nohup has done its part.
+    child.stderr.as_mut().expect("the output is piped").read_exact(&mut [0]).expect("a note");
+    while child.try_wait().expect("a child").is_none() {
+        signal(&child, "-HUP");
+        sleep(Duration::from_millis(50));
+    }
+    let output = child.wait_with_output().expect("the process has ended");
+    must_be_incomplete(&Run::of(&output), "the time limit of 0.5 s");
+}
+
+/// A server re-executes itself, so that all threads share freed memory. It does so only once, even
+/// if glibc removes the variable, and not if the executable is the loader.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
 fn servers_share_memory_between_threads() {
-    let directory = format!("{}/shared-memory", env!("CARGO_TARGET_TMPDIR"));
-    let _ = std::fs::remove_dir_all(&directory);
-    let addresses = "--peer-listen 127.0.0.1:0 --client-listen 127.0.0.1:0";
-    let arguments = format!("serve --id 1 --cluster alone --init {addresses} --data {directory}");
-    let mut command = quorate();
-    command.args(arguments.split_whitespace()).env_remove("GLIBC_TUNABLES");
-    let mut child = command.stderr(Stdio::null()).spawn().expect("the command was built");
-    let environment = format!("/proc/{}/environ", child.id());
-    let shares_memory = || {
-        let variables = std::fs::read(&environment).expect("the server is running");
-        variables
-            .split(|byte| *byte == 0)
-            .any(|it| it == b"GLIBC_TUNABLES=glibc.malloc.arena_max=1")
+    let directory = Session::new("shared_memory").directory;
+    // Returns the relevant variables of a server that has started.
+    let start = |mut command: Command| {
+        command.args(["serve", "--id=1", "--cluster=alone", "--init-if-empty", "--data=data"]);
+        command.args(["--peer-listen=127.0.0.1:0", "--client-listen=127.0.0.1:0"]);
+        command.arg("--segment-bytes=64K").env_remove("GLIBC_TUNABLES").current_dir(&directory);
+        let mut server =
+            quorate_support::Process(command.stderr(Stdio::piped()).spawn().expect("built"));
+        let mut lines =
+            BufReader::new(server.0.stderr.take().expect("the output is piped")).lines();
+        assert!(lines.any(|line| line.is_ok_and(|line| line.contains("serves clients"))));
+        let variables = std::fs::read(format!("/proc/{}/environ", server.id())).expect("it runs");
+        let has =
+            |expected: &str| variables.split(|byte| *byte == 0).any(|v| v == expected.as_bytes());
+        (has("GLIBC_TUNABLES=glibc.malloc.arena_max=1"), has("QUORATE_SECOND_START=1"))
     };
-    let begun = Instant::now();
-    while !shares_memory() {
-        assert!(begun.elapsed() < Duration::from_secs(30), "timed out waiting for the new start");
-        sleep(Duration::from_millis(5));
-    }
-    child.kill().expect("the server is running");
-    child.wait().expect("the server was killed");
+    assert_eq!(start(quorate()), (true, true));
+    let mut second = quorate();
+    second.env("QUORATE_SECOND_START", "1");
+    assert_eq!(start(second), (false, true));
+    let maps = std::fs::read_to_string("/proc/self/maps").expect("this is Linux");
+    let loader = maps.split_whitespace().find(|path| path.contains("/ld-"));
+    let mut loaded = Command::new(loader.expect("a dynamic loader"));
+    loaded.arg(quorate().get_program());
+    assert_eq!(start(loaded), (false, false));
 }
 
 #[test]
