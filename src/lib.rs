@@ -83,6 +83,7 @@ guide! {
     repeat_a_write,
     replicate_your_state_machine,
     run_a_cluster,
+    run_as_a_service,
     simulate_whole_servers,
     tour,
 }

@@ -1,9 +1,12 @@
 //! `quorate cluster`: a local cluster from one command.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, run};
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Process, Signal, TIMEOUT, cluster_lock, info, signal, wait_until};
+use quorate_support::{
+    Client, Process, Signal, TIMEOUT, cluster_lock, free_ports, info, signal, wait_until,
+};
 use std::io::{BufRead, BufReader};
+use std::net::TcpListener;
 use std::path::Path;
 use std::process::Child;
 use std::sync::mpsc::{Receiver, channel};
@@ -162,4 +165,27 @@ fn an_unknown_directory_is_refused() {
     assert_eq!(output.status.code(), Some(73), "{stderr}");
     assert!(stderr.contains("not empty, and without cluster.toml; expected an empty"), "{stderr}");
     assert_eq!(std::fs::read_dir(&data).expect("exists").count(), 1);
+}
+
+#[test]
+fn the_option_port_chooses_consecutive_ports() {
+    let _lock = cluster_lock();
+    let bind = |port: u16| TcpListener::bind(("127.0.0.1", port));
+    let is_free = |first: &u16| (*first..first + 6).all(|port| bind(port).is_ok());
+    let first = free_ports(20).into_iter().find(is_free).expect("six free ports");
+    let arguments = ["cluster", "--servers", "2", "--port", &first.to_string()];
+    let taken = bind(first + 5).expect("a free port");
+    let (code, _, stderr) = run(&arguments);
+    assert!(code == Some(69) && stderr.contains(&format!("port {}: ", first + 5)), "{stderr}");
+    drop(taken);
+    let (code, _, stderr) = run(&["cluster", "--port", "65528"]);
+    assert!(code == Some(64) && stderr.contains("expected at most 65527"), "{stderr}");
+
+    let mut cluster = ClusterCommand::start(&arguments[1..], None);
+    assert_eq!(cluster.ports, [first, first + 1]);
+    cluster.line_with(" leads in term ");
+    assert_eq!(reply(&mut cluster.client(1), &["SET", "a", "1"]), Value::OK);
+    assert!((first..first + 6).all(|port| bind(port).is_err()));
+    signal(Signal::TERM, cluster.process.id());
+    assert_eq!(cluster.process.wait().code(), Some(0));
 }

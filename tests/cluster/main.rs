@@ -23,6 +23,7 @@ mod repairs;
 mod replacements;
 mod restarts;
 mod security;
+mod service;
 mod snapshots;
 mod torture;
 #[path = "../../models/server_simulation/history/workload.rs"]

@@ -187,17 +187,32 @@ pub(crate) struct Ports {
 /// them before the servers do.
 pub(crate) fn free_ports(servers: usize) -> Option<Vec<Ports>> {
     const RANGE: std::ops::Range<u16> = 10_000..32_000;
-    for _ in 0..1_000 {
-        let step = u16::try_from(3 * servers).ok()?;
-        let choices = u64::from(RANGE.end - RANGE.start - step);
-        let first = RANGE.start + u16::try_from(random_id() % choices).ok()?;
-        let bound =
-            (first..first + step).map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)));
-        if bound.collect::<Result<Vec<_>, _>>().is_ok() {
-            let each = step / 3;
-            let ports = |client| Ports { client, peer: client + each, http: client + 2 * each };
-            return Some((first..first + each).map(ports).collect());
-        }
+    let choices = u64::from(RANGE.end - RANGE.start) - 3 * servers as u64;
+    let first = || RANGE.start + (random_id() % choices) as u16;
+    (0..1_000).find_map(|_| ports_from(first(), servers).ok())
+}
+
+/// Returns consecutive loopback ports, if all are free: those for clients, peers, and then HTTP.
+pub(crate) fn ports_from(first: u16, servers: usize) -> Result<Vec<Ports>, Failure> {
+    let count = 3 * servers;
+    let ports: Vec<u16> = (first..=u16::MAX).take(count).collect();
+    let remedy = "try another --port, or none to choose free ports";
+    if ports.len() < count {
+        let last = (1 << 16) - count;
+        let expected = format!("expected at most {last}, for {count} consecutive ports");
+        return Err(Failure::usage(format_args!("--port: {first}; {expected}; {remedy}")));
     }
-    None
+    for port in &ports {
+        TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).map_err(|error| {
+            let expected = format!("expected {count} free ports from {first}");
+            let message = format!("--port: port {port}: {error}; {expected}; {remedy}");
+            Failure::new(Exit::Unavailable, message)
+        })?;
+    }
+    let of_server = |n: usize| Ports {
+        client: ports[n],
+        peer: ports[servers + n],
+        http: ports[2 * servers + n],
+    };
+    Ok((0..servers).map(of_server).collect())
 }

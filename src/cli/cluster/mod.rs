@@ -11,7 +11,7 @@ use crate::cli::serve::settings::even_number;
 use crate::cli::terminal::{note, print};
 use crate::cli::text::{count, shell_word};
 use crate::cli::values::number;
-use directory::{ClusterDirectory, free_ports};
+use directory::{ClusterDirectory, free_ports, ports_from};
 use processes::{Process, Processes};
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
@@ -32,6 +32,10 @@ pub(crate) struct ClusterArguments {
     /// Keep the logs in this directory for the next start
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
+    /// Client port of n1; the other client ports follow, then the peer and HTTP ports [default: free
+    /// ports]
+    #[arg(long, value_name = "PORT", value_parser = number::<u16>(1..=65_535, 6379))]
+    port: Option<u16>,
 }
 
 pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
@@ -41,7 +45,7 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
         note(&format!("quorate: warning: {}", even_number(directory.servers)));
     }
     for attempt in 1.. {
-        let mut cluster = Cluster::start(&directory)?;
+        let mut cluster = Cluster::start(&directory, arguments.port)?;
         print(&cluster.introduction(&directory))?;
         match cluster.watch(&stop)? {
             End::Stopped => {
@@ -55,7 +59,7 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
                 return Ok(Exit::Holds);
             }
             End::PortTaken if attempt < ATTEMPTS => {
-                note("quorate: another process has taken a port; starting on other ports")
+                note("quorate: another process has taken a port; starting again")
             }
             End::PortTaken | End::AllEnded => break,
         }
@@ -85,11 +89,14 @@ struct Cluster {
 }
 
 impl Cluster {
-    fn start(directory: &ClusterDirectory) -> Result<Cluster, Failure> {
-        let ports = free_ports(directory.servers).ok_or_else(|| {
-            let expected = "expected free ports between 10000 and 32000; try quorate cluster";
-            Failure::new(Exit::Unavailable, format_args!("ports: none; {expected}"))
-        })?;
+    fn start(directory: &ClusterDirectory, first_port: Option<u16>) -> Result<Cluster, Failure> {
+        let ports = match first_port {
+            Some(first) => ports_from(first, directory.servers)?,
+            None => free_ports(directory.servers).ok_or_else(|| {
+                let expected = "expected free ports between 10000 and 32000; try quorate cluster";
+                Failure::new(Exit::Unavailable, format_args!("ports: none; {expected}"))
+            })?,
+        };
         directory.configure(&ports)?;
         let mut servers = Processes::default();
         for (number, ports) in (1..).zip(ports) {

@@ -3,6 +3,7 @@
 mod config_file;
 pub(crate) mod credentials;
 mod file_limit;
+mod first_start;
 mod logging;
 mod monitor;
 pub(crate) mod settings;
@@ -10,11 +11,12 @@ pub(crate) mod settings;
 use crate::cli::allocator::share_memory;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::interrupt::{stop_signals, stop_when_input_ends};
+use crate::cli::interrupt::{ignore_hangups, stop_signals, stop_when_input_ends};
 use crate::cli::usage;
 use clap::{Args, Command as Options, FromArgMatches};
 use credentials::Credentials;
 use file_limit::available_clients;
+use first_start::FirstStart;
 use logging::LogFormat;
 use quorate_core::{Addresses, ServerId};
 use quorate_peers::event_loop::FoundingError;
@@ -42,9 +44,13 @@ pub(crate) struct ServeArguments {
     /// Bootstrap a cluster with all --peer servers, at the first start: create the log
     #[arg(long)]
     init: bool,
+    /// Like --init, but for every start: use the log if there is one. --peer may also name this
+    /// server; with --join, a server that --peer does not name joins instead
+    #[arg(long, conflicts_with = "init")]
+    init_if_empty: bool,
     /// Join a running cluster: at the first start, create the log, and learn the other servers from
     /// the one with this --peer-listen
-    #[arg(long, value_name = "ADDRESS", value_parser = settings::address, conflicts_with = "peers")]
+    #[arg(long, value_name = "ADDRESS", value_parser = settings::address)]
     join: Option<String>,
     /// Keep the version of log and messages when all servers know a newer one, so that they can
     /// return to the previous release
@@ -78,13 +84,19 @@ impl ServeArguments {
             .map_err(|error| usage::failure(&error, line))
     }
 
+    /// Returns what the server does without a log, and adjusts the peers to that.
+    fn first_start(&mut self) -> Result<FirstStart, Failure> {
+        let (init, init_if_empty, join) = (self.init, self.init_if_empty, self.join.as_deref());
+        FirstStart::new(&first_start::Options { init, init_if_empty, join }, &mut self.settings)
+    }
+
     /// Returns the settings that [`Startup`] reads.
-    fn replica(&self, identity: &Identity, clients: &ClientSettings) -> Config {
+    fn replica(&self, identity: &Identity, first: &FirstStart, clients: &ClientSettings) -> Config {
         let (Identity { id, data, cluster, .. }, settings) = (identity, &self.settings);
         Config {
             peers: settings.peers.iter().map(|peer| (peer.id, peer.address.clone())).collect(),
-            create: self.init,
-            join: self.join.clone(),
+            create: first.is_bootstrap(),
+            join: first.join().map(str::to_owned),
             certificates: clients.certificates.clone(),
             log: settings.log(),
             ..Config::new(cluster, *id, data, &settings.peer_listen)
@@ -94,19 +106,22 @@ impl ServeArguments {
     /// Warns if the settings name an even number of initial members.
     fn check_number_of_servers(&self) {
         let servers = self.settings.peers.len() + 1;
-        if servers.is_multiple_of(2) && self.join.is_none() {
+        if servers.is_multiple_of(2) {
             tracing::warn!("{}", even_number(servers));
         }
     }
 }
 
 pub(crate) fn run(arguments: ServeArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    ignore_hangups();
     share_memory();
-    let arguments = arguments.with_file(line)?;
+    let mut arguments = arguments.with_file(line)?;
+    let first = arguments.first_start()?;
     let settings = &arguments.settings;
     let identity = settings.identity(line)?;
+    first.check_name(&identity, line)?;
     let _guard = logging::start(identity.id, settings.log_format, settings.log_level);
-    match serve(&arguments, &identity) {
+    match serve(&arguments, &identity, &first) {
         // Programs expect JSON in the last line too.
         Err(failure) if settings.log_format == LogFormat::Json => {
             tracing::error!("{}", failure.message);
@@ -117,7 +132,11 @@ pub(crate) fn run(arguments: ServeArguments, line: &CommandLine) -> Result<Exit,
 }
 
 /// Runs a server until a signal or an error stops it.
-fn serve(arguments: &ServeArguments, identity: &Identity) -> Result<Exit, Failure> {
+fn serve(
+    arguments: &ServeArguments,
+    identity: &Identity,
+    first: &FirstStart,
+) -> Result<Exit, Failure> {
     let settings = &arguments.settings;
     let mut runtime = settings.runtime(identity)?;
     runtime.hold_version = arguments.hold_version;
@@ -138,10 +157,11 @@ fn serve(arguments: &ServeArguments, identity: &Identity) -> Result<Exit, Failur
     let ports = Ports::open(settings, &credentials)?;
     let addresses = ports.addresses();
     let (peers_at, clients_at) = (addresses.peers.clone(), addresses.clients.clone());
-    let config = arguments.replica(identity, &clients);
-    let startup = open_log(&config).map_err(refused)?;
+    let config = arguments.replica(identity, first, &clients);
+    // Reading a long log takes time, during which a liveness probe must succeed.
     let http = ports.http.map(|listener| Http::start(listener, &clients)).transpose();
     let http = http.map_err(|error| no_thread(&error))?;
+    let startup = open_log(&config, first).map_err(refused)?;
     // The client port is closed during the bootstrap. A command that waited there could take effect
     // long after its client has given up.
     let client_port = startup.recovered().is_started.then_some(ports.clients);
@@ -244,10 +264,22 @@ fn shown(listener: &TcpListener) -> String {
     listener.local_addr().map_or_else(|error| error.to_string(), |address| address.to_string())
 }
 
-/// Opens the log, and creates it first with `--init` or `--join`.
-fn open_log(config: &Config) -> Result<Startup<'_, LogCommand>, WalError> {
-    let startup = Startup::open_log(config)?.refuse_second_bootstrap()?;
-    let Recovered { term, log, notes, .. } = startup.recovered();
+/// Opens the log. At the first start, creates it if the options allow that.
+fn open_log<'a>(
+    config: &'a Config,
+    first: &FirstStart,
+) -> Result<Startup<'a, LogCommand>, WalError> {
+    let mut startup = Startup::open_log(config)?;
+    if *first == FirstStart::BootstrapOnce {
+        startup = startup.refuse_second_bootstrap()?;
+    }
+    let Recovered { term, log, notes, is_started, .. } = startup.recovered();
+    if *first == FirstStart::Bootstrap && !is_started && config.peers.is_empty() {
+        tracing::warn!(
+            "--init-if-empty: begins a new cluster of one server; no other server can tell a first \
+             start from a lost disk"
+        );
+    }
     if let Some(trimmed) = &notes.trimmed {
         let (file, offset) = (trimmed.file.display(), trimmed.offset);
         tracing::warn!("trimmed a torn write: {file}, offset {offset}");
@@ -267,7 +299,7 @@ fn progress_log(config: &Config, clients: &ClientSettings) -> impl Fn(Progress<'
         }
         Progress::JoinDelayed(why) => tracing::warn!("cannot join at {address} yet: {why}"),
         Progress::Bootstrapping => tracing::info!(
-            "founds the cluster {cluster}, which starts when all of its servers are connected"
+            "bootstraps the cluster {cluster}, which starts when all of its servers are connected"
         ),
         Progress::Connection(event) => log_connection(event),
         _ => {}

@@ -1,0 +1,146 @@
+//! A server under a service manager: one command line for all starts, probes and signals.
+
+use crate::harness::{HARNESS, run};
+use crate::refusals::{assert_refused, serve};
+use quorate_core::ServerId;
+use quorate_kv::resp::Value;
+use quorate_replica::random_log_id;
+use quorate_support::{Cluster, Ports, Signal, TIMEOUT, free_ports, signal, wait_for, wait_until};
+use quorate_wal::{Options, Owner, RealFiles, Wal};
+use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
+use std::process::Command;
+
+/// Starts a server with the `--peer` and `--join` that all servers share.
+fn start(cluster: &mut Cluster, index: usize) {
+    let mut words = vec!["--init-if-empty".to_owned()];
+    words.push(format!("--join=127.0.0.1:{}", cluster.ports[0].peers));
+    // The harness names the other initial members to each initial member.
+    let missing = if index < 3 { index..index + 1 } else { 0..3 };
+    words.extend(missing.map(|peer| format!("--peer={}", cluster.server_at(peer))));
+    cluster.start_server(index, &words.iter().map(String::as_str).collect::<Vec<_>>());
+}
+
+/// Waits for a reply. A starting server may accept a connection and then reset it.
+fn wait_for_start(cluster: &Cluster, index: usize) {
+    wait_until("the server serves clients", || cluster.info(index).is_some());
+}
+
+fn ask(cluster: &Cluster, index: usize, words: &[&str]) -> Value {
+    wait_for_start(cluster, index);
+    cluster.connect(index).request_until_done(words, &["TRYAGAIN", "INDOUBT"])
+}
+
+#[test]
+fn one_command_line_bootstraps_restarts_and_replaces_servers() {
+    let mut cluster = HARNESS.prepare("init_if_empty", 3, &[]);
+    (0..3).for_each(|index| start(&mut cluster, index));
+    assert_eq!(ask(&cluster, 0, &["SET", "order", "paid"]), Value::OK);
+    cluster.leader();
+    (0..3).for_each(|index| wait_for_start(&cluster, index));
+    (0..3).for_each(|index| cluster.kill(index));
+
+    // Two empty servers are a majority, but they wait for the third.
+    let saved = cluster.directory.join("saved");
+    fs::rename(cluster.data(1), &saved).expect("it exists");
+    fs::remove_dir_all(cluster.data(2)).expect("it exists");
+    (1..3).for_each(|index| start(&mut cluster, index));
+    wait_until("the empty servers wait for n1", || {
+        let last_start =
+            |index| cluster.lines(index).rsplit("opened its log").next().map(String::from);
+        let waits = |lines: String| lines.contains("bootstraps") && lines.contains("connect to n1");
+        (1..3).all(|index| last_start(index).is_some_and(waits))
+    });
+    start(&mut cluster, 0);
+    for index in 1..3 {
+        let code = cluster.servers[index].take().expect("it was started").wait().code();
+        let lines = cluster.lines(index);
+        assert_eq!(code, Some(65), "{lines}");
+        assert!(lines.contains("Start this server with a new id and --join"), "{lines}");
+        assert_eq!(lines.matches("serves clients").count(), 1, "{lines}");
+    }
+
+    // n2 gets its disk back. n4 replaces n3, as the error says.
+    fs::remove_dir_all(cluster.data(1)).expect("it exists");
+    fs::rename(saved, cluster.data(1)).expect("it exists");
+    start(&mut cluster, 1);
+    cluster.ports.push(Ports::free());
+    cluster.servers.push(None);
+    start(&mut cluster, 3);
+    wait_for_start(&cluster, 3);
+    cluster.leader();
+    let at = cluster.ports[0].clients.to_string();
+    let (code, _, stderr) = run(&["member", "replace", "3", &cluster.server_at(3), "--at", &at]);
+    assert_eq!(code, Some(0), "{stderr}");
+    cluster.kill(0);
+    cluster.stop(3);
+    start(&mut cluster, 3);
+    assert_eq!(ask(&cluster, 3, &["GET", "order"]), Value::bulk("paid"));
+}
+
+#[test]
+fn a_single_server_warns_of_a_new_cluster_and_ignores_hangups() {
+    let mut cluster = HARNESS.concurrent().prepare("single_service", 1, &["--init-if-empty"]);
+    for expected in [1, 2] {
+        cluster.start_server(0, &[]);
+        wait_for_start(&cluster, 0);
+        signal(Signal::HUP, cluster.pid(0));
+        assert_eq!(ask(&cluster, 0, &["INCR", "starts"]), Value::Integer(expected));
+        // After a handled SIGHUP, this would be the second signal, with another exit code.
+        cluster.stop(0);
+    }
+    assert_eq!(cluster.lines(0).matches("begins a new cluster of one server").count(), 1);
+}
+
+#[test]
+fn a_server_is_healthy_while_it_reads_its_log() {
+    let mut cluster = HARNESS.concurrent().prepare("slow_log", 1, &[]);
+    // Reading a named pipe without a writer takes forever.
+    fs::create_dir(cluster.data(0)).expect("created");
+    let made = Command::new("mkfifo").arg(cluster.data(0).join("segment-00000001.wal")).status();
+    assert!(made.expect("the system has mkfifo").success());
+    let address = format!("127.0.0.1:{}", free_ports(1)[0]);
+    cluster.start_server(0, &["--http-listen", &address]);
+    for (path, status) in [("/healthz", "HTTP/1.1 200 "), ("/readyz", "HTTP/1.1 503 ")] {
+        let mut stream = wait_for(|| TcpStream::connect(&address).map_err(|why| why.to_string()));
+        stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
+        write!(stream, "GET {path} HTTP/1.0\r\n\r\n").expect("it is open");
+        let response = io::read_to_string(stream).expect("a response");
+        assert!(response.starts_with(status) && response.contains("reads its log"), "{response}");
+    }
+    assert_eq!(cluster.lines(0), "");
+}
+
+#[test]
+fn only_new_clusters_need_a_name_for_certificates() {
+    let mut cluster = HARNESS.concurrent().prepare("cluster_names", 1, &[]);
+    let (data, certificates) = (cluster.data(0), cluster.directory.join("certificates"));
+    let [folder, certificates] = [&data, &certificates].map(|path| path.to_str().expect("UTF-8"));
+    let certify = |option: &str| run(&["certificates", certificates, option, "1=127.0.0.1"]).0;
+    for name in ["orders-", "-orders", "orders.", ".orders", "a..b", "a-.b", &"a".repeat(64)] {
+        let option = format!("--cluster={name}");
+        assert_eq!(certify(&option), Some(64), "{name}");
+        for flag in ["--init", "--init-if-empty"] {
+            let parts = ["as in DNS; try quorate serve ", " --cluster orders"];
+            assert_refused(serve(&["--data", folder, flag, &option]), 64, &parts);
+        }
+    }
+    assert!(!data.exists());
+    for name in ["orders", "_Orders_2", "eu.or--ders.7", &"a".repeat(63)] {
+        assert_eq!(certify(&format!("--cluster={name}")), Some(0), "{name}");
+    }
+
+    let owner = Owner { cluster: "a..b".into(), server: ServerId::new(1).expect("not 0") };
+    let options = Options { segment_bytes: 1 << 20 };
+    Wal::<()>::init(RealFiles, &data, &owner, random_log_id(), options).expect("created");
+    cluster.options.push("--cluster=a..b".into());
+    for flags in [&["--init"][..], &["--init-if-empty"], &[]] {
+        cluster.start_server(0, flags);
+        assert_eq!(ask(&cluster, 0, &["SET", "a", "1"]), Value::OK);
+        cluster.stop(0);
+    }
+    cluster.start_server(0, &[]);
+    let joined = cluster.join();
+    wait_for_start(&cluster, joined);
+}
