@@ -301,10 +301,10 @@ fn an_isolated_follower_is_healthy_but_not_ready() {
         get(port, "/readyz").body.starts_with(&expected)
     });
     (0..3).filter(|index| *index != alone).for_each(|index| cluster.kill(index));
-    wait_until("the server is not ready", || get(port, "/readyz").code == 503);
-    let why = get(port, "/readyz").body;
-    assert!(why.starts_with(&format!("n{} is ", alone + 1)), "{why}");
-    assert!(why.ends_with("knows no leader\n"), "{why}");
+    // At first, the reason is the lost connection.
+    wait_until("the server has no leader", || get(port, "/readyz").body.ends_with("no leader\n"));
+    let Answer { code, body: why, .. } = get(port, "/readyz");
+    assert!(code == 503 && why.starts_with(&format!("n{} is ", alone + 1)), "{why}");
     assert_eq!(get(port, "/healthz").code, 200);
     cluster.start_server(leader, &[]);
     wait_until("two of three servers are ready", || get(port, "/readyz").code == 200);

@@ -42,7 +42,7 @@ impl Rescue {
                 None => rescue = Some(Rescue { survivors: vec![survivor], chosen: 0, history }),
             }
         }
-        rescue.ok_or_else(|| Failure::usage("DIR: none; expected one; try quorate help restore"))
+        rescue.ok_or_else(|| Failure::usage("no directory; try quorate help restore"))
     }
 
     fn add(&mut self, survivor: Survivor, history: History) -> Result<(), Failure> {
