@@ -223,6 +223,7 @@ fn snapshot_under_load_lets_the_next_one_remove_a_long_segment() {
     for index in [1, 2] {
         assert!(files.content(&segment(1)).is_some());
         wal.record_snapshot(&save(&wal.snapshot_files(), index).expect("saved")).expect("recorded");
+        assert!(files.content(&segment(2)).is_some(), "the long segment is not closed");
         let more = write(index + 1, vec![entry(1, &command(index + 2))], 1, None);
         wal.append(&[more]).expect("append");
     }
@@ -234,10 +235,17 @@ fn snapshot_under_load_lets_the_next_one_remove_a_long_segment() {
 
 #[test]
 fn snapshot_removes_segments_of_truncated_entries() {
+    // The truncation lands at each place of a segment.
+    (10..=12).for_each(truncate_and_record);
+}
+
+/// Truncates a log of this length to one entry, and crashes at each call of its next snapshot.
+fn truncate_and_record(length: u64) {
     let (mut call, mut is_done) = (0, false);
     while !is_done {
         let (files, mut wal) = full_segment();
-        for index in 3..=12 {
+        wal.set_limit(16_384);
+        for index in 3..=length {
             let more = write(index - 1, vec![entry(1, &command(index))], 1, None);
             wal.append(&[more]).expect("append");
         }
@@ -247,7 +255,7 @@ fn snapshot_removes_segments_of_truncated_entries() {
         is_done = wal.record_snapshot(&snapshot).is_ok();
         assert!(!is_done || wal.bytes() <= 1024, "{} bytes", wal.bytes());
         crash(&files, call as u64);
-        let what = format!("call {call}");
+        let what = format!("{length} entries, call {call}");
         let (wal, recovered) = open(&files).expect(&what);
         check(&recovered.log, &wal, &Durable { length: 1, snapshot: is_done.into() }, &what);
         call += 1;
