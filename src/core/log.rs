@@ -217,11 +217,19 @@ impl<C> Log<C> {
     /// Replaces the entries up to `index` by a snapshot that ends there, and returns them in parts.
     /// Changes nothing if the log does not have the entry at `index`, or only in a snapshot.
     pub fn compact(&mut self, index: Index) -> Vec<Vec<Entry<C>>> {
-        let Some(term) = self.get(index).map(|entry| entry.term) else { return Vec::new() };
+        let snapshot = self.snapshot_at(index).filter(|_| index > self.snapshot.last.index);
+        snapshot.map(|snapshot| self.begin_with(snapshot)).unwrap_or_default()
+    }
+
+    /// Returns the metadata of a snapshot that ends at `index`: the term of that entry, and the
+    /// last membership up to there [Ongaro14 §5.1]. Returns `None` if the index lies after the log, or
+    /// before the end of its snapshot.
+    pub fn snapshot_at(&self, index: Index) -> Option<Snapshot> {
+        let term = self.term_at(index)?;
         let membership = self
             .membership_at(index)
             .map(|(held, membership)| (held, Box::new(membership.clone())));
-        self.begin_with(Snapshot { last: LogPosition { term, index }, membership })
+        Some(Snapshot { last: LogPosition { term, index }, membership })
     }
 
     /// Replaces the entries up to the end of a snapshot by it, and returns them in parts. Later

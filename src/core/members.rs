@@ -106,6 +106,14 @@ impl Membership {
     pub fn has_removed(&self, id: ServerId) -> bool {
         Some(id) <= self.greatest_id && !self.configuration.has_member(id)
     }
+
+    /// Returns this membership with another configuration, without the data of removed servers.
+    #[must_use]
+    pub fn with_configuration(&self, configuration: Configuration) -> Membership {
+        let mut next = Membership { configuration, ..self.clone() };
+        next.members.retain(|member| configuration.has_member(member.id));
+        next
+    }
 }
 
 impl From<Configuration> for Membership {

@@ -145,11 +145,9 @@ impl<C: Clone> Step<'_, C> {
         // committed [Ongaro14 §4.3].
         if configuration.is_joint() {
             let configuration = configuration.settled();
-            let held = self.state.log.last_membership().cloned();
-            let mut next = held.unwrap_or_else(|| configuration.into());
-            next.configuration = configuration;
-            next.members.retain(|member| configuration.has_member(member.id));
-            self.begin_reign(next);
+            let held = self.state.log.last_membership();
+            let next = held.map(|held| held.with_configuration(configuration));
+            self.begin_reign(next.unwrap_or_else(|| configuration.into()));
         } else if !configuration.has_voter(self.state.id) && !self.hands_over() {
             self.on_transfer(Successor::Any);
         }

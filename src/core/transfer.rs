@@ -26,11 +26,8 @@ impl<C: Clone> Step<'_, C> {
 
     /// Returns whether the successor is a voter other than this server.
     pub(crate) fn can_succeed(&self, successor: Successor) -> bool {
-        let mut peers = self.state.configuration().peers_of(self.state.id);
-        match successor {
-            Successor::Any => peers.next().is_some(),
-            Successor::Server(server) => peers.any(|peer| peer == server),
-        }
+        let voters = self.state.configuration().all_voters();
+        successor.among(voters, self.state.id).next().is_some()
     }
 
     /// Aborts the transfer if a membership change has removed the successor.

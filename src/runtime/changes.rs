@@ -183,9 +183,7 @@ fn next(
     configuration: Result<Configuration, InvalidConfiguration>,
 ) -> Result<Membership, String> {
     let configuration = configuration.map_err(|invalid| invalid.to_string())?;
-    let mut next = Membership { configuration, ..now.clone() };
-    next.members.retain(|member| configuration.has_member(member.id));
-    Ok(next)
+    Ok(now.with_configuration(configuration))
 }
 
 /// Checks that no current or former member has had this id.

@@ -363,9 +363,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     /// Returns the error for every write, if this server is the leader and accepts none.
     fn refuses_writes(&self) -> Option<Error> {
         let Limits { waiting_requests, max_log_bytes, .. } = self.limits;
-        let uncommitted = self.state.log.last_index().beyond(self.state.last_applied);
         let is_busy = self.applier.pending().count() >= waiting_requests
-            || uncommitted >= self.parameters.max_uncommitted;
+            || self.state.room_for_commands(self.parameters.max_uncommitted) == 0;
         match &self.state.role {
             Role::Follower(_) | Role::Candidate(_) => None,
             Role::Leader(_) if self.is_draining => {
@@ -431,13 +430,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             self.applier.freeze(last_applied);
         }
         let Some((index, frozen)) = self.applier.take_frozen() else { return };
-        let log = &self.state.log;
-        let Some(term) = log.term_at(index).filter(|_| self.snapshots.can_save(index)) else {
-            return;
-        };
-        let membership =
-            log.membership_at(index).map(|(held, membership)| (held, Box::new(membership.clone())));
-        let snapshot = Snapshot { last: LogPosition { term, index }, membership };
+        let snapshot = self.state.log.snapshot_at(index);
+        let Some(snapshot) = snapshot.filter(|_| self.snapshots.can_save(index)) else { return };
         let begun = self.timers.now();
         let attempt = Attempt { log_bytes: self.log_bytes, time: begun };
         self.snapshots.save(snapshot, frozen, &self.state, attempt);

@@ -72,7 +72,7 @@ impl OperatorState {
     pub(crate) fn new_status<C>(&mut self, state: &State<C>) -> Option<Arc<ClusterStatus>> {
         let index = state.log.last_membership_index();
         let term = state.log.term_at(index).unwrap_or_default();
-        let identity = Some((index, term, index <= state.commit_index, leaving(state)));
+        let identity = Some((index, term, state.membership_is_committed(), leaving(state)));
         let is_new = mem::replace(&mut self.published, identity) != identity;
         is_new.then(|| self.status(state))
     }
@@ -80,7 +80,7 @@ impl OperatorState {
     /// Returns the members of the cluster. Notes if this server was removed.
     pub(crate) fn status<C>(&mut self, state: &State<C>) -> Arc<ClusterStatus> {
         let index = state.log.last_membership_index();
-        let is_committed = index <= state.commit_index;
+        let is_committed = state.membership_is_committed();
         let membership = self.membership(state).clone();
         if is_committed && membership.has_removed(state.id) {
             self.removed = Some(index);
@@ -125,7 +125,7 @@ impl OperatorState {
                 Ok(()) => Ok(Input::Change(next)),
                 Err(why) => Err(Err(ChangeError::Refused(why))),
             },
-            Ok(None) if index <= state.commit_index => Err(Ok(ChangeProgress::Done(index))),
+            Ok(None) if state.membership_is_committed() => Err(Ok(ChangeProgress::Done(index))),
             Ok(None) => Err(Ok(ChangeProgress::Waiting(format!(
                 "the change at index {index} is not committed yet"
             )))),
@@ -204,24 +204,26 @@ fn plan_transfer<C>(
     problems: &[Problem],
 ) -> Result<Input<C>, ChangeResult> {
     let (me, voters) = (state.id, state.configuration().voters());
-    let mut others = voters.iter().filter(|id| *id != me);
+    // A voter that leaves a joint configuration would have to hand over again.
+    let candidates: ServerSet = successor.among(voters, me).collect();
     let refused = |why: String| Err(Err(ChangeError::Refused(why)));
-    let candidates: ServerSet = match successor {
+    match successor {
         Successor::Server(id) if id == me => {
             return Err(Ok(ChangeProgress::Done(state.log.last_index())));
         }
-        Successor::Server(id) if !voters.contains(id) => {
+        Successor::Server(id) if candidates.is_empty() => {
             return refused(format!("{id} has no vote; the servers are {}", state.configuration()));
         }
-        Successor::Any if others.next().is_none() => {
+        Successor::Any if candidates.is_empty() => {
             return refused(format!("{me} is the only server with a vote; promote another one"));
         }
-        Successor::Server(id) => match rollback_of(problems, id) {
-            Some(problem) => return refused(problem.to_string()),
-            None => ServerSet::only(id),
-        },
-        Successor::Any => voters,
-    };
+        Successor::Server(id) => {
+            if let Some(problem) = rollback_of(problems, id) {
+                return refused(problem.to_string());
+            }
+        }
+        Successor::Any => {}
+    }
     let waiting = |why: String| Err(Ok(ChangeProgress::Waiting(why)));
     let closest = state.role.leader().and_then(|leader| {
         let answers = |id| candidates.contains(id) && leader.recently_heard.contains(id);
@@ -246,7 +248,7 @@ pub(crate) fn outcome<C>(state: &State<C>, refused: Option<ChangeRefusal>) -> Ch
     match refused {
         None => Ok(ChangeProgress::Begun(state.log.last_index())),
         Some(ChangeRefusal::Pending | ChangeRefusal::TooDifferent)
-            if index > state.commit_index =>
+            if !state.membership_is_committed() =>
         {
             waiting(format!("another change is under way, at index {index}"))
         }

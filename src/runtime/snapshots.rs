@@ -277,8 +277,7 @@ impl<M: StateMachine> Snapshots<M> {
         now: Duration,
     ) -> bool {
         let last = snapshot.last;
-        let is_installing = state.log.snapshot().last.index > state.last_applied;
-        if self.is_busy || is_installing {
+        if self.is_busy || state.is_installing_snapshot() {
             return false;
         }
         if self.loaded.as_ref().is_some_and(|(loaded, _)| *loaded == last) {
