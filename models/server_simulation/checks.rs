@@ -11,10 +11,11 @@ use crate::lifetimes::LEARNS;
 use crate::machine::Machine;
 use crate::plan::{MILLISECOND, Plan, SECOND};
 use crate::violation::{
-    CHANGES_COMPLETE, CLUSTER_RECOVERS, REQUESTS_END, RESOURCES_ARE_BOUNDED, STORES_AGREE,
-    Violation, WRITES_ARE_DECIDED, WRITES_CONTINUE,
+    CHANGES_COMPLETE, CLUSTER_RECOVERS, REQUESTS_END, RESOURCES_ARE_BOUNDED, Violation,
+    WRITES_ARE_DECIDED, WRITES_CONTINUE,
 };
 use crate::world::World;
+use std::ops::Range;
 use std::time::Duration;
 
 /// The time after its timeout within which a request must get a reply, even if only an error.
@@ -85,6 +86,7 @@ impl World {
         self.run(self.plan.duration.as_nanos() as Time, |_| false)?;
         // All faults end. From now on, every client must be served.
         (0..self.machines.len()).try_for_each(|machine| self.end_fault(machine))?;
+        self.snapshots.end_interruptions();
         let healed_at = self.now;
         for client in self.clients.iter_mut().filter(|client| client.silent_since.is_some()) {
             client.leave(self.now, &mut self.recorder);
@@ -114,7 +116,7 @@ impl World {
         // The last messages can be lost, and are then resent.
         self.run(expired_at + 4 * SECOND + 20 * self.plan.sync.1, |_| false)?;
         self.check_resources()?;
-        self.compare_stores()?;
+        self.check_final_stores()?;
         self.check_logs()
     }
 
@@ -148,6 +150,8 @@ impl World {
             machine.is_some_and(|machine| machine.fault.is_none() && machine.is_serving)
         });
         let must_succeed = has_majority && self.has_load;
+        // An interrupted transfer of a snapshot is a fault, and the majority may need its receiver.
+        let changed_at = self.changed_at.max(self.snapshots.interrupted_at());
         for (number, client) in self.clients.iter().enumerate() {
             let machine = &self.machines[client.home];
             // The clients of a removed server find another one when the change is complete.
@@ -168,7 +172,7 @@ impl World {
                     return Err(Violation::new(REQUESTS_END, why));
                 }
             }
-            let waits = client.waits_since.map(|since| since.max(self.changed_at));
+            let waits = client.waits_since.map(|since| since.max(changed_at));
             if must_succeed && waits.is_some_and(|since| self.now > since + promised) {
                 let why = format!(
                     "client {number} of {} had no success for {} ms, although a majority works",
@@ -199,9 +203,12 @@ impl World {
     }
 
     /// Checks that a server has tried long enough to learn the outcome of a write. A removed server
-    /// cannot.
+    /// cannot, and no server can if the cluster has forgotten the write.
     pub(crate) fn check_decisions(&mut self, client: usize) -> Result<(), Violation> {
-        let Some(why) = self.clients[client].undecided.take() else { return Ok(()) };
+        let Some((why, sent)) = self.clients[client].undecided.take() else { return Ok(()) };
+        if self.has_forgotten_write(sent) {
+            return Ok(());
+        }
         self.note_members();
         match self.members.include(self.machines[self.clients[client].home].id) {
             true => Err(Violation::new(WRITES_ARE_DECIDED, why)),
@@ -230,14 +237,19 @@ impl World {
         Err(Violation::new(CLUSTER_RECOVERS, why))
     }
 
-    /// Reads all keys with an acknowledged write.
+    /// Reads all keys with an acknowledged write. The first attempt sends all requests at once.
+    /// They can overflow a short queue, so the later ones send one request at a time.
     fn compare_acknowledged_writes(&mut self) -> Result<(), Violation> {
-        for _ in 0..ATTEMPTS {
+        for attempt in 0..ATTEMPTS {
             self.recorder.compared = 0;
-            self.request_acknowledged_writes();
-            self.run(self.now + 2 * (self.plan.request_timeout + REQUEST_DELAY), |world| {
-                world.clients.iter().all(|client| client.pending.is_empty())
-            })?;
+            let keys = self.recorder.acknowledged.len();
+            let together = if attempt == 0 { keys.max(1) } else { KEYS_PER_CHECK };
+            for from in (0..keys).step_by(together) {
+                self.request_acknowledged_writes(from..keys.min(from + together));
+                self.run(self.now + 2 * (self.plan.request_timeout + REQUEST_DELAY), |world| {
+                    world.clients.iter().all(|client| client.pending.is_empty())
+                })?;
+            }
             if self.recorder.compared == self.recorder.acknowledged.len() {
                 return Ok(());
             }
@@ -247,13 +259,13 @@ impl World {
         Err(Violation::new(CLUSTER_RECOVERS, why))
     }
 
-    fn request_acknowledged_writes(&mut self) {
+    fn request_acknowledged_writes(&mut self, keys: Range<usize>) {
         let is_open =
             |client: &usize| matches!(self.clients[*client].connection, Connection::Open(_));
         let open: Vec<usize> = (0..self.clients.len()).filter(is_open).collect();
-        let keys = self.recorder.acknowledged.len();
-        for (from, client) in (0..keys).step_by(KEYS_PER_CHECK).zip(open.iter().cycle()) {
-            let (call, words) = self.recorder.check_call(from, KEYS_PER_CHECK.min(keys - from));
+        let end = keys.end;
+        for (from, client) in keys.step_by(KEYS_PER_CHECK).zip(open.iter().cycle()) {
+            let (call, words) = self.recorder.check_call(from, KEYS_PER_CHECK.min(end - from));
             self.clients[*client].request(call, &words, self.now);
             self.clients[*client].flush();
         }
@@ -304,24 +316,6 @@ impl World {
             if bytes > limit + LOG_EXCESS {
                 let why = format!("{}: a log of {bytes} bytes; expected {limit}", machine.id);
                 return Err(Violation::new(RESOURCES_ARE_BOUNDED, why));
-            }
-        }
-        Ok(())
-    }
-
-    /// Compares the data of all servers.
-    fn compare_stores(&mut self) -> Result<(), Violation> {
-        let stores = self.machines.iter_mut().filter_map(|machine| {
-            let server = machine.process.as_mut()?.server()?;
-            let last = server.watcher().report().status.last_applied;
-            Some((machine.id, last, server.store()))
-        });
-        let stores: Vec<_> = stores.collect();
-        for pair in stores.windows(2) {
-            let [(one, first, ours), (other, second, theirs)] = pair else { continue };
-            if first != second || ours != theirs {
-                let why = format!("{one} and {other} differ: applied {first:?} and {second:?}");
-                return Err(Violation::new(STORES_AGREE, why));
             }
         }
         Ok(())

@@ -52,8 +52,10 @@ pub(crate) struct Client {
     pub(crate) replied_at: Time,
     /// The time of the last success.
     pub(crate) served_at: Time,
-    /// A write that the server has left in doubt too early.
-    pub(crate) undecided: Option<String>,
+    /// A write that the server has left in doubt too early, and the time at which it was sent.
+    pub(crate) undecided: Option<(String, Time)>,
+    /// The keys that the client has set with a deadline, and their values.
+    pub(crate) expiring: Vec<(String, String)>,
 }
 
 /// The connection of a client.
@@ -89,6 +91,7 @@ impl Client {
             replied_at: 0,
             served_at: 0,
             undecided: None,
+            expiring: Vec::new(),
         }
     }
 
@@ -182,7 +185,8 @@ impl Client {
             let waited = now - sent;
             let is_in_doubt = matches!(&value, Value::Error(why) if why.starts_with("INDOUBT "));
             if is_in_doubt && waited < recorder.patience {
-                self.undecided = Some(format!("after {} ms: {call:?}", waited / MILLISECOND));
+                let why = format!("after {} ms: {call:?}", waited / MILLISECOND);
+                self.undecided = Some((why, sent));
             }
             self.replied_at = now;
             // A server answers ECHO alone, so that is no sign of a working cluster.
@@ -202,6 +206,11 @@ impl Client {
         let count = if self.random.u8(..10) == 0 { self.random.usize(2..6) } else { 1 };
         for _ in 0..count {
             let (call, words) = recorder.next_call(self.number, &mut self.random, now);
+            if let [_, key, value, option, _] = &words[..]
+                && option == "PX"
+            {
+                self.expiring.push((key.clone(), value.clone()));
+            }
             self.request(call, &words, now);
         }
         self.flush();

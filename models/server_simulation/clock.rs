@@ -5,6 +5,7 @@
 
 use quorate_runtime::{Clock, Timer, TimerSink};
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -16,6 +17,21 @@ pub(crate) const SECOND: Time = 1_000_000_000;
 
 /// The maximum drift of a clock, in parts per million.
 pub(crate) const MAX_DRIFT: i32 = 20_000;
+
+thread_local! {
+    /// The simulated time of the run on this thread.
+    static TIME: AtomicU64 = const { AtomicU64::new(0) };
+}
+
+/// Returns the simulated time of the run on this thread, for its log lines.
+pub fn simulated_time() -> Duration {
+    Duration::from_nanos(TIME.with(|time| time.load(Ordering::Relaxed)))
+}
+
+/// Sets the simulated time of the run on this thread.
+pub(crate) fn set_simulated_time(now: Time) {
+    TIME.with(|time| time.store(now, Ordering::Relaxed));
+}
 
 /// Returns the earliest and latest time at which a server can see a deadline as passed. A server
 /// with a different clock set the deadline at `now`, with this time to live.

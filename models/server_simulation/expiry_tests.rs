@@ -22,7 +22,7 @@ fn applied(world: &mut World) -> Vec<(Index, usize)> {
 fn set_keys(world: &mut World) {
     let keys = (0..KEYS).map(|number| Command::SetExpiring {
         key: format!("key:{number}").into_bytes().into(),
-        value: "".into(),
+        value: number.to_string().as_str().into(),
         condition: Condition::Always,
         get: false,
         deadline: Some(Deadline { now: 10_000, expiry: Expiry::After(number as u64) }),

@@ -37,8 +37,10 @@
 //! # A run
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and
 //! which faults happen. There are 15 kinds of faults, from a killed process to wrong settings. Some
-//! runs also lose packets, have short request timeouts, or limit the log to a small size. Such logs
-//! need snapshots.
+//! runs also lose packets, have short request timeouts, or limit the log to a small size.
+//!
+//! The seed also lowers some thresholds of the servers, so that rare paths are common: the snapshot
+//! interval and the number of sessions in half of the runs, and the size of each queue in a sixth.
 //!
 //! In a third of the runs, an operator also makes membership changes. Most changes replace a
 //! server. More than half of the replaced servers have first been lost forever, along with their
@@ -56,12 +58,15 @@
 //! 2. All faults end. Every server and every client must soon work again, and the last membership
 //!    change must complete.
 //! 3. Clients read the keys that were written once, and leave. All servers must have the same data,
-//!    and no log may be much longer than its limit. Nothing may remain of old requests and
-//!    connections.
+//!    all keys with a deadline must be gone, and no log may be much longer than its limit. Nothing
+//!    may remain of old requests and connections.
 //!
-//! [`CHECKS`] lists what must hold. In about one of 16 runs, `quorate_audit` also checks every
-//! property of the protocol on every step. An audit covers at most seven servers, so runs with more
-//! new servers have none.
+//! [`ALL_CHECKS`] lists what must hold. The simulation collects the committed log from the cores of
+//! all servers. Throughout a run, it checks stores, snapshots and the answers to the operator
+//! against this log.
+//!
+//! In about one of 16 runs, `quorate_audit` also checks every property of the protocol on every
+//! step. An audit covers at most seven servers, so runs with more new servers have none.
 //!
 //! # A failure
 //! A failing run can be long. [`minimise()`] leaves out faults and clients, and shortens the time,
@@ -73,14 +78,16 @@
 //! - A function is never interrupted by another one. A bug that needs a context switch inside a
 //!   function stays hidden. loom finds it in the runtime (`src/runtime/tests/threads`).
 //! - Functions take no simulated time. The simulation cannot measure throughput.
-//! - A server reads the snapshot of another one without a connection. Half of these transfers are
-//!   interrupted.
+//! - A server reads the snapshot of another one without a connection. In the first phase, half of
+//!   these transfers are interrupted.
+//! - Thresholds that depend on the size of a frame keep their defaults, and so do the constants of
+//!   timers and retries.
 //! - The system calls themselves, the HTTP port and the command line do not run. `tests/cluster`
 //!   tests them with real processes.
 //! - Random runs do not cover all cases. `quorate check` does, for the protocol in small clusters.
 //!
 //! # Reading order
-//! 1. `plan`: everything that a seed decides.
+//! 1. `plan` and `thresholds`: everything that a seed decides.
 //! 2. `world`: the queue of events. `machine`, `process` and `address`: a server, its settings, and
 //!    the functions of its threads.
 //! 3. `clock` and `network`: the surroundings of a server. Its files come from
@@ -88,16 +95,20 @@
 //! 4. `faults`: their beginning and their end.
 //! 5. `changes` and `operator`: new servers take the places of others. `members`: the
 //!    configurations in force. `lifetimes`: machines that join, and that are gone.
-//! 6. `client` and `history`: requests, and the check of their results.
+//! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
+//!    other applications.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
 //!    of all checks.
-//! 8. `series` and `minimise`: many runs, and the shortest failure.
+//! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores` and
+//!    `reports`: the checks against them.
+//! 9. `series` and `minimise`: many runs, and the shortest failure.
 
 mod address;
 mod changes;
 mod checks;
 mod client;
 mod clock;
+mod committed;
 mod delivery;
 #[cfg(test)]
 mod expiry_tests;
@@ -113,17 +124,22 @@ mod operator;
 mod plan;
 mod process;
 mod random;
+mod reference;
+mod reports;
 mod series;
+mod sessions;
 mod snapshots;
+mod stores;
 #[cfg(test)]
 mod testing;
+mod thresholds;
 mod violation;
 mod world;
 
 pub use changes::Change;
 pub use checks::{Outcome, run};
+pub use clock::simulated_time;
 pub use minimise::minimise;
 pub use plan::{Choices, ChosenChanges, Fault, Plan};
 pub use series::{Failure, Goal, Total, run_series};
-pub use violation::{CHECKS, Violation};
-pub use world::simulated_time;
+pub use violation::{ALL_CHECKS, CHECKS, Violation};

@@ -104,11 +104,15 @@ impl World {
         (0..self.clients.len()).for_each(|client| self.plan_client(client));
     }
 
-    /// Notes the configurations that the servers know.
+    /// Notes the configurations that the servers know, and checks them against the committed log.
     pub(crate) fn note_members(&mut self) {
+        let mut log = self.committed.lock();
         for machine in &mut self.machines {
             if let Some(server) = machine.process.as_mut().and_then(|process| process.server()) {
-                self.members.note(machine.id, &server.watcher().report().status.cluster);
+                let status = server.client().status();
+                self.members.note(machine.id, &status.cluster);
+                let checked = log.check_status(&status);
+                log.report(checked);
             }
         }
     }

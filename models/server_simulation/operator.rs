@@ -29,6 +29,8 @@ pub(crate) struct SimulatedOperator {
     last_answer: Option<ChangeResult>,
     /// The time of the last request, if there is no answer.
     asked_at: Option<Time>,
+    /// The pause before the next turn. It doubles until a step of the change begins.
+    pause: Time,
     /// The machine whose server gets the next request, or `None` for any machine.
     contact: Option<usize>,
     /// The initial members of the cluster, which every new server records.
@@ -60,6 +62,7 @@ impl SimulatedOperator {
             answer: Arc::default(),
             last_answer: None,
             asked_at: None,
+            pause: 0,
             contact: None,
             founders: None,
             random: fastrand::Rng::with_seed(seed ^ 0x94d0_49bb_1331_11eb),

@@ -81,6 +81,8 @@ pub struct Plan {
     pub(crate) request_timeout: Time,
     /// The drift of each server's clock, in parts per million.
     pub(crate) drifts: Vec<i32>,
+    /// Whether the seed chooses the thresholds of the servers.
+    pub(crate) has_low_thresholds: bool,
 }
 
 /// The limit of a log that is never full during a run, in bytes.
@@ -261,6 +263,7 @@ impl Plan {
             max_log_bytes,
             request_timeout,
             drifts,
+            has_low_thresholds: true,
         }
     }
 }

@@ -8,6 +8,7 @@ use crate::address::{ip, machine_of};
 use crate::clock::{Instants, SimulatedClock, Speed, Time};
 use crate::network::{Network, SimulatedSockets, SimulatedStream};
 use crate::snapshots::SharedSnapshots;
+use crate::thresholds::Thresholds;
 use quorate_core::Stage as Joining;
 use quorate_core::{Addresses, Configuration, Founders, LogId, ServerId};
 use quorate_peers::event_loop::EventLoop;
@@ -20,7 +21,7 @@ use quorate_peers::turn::{Messages, Received};
 use quorate_replica::membership::{self, Settings};
 use quorate_runtime::{Config, Recorder, Timing};
 use quorate_server::simulation::ManualKvServer;
-use quorate_server::{ClientSettings, Environment, LogCommand, Machine as Store};
+use quorate_server::{Environment, LogCommand, Machine as Store, SharedStore};
 use quorate_wal::testing::SimulatedFiles;
 use quorate_wal::{Options, Owner, Recovered, Wal};
 use std::net::SocketAddr;
@@ -59,9 +60,7 @@ pub(crate) struct ServerSettings {
     /// Whether a missing log is created.
     pub(crate) create: bool,
     pub(crate) segment_bytes: u64,
-    pub(crate) max_log_bytes: u64,
-    /// The number of entries that a server keeps behind a snapshot.
-    pub(crate) kept_entries: u64,
+    pub(crate) thresholds: Thresholds,
     pub(crate) timing: Timing,
 }
 
@@ -102,12 +101,15 @@ pub(crate) struct Process {
     deadlines: [Option<Instant>; 2],
     /// The beginning and the end of the current sync.
     sync: Option<(Time, Time)>,
+    /// Whether the time for the next snapshot job has begun to pass.
+    has_begun_job: bool,
     /// Whether the storage has failed, so that the server will stop.
     pub(crate) disk_has_failed: bool,
     /// Whether the last sync had no writes, and so has sealed the log.
     is_sealed: bool,
     pub(crate) events: Events,
     config: Config,
+    thresholds: Thresholds,
     pub(crate) incarnation: u64,
 }
 
@@ -134,8 +136,7 @@ impl Process {
         mut random: fastrand::Rng,
     ) -> Result<Process, String> {
         let ServerSettings { cluster, addresses, peers, founders, .. } = settings;
-        let ServerSettings { create, segment_bytes, max_log_bytes, kept_entries, timing, .. } =
-            settings;
+        let ServerSettings { create, segment_bytes, thresholds, timing, .. } = settings;
         let (directory, options) =
             (Path::new(DIRECTORY), Options { segment_bytes: *segment_bytes });
         let owner = Owner { cluster: cluster.clone(), server: id };
@@ -157,7 +158,8 @@ impl Process {
                 me.stage = stage;
             }
         }
-        let config = quorate_peers::Config::new(me, peers.clone());
+        let mut config = quorate_peers::Config::new(me, peers.clone());
+        config.max_unsent = thresholds.max_unsent.unwrap_or(config.max_unsent);
         let sockets = SimulatedSockets { network: around.network.clone(), owner: around.owners[0] };
         let shown = around.speed.shown(now);
         let peers_loop = EventLoop::new(config, sockets, around.instants.at(shown))?;
@@ -165,7 +167,7 @@ impl Process {
         let configuration = Configuration::new(voters).map_err(|why| why.to_string())?;
         let mut config = Config::new(id, configuration);
         (config.seed, config.timing) = (Some(random.u64(..)), *timing);
-        (config.limits.max_log_bytes, config.limits.kept_entries) = (*max_log_bytes, *kept_entries);
+        (config.limits, config.parameters) = (thresholds.limits, thresholds.parameters);
         Ok(Process {
             id,
             stage: Stage::Bootstrapping(Box::new((wal, held))),
@@ -179,10 +181,12 @@ impl Process {
             late_until: [0; THREADS.len()],
             deadlines: [None; 2],
             sync: None,
+            has_begun_job: false,
             disk_has_failed: false,
             is_sealed: false,
             events: Events::default(),
             config,
+            thresholds: thresholds.clone(),
             incarnation,
         })
     }
@@ -208,7 +212,7 @@ impl Process {
         &mut self,
         now: Time,
         around: &Surroundings,
-        recorder: &mut dyn FnMut() -> Option<Box<dyn Recorder<LogCommand>>>,
+        recorder: &mut dyn FnMut() -> Box<dyn Recorder<LogCommand>>,
     ) -> Result<(), String> {
         let shown = around.speed.shown(now);
         let at = around.instants.at(shown);
@@ -279,7 +283,7 @@ impl Process {
         now: Time,
         at: Instant,
         around: &Surroundings,
-        recorder: &mut dyn FnMut() -> Option<Box<dyn Recorder<LogCommand>>>,
+        recorder: &mut dyn FnMut() -> Box<dyn Recorder<LogCommand>>,
     ) -> Result<(), String> {
         match (thread, &mut self.stage) {
             (Thread::Peers, stage) => {
@@ -309,7 +313,16 @@ impl Process {
                     self.sync = Some((now, now + self.random.u64(least..=most)));
                 }
             },
-            (Thread::Snapshot, Stage::Serving(server, _)) => server.runtime.run_snapshot(),
+            (Thread::Snapshot, Stage::Serving(server, _)) => match self.thresholds.snapshot_time {
+                Some(most) if !self.has_begun_job => {
+                    self.has_begun_job = true;
+                    self.late_until[thread as usize] = now + self.random.u64(..=most);
+                }
+                _ => {
+                    self.has_begun_job = false;
+                    server.runtime.run_snapshot();
+                }
+            },
             (Thread::Clients, Stage::Serving(server, _)) => {
                 around.network.wires().take_ready(around.owners[1], &mut self.ready);
                 let unix_time = around.instants.shown(at).as_millis() as u64;
@@ -329,7 +342,7 @@ impl Process {
         &mut self,
         at: Instant,
         around: &Surroundings,
-        recorder: &mut dyn FnMut() -> Option<Box<dyn Recorder<LogCommand>>>,
+        recorder: &mut dyn FnMut() -> Box<dyn Recorder<LogCommand>>,
     ) -> Result<(), String> {
         let mut events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
         events.append(&mut self.received.events);
@@ -359,7 +372,7 @@ impl Process {
             clock: self.clock.clone(),
             connect,
             incarnation: self.incarnation,
-            recorder: recorder(),
+            recorder: Some(recorder()),
         };
         let sockets = SimulatedSockets { network: around.network.clone(), owner: around.owners[1] };
         let address = SocketAddr::from((ip(machine_of(self.id)), 6379));
@@ -369,9 +382,11 @@ impl Process {
         };
         let founders = self.peers.me().first_membership().map_err(|why| why.to_string())?;
         self.config.founders = founders;
-        let (config, clients) = (self.config.clone(), ClientSettings::default());
+        let (config, clients) = (self.config.clone(), self.thresholds.client_settings());
+        let store = SharedStore::with_thresholds(self.thresholds.store);
+        let (machine, sockets) = (self.thresholds.with_sessions(store), (sockets, address));
         let server =
-            KvServer::start(config, clients, environment, (sockets, address), at, observer);
+            KvServer::start_with(machine, config, clients, environment, sockets, at, observer);
         let server = Box::new(server.map_err(|why| why.to_string())?);
         let handlers = slot.get().ok_or("the server has not started its network")?;
         self.stage = Stage::Serving(server, Arc::clone(handlers));

@@ -1,5 +1,6 @@
 //! Transfers snapshots between simulated servers.
 
+use crate::clock::{Time, simulated_time};
 use quorate_core::{ServerId, Snapshot};
 use quorate_runtime::{Part, SnapshotData, SnapshotSource, SnapshotStore};
 use std::collections::BTreeMap;
@@ -7,8 +8,8 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The snapshots of all servers. A server reads those of another one without a connection, because
-/// the time of a transfer changes nothing: the protocol waits for its end. Every second transfer is
-/// interrupted.
+/// the time of a transfer changes nothing: the protocol waits for its end. Until the faults end,
+/// every second transfer is interrupted.
 #[derive(Clone)]
 pub(crate) struct SharedSnapshots(Arc<Mutex<Transfers>>);
 
@@ -17,12 +18,32 @@ struct Transfers {
     random: fastrand::Rng,
     /// The number of transfers, and of the bytes that they have carried.
     carried: (u64, u64),
+    has_interruptions: bool,
+    /// The time of the last interruption.
+    interrupted_at: Time,
 }
 
 impl SharedSnapshots {
     pub(crate) fn new(seed: u64) -> SharedSnapshots {
         let (stores, random) = (BTreeMap::new(), fastrand::Rng::with_seed(seed));
-        SharedSnapshots(Arc::new(Mutex::new(Transfers { stores, random, carried: (0, 0) })))
+        let transfers = Transfers {
+            stores,
+            random,
+            carried: (0, 0),
+            has_interruptions: true,
+            interrupted_at: 0,
+        };
+        SharedSnapshots(Arc::new(Mutex::new(transfers)))
+    }
+
+    /// Lets all further transfers complete.
+    pub(crate) fn end_interruptions(&self) {
+        self.transfers().has_interruptions = false;
+    }
+
+    /// Returns the last time at which a transfer was interrupted, or zero.
+    pub(crate) fn interrupted_at(&self) -> Time {
+        self.transfers().interrupted_at
     }
 
     /// Adds the snapshots of a server that starts.
@@ -41,7 +62,11 @@ impl SnapshotSource for SharedSnapshots {
         let data = store.ok_or(io::ErrorKind::NotConnected)?.open(snapshot.last, known)?;
         let left = data.length.unwrap_or_default() - data.offset;
         let mut transfers = self.transfers();
-        let carried = if transfers.random.bool() { transfers.random.u64(..=left) } else { left };
+        let mut carried = left;
+        if transfers.has_interruptions && transfers.random.bool() {
+            carried = transfers.random.u64(..=left);
+            transfers.interrupted_at = simulated_time().as_nanos() as Time;
+        }
         transfers.carried = (transfers.carried.0 + 1, transfers.carried.1 + carried);
         Ok(if carried < left { data.cut_off(carried) } else { data })
     }
@@ -54,11 +79,11 @@ mod tests {
     use crate::world::World;
     use quorate_kv::{Command, Condition};
 
-    /// Writes ten values of 1 kB on the leader, from this key on.
+    /// Writes ten values of 1 kB on the leader, from this number on. There are 200 keys.
     fn write(world: &mut World, first: u64) {
         let sets = (first..first + 10).map(|number| Command::Set {
-            key: number.to_le_bytes().to_vec().into(),
-            value: vec![7; 1_000].into(),
+            key: (number % 200).to_le_bytes().to_vec().into(),
+            value: number.to_le_bytes().repeat(125).into(),
             condition: Condition::Always,
             get: false,
         });
@@ -80,7 +105,7 @@ mod tests {
             world.kill(0);
             run(&mut world, 5 * SECOND);
             for first in (0..400).step_by(10) {
-                write(&mut world, first % 200);
+                write(&mut world, first);
                 run(&mut world, SECOND / 10);
             }
             world.start(0, false).expect("it starts");

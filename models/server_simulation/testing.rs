@@ -19,7 +19,8 @@ pub(crate) fn calm_plan() -> Plan {
         audit: Some(false),
     };
     let (latency, sync) = ((50_000, 200_000), (50_000, 200_000));
-    Plan { latency, sync, loss: 0, lateness: (0, 1), ..Plan::new(1, &choices) }
+    let plan = Plan { has_low_thresholds: false, ..Plan::new(1, &choices) };
+    Plan { latency, sync, loss: 0, lateness: (0, 1), ..plan }
 }
 
 /// Submits commands to the leader, without a client.

@@ -5,7 +5,7 @@ use std::fmt;
 /// A property of a run that does not hold.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
-    /// The name of the check: one of [`CHECKS`], or a property of the protocol.
+    /// The name of the check: one of [`ALL_CHECKS`], or a property of the protocol.
     pub check: &'static str,
     /// The reason.
     pub why: String,
@@ -53,11 +53,19 @@ pub(crate) const DAMAGE_IS_DETECTED: &str = "DamageIsDetected";
 pub(crate) const SERVERS_RUN: &str = "ServersRun";
 /// Logs stay within their limit, and no request or connection is left over.
 pub(crate) const RESOURCES_ARE_BOUNDED: &str = "ResourcesAreBounded";
-/// At the end, all servers have the same data.
+/// Each store has the data that follows from the committed log, and at the end all have the same.
 pub(crate) const STORES_AGREE: &str = "StoresAgree";
+/// What a server says about a membership change is true of the committed log.
+pub(crate) const CHANGE_REPORTS_ARE_TRUE: &str = "ChangeReportsAreTrue";
+/// A snapshot ends with a committed entry, and has the membership up to there.
+pub(crate) const SNAPSHOTS_ARE_COMMITTED: &str = "SnapshotsAreCommitted";
+/// No write is executed twice, even if no client notices.
+pub(crate) const WRITES_TAKE_EFFECT_ONCE: &str = "WritesTakeEffectOnce";
+/// A key with a deadline disappears, and its memory is freed.
+pub(crate) const KEYS_EXPIRE: &str = "KeysExpire";
 
 /// The names of all checks, with a sentence about each.
-pub const CHECKS: [(&str, &str); 16] = [
+pub const ALL_CHECKS: &[(&str, &str)] = &[
     (HISTORIES_ARE_LINEARIZABLE, "an order of all requests explains their results"),
     (ACKNOWLEDGED_WRITES_SURVIVE, "each acknowledged write is found at the end"),
     (REPLIES_FIT_REQUESTS, "each reply has the form that its request demands"),
@@ -73,5 +81,12 @@ pub const CHECKS: [(&str, &str); 16] = [
     (DAMAGE_IS_DETECTED, "a damaged log is refused, or opens without a loss"),
     (SERVERS_RUN, "no server stops without a fault"),
     (RESOURCES_ARE_BOUNDED, "logs keep their limit, and no request or connection is left over"),
-    (STORES_AGREE, "at the end, all servers have the same data"),
+    (STORES_AGREE, "each store follows from the committed log, and at the end all are equal"),
+    (CHANGE_REPORTS_ARE_TRUE, "what a server says about a change is true of the committed log"),
+    (SNAPSHOTS_ARE_COMMITTED, "a snapshot has a committed entry and the membership up to there"),
+    (WRITES_TAKE_EFFECT_ONCE, "no write is executed twice, even if no client notices"),
+    (KEYS_EXPIRE, "a key with a deadline disappears, and its memory is freed"),
 ];
+
+/// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.
+pub const CHECKS: [(&str, &str); 16] = *ALL_CHECKS.first_chunk().expect("checks are only added");

@@ -5,7 +5,8 @@
 
 use crate::address::{address, server_id};
 use crate::client::{Client, Connection};
-use crate::clock::{Instants, Time};
+use crate::clock::{Instants, Time, set_simulated_time};
+use crate::committed::SharedLog;
 use crate::history::Recorder;
 use crate::machine::Machine;
 use crate::members::Members;
@@ -13,15 +14,17 @@ use crate::network::{Direction, Network, SimulatedSockets};
 use crate::operator::SimulatedOperator;
 use crate::plan::{FaultKind, Plan, SECOND};
 use crate::process::ServerSettings;
+use crate::reference::Reference;
 use crate::snapshots::SharedSnapshots;
+use crate::thresholds::Thresholds;
 use crate::violation::Violation;
 use quorate_audit::LiveAudit;
-use quorate_core::{Addresses, Configuration, Parameters};
+use quorate_core::{Addresses, Configuration};
 use quorate_runtime::Timing;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::io::ErrorKind;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::mem::take;
 use std::time::Duration;
 
 /// The maximum number of servers that an audit covers, lost and removed ones included.
@@ -29,16 +32,6 @@ const MAX_AUDITED: usize = 7;
 
 /// The time between two checks of waiting clients.
 const CHECK: Time = SECOND / 4;
-
-thread_local! {
-    /// The simulated time of the run on this thread.
-    static TIME: AtomicU64 = const { AtomicU64::new(0) };
-}
-
-/// Returns the simulated time of the run on this thread, for its log lines.
-pub fn simulated_time() -> Duration {
-    Duration::from_nanos(TIME.with(|time| time.load(Ordering::Relaxed)))
-}
 
 /// An event at a certain time.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -63,7 +56,9 @@ pub(crate) enum Event {
     Lose { machine: usize },
     /// The machine of a removed server is turned off.
     TurnOff { machine: usize },
-    /// The simulation checks how long clients wait.
+    /// Other applications open sessions.
+    OpenSessions,
+    /// The simulation checks the stores, and how long clients wait.
     Check,
 }
 
@@ -78,6 +73,7 @@ pub(crate) enum Owner {
 /// Everything that is simulated.
 pub(crate) struct World {
     pub(crate) plan: Plan,
+    pub(crate) thresholds: Thresholds,
     pub(crate) now: Time,
     queue: BinaryHeap<Reverse<(Time, u64, Event)>>,
     /// The number of events that were added to the queue.
@@ -92,6 +88,8 @@ pub(crate) struct World {
     /// The machine at each place of the cluster.
     pub(crate) places: Vec<usize>,
     pub(crate) members: Members,
+    pub(crate) committed: SharedLog,
+    pub(crate) reference: Reference,
     pub(crate) operator: SimulatedOperator,
     pub(crate) clients: Vec<Client>,
     pub(crate) recorder: Recorder,
@@ -113,8 +111,9 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) fn new(plan: Plan) -> World {
-        TIME.with(|time| time.store(0, Ordering::Relaxed));
-        let servers = plan.servers;
+        set_simulated_time(0);
+        let (servers, thresholds) = (plan.servers, Thresholds::new(&plan));
+        tracing::info!("{thresholds}");
         // The first owners of sockets are the clients.
         let network = Network::new(plan.clients, plan.buffer);
         let (instants, snapshots) = (Instants::new(), SharedSnapshots::new(plan.seed));
@@ -131,7 +130,7 @@ impl World {
         let newcomers = plan.changes.iter().filter(|change| change.kind.has_newcomer()).count();
         let is_audited = plan.is_audited && servers + newcomers <= MAX_AUDITED;
         let audit = is_audited.then(|| {
-            LiveAudit::with_newcomers(servers as u8, newcomers as u8, Parameters::default())
+            LiveAudit::with_newcomers(servers as u8, newcomers as u8, thresholds.parameters)
         });
         let mut world = World {
             now: 0,
@@ -144,6 +143,8 @@ impl World {
             machines,
             places: (0..servers).collect(),
             members: Members::new(founders),
+            committed: SharedLog::new(founders),
+            reference: Reference::new(&thresholds),
             operator: SimulatedOperator::new(plan.seed),
             clients: (0..plan.clients).map(client).collect(),
             recorder: Recorder::new(plan.longest_value(), plan.patience()),
@@ -157,17 +158,24 @@ impl World {
             is_undecided: false,
             faults: 0,
             plan,
+            thresholds,
         };
-        (0..world.plan.faults.len()).for_each(|fault| {
-            let at = world.plan.faults[fault].at;
-            world.add(at, Event::Begin { fault });
-        });
-        (0..world.plan.clients).for_each(|client| world.plan_client(client));
-        world.add(0, Event::Check);
-        if let Some(change) = world.plan.changes.first() {
-            world.add(change.at, Event::Operate);
-        }
+        world.add_first_events();
         world
+    }
+
+    fn add_first_events(&mut self) {
+        for fault in 0..self.plan.faults.len() {
+            self.add(self.plan.faults[fault].at, Event::Begin { fault });
+        }
+        (0..self.plan.clients).for_each(|client| self.plan_client(client));
+        self.add(0, Event::Check);
+        if let Some(change) = self.plan.changes.first() {
+            self.add(change.at, Event::Operate);
+        }
+        if self.thresholds.sessions.is_some() {
+            self.add(0, Event::OpenSessions);
+        }
     }
 
     /// Returns the correct settings of a server.
@@ -182,8 +190,7 @@ impl World {
             founders: self.operator.founders.clone().filter(|_| !is_founder),
             create: false,
             segment_bytes: self.plan.segment_bytes,
-            max_log_bytes: self.plan.max_log_bytes,
-            kept_entries: self.plan.max_log_bytes / 10_000,
+            thresholds: self.thresholds.clone(),
             timing: Timing {
                 request_timeout: Duration::from_nanos(self.plan.request_timeout),
                 ..Timing::default()
@@ -208,7 +215,7 @@ impl World {
         {
             let Some(Reverse((at, _, event))) = self.queue.pop() else { break };
             self.now = self.now.max(at);
-            TIME.with(|time| time.store(self.now, Ordering::Relaxed));
+            set_simulated_time(self.now);
             self.events += 1;
             self.handle(event)?;
             self.settle()?;
@@ -249,7 +256,9 @@ impl World {
             Event::Operate => self.operate()?,
             Event::Lose { machine } => drop(self.lose(machine)),
             Event::TurnOff { machine } => self.turn_off(machine)?,
+            Event::OpenSessions => self.open_sessions_regularly(),
             Event::Check => {
+                self.compare_stores_if_due()?;
                 self.check_silent_clients()?;
                 self.check_waiting_clients()?;
                 self.add(self.now + CHECK, Event::Check);
@@ -260,12 +269,12 @@ impl World {
 
     /// Runs each server and client with an event, and sends the bytes that they have written.
     fn settle(&mut self) -> Result<(), Violation> {
-        let mut changed = std::mem::take(&mut self.changed);
+        let mut changed = take(&mut self.changed);
         let dials = loop {
             let mut wires = self.network.wires();
             let Some(owner) = wires.woken.pop() else {
                 changed.append(&mut wires.changed);
-                break std::mem::take(&mut wires.dials);
+                break take(&mut wires.dials);
             };
             drop(wires);
             match self.owner(owner) {
@@ -308,19 +317,37 @@ impl World {
 
     /// Runs a machine until its server waits.
     fn run_machine(&mut self, number: usize) -> Result<(), Violation> {
-        let World { machines, audit, now, .. } = self;
+        let World { machines, audit, committed, now, .. } = self;
         let Machine { process, around, is_hanging, alarm_at, fault, .. } = &mut machines[number];
         // With a new disk, it is a different server, whose messages must have no effect.
         let is_other = fault.is_some_and(|fault| fault.kind == FaultKind::ReplacedDisk);
         let audit = audit.as_ref().filter(|_| !is_other);
         let Some(process) = process.as_mut().filter(|_| !*is_hanging) else { return Ok(()) };
-        let ended = process.run(*now, around, &mut || audit.map(LiveAudit::recorder));
+        let mut recorder = || committed.recorder(audit.map(LiveAudit::recorder));
+        let ended = process.run(*now, around, &mut recorder);
         let next = process.next(*now, around).map(|at| at.max(*now + 1));
         if let Some(next) = next.filter(|next| *next < *alarm_at) {
             *alarm_at = next;
             self.add(next, Event::Alarm { machine: number });
         }
-        self.observe(number, ended)
+        self.observe(number, ended)?;
+        self.follow_log()
+    }
+
+    /// Reacts to what a server has just done to its log.
+    fn follow_log(&mut self) -> Result<(), Violation> {
+        let mut log = self.committed.lock();
+        let has_new_leader = take(&mut log.has_new_leader);
+        let has_new_membership = take(&mut log.has_new_membership);
+        log.violation.take().map_or(Ok(()), Err)?;
+        drop(log);
+        if has_new_membership {
+            self.note_members();
+        }
+        if has_new_leader {
+            self.open_sessions();
+        }
+        Ok(())
     }
 
     /// Lets a client connect or send.

@@ -222,8 +222,8 @@ impl<C> Log<C> {
     }
 
     /// Returns the metadata of a snapshot that ends at `index`: the term of that entry, and the
-    /// last membership up to there [Ongaro14 §5.1]. Returns `None` if the index lies after the log, or
-    /// before the end of its snapshot.
+    /// last membership up to there [Ongaro14 §5.1]. Returns `None` if the index lies after the log,
+    /// or before the end of its snapshot.
     pub fn snapshot_at(&self, index: Index) -> Option<Snapshot> {
         let term = self.term_at(index)?;
         let membership = self

@@ -30,6 +30,7 @@ pub mod resp;
 mod session_commands;
 mod set_command;
 mod store;
+mod thresholds;
 mod transactions;
 
 pub use access::{Access, Right};
@@ -40,6 +41,7 @@ pub use limits::Limits;
 pub use parse::Parsed;
 pub use reply::{Failure, Reply};
 pub use store::Store;
+pub use thresholds::Thresholds;
 
 /// The configuration for property tests, which generates the same cases in every run.
 #[cfg(test)]

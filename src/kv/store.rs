@@ -11,6 +11,7 @@ use crate::pattern::matches_in;
 use crate::resp::parse_integer;
 use crate::{
     Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Query, Reply,
+    Thresholds,
 };
 use deadlines::Deadlines;
 use imbl::OrdMap;
@@ -20,10 +21,8 @@ use siphasher::sip::SipHasher13;
 const MAX_RETURNED: usize = 1024 * 1024;
 /// The number of compared bytes at which a SCAN ends early and KEYS fails: about 20 ms of work.
 const MAX_COMPARED: usize = 10_000_000;
-/// The maximum number of expired keys that one [`Command::Expire`] frees.
-const FREED: usize = 1000;
-/// The same for other commands. Each adds at most one key with a deadline, so expired keys cannot
-/// accumulate.
+/// The maximum number of expired keys that a command other than [`Command::Expire`] frees. Each
+/// adds at most one key with a deadline, so expired keys cannot accumulate.
 const FREED_BY_OTHERS: usize = 2;
 
 /// Keys with their values. Clones share structure, so cloning is cheap.
@@ -37,6 +36,7 @@ pub struct Store {
     changed: u64,
     /// The size of all keys and values at that point.
     last_size: u64,
+    thresholds: Thresholds,
 }
 
 /// The position of a key.
@@ -56,6 +56,17 @@ impl Store {
     /// Creates an empty store.
     pub fn new() -> Store {
         Store::default()
+    }
+
+    /// Returns the thresholds of this store.
+    pub fn thresholds(&self) -> Thresholds {
+        self.thresholds
+    }
+
+    /// Returns this store with other thresholds. Snapshots do not contain them.
+    #[must_use]
+    pub fn with_thresholds(self, thresholds: Thresholds) -> Store {
+        Store { thresholds, ..self }
     }
 
     /// Returns the number of keys, including expired keys that have not been freed yet.
@@ -127,7 +138,7 @@ impl Store {
                 self.change_deadline(key, *deadline, *get, *condition)
             }
             Command::Expire { now } => {
-                self.advance(*now, FREED);
+                self.advance(*now, self.thresholds.freed_keys);
                 Reply::Done
             }
             Command::DeleteIfEqual { key, value } => {

@@ -80,6 +80,16 @@ pub struct Sessions<M: StateMachine> {
     table: Table<M::Reply>,
     /// Whether the last command has reached the state machine.
     is_executed: bool,
+    reply_limits: ReplyLimits,
+}
+
+/// The limits of the replies that sessions keep. They are not part of a snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct ReplyLimits {
+    /// The maximum number in one session.
+    count: usize,
+    /// The maximum size in all sessions, in bytes.
+    bytes: u64,
 }
 
 /// All sessions. Copies share their memory.
@@ -144,16 +154,16 @@ impl<R: Clone> Table<R> {
     }
 
     /// Keeps the reply to a command, which has this size in bytes.
-    fn keep(&mut self, id: &RequestId, reply: R, size: u64) {
+    fn keep(&mut self, id: &RequestId, reply: R, size: u64, limits: ReplyLimits) {
         let Some(session) = self.sessions.get_mut(&id.session) else { return };
         session.replies.insert(id.number, (size, reply));
         self.size += size;
-        if session.replies.len() > MAX_REPLIES
+        if session.replies.len() > limits.count
             && let Some(oldest) = session.replies.get_min().map(|(number, _)| *number)
         {
             self.size -= session.forget(oldest);
         }
-        while self.size > MAX_REPLY_BYTES {
+        while self.size > limits.bytes {
             let full = self.sessions.iter().filter(|(_, session)| !session.replies.is_empty());
             let unused = full.min_by_key(|(_, session)| session.last_use).map(|(id, _)| *id);
             let Some(session) = unused.and_then(|id| self.sessions.get_mut(&id)) else { return };
@@ -191,7 +201,15 @@ impl<M: Replicated> Sessions<M> {
 
     /// Adds sessions to a state machine, up to a limit that is equal on all servers.
     pub fn with_limit(machine: M, limit: usize) -> Sessions<M> {
-        Sessions { machine, table: Table::new(limit), is_executed: false }
+        let reply_limits = ReplyLimits { count: MAX_REPLIES, bytes: MAX_REPLY_BYTES };
+        Sessions { machine, table: Table::new(limit), is_executed: false, reply_limits }
+    }
+
+    /// Keeps at most `count` replies in a session, and `bytes` in all sessions, instead of 100,000
+    /// and 256 MiB. The limits must be equal on all servers.
+    #[must_use]
+    pub fn with_reply_limits(self, count: usize, bytes: u64) -> Sessions<M> {
+        Sessions { reply_limits: ReplyLimits { count, bytes }, ..self }
     }
 
     /// Returns the state machine.
@@ -236,7 +254,7 @@ impl<M: Replicated> StateMachine for Sessions<M> {
         self.is_executed = true;
         let reply = self.machine.apply(index, command);
         if let Some(id) = id {
-            self.table.keep(id, reply.clone(), size_of_reply(&reply));
+            self.table.keep(id, reply.clone(), size_of_reply(&reply), self.reply_limits);
         }
         SessionReply::Reply(reply)
     }
@@ -267,11 +285,12 @@ impl<M: Replicated> StateMachine for Sessions<M> {
     }
 
     fn replace(&mut self, state: Sessions<M>) -> Sessions<M> {
-        let Sessions { machine, table, is_executed } = state;
+        let Sessions { machine, table, is_executed, reply_limits } = state;
         Sessions {
             machine: self.machine.replace(machine),
             table: std::mem::replace(&mut self.table, table),
             is_executed: std::mem::replace(&mut self.is_executed, is_executed),
+            reply_limits,
         }
     }
 }

@@ -84,6 +84,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
         self.operator.removed = self.operator.removed.or(inbox.removed.take());
         self.step_timers(&mut inbox.timers);
         if let Some(recorder) = &mut self.recorder {
+            recorder.observe(&self.state);
             recorder.end_batch();
         }
         if let Some(reason) = self.operator.unknown_version(&self.state) {

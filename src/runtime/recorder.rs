@@ -17,6 +17,9 @@ pub trait Recorder<C>: fmt::Debug + Send + 'static {
     /// Called before each step, with the state before it.
     fn record(&mut self, state: &State<C>, input: &Input<C>);
 
+    /// Called with the state after the last step of a batch, before [`Recorder::end_batch`].
+    fn observe(&mut self, _state: &State<C>) {}
+
     /// Called after the steps of a batch. Only afterwards does the driver send messages, write to
     /// the disk and answer clients. So a recorder that keeps everything until here has the cause of
     /// each effect, even if the process is killed.

@@ -39,14 +39,30 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         config: Config,
         settings: ClientSettings,
         environment: Environment<S, K>,
+        sockets: (N, SocketAddr),
+        now: Instant,
+        observer: impl Fn(&Event) + Send + Sync + 'static,
+    ) -> Result<ManualKvServer<S, N>, StartError> {
+        let machine = Machine::new(SharedStore::default());
+        ManualKvServer::start_with(machine, config, settings, environment, sockets, now, observer)
+    }
+
+    /// Starts a server with this empty state machine, which may have other limits than the default.
+    ///
+    /// # Errors
+    /// As for [`ManualKvServer::start`].
+    pub fn start_with<K: Clock>(
+        machine: Machine,
+        config: Config,
+        settings: ClientSettings,
+        environment: Environment<S, K>,
         (sockets, address): (N, SocketAddr),
         now: Instant,
         observer: impl Fn(&Event) + Send + Sync + 'static,
     ) -> Result<ManualKvServer<S, N>, StartError> {
         let Environment { storage, recovered, clock, connect, incarnation, recorder } = environment;
         let (id, limits, timeout) = (config.id, config.limits, config.timing.request_timeout);
-        let store = SharedStore::default();
-        let machine = Machine::new(store.clone());
+        let store = machine.machine().clone();
         let (links, transport) = PeerLinks::new(id, incarnation, connect, observer);
         let parts = Parts { machine, storage, recovered, transport, clock, recorder };
         let (runtime, client) = ManualServer::start(config, parts)?;

@@ -1,7 +1,7 @@
 //! The key-value store as a replicated state machine.
 
 use quorate_core::Index;
-use quorate_kv::{Command, Query, Reply, Store};
+use quorate_kv::{Command, Query, Reply, Store, Thresholds};
 use quorate_peers::forwarding::{SessionCommand, Sessions};
 use quorate_runtime::{Frozen, StateMachine};
 use std::io::{self, Read};
@@ -22,6 +22,14 @@ pub struct SharedStore {
 }
 
 impl SharedStore {
+    /// Creates an empty store with these thresholds. It keeps them when a snapshot replaces it.
+    pub fn with_thresholds(thresholds: Thresholds) -> SharedStore {
+        let shared = SharedStore::default();
+        let store = Store::new().with_thresholds(thresholds);
+        *shared.store.write().unwrap_or_else(PoisonError::into_inner) = store;
+        shared
+    }
+
     /// Answers a query from the locally applied state. Successive reads are monotonic.
     pub(crate) fn read_stale(&self, query: &Query) -> Reply {
         self.store.read().unwrap_or_else(PoisonError::into_inner).query(query)
@@ -76,7 +84,7 @@ impl StateMachine for SharedStore {
     }
 
     fn replace(&mut self, state: SharedStore) -> SharedStore {
-        let mut old = state.copy();
+        let mut old = state.copy().with_thresholds(self.copy().thresholds());
         mem::swap(&mut *self.store.write().unwrap_or_else(PoisonError::into_inner), &mut old);
         SharedStore { store: Arc::new(RwLock::new(old)) }
     }

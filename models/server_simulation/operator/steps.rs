@@ -14,7 +14,7 @@ use quorate_runtime::{
 use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError};
 
-/// The pause between two requests.
+/// The longest pause between two requests.
 const PAUSE: Time = SECOND / 10;
 
 /// The time after which the operator asks another server.
@@ -31,6 +31,7 @@ impl World {
     pub(crate) fn operate(&mut self) -> Result<(), Violation> {
         if let Some(result) = self.operator.take_answer() {
             self.operator.asked_at = None;
+            self.note_members();
             self.handle_answer(result);
         }
         let next = self.plan.changes.get(self.operator.begun).copied();
@@ -42,8 +43,10 @@ impl World {
         }
         self.give_up();
         self.request();
+        let least = self.thresholds.first_pause.unwrap_or(PAUSE);
+        self.operator.pause = (2 * self.operator.pause).clamp(least, PAUSE);
         let at = match (&self.operator.task, next) {
-            (Some(_), _) => self.now + PAUSE,
+            (Some(_), _) => self.now + self.operator.pause,
             (None, Some(change)) if !is_over => change.at.max(self.now + PAUSE),
             (None, _) => return Ok(()),
         };
@@ -116,7 +119,7 @@ impl World {
                 }
             }
         }
-        self.operator.task = Some(task);
+        (self.operator.task, self.operator.pause) = (Some(task), 0);
         Ok(())
     }
 
@@ -146,7 +149,11 @@ impl World {
         let server = machine.process.as_mut().filter(|_| is_reachable);
         let Some(server) = server.and_then(|process| process.server()) else { return };
         let slot = Arc::clone(&operator.answer);
+        let (log, id, asked) = (self.committed.clone(), machine.id, request.clone());
         let answer = move |result| {
+            let mut log = log.lock();
+            let checked = log.check_answer(id, &asked, &result);
+            log.report(checked);
             *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
         };
         server.client().submit_operator_request(request, answer);
@@ -157,6 +164,9 @@ impl World {
         if self.operator.last_answer.as_ref() != Some(&result) {
             tracing::info!("the operator gets an answer: {result:?}");
             self.operator.last_answer = Some(result.clone());
+        }
+        if matches!(result, Ok(ChangeProgress::Begun(_) | ChangeProgress::Done(_))) {
+            self.operator.pause = 0;
         }
         let Some(task) = &mut self.operator.task else { return };
         let is_complete = match &result {

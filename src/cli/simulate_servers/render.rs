@@ -5,7 +5,7 @@ use crate::cli::simulate_servers::arguments::SimulateServersArguments;
 use crate::cli::simulate_servers::progress::{happened, replaced, simulated};
 use crate::cli::terminal::{Colour, coloured};
 use crate::cli::text::{labelled, seconds, wrapped};
-use quorate_simulation::{CHECKS, Failure, Plan, Total};
+use quorate_simulation::{ALL_CHECKS, Failure, Plan, Total};
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::time::Duration;
@@ -56,7 +56,8 @@ impl Finished<'_> {
         if let Some((Failure { plan, outcome }, violation)) = violation {
             let verdict = wrapped(&format!("VIOLATED {violation}"), 2);
             out.push_str(&coloured(&verdict, Colour::Red));
-            if let Some((_, reading)) = CHECKS.iter().find(|(name, _)| *name == violation.check) {
+            if let Some((_, reading)) = ALL_CHECKS.iter().find(|(name, _)| *name == violation.check)
+            {
                 out.push_str(&line("check", reading));
             }
             let at = simulated(outcome.simulated);

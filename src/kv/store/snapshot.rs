@@ -3,11 +3,8 @@
 //! Equal stores write equal bytes. `src/guide/reference_formats.md` specifies them.
 
 use super::Store;
-use crate::Bytes;
+use crate::{Bytes, Thresholds};
 use std::io::{self, ErrorKind, Read, Write};
-
-/// The minimum and maximum total size of the commands between two snapshots, in bytes.
-const INTERVAL: (u64, u64) = (64 << 20, 1 << 30);
 
 /// The size of a command besides its keys and values, in bytes.
 const OVERHEAD: u64 = 16;
@@ -24,9 +21,9 @@ impl Store {
     /// [Ongaro14 §5.1.2]. The decision depends only on the commands, so all servers take the same
     /// snapshots.
     pub(super) fn count_command(&mut self, size: usize) {
-        let (least, most) = INTERVAL;
+        let Thresholds { min_snapshot_interval, max_snapshot_interval, .. } = self.thresholds;
         self.changed += size as u64 + OVERHEAD;
-        if self.changed >= self.last_size.clamp(least, most) {
+        if self.changed >= self.last_size.max(min_snapshot_interval).min(max_snapshot_interval) {
             let deadlines = DEADLINE * self.expiring() as u64;
             (self.changed, self.last_size) = (0, self.size + deadlines);
         }
@@ -102,7 +99,7 @@ fn read_bytes(data: &mut dyn Read, buffer: &mut Vec<u8>) -> io::Result<Bytes> {
 
 #[cfg(test)]
 mod tests {
-    use super::{INTERVAL, OVERHEAD, Store};
+    use super::{OVERHEAD, Store};
     use crate::{Bytes, Command, Condition};
 
     fn set(key: String, length: usize) -> Command {
@@ -143,7 +140,7 @@ mod tests {
             store.apply(&set(format!("{number:08}"), length));
             due.extend(store.wants_snapshot().then_some(number + 1));
         }
-        let first = INTERVAL.0.div_ceil(length as u64 + 8 + OVERHEAD);
+        let first = store.thresholds().min_snapshot_interval.div_ceil(length as u64 + 8 + OVERHEAD);
         assert_eq!(due, [first, 2 * first, 4 * first]);
     }
 }

@@ -1,0 +1,111 @@
+//! The reference store, which applies the committed log. It never restarts, and never reads a
+//! snapshot.
+
+use crate::clock::Time;
+use crate::committed::CommittedLog;
+use crate::thresholds::Thresholds;
+use quorate_core::Index;
+use quorate_kv::{Bytes, Command, Query, Reply, Store};
+use quorate_peers::forwarding::{SessionReply, Sessions};
+use quorate_runtime::StateMachine;
+use std::collections::BTreeMap;
+
+/// The state after a prefix of the committed log.
+pub(crate) struct Reference {
+    machine: Sessions<ReferenceStore>,
+    applied: Index,
+    /// Earlier states, for servers that lag. They share most of their memory.
+    earlier: BTreeMap<Index, Sessions<ReferenceStore>>,
+    /// The index at which each value was written. No client writes a value twice.
+    written: BTreeMap<Bytes, Index>,
+    /// The indices of the first write that was executed twice.
+    pub(crate) repeated: Option<(Index, Index)>,
+    /// The last time at which a write was committed that its session had forgotten.
+    pub(crate) forgotten_at: Option<Time>,
+    /// The time of the next comparison.
+    pub(crate) due_at: Time,
+}
+
+/// A store, and the value that the command at an index has written.
+#[derive(Clone)]
+struct ReferenceStore {
+    store: Store,
+    written: Option<(Index, Bytes)>,
+}
+
+impl StateMachine for ReferenceStore {
+    type Command = Command;
+    type Query = Query;
+    type Reply = Reply;
+
+    fn apply(&mut self, index: Index, command: &Command) -> Reply {
+        let value = match command {
+            Command::Set { value, .. } | Command::SetExpiring { value, .. } => Some(value),
+            Command::SetMany(pairs) => pairs.first().map(|(_, value)| value),
+            _ => None,
+        };
+        self.written = value.map(|value| (index, value.clone()));
+        self.store.apply(command)
+    }
+
+    fn query(&self, query: &Query) -> Reply {
+        self.store.query(query)
+    }
+}
+
+impl Reference {
+    pub(crate) fn new(thresholds: &Thresholds) -> Reference {
+        let store = Store::new().with_thresholds(thresholds.store);
+        let machine = thresholds.with_sessions(ReferenceStore { store, written: None });
+        Reference {
+            earlier: [(Index::ZERO, machine.clone())].into(),
+            machine,
+            applied: Index::ZERO,
+            written: BTreeMap::new(),
+            repeated: None,
+            forgotten_at: None,
+            due_at: 0,
+        }
+    }
+
+    /// Applies the entries up to a committed index.
+    pub(crate) fn advance(&mut self, log: &CommittedLog, last: Index) {
+        while self.applied < last {
+            let entry = &log.entries[self.applied.0 as usize];
+            self.applied = self.applied.next();
+            let Some(command) = &entry.command else { continue };
+            let reply = self.machine.apply(self.applied, command);
+            if matches!(reply, SessionReply::UnknownSession | SessionReply::Outdated) {
+                self.forgotten_at = Some(entry.committed_at);
+            }
+            if let Some((index, value)) = &self.machine.machine().written
+                && *index == self.applied
+                && let Some(first) = self.written.insert(value.clone(), *index)
+            {
+                self.repeated.get_or_insert((first, *index));
+            }
+        }
+    }
+
+    /// Keeps the current state, so that later indices need no earlier entries.
+    pub(crate) fn keep_state(&mut self) {
+        self.earlier.insert(self.applied, self.machine.clone());
+    }
+
+    /// Returns the store at an index, if that is committed.
+    pub(crate) fn store_at(&mut self, log: &CommittedLog, index: Index) -> Option<Store> {
+        log.entries.get(..index.0 as usize)?;
+        if index >= self.applied {
+            self.advance(log, index);
+            return Some(self.machine.machine().store.clone());
+        }
+        let (from, machine) = self.earlier.range(..=index).next_back()?;
+        let mut machine = machine.clone();
+        for at in from.0..index.0 {
+            if let Some(command) = &log.entries[at as usize].command {
+                machine.apply(Index(at).next(), command);
+            }
+        }
+        Some(machine.machine().store.clone())
+    }
+}

@@ -1,0 +1,109 @@
+//! Checks the stores of the servers against the reference.
+//!
+//! A server's store must equal the reference at the same index, with its keys, values, deadlines
+//! and time. So the check covers a single server, a server that lags, and a bug that all servers
+//! share.
+
+use crate::clock::{SECOND, Time};
+use crate::violation::{KEYS_EXPIRE, STORES_AGREE, Violation, WRITES_TAKE_EFFECT_ONCE};
+use crate::world::World;
+use quorate_core::{Index, ServerId};
+use quorate_kv::{Query, Reply, Store};
+
+/// The maximum number of comparisons in the fault phase. Each one reads all stores.
+const COMPARISONS: u64 = 60;
+
+impl World {
+    /// Returns the last applied index and the store of each server, in the order of the indices.
+    fn stores(&mut self) -> Vec<(Index, ServerId, Store)> {
+        let stores = self.machines.iter_mut().filter_map(|machine| {
+            let server = machine.process.as_mut()?.server()?;
+            Some((server.client().status().last_applied, machine.id, server.store()))
+        });
+        let mut stores: Vec<_> = stores.collect();
+        stores.sort_by_key(|(index, ..)| *index);
+        stores
+    }
+
+    /// Compares the stores with the reference, if that is due.
+    pub(crate) fn compare_stores_if_due(&mut self) -> Result<(), Violation> {
+        if self.now < self.reference.due_at {
+            return Ok(());
+        }
+        let period = (self.plan.duration.as_nanos() as Time / COMPARISONS).max(SECOND);
+        self.reference.due_at = self.now + period;
+        self.compare_stores()
+    }
+
+    /// Compares the store of each server with the reference at the same index, and checks that no
+    /// write up to there was executed twice.
+    fn compare_stores(&mut self) -> Result<(), Violation> {
+        let stores = self.stores();
+        let (reference, log) = (&mut self.reference, self.committed.lock());
+        for (index, id, store) in stores {
+            let why = match reference.store_at(&log, index) {
+                Some(expected) if expected == store => continue,
+                Some(expected) => format!(
+                    "at index {index}, the store of {id} differs from the committed log: it has \
+                     {}; expected {}",
+                    summary(&store),
+                    summary(&expected)
+                ),
+                None => format!("{id} has applied index {index}, which is not committed"),
+            };
+            return Err(Violation::new(STORES_AGREE, why));
+        }
+        reference.keep_state();
+        let Some((first, second)) = reference.repeated else { return Ok(()) };
+        let why = format!("the write at index {first} was executed again at index {second}");
+        Err(Violation::new(WRITES_TAKE_EFFECT_ONCE, why))
+    }
+
+    /// Returns whether the cluster has refused a write since this time, because it had forgotten
+    /// whether the write had taken effect.
+    pub(crate) fn has_forgotten_write(&mut self, since: Time) -> bool {
+        let log = self.committed.lock();
+        self.reference.advance(&log, log.last_index());
+        self.thresholds.forget_writes() && self.reference.forgotten_at >= Some(since)
+    }
+
+    /// Checks the stores of an idle cluster, after all deadlines have passed.
+    pub(crate) fn check_final_stores(&mut self) -> Result<(), Violation> {
+        self.compare_stores()?;
+        let stores = self.stores();
+        let (Some((first, one, store)), Some((last, other, _))) = (stores.first(), stores.last())
+        else {
+            return Ok(());
+        };
+        if first != last {
+            let why = format!("{one} and {other} differ: applied {first} and {last}");
+            return Err(Violation::new(STORES_AGREE, why));
+        }
+        self.check_expiry(store)
+    }
+
+    /// Checks that no value is left that a client has set with a deadline.
+    fn check_expiry(&mut self, store: &Store) -> Result<(), Violation> {
+        let mut servers =
+            self.machines.iter_mut().filter_map(|machine| machine.process.as_mut()?.server());
+        // A full log also refuses the command that advances the time.
+        if servers.any(|server| server.client().status().refuses_writes.is_some()) {
+            return Ok(());
+        }
+        let is_left = |(key, value): &&(String, String)| {
+            store.query(&Query::Get(key.as_str().into())) == Reply::Value(value.as_str().into())
+        };
+        let mut expiring = self.clients.iter().flat_map(|client| &client.expiring);
+        let why = match (expiring.find(is_left), store.expiring()) {
+            (Some((key, value)), _) => format!("{key} still has the value {value}"),
+            (None, 0) => return Ok(()),
+            (None, count) => format!("{count} expired keys were not freed"),
+        };
+        Err(Violation::new(KEYS_EXPIRE, why + ", seconds after the last deadline"))
+    }
+}
+
+/// Describes a store in a few numbers.
+fn summary(store: &Store) -> String {
+    format!("{} keys, {} deadlines and the time {}", store.len(), store.expiring(), store.time())
+}

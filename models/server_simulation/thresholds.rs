@@ -1,0 +1,195 @@
+//! The thresholds of a run: the sizes of queues, the snapshot interval, the number of sessions.
+//!
+//! With the defaults of a real server, a run of a minute would fill no queue, take no snapshot and
+//! evict no session. So each seed lowers some thresholds, and leaves the others at their defaults.
+//! They have their own random generator, so the rest of a plan does not depend on them.
+//!
+//! A threshold grows with the load that the plan puts on it. It is low enough for a burst or a
+//! fault to reach it, and high enough for a healthy cluster to serve every client.
+
+use crate::clock::{MILLISECOND, Time};
+use crate::plan::Plan;
+use crate::random::between;
+use quorate_core::Parameters;
+use quorate_peers::forwarding::{Replicated, Sessions};
+use quorate_runtime::Limits;
+use quorate_server::ClientSettings;
+use std::fmt;
+
+/// The mean size of the commands of one request, in bytes.
+const REQUEST_BYTES: f64 = 20.0;
+
+/// The longest fault phase that a seed chooses, in seconds.
+const USUAL_SECONDS: f64 = 60.0;
+
+/// The thresholds of all servers of a run. `None` stands for a default.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Thresholds {
+    pub(crate) limits: Limits,
+    pub(crate) parameters: Parameters,
+    pub(crate) store: quorate_kv::Thresholds,
+    /// The maximum number of sessions.
+    pub(crate) sessions: Option<usize>,
+    /// The maximum number of replies in a session, and their maximum size in all sessions.
+    replies: Option<(usize, u64)>,
+    /// The maximum number of commands of one client that are executed together.
+    pipeline: Option<usize>,
+    /// The number of unread bytes at which a client gets no more replies.
+    max_output: Option<usize>,
+    /// The number of unsent bytes at which packets for a peer are dropped.
+    pub(crate) max_unsent: Option<usize>,
+    /// The longest time that it takes to save or fetch a snapshot.
+    pub(crate) snapshot_time: Option<Time>,
+    /// The operator's pause after a step of a change has begun.
+    pub(crate) first_pause: Option<Time>,
+    /// The names and values of the thresholds that differ from their defaults.
+    chosen: Vec<(&'static str, u64)>,
+}
+
+/// Draws thresholds, and remembers them for the log.
+struct Chooser {
+    random: fastrand::Rng,
+    chosen: Vec<(&'static str, u64)>,
+}
+
+impl Chooser {
+    /// Returns a value from a range in one of `runs` runs, and otherwise nothing.
+    fn choose(&mut self, name: &'static str, runs: u8, least: f64, most: f64) -> Option<u64> {
+        let value = between(&mut self.random, least, most) as u64;
+        let is_chosen = self.random.u8(..runs) == 0;
+        self.chosen.extend(is_chosen.then_some((name, value)));
+        is_chosen.then_some(value)
+    }
+
+    /// Returns the size of a queue in one of six runs, and otherwise nothing.
+    fn size(&mut self, name: &'static str, least: f64, most: f64) -> Option<usize> {
+        self.choose(name, 6, least, most).map(|size| size as usize)
+    }
+}
+
+impl Thresholds {
+    /// Returns the thresholds of a plan.
+    pub(crate) fn new(plan: &Plan) -> Thresholds {
+        let mut thresholds = Thresholds::default();
+        thresholds.limits.max_log_bytes = plan.max_log_bytes;
+        thresholds.limits.kept_entries = plan.max_log_bytes / 10_000;
+        if plan.has_low_thresholds {
+            let random = fastrand::Rng::with_seed(plan.seed ^ 0xbf58_476d_1ce4_e5b9);
+            let mut chooser = Chooser { random, chosen: Vec::new() };
+            thresholds.choose_snapshots(plan, &mut chooser);
+            thresholds.choose_queues(plan, &mut chooser);
+            thresholds.choose_others(plan, &mut chooser);
+            thresholds.chosen = chooser.chosen;
+        }
+        thresholds
+    }
+
+    fn choose_snapshots(&mut self, plan: &Plan, chooser: &mut Chooser) {
+        // The store grows throughout a run, so a long run cannot afford more snapshots than others.
+        let stretch = (plan.duration.as_secs_f64() / USUAL_SECONDS).max(1.0);
+        let rate = f64::from(plan.rate.max(1));
+        let bytes = rate * REQUEST_BYTES * stretch;
+        let Some(most) = chooser.choose("snapshot interval", 2, bytes / 2.0, bytes * 8.0) else {
+            return;
+        };
+        (self.store.min_snapshot_interval, self.store.max_snapshot_interval) = (most / 4, most);
+        let kept = chooser.choose("kept entries", 1, 0.5, rate);
+        self.limits.kept_entries = kept.unwrap_or(self.limits.kept_entries);
+        self.snapshot_time = chooser.choose("snapshot time in ns", 2, 1e6, 300e6);
+    }
+
+    fn choose_queues(&mut self, plan: &Plan, chooser: &mut Chooser) {
+        let Thresholds { limits, parameters, .. } = self;
+        // Each client has one batch of requests under way, usually of one request.
+        let clients = plan.clients.max(1) as f64;
+        let mut lower = |name, size: &mut usize| {
+            *size = chooser.size(name, clients / 2.0 + 2.0, 2.0 * clients + 3.0).unwrap_or(*size);
+        };
+        lower("client mailbox", &mut limits.client_mailbox);
+        lower("peer mailbox", &mut limits.peer_mailbox);
+        lower("waiting requests", &mut limits.waiting_requests);
+        lower("waiting reads", &mut parameters.max_reads);
+        let mut uncommitted = parameters.max_uncommitted as usize;
+        lower("uncommitted entries", &mut uncommitted);
+        parameters.max_uncommitted = uncommitted as u64;
+        // A server drops heartbeats while its disk lags, so only fast disks may reach this limit.
+        if plan.sync.1 < 10 * MILLISECOND {
+            lower("pending writes", &mut limits.pending_writes);
+        }
+        if let Some(batch) = chooser.choose("entries in a batch", 3, 1.0, 32.0 * clients) {
+            // A follower catches up only if it gets entries faster than clients add them.
+            parameters.batch = batch as usize;
+            parameters.window = (16 * plan.clients.max(1)).div_ceil(parameters.batch);
+        }
+        self.pipeline = chooser.size("pipeline", 1.0, 5.0);
+        self.max_output = chooser.size("unread bytes", 10.0, 100e3);
+        self.max_unsent = chooser.size("unsent bytes", 1e3 * clients, 50e3 * clients);
+    }
+
+    fn choose_others(&mut self, plan: &Plan, chooser: &mut Chooser) {
+        // Each server with clients needs a session, and would otherwise evict that of another one.
+        let least = plan.clients.max(1) as f64 + 1.0;
+        self.sessions = chooser.choose("sessions", 2, least, 2.0 * least).map(|most| most as usize);
+        if let Some(count) = chooser.size("replies in a session", 1.0, 8.0) {
+            let bytes = chooser.choose("bytes of replies", 1, 4.0, 100.0);
+            self.replies = bytes.map(|bytes| (count, bytes));
+        }
+        let freed = chooser.size("freed keys", 1.0, 4.0);
+        self.store.freed_keys = freed.unwrap_or(self.store.freed_keys);
+        self.first_pause = chooser.choose("pause of the operator in ns", 2, 20e3, 1e6);
+    }
+
+    /// Adds sessions to a state machine.
+    pub(crate) fn with_sessions<M: Replicated>(&self, machine: M) -> Sessions<M> {
+        let sessions = match self.sessions {
+            Some(limit) => Sessions::with_limit(machine, limit),
+            None => Sessions::new(machine),
+        };
+        match self.replies {
+            Some((count, bytes)) => sessions.with_reply_limits(count, bytes),
+            None => sessions,
+        }
+    }
+
+    /// Returns whether the cluster can forget a write that a server still repeats.
+    pub(crate) fn forget_writes(&self) -> bool {
+        self.sessions.is_some() || self.replies.is_some()
+    }
+
+    /// Returns the settings for serving clients.
+    pub(crate) fn client_settings(&self) -> ClientSettings {
+        let mut settings = ClientSettings::default();
+        settings.pipeline = self.pipeline.unwrap_or(settings.pipeline);
+        settings.max_output = self.max_output.unwrap_or(settings.max_output);
+        settings
+    }
+}
+
+impl fmt::Display for Thresholds {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let chosen = self.chosen.iter().map(|(name, value)| format!("{name} {value}"));
+        match chosen.collect::<Vec<_>>().join(", ") {
+            list if list.is_empty() => write!(f, "thresholds: the defaults"),
+            list => write!(f, "thresholds: {list}"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Thresholds;
+    use crate::plan::{Choices, Plan};
+    use std::collections::BTreeMap;
+
+    /// `quorate ci` runs only a few seeds.
+    #[test]
+    fn first_forty_seeds_lower_each_threshold_and_leave_each_alone() {
+        let mut runs = BTreeMap::<&str, usize>::new();
+        for seed in 1..=40 {
+            let Thresholds { chosen, .. } = Thresholds::new(&Plan::new(seed, &Choices::default()));
+            chosen.iter().for_each(|(name, _)| *runs.entry(name).or_default() += 1);
+        }
+        assert_eq!(runs.len(), 18, "{runs:?}");
+        assert!(runs.values().all(|runs| (2..30).contains(runs)), "{runs:?}");
+    }
+}
