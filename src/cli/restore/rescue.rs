@@ -8,7 +8,7 @@
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::restore::survivor::{self, History, Survivor};
 use crate::cli::snapshot;
-use quorate_core::{Payload, ServerId};
+use quorate_core::{Membership, Payload, ServerId};
 use quorate_runtime::StateMachine;
 use quorate_server::{Machine, SharedStore};
 use std::io::{self, ErrorKind, Write};
@@ -79,20 +79,32 @@ impl Rescue {
                 report += &format!("DAMAGED: {damage}\n");
             }
             let (directory, name) = (directory.display(), &cluster.name);
-            let chosen = if place == self.chosen { ", the most recent log" } else { "" };
-            report += &format!("{directory}: {id} of {name}, entries up to {last}{chosen}\n");
+            let remark = match place == self.chosen {
+                true => ", the most recent log",
+                false if self.has_other_log(survivor) => ", not the log that the cluster knew",
+                false => "",
+            };
+            report += &format!("{directory}: {id} of {name}, entries up to {last}{remark}\n");
         }
         let doubt = "a write without a reply may have taken effect";
         format!("{report}{}\n{doubt}\n", self.loss())
     }
 
+    /// Returns whether a survivor has begun a new log under the id of a member. It then lacks what
+    /// that member has acknowledged.
+    fn has_other_log(&self, survivor: &Survivor) -> bool {
+        let member = self.best().membership.as_ref().and_then(|last| last.member(survivor.id));
+        member.is_some_and(|member| member.log != survivor.log_id)
+    }
+
     /// Says which acknowledged writes the most recent log may lack.
     fn loss(&self) -> String {
         let is_intact = |id: ServerId| {
-            self.survivors.iter().any(|survivor| survivor.id == id && survivor.damage.is_none())
+            let mut copies = self.survivors.iter().filter(|survivor| survivor.id == id);
+            copies.any(|survivor| survivor.damage.is_none() && !self.has_other_log(survivor))
         };
         let lost = "acknowledged writes may be lost";
-        let Some(configuration) = self.best().configuration else {
+        let Some(Membership { configuration, .. }) = &self.best().membership else {
             return format!("{lost}: all that are not in the readable part of this log");
         };
         let (present, missing): (Vec<_>, Vec<_>) =
@@ -134,4 +146,40 @@ impl Rescue {
 
 fn names(servers: &[ServerId]) -> String {
     servers.iter().map(ServerId::to_string).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{History, Rescue, Survivor};
+    use crate::cli::restore::survivor::Cluster;
+    use quorate_core::{Addresses, Founders, Log, LogId, Member, ServerId};
+
+    /// Returns the report on survivors of three servers, given by id and log. Server `n` is a member
+    /// with log `n`.
+    fn report(survivors: [(u32, u128); 2]) -> String {
+        let id = |number| ServerId::new(number).unwrap();
+        let member =
+            |n| Member { id: id(n), log: LogId(n.into()), addresses: Addresses::default() };
+        let members = Founders::new((1..=3).map(member).collect()).unwrap();
+        let log = Log::default();
+        let survivors = survivors.map(|(number, log_id)| Survivor {
+            directory: "data".into(),
+            id: id(number),
+            log_id: LogId(log_id),
+            cluster: Cluster { name: "test".into(), origin: LogId(1) },
+            last: log.last_position(),
+            membership: members.membership().ok(),
+            damage: None,
+        });
+        let history = History { snapshot: None, log };
+        Rescue { survivors: survivors.into(), chosen: 0, history }.report()
+    }
+
+    #[test]
+    fn a_new_log_under_the_id_of_a_member_does_not_count_for_a_majority() {
+        assert!(report([(1, 1), (3, 3)]).contains("no acknowledged write is lost"));
+        let report = report([(1, 1), (3, 99)]);
+        assert!(report.contains("not the log that the cluster knew"), "{report}");
+        assert!(report.contains("may be lost: all that only n2, n3 stored"), "{report}");
+    }
 }

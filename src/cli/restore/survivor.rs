@@ -4,7 +4,7 @@
 //! can say.
 
 use crate::cli::exit::{Exit, Failure};
-use quorate_core::{Configuration, Index, Log, LogId, LogPosition, ServerId};
+use quorate_core::{Index, Log, LogId, LogPosition, Membership, ServerId};
 use quorate_server::LogCommand;
 use quorate_wal::{RealFiles, StoppedLog, WalError};
 use std::path::{Path, PathBuf};
@@ -13,11 +13,12 @@ use std::path::{Path, PathBuf};
 pub(super) struct Survivor {
     pub(super) directory: PathBuf,
     pub(super) id: ServerId,
+    pub(super) log_id: LogId,
     pub(super) cluster: Cluster,
     /// The last entry of its log.
     pub(super) last: LogPosition,
-    /// The last configuration in its log, committed or not, if it is known.
-    pub(super) configuration: Option<Configuration>,
+    /// The last membership in its log, committed or not, if it is known.
+    pub(super) membership: Option<Membership>,
     /// The fault at which the readable part of the log ends.
     pub(super) damage: Option<String>,
 }
@@ -39,7 +40,7 @@ pub(super) struct History {
 
 /// Reads a directory, and changes nothing in it.
 pub(super) fn read(directory: &Path) -> Result<(Survivor, History), Failure> {
-    let StoppedLog { owner, founders, log, snapshot, damage, .. } =
+    let StoppedLog { owner, log_id, founders, log, snapshot, damage, .. } =
         StoppedLog::<LogCommand>::read(RealFiles, directory).map_err(|error| unusable(&error))?;
     let first = founders.as_ref().and_then(|founders| founders.members().first());
     let Some(origin) = first.map(|member| member.log) else {
@@ -48,15 +49,16 @@ pub(super) fn read(directory: &Path) -> Result<(Survivor, History), Failure> {
         return Err(Failure::new(Exit::BadData, format_args!("{fault}; {LEAVE_OUT}")));
     };
     let initial = founders.and_then(|founders| founders.membership().ok());
-    let configuration = log.last_membership().or(initial.as_ref()).map(|last| last.configuration);
+    let membership = log.last_membership().cloned().or(initial);
     // The record that names the membership at a snapshot may lie behind the damage.
     let is_known = damage.is_none() || log.snapshot().last.index == Index::ZERO;
     let survivor = Survivor {
         directory: directory.into(),
         id: owner.server,
+        log_id,
         cluster: Cluster { name: owner.cluster, origin },
         last: log.last_position(),
-        configuration: configuration.filter(|_| is_known),
+        membership: membership.filter(|_| is_known),
         damage: damage.map(|damage| damage.fault()),
     };
     Ok((survivor, History { snapshot, log }))
