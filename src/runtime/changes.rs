@@ -183,9 +183,7 @@ fn next(
     configuration: Result<Configuration, InvalidConfiguration>,
 ) -> Result<Membership, String> {
     let configuration = configuration.map_err(|invalid| invalid.to_string())?;
-    let mut next = Membership { configuration, ..now.clone() };
-    next.members.retain(|member| configuration.has_member(member.id));
-    Ok(next)
+    Ok(now.with_configuration(configuration))
 }
 
 /// Checks that no current or former member has had this id.
@@ -194,10 +192,14 @@ fn next(
 /// The reason why a new server cannot have the id, and the remedy.
 pub fn check_new_id(now: &Membership, id: ServerId) -> Result<(), String> {
     match now.greatest_id {
+        Some(greatest) if greatest.get() == u32::MAX => Err(format!(
+            "{greatest} has used the greatest possible id, and ids are never reused; back up the data, \
+             and restore them as a new cluster"
+        )),
         Some(greatest) if id <= greatest => Err(format!(
             "{id} is not a new id, and ids are never reused; start the new server with a new log and \
              id {} or a greater one",
-            greatest.get().saturating_add(1)
+            greatest.get() + 1
         )),
         _ => Ok(()),
     }

@@ -19,9 +19,11 @@ mod recordings;
 mod redis_crate;
 mod redis_programs;
 mod refusals;
+mod repairs;
 mod replacements;
 mod restarts;
 mod security;
+mod service;
 mod snapshots;
 mod torture;
 #[path = "../../models/server_simulation/history/workload.rs"]

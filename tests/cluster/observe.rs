@@ -2,6 +2,7 @@
 
 use crate::harness::HARNESS;
 use crate::open_metrics::Metrics;
+use crate::refusals::prevent_snapshots;
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, TIMEOUT, wait_until};
 use std::collections::BTreeMap;
@@ -46,6 +47,15 @@ fn get(port: u16, path: &str) -> Answer {
 pub(crate) fn status(cluster: &Cluster, index: usize) -> serde_json::Value {
     let answer = get(cluster.http_port(index), "/status");
     serde_json::from_str(&answer.body).expect("JSON")
+}
+
+/// Returns the status code and the text of `/readyz`.
+pub(crate) fn readiness(cluster: &Cluster, index: usize) -> (u16, String) {
+    match try_exchange(cluster.http_port(index), b"GET /readyz HTTP/1.0\r\n\r\n") {
+        Ok(answer) => (answer.code, answer.body),
+        // A server that restarts has not logged its new port yet.
+        Err(error) => (0, error.to_string()),
+    }
 }
 
 pub(crate) fn metrics(port: u16) -> Metrics {
@@ -96,6 +106,34 @@ fn all_metrics_are_documented() {
         }
         assert_eq!(row, expected, "{name}");
     }
+}
+
+#[test]
+fn the_text_format_describes_the_same_samples() {
+    let cluster = HARNESS.concurrent().start("metrics_as_text", 1);
+    let port = cluster.http_port(0);
+    wait_until("the server is ready", || get(port, "/readyz").code == 200);
+    let text = exchange(port, b"GET /metrics HTTP/1.0\r\nAccept: text/plain;version=0.0.4\r\n\r\n");
+    assert!(text.head.contains("\r\ncontent-type: text/plain; version=0.0.4;"), "{}", text.head);
+    let mut expected = Vec::new();
+    for (name, metric) in metrics(port).0 {
+        let (suffix, kind) = match metric.kind.as_str() {
+            "info" => ("_info", "gauge"),
+            "counter" => ("_total", "counter"),
+            kind => ("", kind),
+        };
+        expected.push(format!("# HELP {name}{suffix} {}", metric.help));
+        expected.push(format!("# TYPE {name}{suffix} {kind}"));
+        expected.extend(metric.samples.iter().map(|sample| format!("{name}{}", sample.suffix)));
+    }
+    let without_value = |line: &str| match line.starts_with('#') {
+        true => line.to_owned(),
+        false => line.split(['{', ' ']).next().unwrap_or_default().to_owned(),
+    };
+    let mut found: Vec<String> = text.body.lines().map(without_value).collect();
+    found.sort();
+    expected.sort();
+    assert_eq!(found, expected);
 }
 
 #[test]
@@ -222,6 +260,7 @@ fn a_server_without_a_majority_is_healthy_but_not_ready() {
 fn a_full_log_is_announced_and_makes_the_leader_unready() {
     let cluster = HARNESS.start_with("log_fills_up", 1, &["--max-log-bytes", "1M"]);
     let (port, mut client) = (cluster.http_port(0), cluster.connect(0));
+    let obstacle = prevent_snapshots(&cluster, 0);
     let value = "v".repeat(10_000);
     let mut fill_until = |expected: &str| {
         wait_until("the log reaches the level", || {
@@ -245,6 +284,10 @@ fn a_full_log_is_announced_and_makes_the_leader_unready() {
     assert!(ready.body.ends_with(why), "{}", ready.body);
     assert_eq!(warnings("the log has reached 80 % of its limit"), 1);
     assert_eq!(get(port, "/healthz").code, 200);
+    // The whole log lies in one segment, which the next snapshot closes.
+    std::fs::remove_dir(obstacle).expect("removed");
+    wait_until("a snapshot has made room", || get(port, "/readyz").code == 200);
+    assert_eq!(client.request(&["SET", "k", &value]).expect("a reply"), Value::OK);
 }
 
 #[test]
@@ -258,10 +301,10 @@ fn an_isolated_follower_is_healthy_but_not_ready() {
         get(port, "/readyz").body.starts_with(&expected)
     });
     (0..3).filter(|index| *index != alone).for_each(|index| cluster.kill(index));
-    wait_until("the server is not ready", || get(port, "/readyz").code == 503);
-    let why = get(port, "/readyz").body;
-    assert!(why.starts_with(&format!("n{} is ", alone + 1)), "{why}");
-    assert!(why.ends_with("knows no leader\n"), "{why}");
+    // At first, the reason is the lost connection.
+    wait_until("the server has no leader", || get(port, "/readyz").body.ends_with("no leader\n"));
+    let Answer { code, body: why, .. } = get(port, "/readyz");
+    assert!(code == 503 && why.starts_with(&format!("n{} is ", alone + 1)), "{why}");
     assert_eq!(get(port, "/healthz").code, 200);
     cluster.start_server(leader, &[]);
     wait_until("two of three servers are ready", || get(port, "/readyz").code == 200);
