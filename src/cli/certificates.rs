@@ -10,13 +10,13 @@
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::serve::credentials::USERS;
-use crate::cli::serve::settings::cluster_name;
+use crate::cli::serve::settings::{DNS_NAME, cluster_name};
 use crate::cli::terminal::{note, print};
 use crate::cli::text::count;
 use crate::cli::values::{Expected, number, server};
 use quorate_core::ServerId;
 use quorate_peers::certificates::{
-    ANY_SERVER, Certificates, FILES, certified_name, expiry, operator_name,
+    ANY_SERVER, Certificates, FILES, certified_name, expiry, is_certifiable, operator_name,
 };
 use quorate_replica::random_id;
 use rcgen::{
@@ -50,12 +50,17 @@ pub(crate) struct CertificatesArguments {
     #[arg(value_name = "ID=HOST[,HOST]", required = true, value_parser = certified_server)]
     servers: Vec<CertifiedServer>,
     /// Cluster name
-    #[arg(long, value_name = "NAME", value_parser = cluster_name)]
+    #[arg(long, value_name = "NAME", value_parser = certifiable_name)]
     cluster: String,
     /// Validity period of the certificates, in days
     #[arg(long, value_name = "N", value_parser = number::<u32>(1..=AUTHORITY_DAYS.into(), 365))]
     #[arg(default_value = "365")]
     days: u32,
+}
+
+fn certifiable_name(text: &str) -> Result<String, Expected> {
+    let name = cluster_name(text)?;
+    is_certifiable(&name).then_some(name).ok_or_else(|| Expected::new(DNS_NAME, "orders"))
 }
 
 /// A server with its names and addresses.

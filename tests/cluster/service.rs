@@ -1,12 +1,8 @@
 //! A server under a service manager: one command line for all starts, probes and signals.
 
 use crate::harness::{HARNESS, run};
-use crate::refusals::{assert_refused, serve};
-use quorate_core::ServerId;
 use quorate_kv::resp::Value;
-use quorate_replica::random_log_id;
 use quorate_support::{Cluster, Ports, Signal, TIMEOUT, free_ports, signal, wait_for, wait_until};
-use quorate_wal::{Options, Owner, RealFiles, Wal};
 use std::fs;
 use std::io::{self, Write};
 use std::net::TcpStream;
@@ -113,34 +109,28 @@ fn a_server_is_healthy_while_it_reads_its_log() {
 }
 
 #[test]
-fn only_new_clusters_need_a_name_for_certificates() {
-    let mut cluster = HARNESS.concurrent().prepare("cluster_names", 1, &[]);
-    let (data, certificates) = (cluster.data(0), cluster.directory.join("certificates"));
-    let [folder, certificates] = [&data, &certificates].map(|path| path.to_str().expect("UTF-8"));
-    let certify = |option: &str| run(&["certificates", certificates, option, "1=127.0.0.1"]).0;
+fn a_name_that_certificates_cannot_hold_works_with_a_warning() {
+    let mut cluster = HARNESS.concurrent().prepare("cluster_names", 1, &["--cluster=a..b"]);
+    let path = |name: &str| cluster.directory.join(name).to_str().expect("UTF-8").to_owned();
+    let [certificates, backup, restored] = ["certificates", "backup", "restored"].map(path);
+    let certify =
+        |name: &str| run(&["certificates", &certificates, &format!("--cluster={name}"), "1=a"]).0;
     for name in ["orders-", "-orders", "orders.", ".orders", "a..b", "a-.b", &"a".repeat(64)] {
-        let option = format!("--cluster={name}");
-        assert_eq!(certify(&option), Some(64), "{name}");
-        for flag in ["--init", "--init-if-empty"] {
-            let parts = ["as in DNS; try quorate serve ", " --cluster orders"];
-            assert_refused(serve(&["--data", folder, flag, &option]), 64, &parts);
-        }
+        assert_eq!(certify(name), Some(64), "{name}");
     }
-    assert!(!data.exists());
     for name in ["orders", "_Orders_2", "eu.or--ders.7", &"a".repeat(63)] {
-        assert_eq!(certify(&format!("--cluster={name}")), Some(0), "{name}");
+        assert_eq!(certify(name), Some(0), "{name}");
     }
 
-    let owner = Owner { cluster: "a..b".into(), server: ServerId::new(1).expect("not 0") };
-    let options = Options { segment_bytes: 1 << 20 };
-    Wal::<()>::init(RealFiles, &data, &owner, random_log_id(), options).expect("created");
-    cluster.options.push("--cluster=a..b".into());
-    for flags in [&["--init"][..], &["--init-if-empty"], &[]] {
-        cluster.start_server(0, flags);
-        assert_eq!(ask(&cluster, 0, &["SET", "a", "1"]), Value::OK);
-        cluster.stop(0);
-    }
+    let warning = "\"a..b\" can never get certificates";
+    cluster.start_server(0, &["--init"]);
+    assert_eq!(ask(&cluster, 0, &["SET", "a", "1"]), Value::OK);
+    cluster.stop(0);
     cluster.start_server(0, &[]);
-    let joined = cluster.join();
-    wait_for_start(&cluster, joined);
+    assert_eq!(ask(&cluster, 0, &["GET", "a"]), Value::bulk("1"));
+    assert_eq!(run(&["backup", &cluster.ports[0].clients.to_string(), &backup]).0, Some(0));
+    assert_eq!(cluster.lines(0).matches(warning).count(), 1);
+    let (code, _, stderr) =
+        run(&["restore", &backup, "--id=1", "--cluster=a..b", "--data", &restored]);
+    assert!(code == Some(0) && stderr.contains(warning), "{stderr}");
 }

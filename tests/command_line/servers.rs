@@ -48,7 +48,6 @@ fn wrong_settings_are_refused() {
         "--heartbeet 50ms",
         "--init=yes",
         "--init --init-if-empty",
-        "--init --cluster orders-",
         "--init-if-empty --peer 1=127.0.0.1:7001 --peer 1=127.0.0.1:7002",
         "--id",
         "-x",

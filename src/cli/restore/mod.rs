@@ -6,9 +6,9 @@ mod survivor;
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::serve::refused;
-use crate::cli::serve::settings::cluster_name;
+use crate::cli::serve::settings::{cluster_name, uncertifiable};
 use crate::cli::snapshot::{describe, read, write};
-use crate::cli::terminal::print;
+use crate::cli::terminal::{note, print};
 use crate::cli::values::server;
 use quorate_core::ServerId;
 use quorate_replica::random_log_id;
@@ -43,6 +43,9 @@ pub(crate) fn run(arguments: &RestoreArguments) -> Result<Exit, Failure> {
     let RestoreArguments { sources, id, cluster, .. } = arguments;
     // Invalid input is rejected before the directory is created.
     sources.iter().try_for_each(|source| check_source(source, arguments))?;
+    if let Some(warning) = uncertifiable(cluster) {
+        note(&format!("quorate: warning: {warning}"));
+    }
     let (report, next) = match &sources[..] {
         [file] if file.is_file() => (restore_file(file, arguments)?, "the same file"),
         _ => (restore_survivors(arguments)?, "this file or the same directories"),

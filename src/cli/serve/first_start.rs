@@ -4,11 +4,8 @@
 //! is safe, because a bootstrap needs every initial member. One that still has its log refuses the
 //! new one, and the empty server never votes; see `quorate_core::Founding`.
 
-use crate::cli::command_line::CommandLine;
 use crate::cli::exit::Failure;
-use crate::cli::serve::settings::{Identity, Settings, cluster_name};
-use crate::cli::values::Expected;
-use std::fs;
+use crate::cli::serve::settings::Settings;
 
 /// The behaviour of a server without a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -61,26 +58,5 @@ impl FirstStart {
     /// Returns the address at which the server would join.
     pub(super) fn join(&self) -> Option<&str> {
         if let FirstStart::Join(address) = self { Some(address) } else { None }
-    }
-
-    /// Checks that a new cluster can get certificates. An existing one keeps any name.
-    pub(super) fn check_name(
-        &self,
-        identity: &Identity,
-        line: &CommandLine,
-    ) -> Result<(), Failure> {
-        let Identity { cluster, data, .. } = identity;
-        let has_log = || {
-            let mut files = fs::read_dir(data).into_iter().flatten().flatten();
-            files.any(|file| file.path().extension().is_some_and(|extension| extension == "wal"))
-        };
-        match cluster_name(cluster) {
-            Err(Expected { what, example }) if self.is_bootstrap() && !has_log() => {
-                let suggestion = line.with("--cluster", &example);
-                let message = format!("--cluster: {cluster:?}; expected {what}; try {suggestion}");
-                Err(Failure::usage(message))
-            }
-            _ => Ok(()),
-        }
     }
 }

@@ -27,7 +27,7 @@ use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
 use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
 use quorate_wal::{Recovered, WalError};
-use settings::{Identity, Settings, even_number};
+use settings::{Identity, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
 use std::net::TcpListener;
@@ -119,7 +119,6 @@ pub(crate) fn run(arguments: ServeArguments, line: &CommandLine) -> Result<Exit,
     let first = arguments.first_start()?;
     let settings = &arguments.settings;
     let identity = settings.identity(line)?;
-    first.check_name(&identity, line)?;
     let _guard = logging::start(identity.id, settings.log_format, settings.log_level);
     match serve(&arguments, &identity, &first) {
         // Programs expect JSON in the last line too.
@@ -274,6 +273,9 @@ fn open_log<'a>(
         startup = startup.refuse_second_bootstrap()?;
     }
     let Recovered { term, log, notes, is_started, .. } = startup.recovered();
+    if let Some(warning) = uncertifiable(&config.cluster).filter(|_| !is_started) {
+        tracing::warn!("{warning}");
+    }
     if *first == FirstStart::Bootstrap && !is_started && config.peers.is_empty() {
         tracing::warn!(
             "--init-if-empty: begins a new cluster of one server; no other server can tell a first \

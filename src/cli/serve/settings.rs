@@ -29,7 +29,7 @@ pub(crate) struct Settings {
     #[arg(long, value_name = "DIR", value_parser = directory)]
     data: Option<PathBuf>,
     /// Cluster name; must be the same on all servers
-    #[arg(long, value_name = "NAME", value_parser = any_cluster_name)]
+    #[arg(long, value_name = "NAME", value_parser = cluster_name)]
     cluster: Option<String>,
     /// Another initial member: its id, peer address and optional client address; repeat for each
     /// one
@@ -115,15 +115,18 @@ fn directory(text: &str) -> Result<PathBuf, Expected> {
     is_path.then(|| text.into()).ok_or_else(|| Expected::new("a directory", "data/n1"))
 }
 
-/// Parses the name of a new cluster, which must be able to get certificates.
-pub(crate) fn cluster_name(text: &str) -> Result<String, Expected> {
-    let what = "parts of 1 to 63 characters between dots, without a dash at either end, as in DNS";
-    let name = any_cluster_name(text)?;
-    is_certifiable(&name).then_some(name).ok_or_else(|| Expected::new(what, "orders"))
+/// The rule for the name of a cluster with certificates.
+pub(crate) const DNS_NAME: &str =
+    "parts of 1 to 63 characters between dots, without a dash at either end, as in DNS";
+
+/// Returns the warning for a new cluster whose name certificates cannot hold.
+pub(crate) fn uncertifiable(cluster: &str) -> Option<String> {
+    let remedy = format!("for TLS, begin with a name that has {DNS_NAME}");
+    let warning = format!("--cluster: {cluster:?} can never get certificates; {remedy}");
+    (!is_certifiable(cluster)).then_some(warning)
 }
 
-/// Parses the name of a cluster that may already exist.
-fn any_cluster_name(text: &str) -> Result<String, Expected> {
+pub(crate) fn cluster_name(text: &str) -> Result<String, Expected> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let is_name = (1..=64).contains(&text.len()) && text.bytes().all(is_allowed);
     let expected =
