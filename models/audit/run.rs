@@ -1,7 +1,8 @@
 //! Replays a whole cluster, and checks each step.
 //!
 //! Messages are identified by their content. The protocol does not distinguish equal messages, so
-//! no message needs a number.
+//! no message needs a number. Each one arrives at most as often as it was sent, except for the
+//! signs of life that a connection repeats ([`is_sign_of_life`]).
 
 use crate::checker::Checker;
 use crate::input::{RecordedInput, with_commands, without_commands};
@@ -11,8 +12,10 @@ use crate::restore;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, ActionResult, Command, Envelope, Server, Setup};
 use quorate_core::{Input, Parameters, Proposal, RequestId, ServerId, State, Term};
+use quorate_runtime::is_sign_of_life;
 use quorate_specification::{ASSERTIONS, Violation};
 use rustc_hash::FxHashMap;
+use std::collections::VecDeque;
 
 /// The name of the property that every received message was sent.
 ///
@@ -35,6 +38,10 @@ pub const INPUTS_EXPLAIN_STATE: &str = "InputsExplainState";
 /// run was resumed. Messages seldom overtake each other, and never by this much.
 const OVERTAKEN: i64 = 1000;
 
+/// The number of signs of life on a connection that may arrive again. Only the last one is
+/// repeated, but its copy may have been taken for an equal message that was still in flight.
+const REPEATABLE: usize = 8;
+
 /// A message in flight.
 #[derive(Debug)]
 struct Sent {
@@ -42,12 +49,17 @@ struct Sent {
     copies: usize,
 }
 
+/// A message that has arrived: as it was recorded, and as it was replayed.
+type Arrived = (quorate_core::Envelope<()>, Envelope);
+
 /// The replay of all servers.
 #[derive(Debug)]
 pub(crate) struct Run {
     replicas: Vec<Replica>,
     /// The messages that were sent and not received, by their content.
     sent: FxHashMap<quorate_core::Envelope<()>, Sent>,
+    /// The last signs of life that have arrived from one server at another.
+    repeatable: FxHashMap<(ServerId, ServerId), VecDeque<Arrived>>,
     /// If the run was resumed, the number of messages that were sent and received since then, from
     /// one server to another.
     since_resumed: Option<FxHashMap<(ServerId, ServerId), i64>>,
@@ -67,6 +79,7 @@ impl Run {
         Run {
             replicas: setup.ids().map(new).collect(),
             sent: FxHashMap::default(),
+            repeatable: FxHashMap::default(),
             since_resumed: None,
             checker: Checker::new(&setup, except),
             requests: 0,
@@ -189,7 +202,9 @@ impl Run {
         input: &'a RecordedInput,
     ) -> Option<&'a quorate_core::Envelope<()>> {
         match input {
-            RecordedInput::Receive(message) if !self.sent.contains_key(message) => Some(message),
+            RecordedInput::Receive(message) if !self.sent.contains_key(message) => {
+                self.repeated(message).is_none().then_some(message)
+            }
             _ => None,
         }
     }
@@ -315,7 +330,7 @@ impl Run {
 
     /// Removes a message from the network, if it is in flight.
     fn take(&mut self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
-        let sent = self.sent.get_mut(message)?;
+        let Some(sent) = self.sent.get_mut(message) else { return self.repeated(message).cloned() };
         if let Some(arrived) = &mut self.since_resumed {
             *arrived.entry((message.from, message.to)).or_default() += 1;
         }
@@ -323,7 +338,19 @@ impl Run {
             sent.copies -= 1;
             return Some(sent.envelope.clone());
         }
-        self.sent.remove(message).map(|sent| sent.envelope)
+        let (message, Sent { envelope, .. }) = self.sent.remove_entry(message)?;
+        if is_sign_of_life(&message.message) && self.repeated(&message).is_none() {
+            let last = self.repeatable.entry((message.from, message.to)).or_default();
+            last.truncate(REPEATABLE - 1);
+            last.push_front((message, envelope.clone()));
+        }
+        Some(envelope)
+    }
+
+    /// Returns a message that has arrived before, if it may arrive again.
+    fn repeated(&self, message: &quorate_core::Envelope<()>) -> Option<&Envelope> {
+        let last = self.repeatable.get(&(message.from, message.to))?;
+        last.iter().find(|(known, _)| known == message).map(|(_, envelope)| envelope)
     }
 
     /// Sends the messages of a step, and checks the action.

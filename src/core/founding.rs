@@ -280,14 +280,14 @@ impl fmt::Display for Conflict {
             ),
             Conflict::Backups { server, theirs, ours } => write!(
                 f,
-                "{server} begins with {}, this server with {}; restore the same file on all founders: \
-                 remove the directory of a wrong one, and run quorate restore there",
+                "{server} begins with {}, this server with {}; restore the same file on all initial \
+                 members: remove the directory of a wrong one, and run quorate restore there",
                 Beginning(*theirs),
                 Beginning(*ours)
             ),
             Conflict::NotAMember { founders } => write!(
                 f,
-                "the cluster was founded by {founders}, and this server is none of them; to add it, start it \
+                "the initial members are {founders}, and this server is none of them; to add it, start it \
                  with --join, or correct the address"
             ),
             Conflict::Replaced { server } => write!(
@@ -299,15 +299,18 @@ impl fmt::Display for Conflict {
             ),
             Conflict::Outdated { server } => write!(
                 f,
-                "the founders have recorded an earlier log of {server}. If no server of this cluster has \
+                "the initial members have recorded an earlier log of {server}. If no server of this cluster has \
                  started, remove the logs of all its servers and create them again"
             ),
             Conflict::Unknown { server } => {
-                write!(f, "{server} has a new log, and this cluster was founded with another one")
+                write!(
+                    f,
+                    "{server} has a new log, and this cluster was bootstrapped with another one"
+                )
             }
             Conflict::Records { theirs, ours } => write!(
                 f,
-                "another cluster was founded there by {theirs}, this one by {ours}; give each cluster its \
+                "another cluster was bootstrapped there by {theirs}, this one by {ours}; give each cluster its \
                  own name and addresses. If neither has started, remove the logs of all servers and create them again"
             ),
         }

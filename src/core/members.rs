@@ -137,7 +137,10 @@ pub struct InvalidFounders;
 
 impl fmt::Display for InvalidFounders {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "founders: expected at least one server, each with its own id and its own log")
+        write!(
+            f,
+            "initial members: expected at least one server, each with its own id and its own log"
+        )
     }
 }
 

@@ -5,15 +5,17 @@
 //! unread bytes were left, the system would reset the connection, and the peer could lose the
 //! reason.
 
-use crate::frame::Decoder;
-use crate::handshake::{self, LIMIT, Refusal};
+use crate::frame::{self, Decoder};
+use crate::handshake::{self, LIMIT, Refusal, Supplement};
 use crate::introduction::reachable;
-use crate::local::Admission;
+use crate::local::{Admission, Local};
 use crate::message::{self, Content, PeerMessage};
 use crate::network::Event;
+use crate::sender::Peers;
+use crate::sign_of_life::SignOfLife;
 use crate::snapshots;
 use crate::socket::{Next, ReadResult, Readiness, Socket, Stream};
-use crate::turn::{Context, Dial, Received};
+use crate::turn::{Context, Dial, NewPeer, Received};
 use quorate_core::{Index, ServerId, Stage};
 use quorate_runtime::Origin;
 use std::net::SocketAddr;
@@ -26,6 +28,7 @@ pub(crate) struct Accepted<S> {
     address: SocketAddr,
     input: Decoder,
     phase: Phase,
+    sign_of_life: SignOfLife,
     /// Tells other connections of the peer that this one exists.
     admission: Option<Arc<Admission>>,
     /// The time at which the connection ends. Only packets of an admitted peer extend it.
@@ -47,7 +50,8 @@ enum Phase {
 impl<S: Stream> Accepted<S> {
     pub(crate) fn new(stream: S, address: SocketAddr, deadline: Instant) -> Accepted<S> {
         let (socket, input) = (Socket::new(stream), Decoder::new(LIMIT));
-        Accepted { socket, address, input, phase: Phase::Greeting, admission: None, deadline }
+        let (phase, sign_of_life) = (Phase::Greeting, SignOfLife::default());
+        Accepted { socket, address, input, phase, sign_of_life, admission: None, deadline }
     }
 
     /// Returns the server that sends packets on this connection.
@@ -125,6 +129,7 @@ impl<S: Stream> Accepted<S> {
         let Some(hello) = handshake::read_hello(&mut self.input)? else { return Ok(()) };
         let Context { local, peers, now, .. } = context;
         let who = handshake::check_hello(&local.me, hello)?;
+        let Supplement { dialed, .. } = Supplement::of_hello(hello);
         local.me.check_certificate(&who, &self.socket.stream)?;
         let (peer, incarnation) = (who.id(), who.incarnation);
         let heard = local.hear(&who);
@@ -140,9 +145,10 @@ impl<S: Stream> Accepted<S> {
                 self.phase = Phase::Open(peer, who.origin());
                 self.deadline = *now + peers.config.timings.silence;
                 self.input.set_limit(peers.config.max_frame);
-                self.socket.out = handshake::welcome(&local.me, peer);
+                let supplement = supplement_for(peer, local, peers);
+                self.socket.out = handshake::welcome_with(&local.me, peer, &supplement);
                 let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
-                context.new_peer = Some((peer, announced));
+                context.new_peer = Some(NewPeer { id: peer, announced, dialed });
                 context.events.push(Event::Accepted { peer, incarnation });
             }
             Err(why) if who.has_started() && local.me.has_started() => return Err(why),
@@ -193,12 +199,20 @@ impl<S: Stream> Accepted<S> {
                             "a message from {from} to {to} on the connection from {peer} to {me}"
                         ));
                     }
+                    self.sign_of_life.note(packet.kind(), payload);
                     received.packets.push((origin, packet));
                 }
                 Err(why) => break Err(why),
             }
         };
-        context.peers.count_received(peer, received.packets.len() - before);
+        let pending = self.input.buffered().len();
+        let is_receiving = pending >= frame::LONG;
+        context.peers.count_received(peer, received.packets.len() - before, is_receiving);
+        if let Some(payload) = self.sign_of_life.due(pending > 0 && decoded.is_ok(), context.now)
+            && let Ok(Content::Packet(packet)) = message::decode::<P>(payload)
+        {
+            received.packets.push((origin, packet));
+        }
         decoded
     }
 
@@ -242,4 +256,14 @@ impl<S: Stream> Accepted<S> {
         self.phase = Phase::Lingering;
         Next::Close
     }
+}
+
+/// Returns the supplement of the welcome for a peer.
+fn supplement_for<S>(receiver: ServerId, local: &Local, peers: &Peers<S>) -> Supplement {
+    let members = local.cluster.as_ref().map(|cluster| cluster.membership.configuration);
+    let is_member = |id| members.is_some_and(|members| members.has_member(id));
+    let all = peers.all();
+    let others = all.iter().filter(|peer| peer.id != receiver && is_member(peer.id));
+    let relayed = others.filter_map(|peer| Some((peer.id, peer.addresses().announced.clone()?)));
+    Supplement { dialed: None, is_advertised: peers.is_advertised, relayed: relayed.collect() }
 }

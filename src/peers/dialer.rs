@@ -1,18 +1,21 @@
 //! The state machine of an outbound connection, which this server dials to one peer.
 //!
 //! The dialer connects, introduces itself, and then only sends. The peer answers the hello, and
-//! later sends at most the reason why it ends the connection. After a failure, the next attempt
-//! begins after an exponential backoff, or when the peer has connected to this server.
+//! later sends at most the reason why it ends the connection. A *round* tries each known
+//! address of the peer once, until the peer answers. The next round begins after an exponential
+//! backoff, or when the peer has connected to this server.
 
+use crate::addresses::Answer;
 use crate::backoff::Backoff;
 use crate::frame::Decoder;
-use crate::handshake::{self, HandshakeError, Hello, LIMIT};
+use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
 use crate::network::Event;
 use crate::output::Output;
 use crate::peer::{Peer, Timings, count};
 use crate::socket::{ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial};
 use quorate_core::ServerId;
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -29,12 +32,16 @@ pub(crate) struct Dialer {
     deadline: Option<Instant>,
     answers: Decoder,
     backoff: Backoff,
-    /// Whether the current attempt is for the announced address, and not for the known one.
-    is_announced: bool,
+    /// The address of the current attempt or connection.
+    address: String,
+    /// The time at which the current attempt began.
+    begun: Instant,
+    /// The addresses at which the current round has failed.
+    failed: Vec<String>,
     /// Whether the peer has connected to this server since the current attempt began.
     must_redial: bool,
-    /// The last reported reason of an outage.
-    reported: Option<String>,
+    /// For each address, the last reported reason of an outage.
+    reported: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,8 +64,12 @@ enum Phase {
 enum End {
     /// The bootstrap needs another attempt.
     Exchanged,
+    /// The peer answers, but has not finished its bootstrap.
+    NotStarted,
     /// The two servers cannot connect, for this reason.
     Failed(String),
+    /// The peer takes no more bytes.
+    Stalled,
     /// The other side must hear the reason.
     Refused(handshake::Refusal),
 }
@@ -66,6 +77,13 @@ enum End {
 impl From<io::Error> for End {
     fn from(error: io::Error) -> End {
         End::Failed(error.to_string())
+    }
+}
+
+impl End {
+    /// Returns the end of an established connection, whose timeout in the system is that for a stall.
+    fn of_socket(error: io::Error) -> End {
+        if error.kind() == io::ErrorKind::TimedOut { End::Stalled } else { error.into() }
     }
 }
 
@@ -94,10 +112,11 @@ impl Dialer {
             deadline: Some(now),
             answers: Decoder::new(LIMIT),
             backoff: Backoff::new(timings.min_backoff, timings.max_backoff, seed),
-            // The attempts alternate, and the first one is for the known address.
-            is_announced: true,
+            address: String::new(),
+            begun: now,
+            failed: Vec::new(),
             must_redial: false,
-            reported: None,
+            reported: BTreeMap::new(),
         }
     }
 
@@ -122,12 +141,16 @@ impl Dialer {
         }
         match self.phase {
             Phase::Waiting => {
-                (self.phase, self.deadline, self.must_redial) = (Phase::Dialing, None, false);
-                let limit = context.peers.config.timings.connect;
-                let announced = peer.announced().filter(|_| !self.is_announced);
-                self.is_announced = announced.is_some();
-                let address = announced.as_ref().unwrap_or(&peer.address);
-                context.sockets.dial(self.slot, address, limit);
+                let next = self.untried(peer).or_else(|| {
+                    self.failed.clear();
+                    self.untried(peer)
+                });
+                // A dialer without an address waits for `redial`.
+                self.deadline = None;
+                let Some(address) = next else { return };
+                context.sockets.dial(self.slot, &address, context.peers.config.timings.connect);
+                (self.address, self.begun) = (address, context.now);
+                (self.phase, self.must_redial) = (Phase::Dialing, false);
             }
             Phase::Dialing => self.deadline = None,
             Phase::Greeting => {
@@ -137,10 +160,16 @@ impl Dialer {
                 let checked = self.check(peer, context, last_progress);
                 match checked {
                     Ok(last_progress) => self.phase = Phase::Open { since, last_progress },
-                    Err(why) => self.end(peer, context, End::Failed(why)),
+                    Err(why) => self.end(peer, context, why),
                 }
             }
         }
+    }
+
+    /// Returns the next address of the current round.
+    fn untried<S>(&self, peer: &Peer<S>) -> Option<String> {
+        let candidates = peer.addresses().candidates();
+        candidates.into_iter().find(|address| !self.failed.contains(address))
     }
 
     /// Sends a keepalive if the connection is idle. Returns the time of the last progress, or the
@@ -150,21 +179,29 @@ impl Dialer {
         peer: &Peer<D::Stream>,
         context: &Context<'_, D>,
         last_progress: Instant,
-    ) -> Result<Instant, String> {
+    ) -> Result<Instant, End> {
         let (timings, now) = (&context.peers.config.timings, context.now);
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));
         let mut output = peer.output();
+        if let Some(socket) = output.socket.as_mut().filter(|socket| socket.unwritten() > 0) {
+            // The system reports room only when much of its buffer is free, which takes seconds on
+            // a slow link.
+            socket.on_ready(Readiness { is_writable: true, ..Readiness::default() });
+            match output.write().map_err(End::of_socket)? {
+                0 => {}
+                packets => peer.count_write(packets),
+            }
+        }
         let Some(socket) = &mut output.socket else { return Ok(now) };
         if socket.take_progress() {
             return Ok(now);
         }
         if socket.unwritten() > 0 {
             let is_stalled = now - last_progress >= timings.stalled;
-            let why = || format!("it read nothing for {:?}", timings.stalled);
-            return if is_stalled { Err(why()) } else { Ok(last_progress) };
+            return if is_stalled { Err(End::Stalled) } else { Ok(last_progress) };
         }
         output.add_keepalive();
-        output.write().map_err(|error| error.to_string())?;
+        output.write().map_err(End::of_socket)?;
         // The next check should send another one.
         output.socket.as_mut().map(Socket::take_progress);
         Ok(now)
@@ -181,8 +218,10 @@ impl Dialer {
             context.sockets.register(&mut stream, self.slot)?;
             self.answers = Decoder::new(LIMIT);
             let hello = Hello { from: context.local.me.clone(), to: peer.id };
+            let dialed = Some(self.address.clone());
             let mut output = peer.output();
-            output.begin(stream, hello.encode());
+            output
+                .begin(stream, hello.encode_with(&Supplement { dialed, ..Supplement::default() }));
             output.write()
         });
         match begun {
@@ -205,7 +244,9 @@ impl Dialer {
         if let Some(socket) = &mut output.socket {
             socket.on_ready(readiness);
         }
-        let outcome = self.read(peer, &mut output, context).and_then(|()| Ok(output.write()?));
+        let outcome = self
+            .read(peer, &mut output, context)
+            .and_then(|()| output.write().map_err(End::of_socket));
         drop(output);
         match outcome {
             Ok(0) => {}
@@ -222,7 +263,7 @@ impl Dialer {
         context: &mut Context<'_, D>,
     ) -> Result<(), End> {
         while let Some(socket) = output.socket.as_mut().filter(|socket| socket.can_read) {
-            let read = socket.read(context.buffer)?;
+            let read = socket.read(context.buffer).map_err(End::of_socket)?;
             let is_ended = read == ReadResult::End;
             if let ReadResult::Bytes(bytes) = read {
                 self.answers.feed(bytes);
@@ -270,15 +311,17 @@ impl Dialer {
         }
         if !context.local.hear(&who).map_err(End::Refused)? {
             let has_started = context.local.me.has_started();
-            return Err(match has_started {
-                true => End::Failed(format!("{} has not started yet", who.id())),
-                false => End::Exchanged,
-            });
+            return Err(if has_started { End::NotStarted } else { End::Exchanged });
         }
+        let Supplement { is_advertised, relayed, .. } = Supplement::of_welcome(answer);
+        context.relayed = relayed;
+        let (address, announced) = (self.address.clone(), who.member.addresses);
+        peer.addresses().answered = Some(Answer { address, announced, is_advertised });
+        peer.addresses().note_attempt(&self.address, false);
         let (now, timings) = (context.now, &context.peers.config.timings);
         self.phase = Phase::Open { since: now, last_progress: now };
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));
-        self.reported = None;
+        self.reported.clear();
         output.open();
         peer.counters.is_connected.store(true, Ordering::Relaxed);
         context.events.push(Event::Dialed { peer: peer.id, incarnation: who.incarnation });
@@ -312,15 +355,30 @@ impl Dialer {
             context.sockets.deregister(&mut socket.stream);
             socket.stream.end_writing();
         }
+        let has_answered = matches!(why, End::Exchanged | End::NotStarted)
+            || matches!(self.phase, Phase::Open { .. });
         let why = match why {
             End::Exchanged => {
-                self.reported = None;
+                self.reported.clear();
                 None
             }
+            End::NotStarted => Some(format!("{} has not started yet", peer.id)),
             End::Failed(why) => Some(why),
+            End::Stalled => {
+                Some(format!("it read nothing for {:?}", context.peers.config.timings.stalled))
+            }
             End::Refused(why) => Some(HandshakeError::Refused(why).to_string()),
         };
-        let mut delay = self.backoff.next();
+        if !has_answered {
+            let is_slow = context.now - self.begun >= context.peers.config.timings.connect / 2;
+            peer.addresses().note_attempt(&self.address, is_slow);
+            self.failed.push(self.address.clone());
+        }
+        let mut delay = Duration::ZERO;
+        if has_answered || self.must_redial || self.untried(peer).is_none() {
+            self.failed.clear();
+            delay = self.backoff.next();
+        }
         if context.local.is_removed() {
             delay = AFTER_REMOVAL;
         } else if std::mem::take(&mut self.must_redial) {
@@ -337,9 +395,9 @@ impl Dialer {
                     delay = Duration::ZERO;
                 }
             }
-            (_, Some(why)) if !self.is_announced && self.reported.as_ref() != Some(&why) => {
-                self.reported = Some(why.clone());
-                let address = peer.address.clone();
+            (_, Some(why)) if self.reported.get(&self.address) != Some(&why) => {
+                let address = self.address.clone();
+                self.reported.insert(address.clone(), why.clone());
                 context.events.push(Event::DialFailed { peer: peer.id, address, why });
             }
             _ => {}

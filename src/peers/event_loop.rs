@@ -14,6 +14,7 @@
 
 use crate::accepted::Accepted;
 use crate::dialer::Dialer;
+use crate::dialers::Dialers;
 use crate::handshake::Identity;
 use crate::local::Local;
 use crate::message::PeerMessage;
@@ -22,10 +23,9 @@ use crate::peer::{Config, Peer};
 use crate::sender::Peers;
 use crate::snapshots::SnapshotRequest;
 use crate::socket::{Next, Readiness};
-use crate::turn::{Context, Dial, Messages, Received};
+use crate::turn::{Context, Dial, Messages, NewPeer, Received};
 use quorate_core::{Conflict, ServerId, Stage};
 use quorate_runtime::ClusterStatus;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -54,7 +54,7 @@ impl<E: fmt::Display> fmt::Display for FoundingError<E> {
         match self {
             FoundingError::Conflict(conflict) => write!(f, "{conflict}"),
             FoundingError::Log(error) => write!(f, "{error}"),
-            FoundingError::Stopped => write!(f, "stopped before the cluster was founded"),
+            FoundingError::Stopped => write!(f, "stopped before the bootstrap was complete"),
         }
     }
 }
@@ -87,8 +87,20 @@ impl<D: Dial> EventLoop<D> {
     /// # Errors
     /// The settings contradict each other.
     pub fn new(config: Config, sockets: D, now: Instant) -> Result<EventLoop<D>, String> {
+        EventLoop::announcing(config, false, sockets, now)
+    }
+
+    /// Creates an event loop as [`EventLoop::new`] does. `is_advertised` says whether the operator
+    /// has chosen the peer address of this server.
+    pub(crate) fn announcing(
+        config: Config,
+        is_advertised: bool,
+        sockets: D,
+        now: Instant,
+    ) -> Result<EventLoop<D>, String> {
         config.validate()?;
-        let (local, peers) = (Local::new(config.me.clone()), Arc::new(Peers::new(config)));
+        let local = Local::new(config.me.clone());
+        let peers = Arc::new(Peers::new(config, is_advertised));
         let dialers = Dialers::new(&peers, now);
         Ok(EventLoop {
             sockets,
@@ -226,9 +238,9 @@ impl<D: Dial> EventLoop<D> {
             next.unwrap_or_else(|_| accepted.close(context, "a packet has caused a panic".into()))
         });
         // The peer is up, so the next attempt to dial it may begin at once.
-        if let Some((peer, address)) = peer {
-            self.replace_earlier(peer, accepted, now);
-            self.dialers.on_connection(peer, address, &self.peers, now);
+        if let Some(peer) = peer {
+            self.replace_earlier(peer.id, accepted, now);
+            self.dialers.on_connection(peer, &self.peers, now);
         }
     }
 
@@ -254,17 +266,20 @@ impl<D: Dial> EventLoop<D> {
     ) {
         let EventLoop { sockets, peers, local, dialers, buffer, events, .. } = self;
         let Some((dialer, peer)) = dialers.get_mut(slot) else { return };
+        let (new_peer, relayed, requested) = (None, Vec::new(), None);
         let mut context =
-            Context { sockets, peers, local, now, buffer, events, new_peer: None, requested: None };
+            Context { sockets, peers, local, now, buffer, events, new_peer, relayed, requested };
         act(dialer, peer, &mut context);
+        for (id, address) in context.relayed {
+            if id != local.me.id() && local.removal_of(id).is_none() {
+                dialers.on_relayed(id, address, peers, now);
+            }
+        }
     }
 
     /// Updates the connections after a membership change.
     fn follow(&mut self, cluster: Arc<ClusterStatus>, now: Instant) {
-        let me = self.local.me.clone();
-        for slot in self.dialers.follow(&cluster, &me, &self.peers, now) {
-            self.end_dialer(slot, now);
-        }
+        self.dialers.follow(&cluster, self.local.me.id(), &self.peers, now);
         self.local.cluster = Some(cluster);
         for slot in 0..self.accepted.len() {
             let peer = self.accepted[slot].as_ref().and_then(Accepted::peer);
@@ -279,30 +294,26 @@ impl<D: Dial> EventLoop<D> {
         let accepted = &self.accepted;
         let is_connected =
             |peer| accepted.iter().flatten().any(|accepted| accepted.peer() == Some(peer));
-        for slot in self.dialers.lost_guests(is_connected) {
-            self.end_dialer(slot, now);
+        for slot in self.dialers.lost_guests(is_connected, now) {
+            let why = "it is no server of the cluster at this address";
+            self.dial(slot, now, |dialer, peer, context| dialer.stop(peer, context, why));
+            self.dialers.remove(slot, &self.peers);
         }
     }
 
-    fn end_dialer(&mut self, slot: usize, now: Instant) {
-        let why = "it is no server of the cluster at this address";
-        self.dial(slot, now, |dialer, peer, context| dialer.stop(peer, context, why));
-        self.dialers.remove(slot, &self.peers);
-    }
-
-    /// Gives an accepted connection a turn. Returns the peer that has connected in this turn, and
-    /// its address.
+    /// Gives an accepted connection a turn. Returns the peer that has connected in this turn.
     fn serve(
         &mut self,
         slot: usize,
         now: Instant,
         act: impl FnOnce(&mut Accepted<D::Stream>, &mut Context<'_, D>) -> Next,
-    ) -> Option<(ServerId, String)> {
+    ) -> Option<NewPeer> {
         let EventLoop { sockets, peers, local, accepted, buffer, events, .. } = self;
         let place = accepted.get_mut(slot)?;
         let connection = place.as_mut()?;
+        let (new_peer, relayed, requested) = (None, Vec::new(), None);
         let mut context =
-            Context { sockets, peers, local, now, buffer, events, new_peer: None, requested: None };
+            Context { sockets, peers, local, now, buffer, events, new_peer, relayed, requested };
         let next = act(connection, &mut context);
         let (peer, requested) = (context.new_peer, context.requested);
         if let Some((last, known)) = requested {
@@ -364,178 +375,5 @@ impl<D: Dial> EventLoop<D> {
                 self.serve(slot, now, |accepted, context| accepted.close(context, why));
             }
         }
-    }
-}
-
-/// The dialers of an event loop: one for each server to which this one connects.
-///
-/// The membership changes while the cluster runs, and the members' addresses come from the log. The
-/// settings can override the first address of a server, until the log has a newer one. A server
-/// that has moved announces its new address when it connects. Its peers try both, until the log has
-/// the new one.
-///
-/// A *guest* has connected to this server, but is not in its configuration. It may lead the cluster
-/// with a newer one, or may have just removed itself, so it needs answers. This server dials it as
-/// long as it is connected.
-///
-/// The dialers are kept by slot. Slots are even numbers, and none is used twice: a late result from
-/// the operating system must not reach the dialer of another peer.
-struct Dialers<S> {
-    all: BTreeMap<usize, DialerEntry<S>>,
-    next_slot: usize,
-    /// The first address in the log of each server.
-    first_addresses: BTreeMap<ServerId, String>,
-}
-
-struct DialerEntry<S> {
-    peer: Arc<Peer<S>>,
-    dialer: Dialer,
-    source: AddressSource,
-}
-
-/// The source of the address of a peer.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum AddressSource {
-    /// The settings, which know how this machine reaches the peer.
-    Settings,
-    /// The log.
-    Log,
-    /// The guest itself.
-    Guest,
-}
-
-impl<S> Dialers<S> {
-    /// Creates a dialer for each peer in the settings.
-    fn new(peers: &Peers<S>, now: Instant) -> Dialers<S> {
-        let mut dialers =
-            Dialers { all: BTreeMap::new(), next_slot: 0, first_addresses: BTreeMap::new() };
-        for (id, address) in &peers.config.peers {
-            dialers.add(*id, address.clone(), AddressSource::Settings, peers, now);
-        }
-        dialers.publish(peers);
-        dialers
-    }
-
-    fn get_mut(&mut self, slot: usize) -> Option<(&mut Dialer, &Peer<S>)> {
-        self.all.get_mut(&slot).map(|entry| (&mut entry.dialer, &*entry.peer))
-    }
-
-    /// Returns the first used slot from this one on.
-    fn slot_from(&self, slot: usize) -> Option<usize> {
-        self.all.range(slot..).next().map(|(slot, _)| *slot)
-    }
-
-    fn next_deadline(&self) -> Option<Instant> {
-        self.all.values().filter_map(|entry| entry.dialer.deadline()).min()
-    }
-
-    fn redial_all(&mut self, now: Instant) {
-        self.all.values_mut().for_each(|entry| entry.dialer.redial(now));
-    }
-
-    /// Dials a peer that has connected to this server, and so must be up.
-    fn on_connection(&mut self, id: ServerId, announced: String, peers: &Peers<S>, now: Instant) {
-        match self.all.values_mut().find(|entry| entry.peer.id == id) {
-            Some(entry) => {
-                if entry.source == AddressSource::Log {
-                    entry.peer.set_announced(announced);
-                }
-                entry.dialer.redial(now);
-            }
-            None if announced.is_empty() => {}
-            None => {
-                self.add(id, announced, AddressSource::Guest, peers, now);
-                self.publish(peers);
-            }
-        }
-    }
-
-    /// Adds dialers for new members of the cluster, and for those with a new address. Returns the
-    /// slots of the old ones, which must end. Servers that are not members become guests.
-    fn follow(
-        &mut self,
-        cluster: &ClusterStatus,
-        me: &Identity,
-        peers: &Peers<S>,
-        now: Instant,
-    ) -> Vec<usize> {
-        let servers = cluster.membership.configuration.members();
-        self.first_addresses.retain(|id, _| servers.contains(*id));
-        let others = servers.iter().filter(|id| *id != me.id());
-        let members: BTreeMap<ServerId, (String, AddressSource)> = others
-            .filter_map(|id| Some((id, self.address(id, cluster, me, &peers.config.peers)?)))
-            .collect();
-        let mut ended = Vec::new();
-        for (slot, entry) in &mut self.all {
-            let Peer { id, address, .. } = &*entry.peer;
-            match members.get(id) {
-                Some((listed, source)) if listed == address => entry.source = *source,
-                None => entry.source = AddressSource::Guest,
-                Some(_) => ended.push(*slot),
-            }
-        }
-        for (id, (address, source)) in members {
-            let is_dialed = |(slot, entry): (&usize, &DialerEntry<S>)| {
-                entry.peer.id == id && !ended.contains(slot)
-            };
-            if !self.all.iter().any(is_dialed) {
-                self.add(id, address, source, peers, now);
-            }
-        }
-        self.publish(peers);
-        ended
-    }
-
-    /// Returns the address of a server.
-    fn address(
-        &mut self,
-        id: ServerId,
-        cluster: &ClusterStatus,
-        me: &Identity,
-        settings: &[(ServerId, String)],
-    ) -> Option<(String, AddressSource)> {
-        let listed = cluster.membership.member(id).map(|member| &member.addresses.peers);
-        let setting = settings.iter().find(|(known, _)| *known == id).map(|(_, address)| address);
-        let setting = setting.map(|address| (address.clone(), AddressSource::Settings));
-        let Some(listed) = listed else { return setting };
-        let founder = me.founders().and_then(|founders| founders.member(id));
-        let first = founder.map_or(listed, |founder| &founder.addresses.peers);
-        let first = self.first_addresses.entry(id).or_insert_with(|| first.clone());
-        let in_log = (listed.clone(), AddressSource::Log);
-        let address = setting.filter(|_| first == listed).unwrap_or(in_log);
-        Some(address).filter(|(address, _)| !address.is_empty())
-    }
-
-    /// Returns the slots of guests that are no longer connected.
-    fn lost_guests(&self, is_connected: impl Fn(ServerId) -> bool) -> Vec<usize> {
-        let is_lost = |entry: &DialerEntry<S>| {
-            entry.source == AddressSource::Guest && !is_connected(entry.peer.id)
-        };
-        self.all.iter().filter(|(_, entry)| is_lost(entry)).map(|(slot, _)| *slot).collect()
-    }
-
-    fn remove(&mut self, slot: usize, peers: &Peers<S>) {
-        self.all.remove(&slot);
-        self.publish(peers);
-    }
-
-    fn add(
-        &mut self,
-        id: ServerId,
-        address: String,
-        source: AddressSource,
-        peers: &Peers<S>,
-        now: Instant,
-    ) {
-        let (slot, config) = (self.next_slot, &peers.config);
-        let dialer = Dialer::new(slot, id, config.me.incarnation, &config.timings, now);
-        let peer = Arc::new(Peer::new(id, address));
-        self.all.insert(slot, DialerEntry { peer, dialer, source });
-        self.next_slot += 2;
-    }
-
-    /// Publishes the peers to the threads that send packets.
-    fn publish(&self, peers: &Peers<S>) {
-        peers.set_all(self.all.values().map(|entry| Arc::clone(&entry.peer)).collect());
     }
 }

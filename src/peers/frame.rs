@@ -15,6 +15,9 @@ use std::fmt;
 /// The maximum size of an empty buffer that is kept for later frames, in bytes.
 const MAX_IDLE: usize = 1024 * 1024;
 
+/// The length from which a frame takes a noticeable time on a slow link, in bytes.
+pub(crate) const LONG: usize = 32 * 1024;
+
 /// The number of bytes before the payload of a frame.
 pub const HEADER: usize = 8;
 

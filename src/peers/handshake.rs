@@ -19,6 +19,8 @@
 //! The first ten bytes are the same in all versions. Both sides use the highest version that both
 //! know. Later versions add fields at the end of a hello, and earlier versions ignore them.
 //!
+//! A `Supplement` with addresses is the first such field. A server works without it.
+//!
 //! With certificates, each side compares the identity in a hello with the certificate of the other
 //! side ([`Identity::check_certificate`]). Without them, a program that reaches the peer port and
 //! knows the name of the cluster can claim to be one of its servers.
@@ -107,9 +109,14 @@ pub struct Hello {
 impl Hello {
     /// Returns the first bytes of a connection.
     pub fn encode(&self) -> Vec<u8> {
+        self.encode_with(&Supplement::default())
+    }
+
+    /// Returns the first bytes of a connection, with a supplement.
+    pub(crate) fn encode_with(&self, supplement: &Supplement) -> Vec<u8> {
         let mut bytes = MAGIC.to_vec();
         bytes.extend(self.from.version.to_le_bytes());
-        bytes.extend(framed(&self.payload(self.from.versions())));
+        bytes.extend(framed(&supplement.append_to(self.payload(self.from.versions()))));
         bytes
     }
 
@@ -137,6 +144,40 @@ impl Hello {
     }
 }
 
+/// The optional fields after a hello, which help servers to find each other.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Supplement {
+    /// From the dialer: the address that it has dialed.
+    pub(crate) dialed: Option<String>,
+    /// From the acceptor: whether its operator has chosen the peer address that it announces.
+    pub(crate) is_advertised: bool,
+    /// From the acceptor: the addresses that other members have announced to it.
+    pub(crate) relayed: Vec<(ServerId, String)>,
+}
+
+impl Supplement {
+    /// Returns the supplement in the payload of a hello, or an empty one.
+    pub(crate) fn of_hello(payload: &[u8]) -> Supplement {
+        let fields = payload.get(4..).unwrap_or_default();
+        let both = postcard::take_from_bytes::<(Hello, Supplement)>(fields);
+        both.map(|((_, supplement), _)| supplement).unwrap_or_default()
+    }
+
+    /// Returns the supplement in the payload of a welcome, or an empty one.
+    pub(crate) fn of_welcome(payload: &[u8]) -> Supplement {
+        Supplement::of_hello(payload.get(1..).unwrap_or_default())
+    }
+
+    /// Appends the supplement to the payload of a hello, unless it is empty or does not fit.
+    fn append_to(&self, mut payload: Vec<u8>) -> Vec<u8> {
+        let fields = postcard::to_extend(self, Vec::new()).unwrap_or_default();
+        if *self != Supplement::default() && payload.len() + fields.len() < LIMIT {
+            payload.extend(fields);
+        }
+        payload
+    }
+}
+
 impl Identity {
     /// Returns the id of the server.
     pub fn id(&self) -> ServerId {
@@ -155,6 +196,13 @@ impl Identity {
     /// Returns the initial members of the cluster, if the server takes part in the protocol.
     pub fn founders(&self) -> Option<&Founders> {
         if let Stage::Started(founders) = &self.stage { Some(founders) } else { None }
+    }
+
+    /// Returns a text that identifies the cluster, if the server takes part in the protocol. It
+    /// derives from the logs of the initial members, so clusters with the same name differ in it.
+    pub fn cluster_id(&self) -> Option<String> {
+        let logs = self.founders()?.members().iter().map(|member| member.log.0);
+        Some(format!("{:032x}", logs.fold(0, u128::wrapping_add)))
     }
 
     /// Returns the first membership of the cluster. Before its start, it has no servers with a
@@ -246,7 +294,12 @@ pub fn check_hello(me: &Identity, payload: &[u8]) -> Result<Identity, Refusal> {
 
 /// Returns the frame with which `me` accepts the connection of a server.
 pub fn welcome(me: &Identity, to: ServerId) -> Vec<u8> {
-    control(WELCOME, &Hello { from: me.clone(), to }.payload(me.versions()))
+    welcome_with(me, to, &Supplement::default())
+}
+
+/// Returns the frame of [`welcome`], with a supplement.
+pub(crate) fn welcome_with(me: &Identity, to: ServerId, supplement: &Supplement) -> Vec<u8> {
+    control(WELCOME, &supplement.append_to(Hello { from: me.clone(), to }.payload(me.versions())))
 }
 
 /// Checks the answer to the hello that `me` has sent to `peer`. Returns the identity of the peer.

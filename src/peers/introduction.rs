@@ -8,7 +8,8 @@ use crate::certificates::Certificates;
 use crate::frame::{Decoder, HEADER};
 use crate::handshake::{self, HandshakeError, Hello, Identity, LIMIT};
 use crate::tls_stream::MaybeTlsStream;
-use quorate_core::Stage;
+use quorate_core::{Addresses, LogId, Member, ServerId, Stage};
+use quorate_runtime::NEWEST_VERSION;
 use std::fmt;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::SocketAddr;
@@ -64,6 +65,15 @@ pub fn ask(
     timeout: Duration,
 ) -> Result<Identity, IntroductionError> {
     begin(address, me, certificates, timeout).map(|(who, _)| who)
+}
+
+/// Returns the identity with which an operator's tool asks. It belongs to no cluster, so the
+/// servers of all clusters answer it.
+pub fn visitor() -> Identity {
+    let id = ServerId::new(u32::MAX).unwrap_or_else(|| unreachable!("it is not zero"));
+    let member = Member { id, log: LogId(0), addresses: Addresses::default() };
+    let (cluster, stage) = (String::new(), Stage::Asking);
+    Identity { cluster, member, incarnation: 0, stage, version: NEWEST_VERSION }
 }
 
 /// Asks a server for its identity as [`ask`] does. The connection is open for one request.

@@ -11,7 +11,8 @@
 //! 3. [`socket`]: a nonblocking stream, real or simulated. [`tls_stream`]: the real one, with the
 //!    [`certificates`] of a server.
 //! 4. [`event_loop`]: the connections between all servers, without threads. `dialer` and `accepted`
-//!    are its two kinds of connections, and `output` holds the bytes for a peer.
+//!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
+//!    each peer at one of its [`addresses`]. `sign_of_life` prevents elections on slow links.
 //! 5. [`mesh`]: the event loop on a thread, with the sockets of the operating system. [`network`]:
 //!    its interface.
 //! 6. [`snapshots`]: snapshot transfers, on dedicated connections.
@@ -24,10 +25,12 @@
 //!   by the cluster's servers.
 
 mod accepted;
+pub mod addresses;
 mod backoff;
 pub mod certificates;
 mod connect;
 mod dialer;
+mod dialers;
 pub mod event_loop;
 pub mod forwarding;
 pub mod frame;
@@ -43,13 +46,14 @@ pub mod poll;
 mod replicated;
 pub mod sender;
 pub mod sessions;
+mod sign_of_life;
 pub mod snapshots;
 pub mod socket;
 pub mod testing;
 pub mod tls_stream;
 pub mod turn;
 
-pub use message::PeerMessage;
+pub use message::{MessageKind, PeerMessage};
 pub use peer::{Config, Timings, validate_peers};
 
 /// The configuration of property tests: the same cases in each run.

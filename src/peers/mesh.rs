@@ -11,6 +11,7 @@
 //! handshake, which state each server's bootstrap stage ([`MeshThread::found`]).
 //! [`quorate_core::Founding`] decides the next stage.
 
+use crate::addresses::{Announcement, is_wildcard};
 use crate::certificates::Certificates;
 use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
@@ -169,7 +170,9 @@ impl MeshThread {
         let stalled = config.timings.stalled;
         let certificates = config.certificates.clone();
         let sockets = PeerSockets { poll, inbox: Arc::clone(&inbox), certificates, stalled };
-        let event_loop = EventLoop::new(config, sockets, Instant::now());
+        let announced = &config.me.member.addresses.peers;
+        let is_advertised = !is_wildcard(announced) && announced.parse() != Ok(address);
+        let event_loop = EventLoop::announcing(config, is_advertised, sockets, Instant::now());
         Ok(MeshThread {
             event_loop: event_loop.map_err(StartError::Config)?,
             inbox,
@@ -356,6 +359,14 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
 
     fn status(&self) -> Vec<PeerStatus> {
         self.sender.status()
+    }
+
+    fn announcements(&self) -> Vec<Announcement> {
+        self.sender.announcements()
+    }
+
+    fn is_receiving(&self, peer: ServerId) -> bool {
+        self.sender.is_receiving(peer)
     }
 }
 

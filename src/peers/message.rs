@@ -2,7 +2,8 @@
 
 use crate::frame::{self, FrameError};
 use postcard::ser_flavors::Flavor;
-use quorate_core::{Envelope, Index, LogPosition, Message, ServerId};
+use quorate_core::{Envelope, Index, LogPosition, Message, ServerId, Term};
+use quorate_runtime::is_sign_of_life;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt;
@@ -25,6 +26,43 @@ pub trait PeerMessage: Serialize + DeserializeOwned + Send + 'static {
     fn split(&self) -> Option<(Self, Self)>
     where
         Self: Sized;
+
+    /// Returns how a connection with a backlog treats the message.
+    fn kind(&self) -> MessageKind {
+        MessageKind::Other
+    }
+}
+
+/// How a connection with a backlog treats a message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum MessageKind {
+    /// A heartbeat or an acknowledgement. The receiver repeats it while the next one is held up.
+    SignOfLife,
+    /// AppendEntries with commands. The sender drops it while a long copy is still unsent.
+    Commands {
+        /// The term of the leader.
+        term: Term,
+        /// The entry before the first one.
+        previous: LogPosition,
+    },
+    /// Any other message of the protocol. Earlier signs of life are not repeated after it.
+    Control,
+    /// Not a message of the protocol.
+    Other,
+}
+
+impl MessageKind {
+    /// Returns the kind of a message of the protocol.
+    pub(crate) fn of<C>(envelope: &Envelope<C>) -> MessageKind {
+        match &envelope.message {
+            message if is_sign_of_life(message) => MessageKind::SignOfLife,
+            Message::AppendEntries { previous, .. } => {
+                MessageKind::Commands { term: envelope.term, previous: *previous }
+            }
+            _ => MessageKind::Control,
+        }
+    }
 }
 
 impl<C: Clone + Serialize + DeserializeOwned + Send + 'static> PeerMessage for Envelope<C> {

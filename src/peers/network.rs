@@ -2,6 +2,7 @@
 //!
 //! The mesh implements [`Network`] on sockets. A simulation can implement it in memory.
 
+use crate::addresses::Announcement;
 use crate::certificates::Certificates;
 use crate::handshake::Identity;
 use quorate_core::{Index, ServerId};
@@ -34,6 +35,16 @@ pub trait Network<P>: Send + Sync {
 
     /// Returns the metrics of each peer.
     fn status(&self) -> Vec<PeerStatus>;
+
+    /// Returns the addresses that this server and its connected peers announce.
+    fn announcements(&self) -> Vec<Announcement> {
+        Vec::new()
+    }
+
+    /// Returns whether a long packet from this peer has begun to arrive.
+    fn is_receiving(&self, _peer: ServerId) -> bool {
+        false
+    }
 }
 
 /// Starts a network.
@@ -71,7 +82,7 @@ pub enum Event {
         incarnation: u64,
     },
     /// This server could not connect to the peer, or one of them refused the other. Reported when
-    /// the reason changes, not for each attempt.
+    /// the reason for an address changes, not for each attempt.
     DialFailed {
         /// The peer.
         peer: ServerId,
@@ -167,7 +178,7 @@ impl fmt::Display for Event {
 pub struct PeerStatus {
     /// The peer.
     pub peer: ServerId,
-    /// The address of the peer.
+    /// The address at which the peer has last answered, or else the first one that is tried.
     pub address: String,
     /// Whether a connection to the peer is open.
     pub is_connected: bool,

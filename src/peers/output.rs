@@ -5,7 +5,7 @@
 //! Packets for a peer without a connection wait for the end of the current attempt to connect.
 
 use crate::frame::{self, FrameError};
-use crate::message::{self, KEEPALIVE, PeerMessage, Unsendable};
+use crate::message::{self, KEEPALIVE, MessageKind, PeerMessage, Unsendable};
 use crate::socket::{Socket, Stream};
 use std::collections::VecDeque;
 use std::io;
@@ -22,6 +22,8 @@ pub(crate) struct Output<S> {
     added: usize,
     /// For each packet that is not written yet, the value of `added` after it.
     packets: VecDeque<usize>,
+    /// The last long batch of entries, and the value of `added` after it.
+    long_batch: Option<(MessageKind, usize)>,
 }
 
 /// The limits of [`Output::send`], in bytes.
@@ -38,7 +40,7 @@ pub(crate) struct SendLimits {
 pub(crate) struct Sent {
     /// The number of packets that the socket has taken.
     pub(crate) written: usize,
-    /// The number of packets for which there was no room.
+    /// The number of packets for which there was no room, or of which a copy is unsent.
     pub(crate) dropped: usize,
     /// The reasons why packets cannot be sent at all.
     pub(crate) unsendable: Vec<Unsendable>,
@@ -52,6 +54,7 @@ impl<S> Default for Output<S> {
             early: Vec::new(),
             added: 0,
             packets: VecDeque::new(),
+            long_batch: None,
         }
     }
 }
@@ -100,15 +103,21 @@ impl<S: Stream> Output<S> {
             _ => (0, &mut self.early),
         };
         for packet in packets {
-            let before = buffer.len();
-            if before - written >= max_unsent {
+            let (before, kind) = (buffer.len(), packet.kind());
+            // A leader repeats a probe with each heartbeat. The copies would fill a slow link.
+            let is_copy = |(long, end)| long == kind && self.added - end < before - written;
+            if before - written >= max_unsent || self.long_batch.is_some_and(is_copy) {
                 sent.dropped += 1;
                 continue;
             }
             match message::encode(buffer, max_frame, &packet) {
                 Ok(()) => {
-                    self.added += buffer.len() - before;
+                    let length = buffer.len() - before;
+                    self.added += length;
                     self.packets.push_back(self.added);
+                    if length >= frame::LONG && matches!(kind, MessageKind::Commands { .. }) {
+                        self.long_batch = Some((kind, self.added));
+                    }
                 }
                 Err(why) => sent.unsendable.push(why),
             }
@@ -151,8 +160,11 @@ impl<S: Stream> Output<S> {
 #[cfg(test)]
 mod tests {
     use super::{Output, SendLimits};
+    use crate::forwarding::Packet;
     use crate::socket::{Readiness, Stream};
-    use quorate_core::{Envelope, Message, ServerId, Term};
+    use quorate_core::{
+        Entry, Envelope, Index, LogPosition, Message, Payload, Round, ServerId, Term,
+    };
     use std::io::{self, ErrorKind, Read, Write};
 
     /// A stream that takes a certain number of bytes.
@@ -208,6 +220,28 @@ mod tests {
         output.add_keepalive();
         assert_eq!((make_room(&mut output, length), output.packets()), (1, 1));
         assert_eq!(output.end().1, 1);
+    }
+
+    #[test]
+    fn long_probe_is_repeated_only_after_it_was_written() {
+        let batch = |after| {
+            let payload = Payload::Command("x".repeat(40_000));
+            let message = Message::AppendEntries {
+                previous: LogPosition { term: Term(1), index: Index(after) },
+                entries: vec![Entry { term: Term(1), payload }],
+                commit_index: Index::ZERO,
+                round: Round::ZERO,
+            };
+            let [from, to] = [1, 2].map(|number| ServerId::new(number).expect("not zero"));
+            Packet::<String, (), ()>::Protocol(Envelope { from, to, term: Term(1), message })
+        };
+        let mut output = Output::default();
+        output.begin(Pipe(0), Vec::new());
+        output.open();
+        let limits = SendLimits { max_frame: 1 << 20, max_unsent: 1 << 20 };
+        assert_eq!(output.send([1, 2, 2, 2].map(batch).into_iter(), limits).dropped, 2);
+        assert_eq!(make_room(&mut output, 1 << 20), 2);
+        assert_eq!(output.send([batch(2)].into_iter(), limits).written, 1);
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! The configuration of a mesh, and the shared state of each peer.
 
+use crate::addresses::{AddressBook, Announcement};
 use crate::certificates::Certificates;
 use crate::handshake::Identity;
 use crate::network::PeerStatus;
@@ -54,6 +55,7 @@ pub struct Config {
     /// This server.
     pub me: Identity,
     /// The other servers, each with its address `host:port`. Names are resolved at each attempt.
+    /// If the peer does not answer there, the mesh tries the other addresses that it knows.
     pub peers: Vec<(ServerId, String)>,
     /// The certificates of this server. Without them, connections are in plain text.
     pub certificates: Certificates,
@@ -114,10 +116,7 @@ pub fn validate_peers(me: ServerId, peers: &[(ServerId, String)]) -> Result<(), 
 /// One peer, as the senders of packets and the event loop share it.
 pub(crate) struct Peer<S> {
     pub(crate) id: ServerId,
-    pub(crate) address: String,
-    /// The address that the peer has announced when it connected. It is tried in turn with the
-    /// other one, because the peer may have moved.
-    announced: Mutex<Option<String>>,
+    addresses: Mutex<AddressBook>,
     output: Mutex<Output<S>>,
     pub(crate) counters: Counters,
 }
@@ -125,6 +124,8 @@ pub(crate) struct Peer<S> {
 #[derive(Default)]
 pub(crate) struct Counters {
     pub(crate) is_connected: AtomicBool,
+    /// Whether a long frame from the peer has begun to arrive.
+    pub(crate) is_receiving: AtomicBool,
     pub(crate) sent: AtomicU64,
     pub(crate) dropped: AtomicU64,
     pub(crate) lost: AtomicU64,
@@ -138,19 +139,27 @@ pub(crate) fn count(counter: &AtomicU64, more: usize) {
 }
 
 impl<S> Peer<S> {
-    pub(crate) fn new(id: ServerId, address: String) -> Peer<S> {
-        let (announced, output) = (Mutex::default(), Mutex::default());
-        Peer { id, address, announced, output, counters: Counters::default() }
+    pub(crate) fn new(id: ServerId) -> Peer<S> {
+        let (addresses, output) = (Mutex::default(), Mutex::default());
+        Peer { id, addresses, output, counters: Counters::default() }
     }
 
-    /// Returns the announced address, if it differs from the known one.
-    pub(crate) fn announced(&self) -> Option<String> {
-        self.announced.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    /// No code panics or takes another lock while it holds this one.
+    pub(crate) fn addresses(&self) -> MutexGuard<'_, AddressBook> {
+        self.addresses.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn set_announced(&self, address: String) {
-        let other = Some(address).filter(|address| !address.is_empty() && *address != self.address);
-        *self.announced.lock().unwrap_or_else(PoisonError::into_inner) = other;
+    /// Returns the addresses that the peer announces, while this server is connected to it.
+    pub(crate) fn announcement(&self) -> Option<Announcement> {
+        let book = self.addresses();
+        let answer = book.answered.as_ref().filter(|_| self.is_connected())?;
+        Some(Announcement {
+            server: self.id,
+            addresses: answer.announced.clone(),
+            is_advertised: answer.is_advertised,
+            reached_at: vec![answer.address.clone()],
+            is_reached_as_configured: book.is_configured(&answer.address),
+        })
     }
 
     /// Counts one write with this number of packets.
@@ -170,9 +179,13 @@ impl<S> Peer<S> {
 
     pub(crate) fn status(&self) -> PeerStatus {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let book = self.addresses();
+        let answered = book.answered.as_ref().map(|answer| answer.address.clone());
+        let address = answered.or_else(|| book.candidates().into_iter().next());
+        drop(book);
         PeerStatus {
             peer: self.id,
-            address: self.address.clone(),
+            address: address.unwrap_or_default(),
             is_connected: self.is_connected(),
             waiting: self.output().packets(),
             sent: read(&self.counters.sent),

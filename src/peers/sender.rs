@@ -1,5 +1,6 @@
 //! The sending half of the network, which any thread can call.
 
+use crate::addresses::Announcement;
 use crate::certificates::Certificates;
 use crate::handshake::Identity;
 use crate::message::PeerMessage;
@@ -9,11 +10,14 @@ use crate::peer::{Config, Peer, count};
 use crate::socket::Stream;
 use quorate_core::ServerId;
 use quorate_runtime::{ClusterStatus, SnapshotSource};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 /// The peers of a server, shared by its event loop and the sending threads.
 pub struct Peers<S> {
     pub(crate) config: Config,
+    /// See [`Announcement::is_advertised`].
+    pub(crate) is_advertised: bool,
     /// The list is replaced as a whole.
     all: RwLock<Arc<[Arc<Peer<S>>]>>,
     /// The members of the cluster, if the event loop has not seen them.
@@ -21,8 +25,9 @@ pub struct Peers<S> {
 }
 
 impl<S> Peers<S> {
-    pub(crate) fn new(config: Config) -> Peers<S> {
-        Peers { config, all: RwLock::new(Arc::new([])), new_cluster: Mutex::default() }
+    pub(crate) fn new(config: Config, is_advertised: bool) -> Peers<S> {
+        let (all, new_cluster) = (RwLock::new(Arc::default()), Mutex::default());
+        Peers { config, is_advertised, all, new_cluster }
     }
 
     /// Returns the current peers. No code panics while it holds the lock.
@@ -47,18 +52,21 @@ impl<S> Peers<S> {
         self.all().iter().find(|peer| peer.id == id).cloned()
     }
 
-    /// Returns the addresses at which a peer may be.
+    /// Returns the addresses at which a peer may be, first the one at which it has last answered.
     pub(crate) fn addresses(&self, id: ServerId) -> Vec<String> {
-        let peer = self.get(id);
-        peer.iter()
-            .flat_map(|peer| peer.announced().into_iter().chain([peer.address.clone()]))
-            .collect()
+        let Some(peer) = self.get(id) else { return Vec::new() };
+        let book = peer.addresses();
+        let answered = book.answered.as_ref().map(|answer| &answer.address);
+        let mut others = book.candidates();
+        others.retain(|address| Some(address) != answered);
+        answered.cloned().into_iter().chain(others).collect()
     }
 
-    /// Counts packets that have arrived from a peer.
-    pub(crate) fn count_received(&self, id: ServerId, packets: usize) {
+    /// Counts packets that have arrived from a peer, and notes whether a long one follows.
+    pub(crate) fn count_received(&self, id: ServerId, packets: usize, is_receiving: bool) {
         if let Some(peer) = self.get(id) {
             count(&peer.counters.received, packets);
+            peer.counters.is_receiving.store(is_receiving, Ordering::Relaxed);
         }
     }
 }
@@ -124,5 +132,23 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
 
     fn status(&self) -> Vec<PeerStatus> {
         self.peers.all().iter().map(|peer| peer.status()).collect()
+    }
+
+    fn announcements(&self) -> Vec<Announcement> {
+        let (me, all) = (self.me(), self.peers.all());
+        let connected = all.iter().filter(|peer| peer.is_connected());
+        let own = Announcement {
+            server: me.id(),
+            addresses: me.member.addresses.clone(),
+            is_advertised: self.peers.is_advertised,
+            reached_at: connected.filter_map(|peer| peer.addresses().dials.clone()).collect(),
+            is_reached_as_configured: false,
+        };
+        all.iter().filter_map(|peer| peer.announcement()).chain([own]).collect()
+    }
+
+    fn is_receiving(&self, peer: ServerId) -> bool {
+        let known = self.peers.get(peer);
+        known.is_some_and(|known| known.counters.is_receiving.load(Ordering::Relaxed))
     }
 }

@@ -16,8 +16,8 @@ use crate::handshake::Identity;
 use crate::introduction::{self, IntroductionError};
 use crate::sender::Peers;
 use crate::tls_stream::MaybeTlsStream;
-use quorate_core::{Addresses, Index, LogId, LogPosition, Member, ServerId, Snapshot, Stage, Term};
-use quorate_runtime::{NEWEST_VERSION, Part, SnapshotData, SnapshotSource};
+use quorate_core::{Index, LogPosition, ServerId, Snapshot, Term};
+use quorate_runtime::{Part, SnapshotData, SnapshotSource};
 use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,14 +107,26 @@ impl Write for Frames<'_> {
 /// Requests the latest state of the server at `host:port`, which must lead its cluster. Returns the
 /// data as a stream. It includes every write that was acknowledged before the call.
 ///
+/// Any cluster's server may be there. [`fetch_state_of`] checks which one it is.
+///
 /// # Errors
 /// If no server answers there. Reading fails if the server does not lead.
 pub fn fetch_state(address: &str, certificates: &Certificates) -> io::Result<Box<dyn Read + Send>> {
-    let id = ServerId::new(u32::MAX).ok_or(ErrorKind::InvalidInput)?;
-    let member = Member { id, log: LogId(0), addresses: Addresses::default() };
-    let (cluster, stage) = (String::new(), Stage::Asking);
-    let me = Identity { cluster, member, incarnation: 0, stage, version: NEWEST_VERSION };
-    Ok(request(address, &me, certificates, None, LATEST, Part::default())?.data)
+    fetch_state_of(address, certificates, |_| Ok(()))
+}
+
+/// Requests the latest state as [`fetch_state`] does, if `check` accepts the identity of the
+/// server. Both use the same connection.
+///
+/// # Errors
+/// As for [`fetch_state`], or the reason that `check` returns.
+pub fn fetch_state_of(
+    address: &str,
+    certificates: &Certificates,
+    check: impl FnOnce(&Identity) -> Result<(), String>,
+) -> io::Result<Box<dyn Read + Send>> {
+    let me = introduction::visitor();
+    Ok(request(address, &me, certificates, check, LATEST, Part::default())?.data)
 }
 
 /// The snapshots of the peers of a mesh.
@@ -126,25 +138,33 @@ pub(crate) struct PeerSnapshots<S> {
 impl<S: Send + 'static> SnapshotSource for PeerSnapshots<S> {
     fn fetch(&self, from: ServerId, snapshot: &Snapshot, known: Part) -> io::Result<SnapshotData> {
         let addresses = self.peers.addresses(from);
-        let mut last = io::Error::new(ErrorKind::NotFound, format!("{from} has no address"));
+        let mut first = None;
         for address in addresses {
             let certificates = &self.peers.config.certificates;
-            match request(&address, &self.me, certificates, Some(from), snapshot.last, known) {
+            let check = |who: &Identity| {
+                if who.id() != from {
+                    return Err(format!("{} answers at {address}, not {from}", who.id()));
+                }
+                // Another cluster may have the same name, and a snapshot at the same position.
+                self.me.check_founding(who).map_err(|refusal| refusal.to_string())
+            };
+            match request(&address, &self.me, certificates, check, snapshot.last, known) {
                 Ok(data) => return Ok(data),
-                Err(error) => last = error,
+                Err(error) => first = first.or(Some(error)),
             }
         }
-        Err(last)
+        let none = || io::Error::new(ErrorKind::NotFound, format!("{from} has no address"));
+        Err(first.unwrap_or_else(none))
     }
 }
 
-/// Requests a snapshot from the server at an address, except for the `known` part. If `from` is
-/// given, the server must have that id.
+/// Requests a snapshot from the server at an address, except for the `known` part, if `check`
+/// accepts its identity.
 fn request(
     address: &str,
     me: &Identity,
     certificates: &Certificates,
-    from: Option<ServerId>,
+    check: impl FnOnce(&Identity) -> Result<(), String>,
     last: LogPosition,
     known: Part,
 ) -> io::Result<SnapshotData> {
@@ -153,9 +173,7 @@ fn request(
         IntroductionError::NoAnswer(error) => error,
         refused @ IntroductionError::Refused(_) => io::Error::other(refused),
     })?;
-    if let Some(from) = from.filter(|from| who.id() != *from) {
-        return Err(io::Error::other(format!("{} answers at {address}, not {from}", who.id())));
-    }
+    check(&who).map_err(io::Error::other)?;
     let wanted = postcard::to_extend(&(last, known.length, known.checksum), vec![REQUEST]);
     Frames { stream: &mut stream, framed: Vec::new() }.put(&wanted.map_err(io::Error::other)?)?;
     stream.block(STALLED)?;

@@ -17,7 +17,7 @@ pub fn member(id: ServerId) -> Member {
 /// If there are no initial members, or one is named twice.
 pub fn identity(founders: &[ServerId], id: ServerId, incarnation: u64) -> Identity {
     let founders = Founders::new(founders.iter().copied().map(member).collect());
-    let stage = Stage::Started(founders.expect("each founder is named once"));
+    let stage = Stage::Started(founders.expect("each initial member is named once"));
     let (cluster, version) = ("test".into(), NEWEST_VERSION);
     Identity { cluster, member: member(id), incarnation, stage, version }
 }

@@ -71,6 +71,15 @@ impl<P> Default for Received<P> {
     }
 }
 
+/// A peer that has connected to this server.
+pub(crate) struct NewPeer {
+    pub(crate) id: ServerId,
+    /// The peer address that it announces. The source of the connection replaces a wildcard.
+    pub(crate) announced: String,
+    /// The address at which it has reached this server, if it names that.
+    pub(crate) dialed: Option<String>,
+}
+
 /// The parts of an event loop that a connection uses in its turn.
 pub(crate) struct Context<'a, D: Dial> {
     pub(crate) sockets: &'a mut D,
@@ -80,8 +89,10 @@ pub(crate) struct Context<'a, D: Dial> {
     /// For bytes that have just arrived.
     pub(crate) buffer: &'a mut [u8],
     pub(crate) events: &'a mut Vec<Event>,
-    /// The peer that has just connected, with the address that it has announced.
-    pub(crate) new_peer: Option<(ServerId, String)>,
+    /// The peer that has just connected.
+    pub(crate) new_peer: Option<NewPeer>,
+    /// The addresses of other members that the dialed peer has relayed.
+    pub(crate) relayed: Vec<(ServerId, String)>,
     /// The end of the snapshot that the other side has requested, and the part that it has.
     pub(crate) requested: Option<(LogPosition, Part)>,
 }

@@ -142,4 +142,4 @@ pub use snapshots::{SnapshotProgress, SnapshotStatus};
 pub use status::{FollowerStatus, LogState, LogTerm, QueueLengths, RoleName, Status};
 pub use storage::{Recovered, Storage, StorageError};
 pub use system_clock::SystemClock;
-pub use transport::{Delivery, MessageSink, Origin, Transport};
+pub use transport::{Delivery, MessageSink, Origin, Transport, is_sign_of_life};

@@ -6,7 +6,7 @@
 
 use crate::cluster_status::ClusterStatus;
 use crate::snapshot_store::{SnapshotSource, SnapshotStore};
-use quorate_core::{Envelope, LogId, ServerId};
+use quorate_core::{Envelope, LogId, Message, Payload, ServerId};
 use std::fmt;
 use std::io;
 use std::sync::Arc;
@@ -49,6 +49,20 @@ pub trait Transport: Send + 'static {
     /// Stops and joins the threads of the transport. It delivers nothing afterwards. Called once,
     /// last.
     fn stop(&mut self) {}
+}
+
+/// Returns whether a message is a heartbeat, other AppendEntries without commands, or a reply to
+/// AppendEntries. A transport may deliver the last such message of a peer again while a long one
+/// arrives, so that neither side takes the other for dead. The audit expects these duplicates.
+pub fn is_sign_of_life<C>(message: &Message<C>) -> bool {
+    match message {
+        Message::AppendEntries { entries, .. } => {
+            !entries.iter().any(|entry| matches!(entry.payload, Payload::Command(_)))
+        }
+        message => {
+            matches!(message, Message::AppendAccepted { .. } | Message::AppendRejected { .. })
+        }
+    }
 }
 
 /// A message, and the server that has sent it.

@@ -144,7 +144,7 @@ fn initial_members_with_different_backups_do_not_start() {
     wait_until("the initial members refuse each other", || {
         says(&new, 0, "n2 begins with the backup ")
             && says(&new, 0, "n3 begins with an empty log, this server with the backup ")
-            && says(&new, 2, "restore the same file on all founders")
+            && says(&new, 2, "restore the same file on all initial members")
     });
     assert!((0..3).all(|index| !says(&new, index, "serves clients")));
     // The bootstrap resumes when the wrong logs are replaced.

@@ -45,7 +45,9 @@ fn an_empty_disk_does_not_replace_the_old_one() {
     cluster.start_server(2, &[]);
     cluster.start_server(1, &[]);
     wait_until("n3 refuses the new log", || {
-        cluster.lines(2).contains("n2 has a new log, and this cluster was founded with another one")
+        cluster
+            .lines(2)
+            .contains("n2 has a new log, and this cluster was bootstrapped with another one")
     });
     cluster.start_server(0, &[]);
     assert_eq!(end_of(&mut cluster, 1).0, Some(65));
@@ -99,7 +101,7 @@ fn an_unknown_server_learns_the_members() {
     for (id, Ports { peers, .. }) in (1..).zip(&cluster.ports) {
         other.args(["--peer", &format!("{id}=127.0.0.1:{peers}")]);
     }
-    let expected = ["founded by n1, n2, n3, and this server is none of them"];
+    let expected = ["initial members are n1, n2, n3, and this server is none of them"];
     assert_refused(other, 65, &expected);
 }
 
@@ -240,12 +242,12 @@ fn servers_are_added_moved_and_removed() {
 }
 
 /// Starts the only server of another cluster with the same name. Returns its ports.
-fn start_other(cluster: &Cluster, id: &str, host: &str) -> (Process, [u16; 2]) {
+fn start_other(cluster: &Cluster, id: &str) -> (Process, [u16; 2]) {
     let ports = free_ports(2);
     let mut other = HARNESS.command();
     other.args(["serve", "--init", "--id", id, "--cluster", "test", "--segment-bytes", "1M"]);
-    other.args(["--insecure", "--peer-listen", &format!("{host}:{}", ports[0])]);
-    other.args(["--client-listen", &format!("{host}:{}", ports[1])]);
+    other.args(["--peer-listen", &format!("127.0.0.1:{}", ports[0])]);
+    other.args(["--client-listen", &format!("127.0.0.1:{}", ports[1])]);
     other.arg("--data").arg(cluster.directory.join("other")).stderr(Stdio::null());
     let other = Process(other.spawn().expect("started"));
     wait_until("the other cluster runs", || info(ports[1]).is_some());
@@ -253,40 +255,15 @@ fn start_other(cluster: &Cluster, id: &str, host: &str) -> (Process, [u16; 2]) {
 }
 
 #[test]
-fn an_address_for_all_machines_must_be_replaced_first() {
-    let cluster = HARNESS.prepare("all_addresses", 1, &[]);
-    let (_process, [peers, clients]) = start_other(&cluster, "1", "0.0.0.0");
-    let mut client = Client::connect(clients, Duration::from_secs(5)).expect("it runs");
-    let (new_ports, data) = (free_ports(2), cluster.directory.join("n2"));
-    let mut new = HARNESS.command();
-    new.args(["serve", "--id", "2", "--cluster", "test", "--segment-bytes", "1M"]);
-    new.args(["--join", &format!("127.0.0.1:{peers}"), "--stop-on-eof"]);
-    new.args(["--peer-listen", &format!("127.0.0.1:{}", new_ports[0])]);
-    new.args(["--client-listen", &format!("127.0.0.1:{}", new_ports[1])]).arg("--data").arg(data);
-    let _process = Process(new.stderr(Stdio::null()).spawn().expect("started"));
-    wait_until("n2 has joined", || info(new_ports[1]).is_some());
-    let add = format!("2=127.0.0.1:{}", new_ports[0]);
-    let mut add = || match client.request(&["MEMBER", "ADD", &add]).expect("a reply") {
-        Value::Error(text) | Value::Simple(text) => text.into_owned(),
-        other => panic!("{other:?}"),
-    };
-    wait_until("the change is refused", || add().contains("first use member move 1=HOST:PORT"));
-    let mut other = Client::connect(clients, Duration::from_secs(5)).expect("it runs");
-    let address = format!("1=127.0.0.1:{peers}");
-    wait_until("the address is replaced", || {
-        let moved = other.request(&["MEMBER", "MOVE", &address]).expect("a reply");
-        matches!(moved, Value::Simple(text) if text.starts_with("DONE"))
-    });
-    wait_until("n2 is added", || add().starts_with("DONE"));
-}
-
-#[test]
 fn a_server_of_another_cluster_is_not_added() {
     let mut cluster = HARNESS.start("own_cluster", 1);
-    let (other, ports) = start_other(&cluster, "2", "127.0.0.1");
+    let (other, ports) = start_other(&cluster, "2");
     let command = format!("MEMBER ADD 2=127.0.0.1:{}", ports[0]);
     let reply = operate(&cluster, &command);
-    assert!(reply.contains("another cluster was founded there by n2, this one by n1"), "{reply}");
+    assert!(
+        reply.contains("another cluster was bootstrapped there by n2, this one by n1"),
+        "{reply}"
+    );
     assert_eq!(list(&cluster, 0).len(), 2);
     drop(other);
     cluster.kill(0);

@@ -55,7 +55,7 @@ fn conflicts_explain_themselves() {
     }
     let conflict = Founding::new(member(4, 40), gathering(&[1, 4])).hear(&member(1, 10), &started);
     let conflict = conflict.unwrap_err();
-    assert!(conflict.is_final() && conflict.to_string().contains("founded by n1, n2, n3"));
+    assert!(conflict.is_final() && conflict.to_string().contains("initial members are n1, n2, n3"));
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The links from one server to its peers, which carry both protocol messages and forwarded
 //! requests.
 
+use crate::addresses::Announcement;
 use crate::forwarding::packet::{BatchId, Packet, PacketOf, RequestError, RequestResult, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Forwarded;
@@ -107,6 +108,16 @@ impl<M: Replicated> PeerLinks<M> {
         Ok(who)
     }
 
+    /// Returns the identity of this server, while it runs.
+    pub fn identity(&self) -> Option<Identity> {
+        self.network().as_ref().map(|network| network.me().clone())
+    }
+
+    /// Returns the addresses that this server and its connected peers announce.
+    pub fn announcements(&self) -> Vec<Announcement> {
+        self.network().as_ref().map(|network| network.announcements()).unwrap_or_default()
+    }
+
     /// Returns the metrics of each peer.
     pub fn status(&self) -> Vec<PeerStatus> {
         self.network().as_ref().map(|network| network.status()).unwrap_or_default()
@@ -174,6 +185,11 @@ impl<M: Replicated> PeerLinks<M> {
 
     fn is_connected(&self, peer: ServerId) -> bool {
         self.network().as_ref().is_some_and(|network| network.is_connected(peer))
+    }
+
+    /// Returns whether a long packet from a peer has begun to arrive.
+    pub(crate) fn is_receiving(&self, peer: ServerId) -> bool {
+        self.network().as_ref().is_some_and(|network| network.is_receiving(peer))
     }
 
     /// Sends packets, and returns the number of those that were dropped.

@@ -1,6 +1,6 @@
 //! The packets that servers exchange: protocol messages, forwarded requests and their results.
 
-use crate::message::PeerMessage;
+use crate::message::{MessageKind, PeerMessage};
 use crate::replicated::Wire;
 use quorate_core::{Envelope, ServerId};
 use quorate_runtime::{Error, Operation, ReplySink, Request, StateMachine};
@@ -177,6 +177,13 @@ impl<C: Wire, Q: Wire, R: Wire> PeerMessage for Packet<C, Q, R> {
         match self {
             Packet::Protocol(envelope) => envelope.to,
             Packet::Forward { to, .. } | Packet::Results { to, .. } => *to,
+        }
+    }
+
+    fn kind(&self) -> MessageKind {
+        match self {
+            Packet::Protocol(envelope) => MessageKind::of(envelope),
+            Packet::Forward { .. } | Packet::Results { .. } => MessageKind::Other,
         }
     }
 

@@ -16,6 +16,7 @@ use crate::forwarding::packet::{RequestError, RequestResult, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::replicated::Replicated;
 use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
+use postcard::ser_flavors::Size;
 use quorate_core::ServerId;
 use quorate_runtime::{Client, Request, StateMachine};
 use std::sync::Arc;
@@ -24,6 +25,10 @@ use std::time::{Duration, Instant};
 /// The time after which a batch without an answer is sent again, because a packet can be lost. It
 /// doubles with each attempt, so that a slow leader does not get much more work.
 const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The time for one byte of a batch to reach the leader, and from there its followers, on links of
+/// 8 Mbit/s.
+const TIME_PER_BYTE: Duration = Duration::from_micros(2);
 
 /// The pause before a refused batch is sent to the same leader again. The leader may have been
 /// busy, or in a leadership transfer that then failed.
@@ -162,6 +167,7 @@ impl<M: Replicated> PendingBatch<M> {
     pub fn poll(&mut self, now: Instant, router: &mut Router<M>) -> Option<Results<M>> {
         let is_late = self.deadline <= now;
         let is_due = self.retry_at.take_if(|retry_at| *retry_at <= now).is_some();
+        let is_due = is_due && !self.postpone(now, router);
         if is_late || is_due || router.is_stopping && self.is_waiting() {
             self.replies.fail(&self.unanswered(is_late));
         }
@@ -191,6 +197,18 @@ impl<M: Replicated> PendingBatch<M> {
             }
         }
         None
+    }
+
+    /// Postpones the next attempt if the batch or its results may still be in transit, because a
+    /// copy would take the link for as long again. Returns whether it has done so.
+    fn postpone(&mut self, now: Instant, router: &Router<M>) -> bool {
+        let (Some(Route::Sent(_)), Some(leader)) = (self.route, self.leader) else { return false };
+        let size = postcard::serialize_with_flavor(&self.requests, Size::default()).unwrap_or(0);
+        let transit = TIME_PER_BYTE * u32::try_from(size).unwrap_or(u32::MAX);
+        let age = router.timeout.saturating_sub(self.deadline.saturating_duration_since(now));
+        let is_in_transit = age < transit || router.links.is_receiving(leader);
+        self.retry_at = is_in_transit.then(|| now + PATIENCE);
+        is_in_transit
     }
 
     /// Releases everything that is kept for the batch.

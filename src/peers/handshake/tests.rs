@@ -114,7 +114,7 @@ fn replaced_logs_are_refused_and_later_servers_are_not() {
     let mut replaced = identity(1);
     replaced.member.log = LogId(0xbad);
     let why = identity(2).check_founding(&replaced).expect_err("refused").to_string();
-    let text = "n1 has a new log, and this cluster was founded with another";
+    let text = "n1 has a new log, and this cluster was bootstrapped with another";
     assert!(why.contains(text), "{why}");
     assert_eq!(identity(2).check_founding(&identity(9)), Ok(()));
 }

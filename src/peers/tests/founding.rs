@@ -77,7 +77,7 @@ fn founders_record_the_same_list() {
         let stages = [Stage::Recorded(founders.clone()), Stage::Started(founders)];
         let founded: Vec<_> = running.into_iter().map(Running::join).collect();
         for (founded, recorded) in founded {
-            assert_eq!(founded.expect("all founders run").0.stage, stages[1]);
+            assert_eq!(founded.expect("all initial members run").0.stage, stages[1]);
             assert_eq!(recorded, stages);
         }
     }
@@ -103,7 +103,7 @@ fn founding_waits_for_a_missing_server_and_names_it() {
     let third = TcpListener::bind(address).expect("the port is free again");
     let third = Running::start(new(3, 3), third, &addresses);
     for (founded, _) in [first, second, third].map(Running::join) {
-        assert!(founded.expect("all founders run").0.has_started());
+        assert!(founded.expect("all initial members run").0.has_started());
     }
 }
 

@@ -417,7 +417,7 @@ fn a_server_with_a_new_log_stays_out_and_hears_why() {
     let mut stream = TcpStream::connect(first.mesh.address()).expect("it listens");
     let error = connect(&mut stream, &replaced, server(1)).expect_err("another log");
     assert!(error.to_string().contains("n2 has a new log"), "{error}");
-    first.wait_for_line("n2 has a new log, and this cluster was founded with another one");
+    first.wait_for_line("n2 has a new log, and this cluster was bootstrapped with another one");
 
     // Before it has started, it gets an answer that names the initial members, and the connection
     // ends.

@@ -1,0 +1,151 @@
+//! The addresses of servers: those that they announce, and those at which their peers try them.
+//!
+//! Any source of an address can be out of date, and another server may listen there now. So a
+//! server tries all addresses that it knows for a peer, and the handshake decides.
+
+use crate::introduction::reachable;
+use quorate_core::{Addresses, ServerId};
+use std::net::SocketAddr;
+
+/// The addresses that a running server announces, and those at which it is connected.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Announcement {
+    /// The server.
+    pub server: ServerId,
+    /// Its addresses. They are wildcards if it listens on all addresses and advertises none.
+    pub addresses: Addresses,
+    /// Whether its operator has chosen the peer address. Otherwise, it is that of the listener.
+    pub is_advertised: bool,
+    /// For a peer, the address at which this server is connected to it. For this server, the
+    /// addresses at which its peers are connected to it.
+    pub reached_at: Vec<String>,
+    /// Whether this server is connected to the peer at the address in its settings.
+    pub is_reached_as_configured: bool,
+}
+
+/// Returns whether an address is a wildcard, such as `0.0.0.0:7379`, and so names no machine.
+pub fn is_wildcard(address: &str) -> bool {
+    address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified())
+}
+
+/// Returns whether an address is a loopback address, and so means something else on each machine.
+pub fn is_loopback(address: &str) -> bool {
+    let parsed = address.parse::<SocketAddr>();
+    parsed.is_ok_and(|address| address.ip().to_canonical().is_loopback())
+        || address.starts_with("localhost:")
+}
+
+/// Returns the port of `address` on the host of `other`.
+pub fn with_host_of(address: &str, other: &str) -> String {
+    match address.rsplit_once(':').zip(other.rsplit_once(':')) {
+        Some(((_, port), (host, _))) => format!("{host}:{port}"),
+        None => address.to_owned(),
+    }
+}
+
+/// Returns the addresses of a server with the peer address `peers`, whose host replaces the
+/// wildcards in the other two.
+pub fn with_peer_address(announced: &Addresses, peers: &str) -> Addresses {
+    Addresses {
+        peers: peers.to_owned(),
+        clients: reachable(&announced.clients, peers),
+        http: announced.http.as_ref().map(|http| reachable(http, peers)),
+    }
+}
+
+/// The peer addresses that one server knows for another one, in the order of preference.
+#[derive(Default)]
+pub(crate) struct AddressBook {
+    /// The address in the settings, which know how this machine reaches the peer.
+    pub(crate) configured: Option<String>,
+    /// The address in the log.
+    pub(crate) listed: Option<String>,
+    /// The address that the peer has announced when it connected.
+    pub(crate) announced: Option<String>,
+    /// The address that the peer has announced to a third server. Two servers that have both moved
+    /// find each other this way.
+    pub(crate) relayed: Option<String>,
+    /// The last address at which the peer has answered.
+    pub(crate) answered: Option<Answer>,
+    /// The address at which the peer has last connected to this server.
+    pub(crate) dials: Option<String>,
+    /// The addresses at which the last attempt has failed slowly.
+    slow: Vec<String>,
+}
+
+/// A completed handshake with a peer that this server has dialed.
+pub(crate) struct Answer {
+    /// The dialed address.
+    pub(crate) address: String,
+    /// The addresses that the peer announces.
+    pub(crate) announced: Addresses,
+    /// See [`Announcement::is_advertised`].
+    pub(crate) is_advertised: bool,
+}
+
+impl AddressBook {
+    /// Returns the addresses to try, in order. Those that time out come last, so they do not delay
+    /// each reconnection.
+    pub(crate) fn candidates(&self) -> Vec<String> {
+        let mut all: Vec<String> = Vec::new();
+        let known = [&self.configured, &self.listed, &self.announced, &self.relayed];
+        for address in known.into_iter().flatten() {
+            if !address.is_empty() && !all.contains(address) {
+                all.push(address.clone());
+            }
+        }
+        // A wildcard reaches only this machine, so it is the last resort.
+        if !all.iter().all(|address| is_wildcard(address)) {
+            all.retain(|address| !is_wildcard(address) || self.is_configured(address));
+        }
+        let answered = self.answered.as_ref().map(|answer| &answer.address);
+        all.sort_by_key(|address| self.slow.contains(address).then(|| Some(address) != answered));
+        all
+    }
+
+    /// Returns whether the settings name this address.
+    pub(crate) fn is_configured(&self, address: &str) -> bool {
+        self.configured.as_deref() == Some(address)
+    }
+
+    /// Records whether an attempt at an address has failed slowly.
+    pub(crate) fn note_attempt(&mut self, address: &str, is_slow: bool) {
+        let known = self.candidates();
+        self.slow.retain(|slow| slow != address && known.contains(slow));
+        self.slow.extend(is_slow.then(|| address.to_owned()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{AddressBook, Answer};
+
+    fn book([configured, listed, announced]: [&str; 3]) -> AddressBook {
+        let [configured, listed, announced] =
+            [configured, listed, announced].map(|address| Some(address.to_owned()));
+        AddressBook { configured, listed, announced, ..AddressBook::default() }
+    }
+
+    #[test]
+    fn wildcard_is_the_last_resort() {
+        assert_eq!(book(["", "0.0.0.0:1", ""]).candidates(), ["0.0.0.0:1"]);
+        assert_eq!(book(["a:1", "0.0.0.0:1", "a:1"]).candidates(), ["a:1"]);
+    }
+
+    #[test]
+    fn addresses_that_time_out_come_last() {
+        let mut book = book(["a:1", "b:1", "c:1"]);
+        book.note_attempt("a:1", true);
+        book.note_attempt("b:1", false);
+        assert_eq!(book.candidates(), ["b:1", "c:1", "a:1"]);
+        // The machine of the peer is switched off.
+        let (address, announced) = ("c:1".into(), Default::default());
+        book.answered = Some(Answer { address, announced, is_advertised: false });
+        book.note_attempt("b:1", true);
+        book.note_attempt("c:1", true);
+        assert_eq!(book.candidates(), ["c:1", "a:1", "b:1"]);
+        book.note_attempt("a:1", false);
+        assert_eq!(book.candidates(), ["a:1", "c:1", "b:1"]);
+    }
+}
