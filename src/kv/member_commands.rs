@@ -36,7 +36,7 @@
 //! `MEMBER LIST` returns an array of strings, one for the configuration and one for each server:
 //!
 //! ```text
-//! 1) "index=812 committed=yes version=1 leader=n2"
+//! 1) "index=812 committed=yes version=1 leader=n2 cluster=orders cluster_id=0000..."
 //! 2) "n1 voter peers=10.0.0.1:7379 clients=10.0.0.1:6379 http=-"
 //! 3) "n3 outgoing peers=10.0.0.3:7379 clients=10.0.0.3:6379 http=-"
 //! 4) "n4 learner peers=10.0.0.4:7379 clients=10.0.0.4:6379 http=-"
@@ -45,7 +45,11 @@
 //! `index` is the log index of the configuration; 0 stands for the initial configuration. An
 //! `outgoing` server votes during joint consensus, until its replacement is complete. A server that
 //! was removed from the cluster adds `removed=` with the index of the configuration to its first
-//! line. Later versions may add words at the end of a line.
+//! line. `cluster_id` differs between clusters, even if they have the same name.
+//!
+//! The addresses are those in the log. If this server knows further ones, from its settings or its
+//! connections, the line ends with `other_peers=` or `other_clients=` and a list with commas. Later
+//! versions may add words at the end of a line.
 
 use crate::command::MemberCommand;
 use crate::connection_state::{ConnectionState, Host};

@@ -41,6 +41,7 @@
 //! 2. [`startup`]: the steps of each start, from the log to the connections.
 //! 3. [`membership`]: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
 //! 4. [`Operator`]: adds, replaces and removes servers while the cluster runs.
+//! 5. `address_keeper`: records the addresses of servers that have moved.
 //!
 //! # Limitations
 //! - A state machine without [snapshots](StateMachine::freeze) needs the whole log, which has a
@@ -50,6 +51,7 @@
 //! - Without [certificates](Config::certificates), only servers of the cluster may be able to reach
 //!   the port.
 
+mod address_keeper;
 mod config;
 mod error;
 pub mod membership;

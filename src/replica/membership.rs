@@ -3,7 +3,7 @@
 //! A server with other members in its settings than in its log would count other majorities, and
 //! could lose acknowledged writes. So the log records the initial members ([`Founders`]), and every
 //! later membership change. The settings name the members only until the cluster has started. After
-//! that, they can only override addresses.
+//! that, they only add addresses at which a peer is tried.
 //!
 //! If the log has no initial members yet, the server bootstraps the cluster first. A server that
 //! joins a running cluster asks one of its servers for them.
@@ -75,7 +75,7 @@ impl fmt::Display for MembershipError {
                 let named: Vec<String> = named.iter().map(ServerId::to_string).collect();
                 write!(
                     f,
-                    "peer: with this server {}; expected {founders}, the founders of the cluster; \
+                    "peer: with this server {}; expected {founders}, the initial members; \
                      configure these servers. To use others, remove the logs of all servers, and \
                      create them again",
                     named.join(", ")
@@ -83,7 +83,7 @@ impl fmt::Display for MembershipError {
             }
             MembershipError::OldId { id, founders } => write!(
                 f,
-                "id: {id}; expected a greater one than those of {founders}, the founders of the cluster, \
+                "id: {id}; expected a greater one than those of {founders}, the initial members, \
                  because ids are never reused"
             ),
             MembershipError::Restored => f.write_str(
@@ -191,7 +191,7 @@ pub fn join<C, F: Files>(
                 record(wal, &me.stage).map_err(|error| founding(FoundingError::Log(error)))?;
                 break;
             }
-            Ok(other) => format!("{} waits for the other founders of its cluster", other.id()),
+            Ok(other) => format!("{} waits for the other initial members", other.id()),
             Err(error @ IntroductionError::Refused(_)) => {
                 return Err(MembershipError::Joining(address.into(), error));
             }

@@ -4,10 +4,12 @@
 //! its log and its other addresses. So a server of another cluster, or one that does not run, is
 //! refused before anything changes.
 
-use quorate_core::{Addresses, Member, ServerId, Successor};
+use quorate_core::{Member, ServerId, Successor};
+use quorate_peers::addresses::with_peer_address;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
-use quorate_peers::introduction::reachable;
-use quorate_runtime::{ChangeError, ChangeResult, Client, Error, MemberChange, check_new_id};
+use quorate_runtime::{
+    ChangeError, ChangeProgress, ChangeResult, Client, Error, MemberChange, check_new_id,
+};
 use std::sync::Arc;
 
 /// A request of an operator. Addresses are peer addresses: `host:port`.
@@ -21,7 +23,8 @@ pub enum Operation {
     Replace(ServerId, ServerId, String),
     /// Removes a server.
     Remove(ServerId),
-    /// Changes the address of a server, which already runs there.
+    /// Changes the address of a server, which already runs there. The leader records the address
+    /// that a server announces by itself, so this is for another one, such as that of a NAT.
     Move(ServerId, String),
     /// Transfers leadership to another server.
     Transfer(Successor),
@@ -46,35 +49,79 @@ impl<M: Replicated> Operator<M> {
     /// # Errors
     /// This server does not lead or answer, or the change is not possible.
     pub fn execute(&self, operation: &Operation) -> ChangeResult {
+        let index = self.client.status().cluster.index;
         let change = match operation {
-            Operation::Add(id, address) => MemberChange::Add(self.member(*id, address)?),
+            Operation::Add(id, address) => MemberChange::Add(self.new_member(*id, address)?),
             Operation::Promote(id) => MemberChange::Promote(*id),
             Operation::Replace(old, new, address) => {
-                MemberChange::Replace { old: *old, new: self.member(*new, address)? }
+                MemberChange::Replace { old: *old, new: self.new_member(*new, address)? }
             }
             Operation::Remove(id) => MemberChange::Remove(*id),
-            Operation::Move(id, address) => {
-                MemberChange::Move(*id, self.member(*id, address)?.addresses)
-            }
+            Operation::Move(id, address) => self.move_to(*id, address)?,
             Operation::Transfer(successor) => return self.client.transfer(*successor),
         };
-        self.client.change(change)
+        match self.client.change(change) {
+            // The leader may have recorded another address for the server in the meantime.
+            Err(ChangeError::Refused(_)) if self.client.status().cluster.index != index => {
+                Ok(ChangeProgress::Waiting("the membership has just changed".into()))
+            }
+            result => result,
+        }
     }
 
-    /// Returns the server at an address.
-    fn member(&self, id: ServerId, address: &str) -> Result<Member, ChangeError> {
+    /// Returns a server that is to be added, as the log lists it after the first step. Its address
+    /// there may differ, because the server advertises another one.
+    fn new_member(&self, id: ServerId, address: &str) -> Result<Member, ChangeError> {
+        match self.listed(id)? {
+            Some(listed) if listed.addresses.peers == address => Ok(listed),
+            Some(listed) => self.ask(id, address, Some(&listed)).map(|_| listed),
+            None => self.ask(id, address, None),
+        }
+    }
+
+    /// Returns the change that gives a server this peer address, and its other current addresses.
+    fn move_to(&self, id: ServerId, address: &str) -> Result<MemberChange, ChangeError> {
+        let listed = self.listed(id)?;
+        let moved = match (self.ask(id, address, listed.as_ref()), listed) {
+            (Err(_), Some(listed)) if listed.addresses.peers == address => listed,
+            (asked, _) => asked?,
+        };
+        let mut announcements = self.links.announcements().into_iter();
+        let advertised = announcements.find(|known| known.server == id && known.is_advertised);
+        match advertised.map(|known| known.addresses.peers) {
+            // The leader would undo the change.
+            Some(advertised)
+                if advertised != address && self.ask(id, &advertised, None).is_ok() =>
+            {
+                Err(ChangeError::Refused(format!(
+                    "{id} advertises {advertised}; restart it with --peer-advertise {address}"
+                )))
+            }
+            _ => Ok(MemberChange::Move(id, moved.addresses)),
+        }
+    }
+
+    /// Returns the member with this id, or `None` if the id is new.
+    fn listed(&self, id: ServerId) -> Result<Option<Member>, ChangeError> {
         let status = self.client.status();
         if status.leader != Some(status.id) {
             return Err(ChangeError::Failed(Error::NotLeader { hint: status.leader }));
         }
         let listed = status.cluster.membership.member(id);
-        if let Some(listed) = listed.filter(|listed| listed.addresses.peers == address) {
-            return Ok(listed.clone());
-        }
         if listed.is_none() {
             // Nobody needs to start a server with an old id.
             check_new_id(&status.cluster.membership, id).map_err(ChangeError::Refused)?;
         }
+        Ok(listed.cloned())
+    }
+
+    /// Returns the server at an address, which must have this id, and the log of `listed`.
+    fn ask(
+        &self,
+        id: ServerId,
+        address: &str,
+        listed: Option<&Member>,
+    ) -> Result<Member, ChangeError> {
         let refuse = |why: String| ChangeError::Refused(format!("{id} at {address}: {why}"));
         let start = "start it there with --join first";
         let who = self.links.ask(address).map_err(|error| refuse(format!("{error}; {start}")))?;
@@ -88,12 +135,7 @@ impl<M: Replicated> Operator<M> {
             let what = "the server there has another log, so it is another server";
             return Err(refuse(format!("{what}; start it with an id that was never used")));
         }
-        let Addresses { clients, http, .. } = &who.member.addresses;
-        let addresses = Addresses {
-            peers: address.to_owned(),
-            clients: reachable(clients, address),
-            http: http.as_ref().map(|http| reachable(http, address)),
-        };
+        let addresses = with_peer_address(&who.member.addresses, address);
         Ok(Member { addresses, ..who.member })
     }
 }

@@ -1,5 +1,6 @@
 //! One replica of a state machine: the runtime with its log and its connections.
 
+use crate::address_keeper::AddressKeeper;
 use crate::config::Config;
 use crate::error::OpenError;
 use crate::operator::{Operation, Operator};
@@ -30,6 +31,7 @@ pub struct Replica<M: Replicated> {
     timeout: Duration,
     /// A pool of idle routers for blocking requests.
     callers: Mutex<Vec<Caller<M>>>,
+    _addresses: AddressKeeper,
 }
 
 /// A router for a thread that waits for its requests.
@@ -106,7 +108,8 @@ impl<M: Replicated> Replica<M> {
             quorate_runtime::Parts { machine, storage, recovered, transport, clock, recorder };
         let server = Server::start(config, parts)?;
         links.serve(server.client());
-        Ok(Replica { server, links, timeout, callers: Mutex::default() })
+        let _addresses = AddressKeeper::start(server.client(), Arc::clone(&links))?;
+        Ok(Replica { server, links, timeout, callers: Mutex::default(), _addresses })
     }
 
     /// Replicates a command and applies it, on any server of the cluster. If the leader fails, the

@@ -13,7 +13,6 @@ use quorate_core::{
     Addresses, Configuration, Index, InvalidConfiguration, Member, Membership, ServerId, Successor,
 };
 use std::fmt;
-use std::net::SocketAddr;
 
 /// A membership change.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -118,6 +117,8 @@ pub(crate) fn next_membership(
             if is_listed(now, new)? {
                 return Ok(None);
             }
+            check_new_id(now, new.id)?;
+            check_address(now, new)?;
             with_learner(now, new).map(Some)
         }
         MemberChange::Promote(id) if voters.contains(*id) => Ok(None),
@@ -141,7 +142,7 @@ pub(crate) fn next_membership(
             if now.member(*id).is_some_and(|member| member.addresses == *addresses) {
                 return Ok(None);
             }
-            check_address(now, *id, &addresses.peers)?;
+            // Another member may have had the address, until both have moved.
             let mut next = now.clone();
             let moved = next.members.iter_mut().filter(|member| member.id == *id);
             moved.for_each(|member| member.addresses = addresses.clone());
@@ -209,15 +210,6 @@ pub fn check_new_id(now: &Membership, id: ServerId) -> Result<(), String> {
 fn with_learner(now: &Membership, new: &Member) -> Result<Membership, String> {
     let id = new.id;
     check_new_id(now, id)?;
-    check_address(now, id, &new.addresses.peers)?;
-    if let Some(other) = now.members.iter().find(|other| is_unspecified(&other.addresses.peers)) {
-        let (id, address) = (other.id, &other.addresses.peers);
-        return Err(format!(
-            "{id} has the address {address}, where a new server cannot reach it; first use member move \
-             {}=HOST:PORT",
-            id.get()
-        ));
-    }
     let mut next = next(now, now.configuration.with_learner(id))?;
     next.greatest_id = Some(id);
     next.members.push(new.clone());
@@ -250,18 +242,15 @@ fn check_member(now: &Membership, id: ServerId) -> Result<(), String> {
     Err(format!("{id} {what}; the servers are {}", now.configuration))
 }
 
-/// Checks that no other server has this peer address.
-fn check_address(now: &Membership, id: ServerId, address: &str) -> Result<(), String> {
-    let has_it = |other: &&Member| other.id != id && other.addresses.peers == address;
-    match now.members.iter().find(has_it) {
-        Some(other) if !address.is_empty() => {
-            Err(format!("{address} is the address of {}; give {id} its own", other.id))
-        }
+/// Checks that no member has the peer address of an additional server.
+fn check_address(now: &Membership, new: &Member) -> Result<(), String> {
+    let (id, address) = (new.id, &new.addresses.peers);
+    match now.members.iter().find(|other| other.addresses.peers == *address) {
+        Some(Member { id: old, .. }) if !address.is_empty() => Err(format!(
+            "{address} is the address of {old}; give {id} its own, or use member replace {} {}={address}",
+            old.get(),
+            id.get()
+        )),
         _ => Ok(()),
     }
-}
-
-/// Returns whether an address is a wildcard, such as `0.0.0.0`.
-fn is_unspecified(address: &str) -> bool {
-    address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_unspecified())
 }

@@ -128,6 +128,11 @@ impl Cluster {
             command.arg("--credentials").arg(credentials);
         }
         command.args(["--id", &(index + 1).to_string()]).arg("--data").arg(self.data(index));
+        // Otherwise, peers would bypass a faulty proxy. Earlier releases lack the option.
+        let is_proxied = index < self.initial_members && !self.programs.contains_key(&index);
+        if let Some(links) = self.links.as_ref().filter(|_| is_proxied) {
+            command.arg(format!("--peer-advertise=127.0.0.1:{}", links.port(index, index)));
+        }
         for (other, ports) in self.ports.iter().enumerate() {
             // Only initial members name each other. The log has all other addresses.
             if other != index && other.max(index) >= self.initial_members {

@@ -35,6 +35,9 @@ impl Conditions {
 /// The maximum number of delayed frames on a connection.
 const QUEUE_LENGTH: usize = 1024;
 
+/// The number of bytes that a link with a limited rate delivers at once.
+const PIECE: usize = 8192;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The first byte of a connection with TLS.
@@ -52,6 +55,8 @@ pub struct Link {
 
 struct State {
     conditions: Conditions,
+    /// The limit in bytes per second.
+    rate: Option<u32>,
     random: fastrand::Rng,
     /// Both sockets of each connection.
     open: Vec<TcpStream>,
@@ -69,7 +74,7 @@ impl Link {
         let here = listener.local_addr().expect("bound").port();
         let random = fastrand::Rng::with_seed(seed);
         let conditions = Conditions::default();
-        let state = State { conditions, random, open: vec![], is_over: false };
+        let state = State { conditions, rate: None, random, open: vec![], is_over: false };
         let state = Arc::new(Mutex::new(state));
         let shared = Arc::clone(&state);
         thread::spawn(move || {
@@ -86,6 +91,11 @@ impl Link {
     /// Changes the conditions for all later frames.
     pub fn set(&self, conditions: Conditions) {
         lock(&self.state).conditions = conditions;
+    }
+
+    /// Limits the bytes that pass in a second. A frame then arrives in pieces.
+    pub fn limit_rate(&self, bytes_per_second: u32) {
+        lock(&self.state).rate = Some(bytes_per_second);
     }
 
     /// Closes all connections.
@@ -200,11 +210,24 @@ fn deliver(receiver: &Receiver<(Instant, Vec<u8>)>, mut far: TcpStream, state: &
             drop(state);
             thread::sleep(POLL_INTERVAL);
         }
-        if far.write_all(&unit).is_err() {
+        let rate = lock(state).rate;
+        if write_at_rate(&mut far, &unit, rate).is_err() {
             break;
         }
     }
     let _ = far.shutdown(Shutdown::Both);
+}
+
+/// Writes bytes, at most `rate` in a second.
+fn write_at_rate(far: &mut TcpStream, bytes: &[u8], rate: Option<u32>) -> io::Result<()> {
+    let Some(rate) = rate else { return far.write_all(bytes) };
+    let mut due = Instant::now();
+    for piece in bytes.chunks(PIECE) {
+        due += Duration::from_secs_f64(piece.len() as f64 / f64::from(rate));
+        thread::sleep(due.saturating_duration_since(Instant::now()));
+        far.write_all(piece)?;
+    }
+    Ok(())
 }
 
 /// Forwards the answer to the hello. The end of this direction ends the connection.
@@ -215,7 +238,9 @@ fn forward_answer(mut far: TcpStream, mut near: TcpStream) {
 
 /// The proxies between all servers.
 pub struct Links {
-    /// The proxies from each server to each server. Those to itself are unused.
+    /// The proxies from each server to each server. The one to itself is at the address that a
+    /// server advertises. Its peers fall back on that address, so it shares the faults of all links
+    /// to the server.
     links: Vec<Vec<Link>>,
 }
 
@@ -245,7 +270,10 @@ impl Links {
 
     /// Sets the conditions between the selected pairs of servers.
     pub fn set(&self, conditions: Conditions, wanted: impl Fn(usize, usize) -> bool) {
-        self.each(wanted).for_each(|link| link.set(conditions));
+        self.each(&wanted).for_each(|link| link.set(conditions));
+        let servers = || 0..self.links.len();
+        let is_affected = |to: &usize| servers().any(|from| from != *to && wanted(from, *to));
+        servers().filter(is_affected).for_each(|to| self.links[to][to].set(conditions));
     }
 
     /// Restores perfect conditions on all links.

@@ -1,5 +1,6 @@
 //! `quorate serve`: runs one server of a cluster.
 
+mod advertised;
 mod config_file;
 pub(crate) mod credentials;
 mod file_limit;
@@ -171,7 +172,7 @@ fn serve(
     };
     let log = progress_log(&config, &clients);
     let Connected { wal, recovered, mesh, founders, incarnation, .. } =
-        match startup.connect(ports.peers, addresses, log, is_stopped) {
+        match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
             Ok(connected) => connected,
             Err(error) => return not_connected(error),
         };

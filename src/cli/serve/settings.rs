@@ -3,12 +3,13 @@
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::serve::advertised::{PortSettings, advertised, announced};
 use crate::cli::serve::logging::{LogFormat, log_format, log_level};
 use crate::cli::values::{
     Expected, duration, host_and_port, is_destination, number, server, size, size_within,
 };
 use quorate_audit::FileRecorder;
-use quorate_core::{Configuration, ServerId};
+use quorate_core::{Addresses, Configuration, ServerId};
 use quorate_peers::certificates::is_certifiable;
 use quorate_runtime::{Config, Limits, Recorder, Timing};
 use quorate_server::{ClientSettings, LogCommand};
@@ -45,6 +46,16 @@ pub(crate) struct Settings {
     /// port
     #[arg(long, value_name = "ADDRESS", value_parser = address_or_none, default_value = "127.0.0.1:0")]
     http_listen: String,
+    /// Address at which other machines reach the peer port; a name stays unresolved [default: that
+    /// of --peer-listen]
+    #[arg(long, value_name = "HOST[:PORT]", value_parser = advertised)]
+    peer_advertise: Option<String>,
+    /// Address at which other machines reach the client port [default: that of --client-listen]
+    #[arg(long, value_name = "HOST[:PORT]", value_parser = advertised)]
+    client_advertise: Option<String>,
+    /// Address at which other machines reach the HTTP port [default: that of --http-listen]
+    #[arg(long, value_name = "HOST[:PORT]", value_parser = advertised)]
+    http_advertise: Option<String>,
     /// Directory with ca.crt, tls.crt and tls.key; peers must then present certificates, and
     /// clients may use TLS
     #[arg(long, value_name = "DIR", value_parser = directory)]
@@ -227,6 +238,18 @@ impl Settings {
     /// Returns the address of the HTTP port, unless it is disabled.
     pub(crate) fn http_listen(&self) -> Option<&str> {
         Some(self.http_listen.as_str()).filter(|address| *address != "none")
+    }
+
+    /// Returns the addresses to announce for the listeners at `bound`.
+    pub(crate) fn announced(&self, bound: &Addresses) -> Addresses {
+        let ports = [
+            (&self.peer_listen, &self.peer_advertise),
+            (&self.client_listen, &self.client_advertise),
+            (&self.http_listen, &self.http_advertise),
+        ];
+        let settings = ports
+            .map(|(listen, advertise)| PortSettings { listen, advertise: advertise.as_deref() });
+        announced(bound, settings)
     }
 
     /// Returns the runtime configuration.

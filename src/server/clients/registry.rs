@@ -3,7 +3,7 @@
 use crate::clients::admission::Admission;
 use crate::clients::inbox::NewConnection;
 use crate::clients::settings::ClientSettings;
-use crate::member_list;
+use crate::member_list::MemberList;
 use crate::rate_limit::RateLimit;
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
@@ -201,14 +201,20 @@ impl ClientRegistry {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns a server's client address, from the settings or else from the log.
+    /// Returns a server's client address.
     pub(crate) fn client_host(&self, server: ServerId) -> Option<String> {
-        let known = self.settings.servers.iter().find(|(known, ..)| *known == server);
-        known.map(|(_, host, port)| format!("{host}:{port}")).or_else(|| {
-            let cluster = self.server.client.status().cluster;
-            let address = cluster.membership.member(server)?.addresses.clients.clone();
-            (!address.is_empty()).then_some(address)
-        })
+        self.member_list().client_address(server)
+    }
+
+    fn member_list(&self) -> MemberList<'_> {
+        let Server { client, links, .. } = &self.server;
+        let (me, announcements) = (links.identity(), links.announcements());
+        MemberList {
+            status: client.status(),
+            me,
+            announcements,
+            configured: &self.settings.servers,
+        }
     }
 
     /// Returns the id of a server with its client host and port.
@@ -284,7 +290,7 @@ impl Host for ClientRegistry {
     }
 
     fn members(&self) -> Vec<String> {
-        member_list::list(&self.server.client.status())
+        self.member_list().lines()
     }
 
     fn settings(&self) -> Vec<(&'static str, String)> {

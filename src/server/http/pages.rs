@@ -42,7 +42,8 @@ pub(super) fn page(path: &str, format: Format, watcher: Option<&Watcher>) -> Res
         "/healthz" => verdict(is_healthy(&watcher.report())),
         "/readyz" => verdict(is_ready(&watcher.report(), &watcher.problems())),
         "/status" => {
-            let text = format!("{:#}\n", status(&watcher.report(), &watcher.problems()));
+            let status = status(&watcher.report(), &watcher.problems());
+            let text = format!("{:#}\n", with_cluster_id(status, watcher));
             Response::new(OK, "application/json", text)
         }
         "/metrics" => match metrics::text(watcher.report()) {
@@ -169,6 +170,14 @@ fn status(report: &Report, problems: &[Problem]) -> Value {
         "problems": problems.iter().map(Problem::to_string).collect::<Vec<String>>(),
         "stopped": status.stopped.as_deref(),
     })
+}
+
+/// Adds the name and the id of the cluster to the state of a server.
+fn with_cluster_id(mut status: Value, watcher: &Watcher) -> Value {
+    let me = watcher.registry.server.links.identity();
+    status["cluster"]["id"] = json!(me.as_ref().and_then(|me| me.cluster_id()));
+    status["cluster"]["name"] = json!(me.map(|me| me.cluster));
+    status
 }
 
 /// Returns the last snapshot and the progress of the next one.

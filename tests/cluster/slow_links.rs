@@ -1,0 +1,56 @@
+//! The largest write on links of 10 Mbit/s. It takes several election timeouts.
+
+use crate::harness::HARNESS;
+use crate::recordings::audit;
+use quorate_kv::resp::Value;
+use quorate_support::{Cluster, wait_until};
+
+/// The rate of each link in bytes per second.
+const RATE: u32 = 10_000_000 / 8;
+
+/// Sends an `MSET` with values of almost 1 MiB, which take 0.8 s each on a link.
+fn write(cluster: &Cluster, index: usize, values: usize) {
+    let value = "x".repeat((1 << 20) - 64);
+    let pairs = ["a", "b", "c", "d"].into_iter().take(values).flat_map(|key| [key, &value]);
+    let words: Vec<&str> = ["MSET"].into_iter().chain(pairs).collect();
+    assert_eq!(cluster.connect(index).request(&words).expect("a reply"), Value::OK);
+}
+
+#[test]
+fn a_large_write_causes_no_election() {
+    let mut cluster = HARNESS.prepare("slow_links", 3, &["--request-timeout", "20s"]);
+    cluster.is_recorded = true;
+    cluster.use_proxies(1);
+    cluster.start_all();
+    let links = cluster.links.as_ref().expect("proxies");
+    links.each(|_, _| true).for_each(|link| link.limit_rate(RATE));
+    for index in 0..3 {
+        // The first write of a server registers its session.
+        assert_eq!(cluster.connect(index).request(&["SET", "a", "1"]).expect("a reply"), Value::OK);
+    }
+    let (leader, term) = cluster.leader_after(0);
+    write(&cluster, leader, 4);
+    assert_eq!(cluster.leader_after(0), (leader, term));
+
+    // The acknowledgements that the leader needs for CheckQuorum wait behind a forwarded write.
+    let (follower, dead) = ((leader + 1) % 3, (leader + 2) % 3);
+    (0..3).for_each(|index| cluster.wait_until_caught_up(index));
+    cluster.kill(dead);
+    let last_index = |cluster: &Cluster| cluster.info(leader)?.number("last_index");
+    let before = last_index(&cluster).expect("a reply");
+    write(&cluster, follower, 1);
+    assert_eq!(cluster.leader_after(0), (leader, term));
+    assert_eq!(last_index(&cluster), Some(before + 1), "the write was forwarded once");
+
+    // The next leader repairs the log of the other server with long probes instead of heartbeats.
+    cluster.kill(leader);
+    cluster.start_server(dead, &[]);
+    let next = cluster.leader_after(term);
+    let is_committed = || cluster.try_commit_index(follower).is_ok_and(|index| index > before + 1);
+    wait_until("the next leader commits an entry", is_committed);
+    assert_eq!(cluster.leader_after(term), next);
+
+    [follower, dead].into_iter().for_each(|index| cluster.kill(index));
+    let (code, report) = audit(&cluster);
+    assert!(matches!(code, Some(0 | 2)) && !report.contains("MessagesWereSent"), "{report}");
+}
