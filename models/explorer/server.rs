@@ -15,10 +15,10 @@
 //! could resolve to this machine (DNS rebinding), and cross-site requests. It trusts the programs
 //! on this machine: tiny_http has no limits that would stop them from blocking it.
 
-use crate::live::Fetch;
+use crate::live::{Fetch, LiveServers};
 use crate::run::Run;
 use crate::searches::{ModelSearch, Searches};
-use crate::{live, live_run, page, requests};
+use crate::{live_run, page, requests};
 use serde_json::Value;
 use std::io::{self, Read};
 use std::net::Ipv4Addr;
@@ -37,8 +37,7 @@ pub struct Explorer {
     name: String,
     run: Run,
     searches: Searches,
-    /// The HTTP addresses of live servers.
-    live: Vec<String>,
+    live: LiveServers,
     fetch: Box<Fetch>,
 }
 
@@ -64,14 +63,14 @@ impl Explorer {
         let server = Server::http((Ipv4Addr::LOCALHOST, port)).map_err(io::Error::other)?;
         let (name, searches) = (name.to_owned(), Searches::default());
         let fetch = Box::new(|_: &str| Err("there are no live servers".to_owned()));
-        Ok(Explorer { server, name, run, searches, live: Vec::new(), fetch })
+        Ok(Explorer { server, name, run, searches, live: LiveServers::default(), fetch })
     }
 
     /// Shows live servers at `/live`. Each address is that of a server's HTTP port, without
     /// `http://`. `fetch` returns the page `/status` of a server.
     #[must_use]
     pub fn with_live_servers(mut self, addresses: Vec<String>, fetch: Box<Fetch>) -> Explorer {
-        (self.live, self.fetch) = (addresses, fetch);
+        (self.live, self.fetch) = (LiveServers::new(addresses), fetch);
         self
     }
 
@@ -126,7 +125,7 @@ impl Explorer {
             (Method::Get, "/") => return html(page::served(&self.name, &self.run)),
             (Method::Get, "/live") if !self.live.is_empty() => return html(page::live()),
             (Method::Get, "/servers") => {
-                Ok(Value::from(live::ask_all(&self.live, &self.fetch)).to_string())
+                Ok(Value::from(self.live.ask_all(&self.fetch)).to_string())
             }
             (Method::Post, "/servers") => read(request).and_then(|known| {
                 let text = live_run::scenario(&known)?;

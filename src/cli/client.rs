@@ -53,56 +53,59 @@ pub(crate) type Facts = BTreeMap<String, String>;
 
 /// Asks the server at an address for its state.
 pub(crate) fn info(address: &str, timeout: Duration) -> Result<Facts, ClientError> {
-    let text = match request(address, &["INFO", "server", "clients", "quorate"], timeout)? {
-        Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-        Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
-        other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
-    };
-    let pairs = text.lines().filter_map(|line| line.split_once(':'));
-    let facts: Facts = pairs.map(|(name, value)| (name.into(), value.into())).collect();
-    if facts.contains_key("quorate_version") && facts.contains_key("commit_index") {
-        Ok(facts)
-    } else {
-        Err(ClientError::WrongAnswer("its INFO lacks quorate_version".into()))
-    }
+    Connection::open(address, timeout)?.info()
 }
 
-/// Sends one command and reads the reply. Logs in first, if the operator has a password.
-pub(crate) fn request(
-    address: &str,
-    words: &[&str],
-    timeout: Duration,
-) -> Result<Value, ClientError> {
-    let until = Instant::now() + timeout;
-    let operator = OperatorCredentials::get()?;
-    let stream = operator.certificates.connect(address, until)?;
-    let mut connection = Connection { stream, until, received: Vec::new() };
-    let login = operator.password.as_ref().map(|password| ["AUTH", "operator", password]);
-    let mut out = Vec::new();
-    for words in login.iter().map(<[_; 3]>::as_slice).chain([words]) {
-        resp::write_array(&mut out, words.len());
-        words.iter().for_each(|word| resp::write_bulk(&mut out, word.as_bytes()));
-    }
-    connection.write(&out)?;
-    if login.is_some() {
-        // A server without users rejects the login but executes the command.
-        connection.read()?;
-    }
-    connection.read()
-}
-
-/// A connection with a time limit.
-struct Connection {
+/// A connection to a client port.
+pub(crate) struct Connection {
     stream: MaybeTlsStream,
+    /// The time limit of each request.
+    timeout: Duration,
+    /// The end of the current request.
     until: Instant,
     /// The bytes after the last value.
     received: Vec<u8>,
 }
 
 impl Connection {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
+    /// Connects to a server, and logs in if the operator has a password.
+    pub(crate) fn open(address: &str, timeout: Duration) -> Result<Connection, ClientError> {
+        let until = Instant::now() + timeout;
+        let operator = OperatorCredentials::get()?;
+        let stream = operator.certificates.connect(address, until)?;
+        let mut connection = Connection { stream, timeout, until, received: Vec::new() };
+        if let Some(password) = &operator.password {
+            // A server without users rejects the login but executes later commands.
+            connection.request(&["AUTH", "operator", password])?;
+        }
+        Ok(connection)
+    }
+
+    /// Asks the server for its state.
+    pub(crate) fn info(&mut self) -> Result<Facts, ClientError> {
+        let text = match self.request(&["INFO", "server", "clients", "replication", "quorate"])? {
+            Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
+            other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
+        };
+        let pairs = text.lines().filter_map(|line| line.split_once(':'));
+        let facts: Facts = pairs.map(|(name, value)| (name.into(), value.into())).collect();
+        if facts.contains_key("quorate_version") && facts.contains_key("commit_index") {
+            Ok(facts)
+        } else {
+            Err(ClientError::WrongAnswer("its INFO lacks quorate_version".into()))
+        }
+    }
+
+    /// Sends one command and reads the reply.
+    pub(crate) fn request(&mut self, words: &[&str]) -> Result<Value, ClientError> {
+        let mut out = Vec::new();
+        resp::write_array(&mut out, words.len());
+        words.iter().for_each(|word| resp::write_bulk(&mut out, word.as_bytes()));
+        self.until = Instant::now() + self.timeout;
         self.stream.block_until(self.until)?;
-        self.stream.write_all(bytes)
+        self.stream.write_all(&out)?;
+        self.read()
     }
 
     fn read(&mut self) -> Result<Value, ClientError> {

@@ -2,8 +2,9 @@
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::known_cluster::Contact;
 use crate::cli::members::Members;
-use crate::cli::operation::{Operation, OperationArguments, TIMEOUT};
+use crate::cli::operation::{Operation, OperationArguments};
 use crate::cli::terminal::print;
 use crate::cli::text::table;
 use crate::cli::values::{ServerAt, member, server_at};
@@ -80,7 +81,7 @@ impl MemberCommand {
 pub(crate) fn run(arguments: &MemberArguments, line: &CommandLine) -> Result<Exit, Failure> {
     let at = &arguments.operation.at;
     if matches!(arguments.command, MemberCommand::List) {
-        print(&list(&Members::of_cluster(at, TIMEOUT)?))?;
+        print(&list(&Contact::with_member(at)?.members))?;
         return Ok(Exit::Holds);
     }
     let (words, new) = arguments.command.words();

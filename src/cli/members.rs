@@ -1,10 +1,8 @@
 //! Fetches and parses a server's reply to `MEMBER LIST`.
 
-use crate::cli::client::{ClientError, no_answer, request};
-use crate::cli::exit::Failure;
+use crate::cli::client::{ClientError, Connection};
 use quorate_kv::resp::Value;
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 /// The members of a cluster as of one log entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,18 +23,9 @@ pub(crate) struct Member {
 }
 
 impl Members {
-    /// Queries the server at a client address. That server must not have been removed.
-    pub(crate) fn of_cluster(address: &str, timeout: Duration) -> Result<Members, Failure> {
-        let members = Members::ask(address, timeout).map_err(|error| no_answer(address, &error))?;
-        match members.facts.get("removed") {
-            Some(index) => Err(no_answer(address, &format_args!("it was removed, index {index}"))),
-            None => Ok(members),
-        }
-    }
-
     /// Queries a server, whose list may be stale.
-    pub(crate) fn ask(address: &str, timeout: Duration) -> Result<Members, ClientError> {
-        let lines = match request(address, &["MEMBER", "LIST"], timeout)? {
+    pub(crate) fn ask(connection: &mut Connection) -> Result<Members, ClientError> {
+        let lines = match connection.request(&["MEMBER", "LIST"])? {
             Value::Array(lines) => lines,
             Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
             other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
@@ -63,17 +52,35 @@ impl Members {
         (facts.contains_key("index") && !servers.is_empty()).then_some(Members { facts, servers })
     }
 
-    /// Returns the known client addresses.
-    pub(crate) fn client_addresses(&self) -> impl Iterator<Item = &str> {
-        self.servers.iter().filter_map(|server| server.address("clients"))
+    /// Returns the server with this name.
+    pub(crate) fn server(&self, name: &str) -> Option<&Member> {
+        self.servers.iter().find(|server| server.name == name)
+    }
+
+    /// Returns whether another list has the same servers, with the same addresses in the log.
+    pub(crate) fn agree_with(&self, other: &Members) -> bool {
+        let is_listed = |server: &Member| {
+            other.server(&server.name).is_some_and(|theirs| {
+                let kinds = ["peers", "clients", "http"];
+                kinds.iter().all(|kind| server.address(kind) == theirs.address(kind))
+            })
+        };
+        self.servers.len() == other.servers.len() && self.servers.iter().all(is_listed)
     }
 }
 
 impl Member {
-    /// Returns an address of the server, if it is known: `peers`, `clients` or `http`.
+    /// Returns an address of the server in the log, if it has one: `peers`, `clients` or `http`.
     pub(crate) fn address(&self, kind: &str) -> Option<&str> {
         let address = self.addresses.get(kind).map(String::as_str);
         address.filter(|address| !["", "-"].contains(address))
+    }
+
+    /// Returns all addresses of the port `peers` or `clients`, first the one in the log.
+    pub(crate) fn addresses(&self, kind: &str) -> impl Iterator<Item = String> {
+        let others = self.address(&format!("other_{kind}")).into_iter();
+        let others = others.flat_map(|others| others.split(','));
+        self.address(kind).into_iter().chain(others).map(String::from)
     }
 }
 
@@ -87,14 +94,15 @@ fn lists_may_grow_in_later_versions() {
     let lines = [
         "index=812 committed=yes more=1",
         "n1 voter peers=10.0.0.1:7379 clients=10.0.0.1:6379 http=- zone=a",
-        "n4 learner peers=10.0.0.4:7379 clients=-",
+        "n4 learner peers=10.0.0.4:7379 clients=- other_peers=a:1,b:2",
     ];
     let members = Members::parse(&lines.map(String::from)).expect("a list");
     assert_eq!(members.facts["index"], "812");
-    assert_eq!(members.client_addresses().collect::<Vec<_>>(), ["10.0.0.1:6379"]);
     let [n1, n4] = &members.servers[..] else { panic!("{members:?}") };
     assert_eq!((n1.name.as_str(), n1.vote.as_str(), n1.address("http")), ("n1", "voter", None));
     assert_eq!((n4.vote.as_str(), n4.address("peers")), ("learner", Some("10.0.0.4:7379")));
+    assert!(n4.addresses("peers").eq(["10.0.0.4:7379", "a:1", "b:2"]));
+    assert_eq!(n4.addresses("clients").count(), 0);
     for wrong in [&["index=1"][..], &["n1 voter"], &["index=1", "n1"], &[]] {
         let lines: Vec<String> = wrong.iter().copied().map(String::from).collect();
         assert_eq!(Members::parse(&lines), None, "{wrong:?}");

@@ -4,23 +4,23 @@
 //! program therefore repeats the request until the change is complete. It holds no state: after
 //! Ctrl-C, a crash or a leader change, the same command resumes the change.
 
-use crate::cli::client::{ClientError, no_answer, request};
+use crate::cli::client::{ClientError, no_answer};
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::interrupt::stop_signals;
-use crate::cli::members::Members;
+use crate::cli::known_cluster::{Contact, KnownCluster, Miss};
 use crate::cli::terminal::{ProgressLine, print};
 use crate::cli::text::seconds;
 use crate::cli::values::{client_address, time_limit};
 use quorate_kv::resp::Value;
 use std::time::{Duration, Instant};
 
-/// The timeout for one reply. A leader spends up to two seconds trying to reach a new server.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between two commands.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The time without a reply or without a leader after which the command fails.
 const SILENCE: Duration = Duration::from_secs(30);
+/// The time for which the addresses of the leader may lead to other servers. It may have just failed.
+const MISLED: Duration = Duration::from_secs(3);
 
 /// The options of commands that change a cluster.
 #[derive(clap::Args)]
@@ -85,50 +85,86 @@ impl Answer {
     }
 }
 
-/// Returns the failure for a leader whose client address reaches a different server from this
-/// machine.
-fn unreachable(leader: &str) -> Failure {
+/// Returns the failure for a leader that this machine does not reach.
+fn unreachable(leader: &str, why: &str) -> Failure {
     let expected = "expected its client address; try the command there, or with --at";
-    Failure::new(Exit::Unavailable, format_args!("{leader}: it leads; {expected}"))
+    Failure::new(Exit::Unavailable, format_args!("{leader}: it leads, but {why}; {expected}"))
 }
 
 fn split(text: &str) -> (&str, &str) {
     text.split_once(' ').unwrap_or((text, ""))
 }
 
-/// The servers that can be asked, in the order of discovery.
+/// The servers that can be asked.
 struct Servers {
-    addresses: Vec<String>,
-    /// The index of the server to ask next.
-    next: usize,
+    cluster: KnownCluster,
+    /// The connection to the server that the operator has named, until the first request.
+    named: Option<Contact>,
+    /// The name of the server to ask next.
+    next: String,
+    /// The address of the last server that was asked, or its name if none led to it.
+    asked: String,
+    /// The leader that the others name, until it answers.
+    leader: Option<Leader>,
+}
+
+/// A leader that has not answered yet.
+struct Leader {
+    name: String,
+    /// The reason why the last connection to it has failed.
+    problem: Option<String>,
+    /// The time since which its addresses lead to other servers.
+    misled_since: Option<Instant>,
 }
 
 impl Servers {
-    fn current(&self) -> &str {
-        &self.addresses[self.next]
+    fn of(named: Contact) -> Servers {
+        let (cluster, next) = (KnownCluster::of(&named), named.name().to_owned());
+        Servers { cluster, asked: named.address.clone(), named: Some(named), next, leader: None }
     }
 
-    /// Adds an address unless it is already known. Returns its index.
-    fn add(&mut self, address: &str) -> usize {
-        let known = self.addresses.iter().position(|known| known == address);
-        known.unwrap_or_else(|| {
-            self.addresses.push(address.to_owned());
-            self.addresses.len() - 1
-        })
-    }
-
-    /// Discovers the other servers, in case this one fails.
-    fn learn(&mut self) {
-        // A server that does not answer is no reason to stop.
-        if let Ok(members) = Members::ask(self.current(), TIMEOUT) {
-            for address in members.client_addresses() {
-                self.add(address);
-            }
+    /// Sends the command to the next server, once that has proved to be the expected one.
+    fn ask(&mut self, words: &[&str]) -> Result<Answer, Miss> {
+        let contact = self.named.take().map_or_else(|| self.cluster.connect(&self.next), Ok);
+        self.asked.clone_from(contact.as_ref().map_or(&self.next, |contact| &contact.address));
+        if let Some(leader) = self.leader.as_mut().filter(|leader| leader.name == self.next) {
+            leader.problem = contact.as_ref().err().map(Miss::to_string);
+            let is_misled = matches!(contact, Err(Miss::Wrong(_) | Miss::Unconfirmed(_)));
+            leader.misled_since =
+                is_misled.then(|| leader.misled_since.unwrap_or_else(Instant::now));
         }
+        let contact = contact?;
+        self.cluster.learn(&contact);
+        contact.request(words).and_then(Answer::of).map_err(Miss::Silent)
+    }
+
+    /// Turns to the leader that a server has named, unless it is out of reach. `is_recent` says
+    /// whether there is time left.
+    fn follow(&mut self, name: String, address: &str, is_recent: bool) -> Result<(), Failure> {
+        self.cluster.add(&name, address);
+        self.next.clone_from(&name);
+        let known = self.leader.take().filter(|leader| leader.name == name);
+        let leader = known.unwrap_or(Leader { name, problem: None, misled_since: None });
+        if !is_recent || leader.misled_since.is_some_and(|since| since.elapsed() >= MISLED) {
+            let why = leader.problem.as_deref().unwrap_or("it does not answer");
+            return Err(unreachable(&leader.name, why));
+        }
+        self.leader = Some(leader);
+        Ok(())
     }
 
     fn skip(&mut self) {
-        self.next = (self.next + 1) % self.addresses.len();
+        self.next = self.cluster.after(&self.next);
+    }
+
+    /// Returns the state of the change, or if there is none, why the leader is out of reach.
+    fn or_problem(&self, state: String) -> String {
+        match &self.leader {
+            Some(Leader { name, problem: Some(why), .. }) if state.is_empty() => {
+                format!("{name} leads, but {why}")
+            }
+            _ => state,
+        }
     }
 }
 
@@ -147,19 +183,15 @@ impl Operation<'_> {
     fn repeat(&self, progress: &mut ProgressLine) -> Result<String, Failure> {
         let (_sender, stop) = stop_signals()?;
         let OperationArguments { at, time_limit } = self.arguments;
-        let mut servers = Servers { addresses: vec![at.clone()], next: 0 };
+        let mut servers = Servers::of(Contact::with_any(at)?);
         let (start, mut state) = (Instant::now(), String::new());
         // The last time at which a leader was known. A command may begin during an election.
         let (mut heard, mut has_answered) = (start, false);
         let words: Vec<&str> = self.words.iter().map(String::as_str).collect();
         loop {
-            let answer = request(servers.current(), &words, TIMEOUT).and_then(Answer::of);
-            let has_changed = matches!(&answer, Ok(Answer::Step(_)));
-            if has_changed || (!has_answered && answer.is_ok()) {
-                has_answered = true;
-                servers.learn();
-            }
-            if has_changed || matches!(&answer, Ok(Answer::Wait(_))) {
+            let answer = servers.ask(&words);
+            has_answered |= answer.is_ok();
+            if matches!(&answer, Ok(Answer::Step(_) | Answer::Wait(_))) {
                 heard = Instant::now();
             }
             let is_recent = heard.elapsed() < SILENCE;
@@ -175,21 +207,18 @@ impl Operation<'_> {
                     progress.show(start.elapsed(), || text.clone());
                     state = text;
                 }
-                Ok(Answer::NotLeader(leader, address))
-                    if !is_recent || address == servers.current() =>
-                {
-                    return Err(unreachable(&leader));
+                Ok(Answer::NotLeader(leader, address)) => {
+                    servers.follow(leader, &address, is_recent)?;
                 }
-                Ok(Answer::NotLeader(_, leader)) => servers.next = servers.add(&leader),
                 // During an election, or because the server has failed.
                 Ok(Answer::TryAgain(_)) if is_recent => servers.skip(),
                 Err(_) if is_recent && has_answered => servers.skip(),
-                Ok(Answer::TryAgain(why)) => return Err(no_answer(servers.current(), &why)),
-                Err(error) => return Err(no_answer(servers.current(), &error)),
+                Ok(Answer::TryAgain(why)) => return Err(no_answer(&servers.asked, &why)),
+                Err(miss) => return Err(no_answer(&servers.asked, &miss)),
             }
             let is_late = time_limit.is_some_and(|limit| start.elapsed() >= limit);
             if is_late || stop.recv_timeout(PAUSE).is_ok() {
-                return Err(self.interrupted(start.elapsed(), &state));
+                return Err(self.interrupted(start.elapsed(), &servers.or_problem(state)));
             }
         }
     }

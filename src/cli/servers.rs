@@ -5,6 +5,8 @@ pub(crate) mod backup;
 pub(crate) mod certificates;
 pub(crate) mod client;
 pub(crate) mod cluster;
+pub(crate) mod cluster_id;
+pub(crate) mod known_cluster;
 pub(crate) mod log;
 pub(crate) mod member;
 pub(crate) mod members;
@@ -27,7 +29,7 @@ use clap::Subcommand;
 pub(crate) enum ServerCommand {
     Cluster(cluster::ClusterArguments),
     SimulateServers(simulate_servers::arguments::SimulateServersArguments),
-    Serve(serve::ServeArguments),
+    Serve(Box<serve::ServeArguments>),
     Status(status::StatusArguments),
     Member(member::MemberArguments),
     Transfer(transfer::TransferArguments),
@@ -44,7 +46,7 @@ impl ServerCommand {
         match self {
             ServerCommand::Cluster(arguments) => cluster::run(&arguments),
             ServerCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),
-            ServerCommand::Serve(arguments) => serve::run(arguments, line),
+            ServerCommand::Serve(arguments) => serve::run(*arguments, line),
             ServerCommand::Status(arguments) => status::run(&arguments),
             ServerCommand::Member(arguments) => member::run(&arguments, line),
             ServerCommand::Transfer(arguments) => transfer::run(&arguments, line),

@@ -1,7 +1,9 @@
 //! Fetches a server's `/status` page for the explorer's live view.
 
+use crate::cli::cluster_id::{self, Port};
 use crate::cli::operator::OperatorCredentials;
 use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::Value;
 use std::io::{self, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 
@@ -16,9 +18,22 @@ pub(crate) fn fetch(address: &str) -> Result<String, String> {
     let answer = ask(address).map_err(|error| error.to_string())?;
     let (head, body) = answer.split_once("\r\n\r\n").ok_or("it is not a server of quorate")?;
     match head.split(' ').nth(1) {
-        Some("200") => Ok(body.to_owned()),
+        Some("200") => Ok(with_cluster_id(body, address).unwrap_or_else(|| body.to_owned())),
         _ => Err(body.lines().next().unwrap_or_default().to_owned()),
     }
+}
+
+/// Returns the page with the id of the cluster, if it lacks that and the peer port reveals it.
+fn with_cluster_id(page: &str, address: &str) -> Option<String> {
+    let mut page: Value = serde_json::from_str(page).ok()?;
+    let name = page.get("server")?.as_str()?.to_owned();
+    let cluster =
+        page.get_mut("cluster")?.as_object_mut().filter(|known| !known.contains_key("id"))?;
+    let own =
+        cluster.get("servers")?.as_array()?.iter().find(|server| server["server"] == *name)?;
+    let id = cluster_id::from_peer_port(&name, own["peers"].as_str()?, Port::Http, address)?;
+    cluster.insert("id".into(), id.into());
+    Some(page.to_string())
 }
 
 /// Sends the request, and reads until the server closes the connection.

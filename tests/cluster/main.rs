@@ -1,5 +1,6 @@
 //! Tests of the command `quorate` with real processes, sockets and disks.
 
+mod addresses;
 mod backups;
 mod cluster_command;
 mod commands;
@@ -24,6 +25,7 @@ mod replacements;
 mod restarts;
 mod security;
 mod service;
+mod slow_links;
 mod snapshots;
 mod torture;
 #[path = "../../models/server_simulation/history/workload.rs"]

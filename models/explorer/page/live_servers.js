@@ -20,7 +20,9 @@ export const SIZE = { columns: Infinity };
  * the end, so that each server keeps its place.
  */
 export function toFrame(answers, before, time) {
-  const earlier = before?.servers ?? [];
+  const moved = ({ id }) => answers.find(({ status }) => status?.server === id)?.address;
+  const earlier = (before?.servers ?? [])
+    .map((server) => ({ ...server, address: moved(server) ?? server.address }));
   const addresses = new Set([...earlier, ...answers].map(({ address }) => address));
   const known = [...addresses].map((address) => {
     const last = earlier.find((server) => server.address === address);

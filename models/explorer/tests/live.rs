@@ -4,8 +4,10 @@ mod common;
 
 use quorate_explorer::{Explorer, Run};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
 use std::thread;
 
 const SCENARIO: &str = "scenario version=1\nsetting servers=3 network=faulty\nend\n";
@@ -99,6 +101,78 @@ fn members_of_the_cluster_are_found() {
     let of = |name: &str| servers.iter().map(|server| server[name].clone()).collect::<Vec<Value>>();
     assert_eq!(json!(of("address")), json!([addresses[0], addresses[1], joined]));
     assert_eq!(of("found"), [Value::Null, Value::Null, json!(true)]);
+}
+
+/// The pages of servers by their addresses, which a test changes.
+type Pages = Arc<Mutex<BTreeMap<&'static str, Value>>>;
+
+/// Returns the page of a server, whose cluster has n1 to n3 at these HTTP addresses.
+fn page_of(server: &str, cluster: Option<&str>, index: u64, http: [&str; 3]) -> Value {
+    let mut page = state(server, "follower", &[], 0, 0)["status"].take();
+    let servers =
+        (1..).zip(http).map(|(id, http)| json!({ "server": format!("n{id}"), "http": http }));
+    page["cluster"]["servers"] = servers.collect();
+    (page["cluster"]["id"], page["cluster"]["index"]) = (json!(cluster), json!(index));
+    page
+}
+
+/// Opens the page with the address `a:1`. Returns a function that describes its servers.
+fn watch(pages: &Pages) -> impl Fn() -> Vec<String> + use<> {
+    let pages = Arc::clone(pages);
+    let fetch = move |address: &str| {
+        let pages = pages.lock().expect("no panic");
+        pages.get(address).map(Value::to_string).ok_or_else(|| "down".to_owned())
+    };
+    let explorer = Explorer::bind(0, "run", Run::of(SCENARIO).expect("a scenario"));
+    let explorer = explorer.expect("a port").with_live_servers(vec!["a:1".into()], Box::new(fetch));
+    let url = explorer.url();
+    thread::spawn(move || explorer.serve());
+    let page = url["http://".len()..url.len() - "/live".len()].parse().expect("an address");
+    move || {
+        let answers: Vec<Value> =
+            serde_json::from_str(&ask(page, "GET /servers", "").1).expect("JSON");
+        let describe = |answer: &Value| {
+            let what = answer["problem"].as_str().or(answer["status"]["server"].as_str());
+            format!("{} {}", answer["address"].as_str().expect("a text"), what.expect("a text"))
+        };
+        answers.iter().map(describe).collect()
+    }
+}
+
+#[test]
+fn page_outlives_the_named_server_and_follows_moves() {
+    let page = |server, index, first| page_of(server, Some("x"), index, [first, "b:1", "c:1"]);
+    let all = [("a:1", "n1"), ("b:1", "n2"), ("c:1", "n3")];
+    let pages = Arc::new(Mutex::new(all.map(|(at, server)| (at, page(server, 0, "a:1"))).into()));
+    let servers = watch(&pages);
+    assert_eq!(servers(), ["a:1 n1", "b:1 n2", "c:1 n3"]);
+    pages.lock().expect("no panic").remove("a:1");
+    assert_eq!(servers(), ["a:1 down", "b:1 n2", "c:1 n3"]);
+    let moved = [("d:1", "n1"), ("b:1", "n2")].map(|(at, server)| (at, page(server, 5, "d:1")));
+    pages.lock().expect("no panic").extend(moved);
+    // The first answers name the new address.
+    servers();
+    assert_eq!(servers(), ["d:1 n1", "b:1 n2", "c:1 n3"]);
+}
+
+#[test]
+fn page_shows_no_server_of_another_cluster() {
+    let http = ["a:1", "b:1", "c:1"];
+    let pages = Pages::default();
+    let set = |at, page| pages.lock().expect("no panic").insert(at, page);
+    set("a:1", page_of("n1", Some("x"), 0, http));
+    let servers = watch(&pages);
+    for wrong in [
+        page_of("n2", Some("y"), 0, http),
+        page_of("n3", Some("x"), 0, http),
+        page_of("n2", None, 0, ["z:1", "b:1", "c:1"]),
+    ] {
+        set("b:1", wrong);
+        assert_eq!(servers(), ["a:1 n1"]);
+    }
+    set("b:1", page_of("n2", None, 0, http));
+    set("a:1", page_of("n1", Some("y"), 9, ["a:1", "y:1", "y:2"]));
+    assert_eq!(servers(), ["a:1 a server of another cluster answers there", "b:1 n2"]);
 }
 
 /// Returns the state of a server. Each pair of `terms` is a term and its first index.

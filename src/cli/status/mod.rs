@@ -4,13 +4,9 @@ mod overview;
 
 use crate::cli::client::{Facts, info};
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::members::Members;
+use crate::cli::known_cluster::{Contact, TIMEOUT};
 use crate::cli::terminal::print;
 use crate::cli::values::client_address;
-use std::time::Duration;
-
-/// The timeout for each reply.
-const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The output labels, with the names of the corresponding `INFO` fields.
 const LINES: [(&str, &str); 8] = [
@@ -38,7 +34,7 @@ pub(crate) struct StatusArguments {
 pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
     let address = &arguments.address;
     if arguments.all {
-        print(&overview::table(&Members::of_cluster(address, TIMEOUT)?))?;
+        print(&overview::table(&Contact::with_member(address)?))?;
         return Ok(Exit::Holds);
     }
     let facts = info(address, TIMEOUT).map_err(|error| {

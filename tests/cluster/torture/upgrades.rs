@@ -5,6 +5,7 @@
 //! each other, and apply the same commands alike.
 
 use super::{Torture, setting};
+use crate::addresses::commands_check_who_answers;
 use crate::backups::assert_equal_data;
 use crate::membership::complete;
 use crate::observe::status;
@@ -19,6 +20,7 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     let mut torture = Torture::begin(1, Some(Path::new(&previous)), None);
     torture.upgrade(Path::new(&previous));
     torture.end();
+    commands_check_who_answers("who_answered", Some(Path::new(&previous)));
 }
 
 impl Torture {
