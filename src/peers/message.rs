@@ -46,9 +46,9 @@ pub enum MessageKind {
         /// The entry before the first one.
         previous: LogPosition,
     },
-    /// Any other message of the protocol. Earlier signs of life are not repeated after it.
-    Control,
-    /// Not a message of the protocol.
+    /// A message of an election. Earlier signs of life are not repeated after it.
+    Election,
+    /// Any other message.
     Other,
 }
 
@@ -60,7 +60,9 @@ impl MessageKind {
             Message::AppendEntries { previous, .. } => {
                 MessageKind::Commands { term: envelope.term, previous: *previous }
             }
-            _ => MessageKind::Control,
+            // A leader sends these too, and still leads afterwards.
+            Message::StaleTerm { .. } | Message::InstallSnapshot(_) => MessageKind::Other,
+            _ => MessageKind::Election,
         }
     }
 }

@@ -22,8 +22,8 @@ const INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct SignOfLife {
     /// The payload of its frame, or nothing.
     payload: Vec<u8>,
-    /// The time since which all reads have ended in the middle of a frame, and no message of the
-    /// protocol has been delivered.
+    /// The time since which all reads have ended in the middle of a frame, and neither entries
+    /// nor a sign of life have been delivered.
     waiting_since: Option<Instant>,
 }
 
@@ -34,7 +34,7 @@ impl SignOfLife {
             MessageKind::SignOfLife => payload.clone_into(&mut self.payload),
             MessageKind::Commands { .. } => {}
             // The sender may have another role now.
-            MessageKind::Control => self.payload.clear(),
+            MessageKind::Election => self.payload.clear(),
             MessageKind::Other => return,
         }
         self.waiting_since = None;
@@ -68,6 +68,6 @@ fn only_a_backlog_repeats_the_last_sign() {
     sign.note(MessageKind::Other, b"results");
     assert_eq!(sign.due(true, at(4)), Some(&b"heartbeat"[..]));
     assert_eq!(sign.due(true, at(4) + INTERVAL / 2), None);
-    sign.note(MessageKind::Control, b"request for a pre-vote");
+    sign.note(MessageKind::Election, b"request for a pre-vote");
     assert!((5..8).all(|time| sign.due(true, at(time)).is_none()));
 }

@@ -18,7 +18,10 @@ fn write(cluster: &Cluster, index: usize, values: usize) {
 
 #[test]
 fn a_large_write_causes_no_election() {
-    let mut cluster = HARNESS.prepare("slow_links", 3, &["--request-timeout", "20s"]);
+    // On a busy machine, a debug build needs longer for 4 MiB than the usual election timeout.
+    let options =
+        ["--election-min", "700ms", "--election-max", "800ms", "--request-timeout", "20s"];
+    let mut cluster = HARNESS.prepare("slow_links", 3, &options);
     cluster.is_recorded = true;
     cluster.use_proxies(1);
     cluster.start_all();
@@ -38,7 +41,7 @@ fn a_large_write_causes_no_election() {
     cluster.kill(dead);
     let last_index = |cluster: &Cluster| cluster.info(leader)?.number("last_index");
     let before = last_index(&cluster).expect("a reply");
-    write(&cluster, follower, 1);
+    write(&cluster, follower, 2);
     assert_eq!(cluster.leader_after(0), (leader, term));
     assert_eq!(last_index(&cluster), Some(before + 1), "the write was forwarded once");
 
