@@ -1,5 +1,6 @@
 //! `quorate serve`: runs one server of a cluster.
 
+mod advertised;
 mod config_file;
 pub(crate) mod credentials;
 mod file_limit;
@@ -27,7 +28,7 @@ use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
 use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
 use quorate_wal::{Recovered, WalError};
-use settings::{Identity, Settings, even_number};
+use settings::{Identity, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
 use std::net::TcpListener;
@@ -119,7 +120,6 @@ pub(crate) fn run(arguments: ServeArguments, line: &CommandLine) -> Result<Exit,
     let first = arguments.first_start()?;
     let settings = &arguments.settings;
     let identity = settings.identity(line)?;
-    first.check_name(&identity, line)?;
     let _guard = logging::start(identity.id, settings.log_format, settings.log_level);
     match serve(&arguments, &identity, &first) {
         // Programs expect JSON in the last line too.
@@ -172,7 +172,7 @@ fn serve(
     };
     let log = progress_log(&config, &clients);
     let Connected { wal, recovered, mesh, founders, incarnation, .. } =
-        match startup.connect(ports.peers, addresses, log, is_stopped) {
+        match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
             Ok(connected) => connected,
             Err(error) => return not_connected(error),
         };
@@ -274,6 +274,9 @@ fn open_log<'a>(
         startup = startup.refuse_second_bootstrap()?;
     }
     let Recovered { term, log, notes, is_started, .. } = startup.recovered();
+    if let Some(warning) = uncertifiable(&config.cluster).filter(|_| !is_started) {
+        tracing::warn!("{warning}");
+    }
     if *first == FirstStart::Bootstrap && !is_started && config.peers.is_empty() {
         tracing::warn!(
             "--init-if-empty: begins a new cluster of one server; no other server can tell a first \
