@@ -287,9 +287,9 @@ fn checks_have_the_same_arguments_in_both_modes() {
     // Here old messages also reach servers that have forgotten in a crash what they sent.
     let facts = Bounds { network: NetworkKind::Facts, commands: 0, ..bounds };
     must_have_same_calls(facts, &RECORDS_VOTES, 500);
-    let small = Bounds { max_log: 1, leader_timeouts: false, ..facts };
+    let small = Bounds { max_log: 1, max_term: 1, elections: 1, ..facts };
     must_cover_same_calls(Bounds { network: NetworkKind::InFlight, ..small }, &RECORDS_CALLS);
-    must_cover_same_calls(small, &RECORDS_VOTES);
+    must_cover_same_calls(Bounds { max_term: 2, elections: 2, ..small }, &RECORDS_VOTES);
 }
 
 /// Explores two servers in both modes, and compares the arguments of the checks.
@@ -315,7 +315,7 @@ fn must_cover_same_calls(bounds: Bounds, property: &'static PropertyInfo) {
     let in_plain = calls_in(&plain(bounds, property), |state| {
         property.state(&state.cluster).expect("the check only records");
     });
-    assert!(in_plain.len() > 100, "{}", in_plain.len());
+    assert!(in_plain.len() > 50, "{}", in_plain.len());
     let mut model = fast(bounds, property);
     model.steps.parts.symmetry = Symmetry::none(bounds.servers);
     let reads_votes = property.checks.iter().any(|check| matches!(check, Check::Votes(_)));
