@@ -3,6 +3,8 @@
 //! `cargo xtask test machines` begins with an empty network and an empty `/run`, in which nobody
 //! needs to be root. They disappear with the test.
 
+mod stateful_set;
+
 use crate::harness::HARNESS;
 use quorate_support::{Process, TIMEOUT};
 use std::collections::BTreeMap;
