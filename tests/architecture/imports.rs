@@ -123,7 +123,14 @@ const TABLE: &[Row] = &[
     // The fuzzer feeds all parsers.
     row(
         "quorate-fuzz",
-        &["quorate-core", "quorate-cluster", "quorate-wal", "quorate-peers", "quorate-kv"],
+        &[
+            "quorate-core",
+            "quorate-cluster",
+            "quorate-runtime",
+            "quorate-wal",
+            "quorate-peers",
+            "quorate-kv",
+        ],
     ),
     // Runs the other packages as commands.
     row("xtask", &[]),
