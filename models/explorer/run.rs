@@ -49,7 +49,7 @@ impl Run {
 }
 
 /// Returns the paragraphs before the first line of a scenario, and each later comment with the
-/// number of the line that follows it.
+/// number of the line that it precedes or ends.
 fn comments(text: &str) -> (Vec<String>, BTreeMap<usize, String>) {
     let (mut about, mut comments, mut open) = (Vec::new(), BTreeMap::new(), Vec::new());
     for (number, line) in (1..).zip(text.lines().map(str::trim)) {
@@ -59,9 +59,13 @@ fn comments(text: &str) -> (Vec<String>, BTreeMap<usize, String>) {
             let paragraphs = open.split(|line| line.is_empty()).map(|lines| lines.join(" "));
             about = paragraphs.filter(|paragraph| !paragraph.is_empty()).collect();
             open.clear();
-        } else if !line.is_empty() && !line.starts_with('|') && !open.is_empty() {
-            comments.insert(number, open.join(" "));
-            open.clear();
+        } else if !line.is_empty() && !line.starts_with('|') {
+            let trailing = line.split_once(" #").or_else(|| line.split_once("\t#"));
+            open.extend(trailing.map(|(_, comment)| comment.trim()));
+            if !open.is_empty() {
+                comments.insert(number, open.join(" "));
+                open.clear();
+            }
         }
     }
     (about, comments)

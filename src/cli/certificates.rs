@@ -9,10 +9,12 @@
 //! whose own certificate is renewed if its file is missing.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::operator::read_password;
 use crate::cli::serve::credentials::USERS;
 use crate::cli::serve::settings::{DNS_NAME, cluster_name};
 use crate::cli::terminal::{note, print};
 use crate::cli::text::count;
+use crate::cli::text_file::TextFile;
 use crate::cli::values::{Expected, number, server};
 use quorate_core::ServerId;
 use quorate_peers::certificates::{
@@ -39,6 +41,12 @@ const AUTHORITY_DAYS: u32 = 3_650;
 /// The remedy for an authority that expires.
 const RENEWAL: &str = "to renew it with the same key, remove this file, repeat the command, and \
     give the new ca.crt to all servers and clients";
+
+const AUTHORITY_FILE: TextFile = TextFile {
+    what: "a file of quorate certificates",
+    remedy: "another directory",
+    max_bytes: 16 << 20,
+};
 
 /// Create TLS certificates and a password for a cluster
 #[derive(clap::Args)]
@@ -145,13 +153,7 @@ impl Authority {
             certify(&new)?;
             write(&key, &new.serialize_pem())?;
         }
-        let read = |file: &Path| {
-            let expected = "expected a file of quorate certificates; try another directory";
-            let no_input = |error| {
-                Failure::new(Exit::NoInput, format_args!("{}: {error}; {expected}", file.display()))
-            };
-            fs::read_to_string(file).map_err(no_input)
-        };
+        let read = |file: &Path| AUTHORITY_FILE.read_lossy(file);
         let pair = KeyPair::from_pem(&read(&key)?).map_err(|error| {
             let expected = "expected a private key in PEM format; try another directory";
             Failure::new(Exit::BadData, format_args!("{}: {error}; {expected}", key.display()))
@@ -222,8 +224,8 @@ fn parameters(names: Vec<String>, holder: &str, days: u32) -> Result<Certificate
 
 /// Returns the password in a file, or creates a random one.
 fn password(file: &Path) -> Result<String, Failure> {
-    if let Ok(known) = fs::read_to_string(file) {
-        return Ok(known.trim_end().to_owned());
+    if let Some(known) = read_password(file)? {
+        return Ok(known);
     }
     let mut random = [0; 16];
     let filled = SystemRandom::new().fill(&mut random);

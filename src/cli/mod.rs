@@ -26,6 +26,7 @@ mod show;
 mod simulate;
 mod terminal;
 mod text;
+mod text_file;
 mod usage;
 mod values;
 

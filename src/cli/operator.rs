@@ -1,11 +1,14 @@
 //! Loads the operator's credentials from the directory named by `QUORATE_CREDENTIALS`.
 //! `quorate certificates` creates that directory as `operator`.
 
+use crate::cli::exit::Failure;
+use crate::cli::terminal::note;
+use crate::cli::text_file::TextFile;
 use quorate_peers::certificates::Certificates;
+use std::env;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::{env, fs};
 
 /// The environment variable that names the directory.
 pub(crate) const VARIABLE: &str = "QUORATE_CREDENTIALS";
@@ -37,10 +40,17 @@ impl OperatorCredentials {
         let certificates = Certificates::default();
         certificates.load(&folder, None)?;
         // Servers without users need no password.
-        let password = fs::read_to_string(folder.join("password")).ok();
-        Ok(OperatorCredentials {
-            certificates,
-            password: password.map(|text| text.trim_end().to_owned()),
-        })
+        let password = read_password(&folder.join("password")).unwrap_or_else(|failure| {
+            note(&format!("quorate: warning: {}", failure.message));
+            None
+        });
+        Ok(OperatorCredentials { certificates, password })
     }
+}
+
+/// Reads a password. Returns nothing if the file does not exist.
+pub(crate) fn read_password(file: &Path) -> Result<Option<String>, Failure> {
+    let password =
+        TextFile { what: "a password", remedy: "quorate help certificates", max_bytes: 1 << 20 };
+    Ok(password.read_if_present(file)?.map(|text| text.trim_end().to_owned()))
 }

@@ -12,6 +12,7 @@
 //! A reload affects only new connections.
 
 use crate::connect::connect;
+use crate::pem;
 use crate::tls_stream::MaybeTlsStream;
 use mio::net::TcpStream;
 use quorate_core::ServerId;
@@ -25,11 +26,11 @@ use rustls::version::TLS13;
 use rustls::{
     CertificateError, ClientConfig, ClientConnection, Error, RootCertStore, ServerConfig,
 };
+use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-use std::{fs, io};
 
 /// The name in the certificates of all servers.
 pub const ANY_SERVER: &str = "quorate.internal";
@@ -123,7 +124,7 @@ impl Certificates {
         };
         let mut files = [const { Vec::new() }; 3];
         for (place, file) in FILES.iter().enumerate() {
-            let read = fs::read(folder.join(file));
+            let read = pem::read(&folder.join(file));
             files[place] = read.map_err(|error| at(place, error.to_string()))?;
         }
         if self.loaded().is_some_and(|loaded| loaded.files == files) {
@@ -131,7 +132,7 @@ impl Certificates {
         }
         let identity = Identity::parse(&files).map_err(|(file, why)| at(file, why))?;
         identity.check(name, UnixTime::now()).map_err(|why| at(1, why))?;
-        let loaded = identity.configure(files).map_err(|error| at(2, error.to_string()))?;
+        let loaded = identity.configure(files).map_err(|error| at(2, pem::invalid_key(error)))?;
         *self.loaded.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(loaded));
         Ok(true)
     }
@@ -210,40 +211,24 @@ impl Certificates {
 impl Identity {
     /// Parses the files. An error identifies the file by its position in [`FILES`].
     fn parse([authority, chain, key]: &[Vec<u8>; 3]) -> Result<Identity, (usize, String)> {
-        let certificates = |place: usize, pem: &[u8]| {
-            let parsed: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
-            let parsed = parsed.map_err(|error| (place, error.to_string()))?;
-            match parsed.is_empty() {
-                true => Err((place, "no certificate; expected some in PEM format".to_owned())),
-                false => Ok(parsed),
-            }
-        };
         let mut roots = RootCertStore::empty();
-        for root in certificates(0, authority)? {
-            roots.add(root).map_err(|error| (0, error.to_string()))?;
+        for root in pem::certificates(authority).map_err(|why| (0, why))? {
+            roots.add(root).map_err(|_| (0, pem::DAMAGED.to_owned()))?;
         }
-        let chain = certificates(1, chain)?;
-        let key = PrivateKeyDer::from_pem_slice(key);
-        let key =
-            key.map_err(|error| (2, format!("{error}; expected a private key in PEM format")));
-        Ok(Identity { authority: Arc::new(roots), chain, key: key? })
+        let chain = pem::certificates(chain).map_err(|why| (1, why))?;
+        let key = pem::key(key).map_err(|why| (2, why))?;
+        Ok(Identity { authority: Arc::new(roots), chain, key })
     }
 
     /// Checks that the authority has signed the certificate, that it is valid at a time, and that
     /// it has a name.
     fn check(&self, name: Option<&str>, at: UnixTime) -> Result<(), String> {
-        let explain = |error| match error {
-            Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-                format!("another authority than that in {} has signed it", FILES[0])
-            }
-            error => error.to_string(),
-        };
         let (own, intermediates) = self.chain.split_first().ok_or("no certificate")?;
-        let own = ParsedCertificate::try_from(own).map_err(explain)?;
+        let own = ParsedCertificate::try_from(own).map_err(pem::invalid_certificate)?;
         let algorithms = provider().signature_verification_algorithms.all;
         let (authority, chain) = (&self.authority, intermediates);
         verify_server_cert_signed_by_trust_anchor(&own, authority, chain, at, algorithms)
-            .map_err(explain)?;
+            .map_err(pem::invalid_certificate)?;
         let Some(name) = name else { return Ok(()) };
         for name in [name, ANY_SERVER] {
             let is_named = ServerName::try_from(name)

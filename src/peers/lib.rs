@@ -42,6 +42,7 @@ mod message;
 pub mod network;
 mod output;
 mod peer;
+mod pem;
 pub mod poll;
 mod replicated;
 pub mod sender;

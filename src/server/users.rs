@@ -156,8 +156,13 @@ impl List {
 
 /// Reads the name of a user, the right, and the SHA-256 of the password.
 fn parse_line(line: &str) -> Result<(&str, Right, Vec<u8>), &'static str> {
-    let words: Vec<&str> = line.split_whitespace().collect();
-    let [name, right, hash] = words[..] else { return Err("not three words") };
+    let words: Vec<&str> =
+        line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
+    // `sha256sum` prints the name of its input after the hash.
+    let [name, right, hash] = match words[..] {
+        [name, right, hash] | [name, right, hash, "-" | "*-"] => [name, right, hash],
+        _ => return Err("not three words"),
+    };
     // HTTP separates name and password by a colon.
     if name.len() > MAX_LENGTH || name.contains(':') {
         return Err("a name with a colon or more than 512 bytes");
@@ -216,6 +221,15 @@ mod tests {
             assert_eq!(log_in(name, password), None, "{name} {password}");
         }
         assert_eq!(users.refused(), wrong.len() as u64);
+    }
+
+    #[test]
+    fn a_comment_or_the_dash_of_sha256sum_may_follow() {
+        for rest in ["  -", " *-", "\t# ours", " - #ours and theirs"] {
+            let users = Users::default();
+            users.load(&format!("app#1 write {ONE}{rest}")).expect(rest);
+            assert!(users.log_in("", b"app#1", b"one").is_some(), "{rest}");
+        }
     }
 
     #[test]

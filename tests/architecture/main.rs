@@ -15,6 +15,7 @@ mod names_coq;
 mod names_epr;
 mod release;
 mod source;
+mod text;
 mod threads;
 
 use source::{File, Workspace};
@@ -76,6 +77,11 @@ fn the_runtime_takes_threads_and_locks_from_its_module_sync() {
     let workspace = Workspace::get();
     assert!(workspace.rust.iter().any(|file| file.path == "src/runtime/sync.rs"));
     expect_none(&workspace.rust.iter().flat_map(threads::check).collect::<Vec<_>>());
+}
+
+#[test]
+fn text_files_have_one_reader() {
+    expect_none(&Workspace::get().rust.iter().flat_map(text::check_reads).collect::<Vec<_>>());
 }
 
 #[test]

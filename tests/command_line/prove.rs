@@ -141,7 +141,7 @@ fn wrong_arguments_are_refused() {
     session
         .write("unknown.epr", "(sort node \"A server.\")\n  (state seen (nod) Bool \"It is.\")\n");
     session.write("empty.epr", "");
-    session.write("bytes.epr", [0xff, 0xfe]);
+    session.write("bytes.epr", [0xff]);
     for line in [
         "prove --solver z4",
         "prove --query one_vot",

@@ -49,7 +49,7 @@ impl Notation for Action {
         let names: Vec<&str> = ActionKind::all().map(ActionKind::name).collect();
         let kind = kinds[reader.one_of(&names)?];
         if kind != ActionKind::Heal {
-            reader.must(" ")?;
+            reader.space()?;
         }
         Ok(match kind {
             ActionKind::ElectionTimeout => Action::ElectionTimeout(Notation::read(reader)?),

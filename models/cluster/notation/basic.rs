@@ -19,7 +19,9 @@ macro_rules! number_notation {
             }
 
             fn read(reader: &mut Reader<'_>) -> Result<$type, NotationError> {
-                reader.must($prefix)?;
+                if !reader.take($prefix) {
+                    return Err(reader.error(concat!($prefix, " and a number, like ", $prefix, "1")));
+                }
                 let make: fn(u64) -> $type = $make;
                 reader.number().map(make)
             }
@@ -295,7 +297,10 @@ impl Notation for Setup {
         let servers = read_servers(reader, Configuration::MAX_VOTERS)?;
         let has_voters = reader.take(" voters=");
         let voters = if has_voters { read_servers(reader, usize::from(servers))? } else { servers };
-        let network = reader.field("network")?;
+        if !reader.take(" network=") {
+            return Err(reader.error("network=faulty, network=in-flight or network=facts"));
+        }
+        let network = NetworkKind::read(reader)?;
         let standard = Parameters::default();
         let parameters = Parameters {
             batch: reader.optional("batch")?.unwrap_or(standard.batch),

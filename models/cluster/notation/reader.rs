@@ -51,7 +51,10 @@ impl<'a> Reader<'a> {
     pub fn error(&self, expected: impl Into<String>) -> NotationError {
         let before = self.text.get(..self.position).unwrap_or_default();
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-        let rest = self.rest();
+        // The word after a separating space says more than the space.
+        let is_word = |rest: &&str| rest.starts_with(|c: char| !c.is_whitespace());
+        let word = self.rest().strip_prefix(' ').filter(is_word);
+        let rest = word.unwrap_or(self.rest());
         let word_end = rest.find(char::is_whitespace).unwrap_or(rest.len());
         let found: String = match rest.chars().next() {
             Some('\n') => "the end of the line".to_owned(),
@@ -60,7 +63,7 @@ impl<'a> Reader<'a> {
         };
         NotationError {
             line: before.matches('\n').count() + 1,
-            column: before[line_start..].chars().count() + 1,
+            column: before[line_start..].chars().count() + 1 + usize::from(word.is_some()),
             found,
             expected: expected.into(),
         }
@@ -80,7 +83,16 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the literal is not next.
     pub fn must(&mut self, literal: &str) -> Result<(), NotationError> {
-        if self.take(literal) { Ok(()) } else { Err(self.error(format!("{literal:?}"))) }
+        match self.take(literal) {
+            true => Ok(()),
+            false if literal == " " => Err(self.error("a space")),
+            false => Err(self.error(format!("{:?}", literal.trim_start()))),
+        }
+    }
+
+    /// Skips the space before a value. At the end of the text, the error of the value says more.
+    pub(super) fn space(&mut self) -> Result<(), NotationError> {
+        if self.rest().is_empty() { Ok(()) } else { self.must(" ") }
     }
 
     /// Skips a literal and reads the value after it.
@@ -88,8 +100,12 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the literal is not next, or the value is invalid.
     pub fn after<T: Notation>(&mut self, literal: &str) -> Result<T, NotationError> {
-        self.must(literal)?;
-        T::read(self)
+        let skipped = self.must(literal);
+        if literal == " " && skipped.is_err() && self.rest().is_empty() {
+            // The error of the missing value says more than that of the space before it.
+            T::read(self)?;
+        }
+        skipped.and_then(|()| T::read(self))
     }
 
     /// Reads letters, underscores and hyphens, possibly none.
@@ -129,9 +145,9 @@ impl<'a> Reader<'a> {
     /// # Errors
     /// If the field is not next.
     pub fn field<T: Notation>(&mut self, name: &str) -> Result<T, NotationError> {
-        self.must(" ")?;
-        self.must(name)?;
-        self.after("=")
+        let start = self.clone();
+        let is_next = self.take(" ") && self.take(name) && self.take("=");
+        if is_next { T::read(self) } else { Err(start.error(format!("the field {name}="))) }
     }
 
     /// Reads a field if it is next.

@@ -42,7 +42,7 @@ impl Notation for Server {
 
     fn read(reader: &mut Reader<'_>) -> Result<Server, NotationError> {
         let id = ServerId::read(reader)?;
-        reader.must(" ")?;
+        reader.space()?;
         let kind = reader.one_of(&["follower", "candidate", "leader"])?;
         let current_term = reader.field("term")?;
         let voted_for = reader.optional("vote")?.unwrap_or_default();

@@ -84,8 +84,14 @@ fn error_names_position_and_expected_text() {
         "column 9: n0>n2@1; expected a server, n1 to n4294967295"
     );
     assert_eq!(error_of("crash n1 keep=x"), "column 15: x; expected a number");
-    assert_eq!(error_of("sync n1"), "column 8: the end; expected \" \"");
-    assert_eq!(error_of("heal n1"), "column 5: a space; expected nothing more");
+    assert_eq!(error_of("sync n1"), "column 8: the end; expected a number");
+    assert_eq!(error_of("read n1"), "column 8: the end; expected r and a number, like r1");
+    assert_eq!(error_of("wipe"), "column 5: the end; expected a server, n1 to n4294967295");
+    assert_eq!(
+        error_of("deliver n1>n2@1 RequestVote lost=0@0"),
+        "column 29: lost=0@0; expected the field last="
+    );
+    assert_eq!(error_of("heal n1"), "column 6: n1; expected nothing more");
     assert!(
         error_of("explode n1").starts_with("column 1: explode; expected one of election_timeout,")
     );

@@ -14,7 +14,7 @@ use crate::scenario::expectation::Expectation;
 use crate::scenario::initial_state::can_start;
 use crate::scenario::pattern::Pattern;
 use core::fmt;
-use quorate_cluster::notation::{Notation, Reader};
+use quorate_cluster::notation::{Notation, NotationError, Reader};
 use quorate_cluster::{Action, ActionKind, Server, Setup};
 use quorate_core::{ServerId, ServerSet};
 
@@ -89,10 +89,24 @@ pub(crate) const VERSION: &str = "scenario version=1";
 /// The last line of every scenario.
 pub(crate) const END: &str = "end";
 
-/// Returns whether a line is part of the script: not blank, no comment and no record.
-pub(crate) fn is_read(line: &str) -> bool {
-    let line = line.trim();
-    !line.is_empty() && !line.starts_with('#') && !line.starts_with('|')
+/// The order of the fields of a setting.
+const FIELDS: &str = "fields in this order: servers, voters, network, batch, window, \
+    max_uncommitted, max_reads, spreading, careful_changes=yes, pre_vote=yes";
+
+/// Returns the words of a line up to its comment, with single spaces between them. A record has
+/// none. Only a `#` at the beginning of a word begins a comment, because reads are written `r1@2#1`.
+pub(crate) fn script_of(line: &str) -> String {
+    if line.trim_start().starts_with('|') {
+        return String::new();
+    }
+    let words = line.split_whitespace().take_while(|word| !word.starts_with('#'));
+    words.collect::<Vec<&str>>().join(" ")
+}
+
+fn parse_setup(text: &str) -> Result<Setup, NotationError> {
+    let mut reader = Reader::new(text);
+    let setup = Setup::read(&mut reader)?;
+    if reader.rest().is_empty() { Ok(setup) } else { Err(reader.error(FIELDS)) }
 }
 
 impl Scenario {
@@ -121,7 +135,7 @@ impl Scenario {
     /// Returns the first invalid line.
     pub fn parse(text: &str) -> Result<Scenario, ScenarioError> {
         let fail = |line, reason: String| ScenarioError { line, reason };
-        let mut lines = (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| is_read(line));
+        let mut lines = (1..).zip(text.lines().map(script_of)).filter(|(_, line)| !line.is_empty());
         let last_line = text.lines().count().max(1);
         let mut next = |expected: &str| {
             lines.next().ok_or_else(|| fail(last_line, format!("the end; expected {expected}")))
@@ -134,7 +148,7 @@ impl Scenario {
             ));
         }
         let (line, setup) = next("a setting")?;
-        let setup = Setup::from_notation(setup).map_err(|e| fail(line, e.to_string()))?;
+        let setup = parse_setup(&setup).map_err(|e| fail(line, e.to_string()))?;
         let mut scenario = Scenario { setup, start: Vec::new(), instructions: Vec::new() };
         loop {
             let (line, text) = next(&format!("`{END}`: the scenario has been cut short"))?;
@@ -145,12 +159,12 @@ impl Scenario {
                 let expected = format!("`{END}` after `expect violated`");
                 return Err(fail(line, format!("{text}; expected {expected}")));
             }
-            let begins_as_server = ServerId::read(&mut Reader::new(text)).is_ok();
+            let begins_as_server = ServerId::read(&mut Reader::new(&text)).is_ok();
             if begins_as_server {
-                let server = Server::from_notation(text).map_err(|e| fail(line, e.to_string()))?;
+                let server = Server::from_notation(&text).map_err(|e| fail(line, e.to_string()))?;
                 scenario.add_start(line, server)?;
             } else {
-                let command = Command::parse(text).map_err(|reason| fail(line, reason))?;
+                let command = Command::parse(&text).map_err(|reason| fail(line, reason))?;
                 scenario.instructions.push(Instruction { line, command });
             }
         }

@@ -6,7 +6,7 @@
 
 use super::describe::mark_changes;
 use super::replay::{Performed, Replay};
-use super::{END, VERSION};
+use super::{END, VERSION, script_of};
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Server, Setup};
 use quorate_core::{LogPosition, Role, ServerId};
@@ -57,7 +57,7 @@ pub fn first_difference(text: &str, run: &Replay) -> Option<usize> {
         return None;
     }
     let differs = |now: String| {
-        let place = text.lines().zip(now.lines()).position(|(then, now)| then != now);
+        let place = text.lines().zip(now.lines()).position(|(then, now)| then.trim() != now.trim());
         place.map(|place| place + 1)
     };
     Some(differs(record(text, run))?.max(differs(summarise(text, run))?))
@@ -84,7 +84,7 @@ fn annotate(
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !is_record(line)) {
         add("", line);
         if let Some(performed) = by_line.get(&number) {
-            results(line.trim(), performed).iter().for_each(|result| add(prefix, result));
+            results(&script_of(line), performed).iter().for_each(|result| add(prefix, result));
         }
         for (_, violation) in run.other_violations.iter().filter(|(line, _)| *line == number) {
             add(prefix, &format!("violates {}: {}", violation.property, violation.why));

@@ -2,7 +2,7 @@
 
 use crate::runs::{random_action, random_setting};
 use quorate_cluster::{Action, Cluster};
-use quorate_specification::{Scenario, record, replay, script};
+use quorate_specification::{Scenario, first_difference, record, replay, script};
 
 const HEAD: &str = "scenario version=1\nsetting servers=3 network=faulty\n";
 
@@ -72,8 +72,31 @@ fn invalid_setting_is_refused() {
     assert_eq!(setup("settle"), "line 2: column 1: settle; expected \"setting servers=\"");
     assert_eq!(
         setup("setting servers=3 network=faulty speed=9"),
-        "line 2: column 33: a space; expected nothing more"
+        "line 2: column 34: speed=9; expected fields in this order: servers, voters, network, batch, \
+         window, max_uncommitted, max_reads, spreading, careful_changes=yes, pre_vote=yes"
     );
+    assert_eq!(
+        setup("setting servers=3"),
+        "line 2: column 18: the end; expected network=faulty, network=in-flight or network=facts"
+    );
+}
+
+#[test]
+fn comments_and_spacing_change_nothing() {
+    let plain = "scenario version=1\nsetting servers=3 network=faulty\nelect n1 {n2}\nread n1 r1\n\
+                 expect n1 reads=[r1@1#1]\nend\n";
+    let parsed = Scenario::parse(plain).expect("valid");
+    let run = replay(&parsed).expect("possible");
+    for (from, to) in [("\n", " # n2 #1\n"), ("\n", "\t#why\r\n"), (" ", " \t ")] {
+        let text = plain.replace(from, to);
+        assert_eq!(Scenario::parse(&text).as_ref(), Ok(&parsed), "{text}");
+        let recorded = record(plain, &run);
+        let edited = recorded.replace("read n1 r1\n", &"read n1 r1\n".replace(from, to));
+        let edited = edited.replace('\n', " \n");
+        let run = replay(&Scenario::parse(&edited).expect("valid"));
+        let difference = first_difference(&edited, &run.expect("possible"));
+        assert_eq!(difference, None, "{edited}");
+    }
 }
 
 #[test]
@@ -84,9 +107,9 @@ fn invalid_lines_are_refused() {
     // The number counts all lines of the file, including comments and records.
     assert_eq!(
         line_error("# one\n  | two\n\nsync n1"),
-        "line 6: column 8: the end; expected \" \""
+        "line 6: column 8: the end; expected a number"
     );
-    assert_eq!(line_error("crash n1"), "line 3: column 9: the end; expected \" keep=\"");
+    assert_eq!(line_error("crash n1"), "line 3: column 9: the end; expected \"keep=\"");
     assert_eq!(
         line_error("deliver n1>n2@1 Hello"),
         "line 3: column 17: Hello; expected one of RequestVote, VoteGranted, AppendEntries, \

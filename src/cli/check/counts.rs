@@ -26,7 +26,7 @@ fn lines(finished: &Finished<'_>) -> impl Iterator<Item = String> {
 /// Records the counts of a complete search.
 pub(crate) fn record(finished: &Finished<'_>) -> Result<(), Failure> {
     let file = file();
-    let text = std::fs::read_to_string(&file).map_err(|error| {
+    let text = quorate_text::read(&file, 1 << 20).map_err(|error| {
         let message = format!("{}: {error}; expected the source tree of quorate", file.display());
         Failure::new(Exit::NoInput, message)
     })?;

@@ -9,6 +9,7 @@ use crate::cli::check::on_disk;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{note, print};
+use crate::cli::text_file::TextFile;
 use crate::cli::values::is_destination;
 use quorate_distributed::{ConnectError, Hosts, Job, listen};
 use quorate_models::on_disk::Workers;
@@ -68,11 +69,11 @@ pub(super) fn connect(
 /// Reads a file with one address per line. `#` begins a comment.
 fn read_hosts(file: &Path) -> Result<Vec<String>, Failure> {
     let name = file.display();
-    let bytes = std::fs::read(file)
-        .map_err(|error| Failure::new(Exit::NoInput, format_args!("--hosts: {name}: {error}")))?;
-    let text = String::from_utf8_lossy(&bytes);
+    let hosts =
+        TextFile { what: "a file for --hosts", remedy: "quorate help check", max_bytes: 1 << 20 };
+    let text = hosts.read_lossy(file)?;
     let mut addresses: Vec<String> = Vec::new();
-    for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
+    for (number, line) in (1..).zip(text.lines()) {
         let address = line.split('#').next().unwrap_or_default().trim();
         let expected = match address {
             "" => continue,

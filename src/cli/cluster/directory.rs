@@ -66,7 +66,7 @@ impl ClusterDirectory {
     /// Reads the directory of a cluster.
     fn read(directory: PathBuf, servers: Option<usize>) -> Result<ClusterDirectory, Failure> {
         let file = directory.join(NAME);
-        let text = fs::read_to_string(&file).map_err(|error| error.to_string());
+        let text = quorate_text::read(&file, 1 << 20).map_err(|error| error.to_string());
         let (cluster, there) = text.and_then(|text| parse(&text)).map_err(|what| {
             Failure::new(Exit::BadData, format_args!("{}: {what}", file.display()))
         })?;

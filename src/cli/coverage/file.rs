@@ -5,10 +5,11 @@
 //! intact.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::text_file::TextFile;
 use quorate_models::{Coverage, Item, Kind};
 use serde_json::{Map, Value, json};
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// The name of the format, which the file contains.
@@ -17,31 +18,21 @@ const FORMAT: &str = "quorate coverage";
 /// The version of the format.
 const VERSION: u64 = 1;
 
-/// The maximum size of a coverage file, in bytes.
-const MAX_LENGTH: u64 = 1 << 20;
+const COVERAGE: TextFile = TextFile {
+    what: "a file that --coverage wrote",
+    remedy: "quorate check --coverage new.json",
+    max_bytes: 1 << 20,
+};
 
 /// Reads a file. Returns nothing if it does not exist.
 pub(crate) fn read(file: &Path) -> Result<Option<Coverage>, Failure> {
-    let wrong = |exit, what: &dyn std::fmt::Display| {
-        let (show, hint) = (file.display(), "quorate check --coverage new.json");
-        let expected = "expected a file that --coverage wrote";
-        Failure::new(exit, format_args!("{show}: {what}; {expected}; try {hint}"))
+    let Some(text) = COVERAGE.read_if_present(file)? else { return Ok(None) };
+    let wrong = |why: &dyn std::fmt::Display| {
+        let (show, TextFile { what, remedy, .. }) = (file.display(), COVERAGE);
+        Failure::new(Exit::BadData, format_args!("{show}: {why}; expected {what}; try {remedy}"))
     };
-    let unread = |error: io::Error| wrong(Exit::NoInput, &error);
-    let metadata = match fs::metadata(file) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        metadata => metadata.map_err(unread)?,
-    };
-    if metadata.is_dir() {
-        return Err(wrong(Exit::NoInput, &"a directory"));
-    }
-    if metadata.len() > MAX_LENGTH {
-        let what = format!("{} bytes, more than {MAX_LENGTH}", metadata.len());
-        return Err(wrong(Exit::BadData, &what));
-    }
-    let bytes = fs::read(file).map_err(unread)?;
-    let value = serde_json::from_slice(&bytes).map_err(|error| wrong(Exit::BadData, &error))?;
-    parse(&value).map(Some).map_err(|what| wrong(Exit::BadData, &what))
+    let value = serde_json::from_str(&text).map_err(|error| wrong(&error))?;
+    parse(&value).map(Some).map_err(|what| wrong(&what))
 }
 
 /// Parses the content of a file.

@@ -3,6 +3,7 @@
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::prove::arguments::ProveArguments;
+use crate::cli::text_file::TextFile;
 use quorate_proofs::ast::Description;
 use quorate_proofs::queries::Query;
 use quorate_proofs::solver::{Attempt, Solver};
@@ -10,6 +11,12 @@ use quorate_proofs::{REPLICATION, mutation, parse, questions};
 
 /// The path of the built-in protocol description.
 const OWN: &str = "proofs/replication.epr";
+
+const DESCRIPTION: TextFile = TextFile {
+    what: "a description that can be read",
+    remedy: "quorate prove",
+    max_bytes: 16 << 20,
+};
 
 /// The queries of a proof, and the solvers that answer them.
 pub(crate) struct Task {
@@ -100,18 +107,7 @@ fn describe(
     };
     match (&arguments.file, &arguments.mutation) {
         (None, None) => parsed(OWN.to_owned(), REPLICATION),
-        (Some(file), _) => {
-            let name = file.display().to_string();
-            let text = std::fs::read_to_string(file).map_err(|error| {
-                let exit = match error.kind() {
-                    std::io::ErrorKind::InvalidData => Exit::BadData,
-                    _ => Exit::NoInput,
-                };
-                let expected = "expected a description that can be read; try quorate prove";
-                Failure::new(exit, format_args!("{name}: {error}; {expected}"))
-            })?;
-            parsed(name, &text)
-        }
+        (Some(file), _) => parsed(file.display().to_string(), &DESCRIPTION.read(file)?),
         (None, Some(wanted)) => {
             let bad =
                 |problem| Failure::new(Exit::BadData, format_args!("{}:{problem}", mutation::FILE));

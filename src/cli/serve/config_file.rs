@@ -5,6 +5,7 @@
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::serve::settings::Settings;
+use crate::cli::text_file::TextFile;
 use crate::cli::usage::expected;
 use clap::{Arg, ArgAction, Args, Command};
 use std::ffi::OsString;
@@ -12,30 +13,13 @@ use std::path::Path;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-/// The maximum size of a configuration file, in bytes.
-const MAX_LENGTH: u64 = 1 << 20;
+const SETTINGS: TextFile =
+    TextFile { what: "a configuration file", remedy: "quorate help serve", max_bytes: 1 << 20 };
 
 /// Reads a file. Returns its settings as command-line options.
 pub(crate) fn read(file: &Path) -> Result<Vec<OsString>, Failure> {
-    let show = file.display();
-    let no_input = |what: &dyn std::fmt::Display| {
-        let expected = "expected a configuration file; try quorate help serve";
-        Failure::new(Exit::NoInput, format_args!("{show}: {what}; {expected}"))
-    };
-    let metadata = std::fs::metadata(file).map_err(|error| no_input(&error))?;
-    let bad = |what: String| Failure::new(Exit::BadData, format_args!("{show}{what}"));
-    if metadata.is_dir() {
-        return Err(no_input(&"a directory"));
-    }
-    if metadata.len() > MAX_LENGTH {
-        return Err(bad(format!(": {} bytes; expected at most {MAX_LENGTH}", metadata.len())));
-    }
-    let bytes = std::fs::read(file).map_err(|error| no_input(&error))?;
-    let text = String::from_utf8(bytes).map_err(|error| {
-        let at = error.utf8_error().valid_up_to();
-        bad(format!(": byte {at} is not UTF-8; expected TOML"))
-    })?;
-    options(&text).map_err(bad)
+    let bad = |what| Failure::new(Exit::BadData, format_args!("{}{what}", file.display()));
+    options(&SETTINGS.read(file)?).map_err(bad)
 }
 
 /// Converts the settings in a TOML document to options. An error begins with the line number.

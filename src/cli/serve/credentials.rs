@@ -4,7 +4,6 @@ use crate::cli::exit::{Exit, Failure};
 use quorate_core::ServerId;
 use quorate_peers::certificates::{Certificates, certified_name};
 use quorate_server::Users;
-use std::fs;
 use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::path::PathBuf;
@@ -12,6 +11,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// The name of the users file.
 pub(crate) const USERS: &str = "users";
+/// The maximum size of the users file.
+const MAX_USERS_BYTES: u64 = 16 << 20;
 
 /// How often the files are checked for changes.
 const INTERVAL: Duration = Duration::from_secs(5);
@@ -68,7 +69,7 @@ impl Credentials {
         let are_new = self.certificates.load(folder, Some(&self.name))?;
         let file = folder.join(USERS);
         let at_file = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
-        let text = match fs::read_to_string(&file) {
+        let text = match quorate_text::read(&file, MAX_USERS_BYTES) {
             Err(error) if error.kind() == ErrorKind::NotFound && self.users_text.is_none() => {
                 return Ok(are_new);
             }

@@ -2,10 +2,17 @@
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::text::{count, grouped, seconds};
+use crate::cli::text_file::TextFile;
 use quorate_simulation::{Goal, Total};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
+
+const PROGRESS: TextFile = TextFile {
+    what: "the progress of quorate simulate-servers",
+    remedy: "another file",
+    max_bytes: 1 << 20,
+};
 
 /// Formats a simulated time, which may be as long as days.
 pub(crate) fn simulated(time: Duration) -> String {
@@ -40,12 +47,7 @@ pub(crate) fn line(elapsed: Duration, begin: &Total, total: &Total, goal: Goal) 
 
 /// Reads the progress of an earlier run. Returns nothing if there is no file.
 pub(crate) fn read(file: &Path) -> Result<Option<Total>, Failure> {
-    let text = match std::fs::read_to_string(file) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
-        text => text.map_err(|error| {
-            Failure::new(Exit::NoInput, format_args!("--progress: {}: {error}", file.display()))
-        })?,
-    };
+    let Some(text) = PROGRESS.read_if_present(file)? else { return Ok(None) };
     let value: Value = serde_json::from_str(&text).unwrap_or_default();
     let number = |name: &str| value.get(name).and_then(Value::as_u64);
     let total = || {
@@ -62,7 +64,7 @@ pub(crate) fn read(file: &Path) -> Result<Option<Total>, Failure> {
         })
     };
     total().map(Some).ok_or_else(|| {
-        let expected = "expected the progress of quorate simulate-servers; try another file";
+        let expected = format!("expected {}; try {}", PROGRESS.what, PROGRESS.remedy);
         Failure::new(Exit::BadData, format_args!("--progress: {}: {expected}", file.display()))
     })
 }

@@ -174,11 +174,50 @@ fn files_are_checked_and_read_again() {
     issue(&names, 90);
     let new_key = fs::read(folder.join("tls.key")).expect("it exists");
     fs::write(folder.join("tls.key"), key).expect("written");
-    fails(&folder, "tls.key", "keys may not be consistent");
+    fails(&folder, "tls.key", "the key of another certificate");
     fs::write(folder.join("tls.key"), new_key).expect("written");
     assert_eq!(load(&folder), Ok(true));
     fs::write(folder.join("ca.crt"), Authority::new("other").certificate).expect("written");
     fails(&folder, "tls.crt", "another authority than that in ca.crt has signed it");
     fs::write(folder.join("ca.crt"), "").expect("written");
     fails(&folder, "ca.crt", "no certificate; expected some in PEM format");
+}
+
+#[test]
+fn files_are_read_as_saved_or_refused_with_the_cause() {
+    let authority = Authority::new("saved");
+    let folder = authority.issue("n1", &[ANY_SERVER], 90);
+    let [root, own, key] = FILES.map(|file| fs::read_to_string(folder.join(file)).expect("issued"));
+    let other = Authority::new("unrelated").certificate;
+    let load = |file: &str, content: &[u8]| {
+        let original = fs::read(folder.join(file)).expect("issued");
+        fs::write(folder.join(file), content).expect("written");
+        let loaded = Certificates::default().load(&folder, None);
+        fs::write(folder.join(file), original).expect("written");
+        loaded
+    };
+    let saved: [(&str, Vec<u8>); 6] = [
+        ("ca.crt", format!("\u{feff}{root}{other}").into()),
+        ("ca.crt", format!("{}\u{feff}{root}", other.trim_end()).into()),
+        ("ca.crt", format!("{other}{}", root.replace('\n', "\n    ")).into()),
+        ("tls.crt", format!("\u{feff}{own}").encode_utf16().flat_map(u16::to_le_bytes).collect()),
+        ("tls.crt", [b"friendlyName: caf\xe9\n", own.as_bytes()].concat()),
+        ("tls.key", key.replace('\n', " \r\n").into()),
+    ];
+    for (file, content) in saved {
+        assert_eq!(load(file, &content), Ok(true), "{}", String::from_utf8_lossy(&content));
+    }
+    let section = |label: &str| format!("-----BEGIN {label}-----\nMAA=\n-----END {label}-----\n");
+    let refused = [
+        ("ca.crt", root[..100].to_owned(), "a BEGIN line without its END line"),
+        ("ca.crt", section("CERTIFICATE"), "a damaged certificate"),
+        ("tls.crt", format!("{root}{own}"), "the first certificate is that of an authority"),
+        ("tls.key", key.replace("PRIVATE", "ENCRYPTED PRIVATE"), "an encrypted key"),
+        ("tls.key", section("PRIVATE KEY"), "an unsupported key"),
+        ("tls.key", own, "no private key"),
+    ];
+    for (file, content, cause) in refused {
+        let error = load(file, content.as_bytes()).expect_err(cause);
+        assert!(error.contains(&format!("{file}: {cause}")), "{error}");
+    }
 }

@@ -1,0 +1,62 @@
+//! Checks that text enters through one reader, and leaves the command through one printer.
+//!
+//! `quorate-text` knows byte order marks, encodings, line ends and size limits. The module
+//! `terminal` of the command escapes control characters.
+
+use crate::source::{File, line_of};
+
+/// The calls that read a whole file.
+const READS: [&str; 4] = ["read_to_string(", "fs::read(", "from_pem_file(", "pem_file_iter("];
+
+/// The files and folders that may use them, because no person writes what they read.
+const OTHER_READERS: [&str; 8] = [
+    // Binary formats.
+    "models/audit/recording/",
+    "models/search/checkpoint_file.rs",
+    "src/wal/",
+    // Requests of the page, and its program.
+    "models/explorer/",
+    // Files of the kernel.
+    "models/checker/check/",
+    "src/cli/allocator.rs",
+    "src/cli/interrupt.rs",
+    // The log lines of a child process.
+    "src/cli/cluster/processes.rs",
+];
+
+/// Checks that a file of a published crate reads text files with `quorate-text`.
+pub(crate) fn check_reads(file: &File) -> Vec<String> {
+    let is_exempt = |path: &&str| file.path.starts_with(path);
+    if OTHER_READERS.iter().chain(&["tests/"]).any(is_exempt) {
+        return Vec::new();
+    }
+    let remedy = "use quorate_text::read, or TextFile in src/cli; see tests/architecture/text.rs";
+    complaints(file, &READS, remedy)
+}
+
+fn complaints(file: &File, calls: &[&str], remedy: &str) -> Vec<String> {
+    let code = file.product_code();
+    let found = calls.iter().flat_map(|call| code.match_indices(call));
+    let lines = found.map(|(at, call)| (line_of(&code, at), call));
+    let names_kernel_file = |line: usize| {
+        let text = file.text.lines().nth(line - 1).unwrap_or_default();
+        text.contains("(\"/proc/") || text.contains("(\"/sys/")
+    };
+    let lines = lines.filter(|(line, _)| !names_kernel_file(*line));
+    lines.map(|(line, call)| format!("{}:{line}: `{call}`; {remedy}", file.path)).collect()
+}
+
+#[test]
+fn other_readers_of_text_are_found() {
+    let found = |path: &str, text: &str| check_reads(&File::new(path, text)).len();
+    for bad in ["std::fs::read_to_string(file)", "fs::read(file)", "Key::from_pem_file(file)"] {
+        assert_eq!(found("src/cli/new.rs", bad), 1, "{bad}");
+        assert_eq!(
+            found("src/wal/files.rs", bad) + found("src/peers/tests/tls.rs", bad),
+            0,
+            "{bad}"
+        );
+    }
+    let good = "quorate_text::read(file, 1);\nfs::read_dir(folder);\nfs::read(\"/proc/self/stat\")";
+    assert_eq!(found("src/cli/new.rs", good), 0);
+}
