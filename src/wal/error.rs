@@ -129,9 +129,10 @@ impl WalError {
 /// The remedy for a log of a newer release.
 const NEWER: &str = "a newer release wrote it; use that release or a later one";
 
-/// The remedy for a log of an older release.
-const OLDER: &str = "an older release wrote it, and its logs cannot be converted; use that release, \
-    or bootstrap a new cluster in an empty directory";
+/// The remedy for a log of format 1.
+const OLDER: &str = "release 833d06f wrote it; stop all N servers of that cluster, and migrate \
+    their directories for each new server: \
+    `quorate restore OLD-DIR... --servers N --id ID --cluster NAME --data NEW-DIR`";
 
 /// The remedy for damage.
 const REPLACE: &str = "keep this server stopped, and replace it by a new server: \

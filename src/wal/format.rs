@@ -16,7 +16,7 @@ pub(crate) const FIRST: u64 = SECTOR;
 /// The length of a batch's header, in bytes.
 pub(crate) const HEADER: usize = 28;
 
-const SEGMENT_MAGIC: [u8; 8] = *b"QUORWAL\0";
+pub(crate) const SEGMENT_MAGIC: [u8; 8] = *b"QUORWAL\0";
 
 /// Returns the next multiple of a sector.
 pub(crate) const fn aligned(length: u64) -> u64 {
@@ -24,7 +24,7 @@ pub(crate) const fn aligned(length: u64) -> u64 {
 }
 
 /// Returns some bytes as an array, or zeros if there are too few.
-fn part<const N: usize>(bytes: &[u8], offset: usize) -> [u8; N] {
+pub(crate) fn part<const N: usize>(bytes: &[u8], offset: usize) -> [u8; N] {
     let part = bytes.get(offset..).and_then(|rest| rest.first_chunk());
     part.copied().unwrap_or([0; N])
 }

@@ -160,6 +160,10 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
             Ok(SegmentHeader { identity: Identity { owner, log }, length, .. }) => {
                 writeln!(out, "{name}: {length} bytes, log {log} of {owner}")?;
             }
+            Err(error @ WalError::Format { found, .. }) => {
+                writeln!(out, "{name}: {} bytes, log format {found}", bytes.len())?;
+                self.note(Err(error));
+            }
             Err(error) => {
                 writeln!(out, "{name}: {} bytes, DAMAGED: {error}", bytes.len())?;
                 self.note(Err(error));

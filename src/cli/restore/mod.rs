@@ -1,6 +1,8 @@
 //! `quorate restore`: creates the log of an initial member of a new cluster, from a backup or from
-//! the directories of the servers that have survived an old cluster.
+//! the directories of the servers that have survived an old cluster. This also migrates the logs of
+//! release 833d06f.
 
+mod majority;
 mod rescue;
 mod survivor;
 
@@ -9,7 +11,7 @@ use crate::cli::serve::refused;
 use crate::cli::serve::settings::{cluster_name, uncertifiable};
 use crate::cli::snapshot::{describe, read, write};
 use crate::cli::terminal::{note, print};
-use crate::cli::values::server;
+use crate::cli::values::{number, server};
 use quorate_core::ServerId;
 use quorate_replica::random_log_id;
 use quorate_server::LogCommand;
@@ -34,6 +36,9 @@ pub(crate) struct RestoreArguments {
     /// Name of the new cluster; must be the same on all of its servers
     #[arg(long, value_name = "NAME", value_parser = cluster_name)]
     cluster: String,
+    /// Number of servers of the old cluster; only for logs of format 1, which do not record it
+    #[arg(long, value_name = "N", value_parser = number::<usize>(1..=7, 3))]
+    servers: Option<usize>,
     /// Use a damaged log up to the damage, instead of refusing it
     #[arg(long)]
     accept_damage: bool,
@@ -69,6 +74,10 @@ fn check_source(source: &Path, arguments: &RestoreArguments) -> Result<(), Failu
         let expected = "expected one file, or only directories";
         return Err(Failure::usage(format_args!("{shown}: a file; {expected}; {help}")));
     }
+    if source.is_file() && arguments.servers.is_some() {
+        let expected = "expected only with logs of format 1";
+        return Err(Failure::usage(format_args!("--servers: {expected}; leave it out")));
+    }
     if source.is_dir() && is_within(&arguments.data, source) {
         let (data, expected) = (arguments.data.display(), "which is never changed");
         return Err(Failure::usage(format_args!(
@@ -96,8 +105,8 @@ fn restore_file(file: &Path, arguments: &RestoreArguments) -> Result<String, Fai
 
 /// Restores the most recent log of some survivors. Describes them, and the snapshot of the new log.
 fn restore_survivors(arguments: &RestoreArguments) -> Result<String, Failure> {
-    let RestoreArguments { sources, data, accept_damage, .. } = arguments;
-    let rescue = Rescue::of(sources, *accept_damage)?;
+    let RestoreArguments { sources, data, servers, accept_damage, .. } = arguments;
+    let rescue = Rescue::of(sources, *servers, *accept_damage)?;
     let mut report = rescue.report();
     create_log(arguments, rescue.into_data()?)?;
     let unreadable = |why: String| Failure::new(Exit::CannotWrite, why);

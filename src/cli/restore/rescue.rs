@@ -6,6 +6,7 @@
 //! of them are applied.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::restore::majority::{self, names};
 use crate::cli::restore::survivor::{self, History, Survivor};
 use crate::cli::snapshot;
 use quorate_core::{Membership, Payload, ServerId};
@@ -23,14 +24,21 @@ pub(super) struct Rescue {
     /// The place of the survivor with that log.
     chosen: usize,
     history: History,
+    /// The size of the cluster, if its logs do not record the members.
+    servers: Option<usize>,
 }
 
 impl Rescue {
     /// Reads the directories. At most two logs are in memory at a time.
-    pub(super) fn of(directories: &[PathBuf], accept_damage: bool) -> Result<Rescue, Failure> {
+    pub(super) fn of(
+        directories: &[PathBuf],
+        servers: Option<usize>,
+        accept_damage: bool,
+    ) -> Result<Rescue, Failure> {
         let mut rescue: Option<Rescue> = None;
         for directory in directories {
             let (survivor, history) = survivor::read(directory)?;
+            majority::check_option(&survivor, servers)?;
             if let Some(damage) = survivor.damage.as_ref().filter(|_| !accept_damage) {
                 let remedy =
                     "leave this directory out, or add --accept-damage to use its log up to";
@@ -39,10 +47,15 @@ impl Rescue {
             }
             match &mut rescue {
                 Some(rescue) => rescue.add(survivor, history)?,
-                None => rescue = Some(Rescue { survivors: vec![survivor], chosen: 0, history }),
+                None => {
+                    rescue = Some(Rescue { survivors: vec![survivor], chosen: 0, history, servers })
+                }
             }
         }
-        rescue.ok_or_else(|| Failure::usage("no directory; try quorate help restore"))
+        let rescue =
+            rescue.ok_or_else(|| Failure::usage("no directory; try quorate help restore"))?;
+        servers.map_or(Ok(()), |servers| majority::check_count(&rescue.survivors, servers))?;
+        Ok(rescue)
     }
 
     fn add(&mut self, survivor: Survivor, history: History) -> Result<(), Failure> {
@@ -99,6 +112,9 @@ impl Rescue {
 
     /// Says which acknowledged writes the most recent log may lack.
     fn loss(&self) -> String {
+        if let Some(servers) = self.servers {
+            return majority::loss(&self.survivors, servers);
+        }
         let is_intact = |id: ServerId| {
             let mut copies = self.survivors.iter().filter(|survivor| survivor.id == id);
             copies.any(|survivor| survivor.damage.is_none() && !self.has_other_log(survivor))
@@ -110,12 +126,12 @@ impl Rescue {
         let (present, missing): (Vec<_>, Vec<_>) =
             configuration.all_voters().iter().partition(|voter| is_intact(*voter));
         if configuration.has_majority(is_intact) {
-            let present = names(&present);
+            let present = names(present);
             return format!("no acknowledged write is lost: a majority has survived ({present})");
         }
         format!(
             "{lost}: all that only {} stored; the intact directories of a majority would rule this out",
-            names(&missing)
+            names(missing)
         )
     }
 
@@ -144,10 +160,6 @@ impl Rescue {
     }
 }
 
-fn names(servers: &[ServerId]) -> String {
-    servers.iter().map(ServerId::to_string).collect::<Vec<_>>().join(", ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::{History, Rescue, Survivor};
@@ -169,10 +181,11 @@ mod tests {
             cluster: Cluster { name: "test".into(), origin: LogId(1) },
             last: log.last_position(),
             membership: members.membership().ok(),
+            candidates: None,
             damage: None,
         });
         let history = History { snapshot: None, log };
-        Rescue { survivors: survivors.into(), chosen: 0, history }.report()
+        Rescue { survivors: survivors.into(), chosen: 0, history, servers: None }.report()
     }
 
     #[test]

@@ -1,12 +1,15 @@
 //! Reads the directory of a stopped server.
 //!
-//! Only this file knows the format of a log. A [`Survivor`] and its [`History`] say what any format
+//! Only this file knows the formats of logs. A [`Survivor`] and its [`History`] say what any format
 //! can say.
 
 use crate::cli::exit::{Exit, Failure};
-use quorate_core::{Index, Log, LogId, LogPosition, Membership, ServerId};
+use quorate_core::{Entry, Index, Log, LogId, LogPosition, Membership, Payload, ServerId};
+use quorate_kv::Command;
+use quorate_peers::forwarding::SessionCommand;
 use quorate_server::LogCommand;
-use quorate_wal::{RealFiles, StoppedLog, WalError};
+use quorate_wal::{Format1Log, RealFiles, StoppedLog, WalError};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The description of a stopped server.
@@ -19,6 +22,8 @@ pub(super) struct Survivor {
     pub(super) last: LogPosition,
     /// The last membership in its log, committed or not, if it is known.
     pub(super) membership: Option<Membership>,
+    /// For a format without memberships: the servers for which it has voted.
+    pub(super) candidates: Option<BTreeSet<ServerId>>,
     /// The fault at which the readable part of the log ends.
     pub(super) damage: Option<String>,
 }
@@ -41,7 +46,10 @@ pub(super) struct History {
 /// Reads a directory, and changes nothing in it.
 pub(super) fn read(directory: &Path) -> Result<(Survivor, History), Failure> {
     let StoppedLog { owner, log_id, founders, log, snapshot, damage, .. } =
-        StoppedLog::<LogCommand>::read(RealFiles, directory).map_err(|error| unusable(&error))?;
+        match StoppedLog::<LogCommand>::read(RealFiles, directory) {
+            Err(WalError::Format { found: 1, .. }) => return read_format_1(directory),
+            read => read.map_err(|error| unusable(&error))?,
+        };
     let first = founders.as_ref().and_then(|founders| founders.members().first());
     let Some(origin) = first.map(|member| member.log) else {
         let unused = || format!("{}: its server has never been in a cluster", directory.display());
@@ -59,9 +67,35 @@ pub(super) fn read(directory: &Path) -> Result<(Survivor, History), Failure> {
         cluster: Cluster { name: owner.cluster, origin },
         last: log.last_position(),
         membership: membership.filter(|_| is_known),
+        candidates: None,
         damage: damage.map(|damage| damage.fault()),
     };
     Ok((survivor, History { snapshot, log }))
+}
+
+/// Reads a directory of release 833d06f. Its commands have kept their encoding and their meaning.
+fn read_format_1(directory: &Path) -> Result<(Survivor, History), Failure> {
+    let Format1Log { server, cluster, log: old, candidates, damage, .. } =
+        Format1Log::<Command>::read(RealFiles, directory).map_err(|error| unusable(&error))?;
+    let mut log = Log::default();
+    for Entry { term, payload } in old.into_parts().into_iter().flatten() {
+        let payload = match payload {
+            Payload::Command(command) => Payload::Command(SessionCommand::Always(command).into()),
+            Payload::NoOp | Payload::Membership(_) => Payload::NoOp,
+        };
+        log.push(Entry { term, payload });
+    }
+    let survivor = Survivor {
+        directory: directory.into(),
+        id: server,
+        log_id: LogId(cluster),
+        cluster: Cluster { name: format!("{cluster:032x}"), origin: LogId(cluster) },
+        last: log.last_position(),
+        membership: None,
+        candidates: Some(candidates),
+        damage: damage.map(|damage| damage.fault()),
+    };
+    Ok((survivor, History { snapshot: None, log }))
 }
 
 /// The remedy for a directory without a usable log.

@@ -3,6 +3,7 @@
 mod common;
 mod damage;
 mod faults;
+mod format_1;
 mod inspection;
 mod log;
 mod real;

@@ -20,13 +20,6 @@ fn golden(name: &str) -> Vec<u8> {
     std::fs::read(Path::new(GOLDEN).join(name)).expect("the golden file")
 }
 
-#[test]
-fn format_1_is_refused() {
-    let files = with_contents(&[(segment(1), golden("format_1.wal"))]);
-    let error = open(&files).err().expect("another format").to_string();
-    assert!(error.contains("log format 1; expected log format 2; an older release"), "{error}");
-}
-
 /// Returns three initial members. Only the first one has an HTTP address.
 fn founders() -> Founders {
     let member = |id: u8| {
