@@ -28,6 +28,7 @@
 mod error;
 #[cfg(test)]
 mod tests;
+mod version_0;
 
 pub use error::{HandshakeError, Refusal};
 
@@ -278,7 +279,10 @@ pub fn read_hello(input: &mut Decoder) -> Result<Option<&[u8]>, Refusal> {
     if magic.is_some_and(|magic| magic != MAGIC) {
         return Err(Refusal::NotAServer);
     }
-    // The frame repeats the version, and has a checksum.
+    // The frame repeats the version, and has a checksum. The hello of version 0 has no frame.
+    if version_0::is_hello(input.buffered()) {
+        return Err(version_0::REFUSAL);
+    }
     input.next_frame_after(MAGIC.len() + 2).map_err(|_| Refusal::Damaged)
 }
 
@@ -324,7 +328,10 @@ pub fn check_answer(
 /// One side refuses the other, or the answer is invalid.
 pub fn check_introduction(me: &Identity, payload: &[u8]) -> Result<Identity, HandshakeError> {
     if let Some(reason) = reason(payload) {
-        return Err(HandshakeError::RefusedByOther(reason));
+        return Err(match version_0::is_reason(&reason) {
+            true => version_0::REFUSAL.into(),
+            false => HandshakeError::RefusedByOther(reason),
+        });
     }
     let Some((&WELCOME, content)) = payload.split_first() else {
         return Err(HandshakeError::Garbled(payload.first().copied()));

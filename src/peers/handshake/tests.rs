@@ -174,3 +174,22 @@ proptest! {
         prop_assert!(!matches!(accept(&identity(1), &bytes), Ok(Some(_))));
     }
 }
+
+#[test]
+fn release_833d06f_is_named_in_both_directions() {
+    // Version, sender, receiver, cluster and incarnation. A small id resembles the length of a frame.
+    for cluster in [u128::MAX, 0] {
+        let mut hello = [&b"quorate\0\x01\0\x02\x01"[..], &cluster.to_le_bytes(), &[7; 8]].concat();
+        hello.extend(crc32c::crc32c(&hello).to_le_bytes());
+        let refusal = accept(&identity(1), &hello).expect_err("another protocol").to_string();
+        assert!(refusal.starts_with("release 833d06f cannot share a cluster"), "{refusal}");
+    }
+    for (reason, is_old) in [
+        ("the hello is damaged or names no server", true),
+        ("protocol version 2 there, 1 here; run releases of the same protocol", true),
+        ("the hello is damaged", false),
+    ] {
+        let error = answer(&identity(1), 2, &refusal(reason)).expect_err("refused").to_string();
+        assert_eq!(error.contains("release 833d06f"), is_old, "{error}");
+    }
+}
