@@ -1,5 +1,7 @@
 //! `quorate replay`: runs a scenario on the core with all checks enabled.
 
+mod old_record;
+
 use crate::cli::diagram::diagram;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::explore;
@@ -49,7 +51,11 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
 /// Returns the verdict.
 fn report(text: &str, run: &Replay) -> String {
     let mut out = String::new();
-    if let Some(line) = first_difference(text, run) {
+    // The record may be in today's words, or in those of release 833d06f.
+    if let Some(line) = first_difference(text, run)
+        && let Some(old) = old_record::first_difference(text, &record(text, run))
+    {
+        let line = line.max(old);
         let _ = writeln!(out, "DIFFERS from the record in the file, from line {line}");
     }
     let actions = count(run.performed.len(), "action");

@@ -18,6 +18,9 @@ const FORMAT: &str = "quorate coverage";
 /// The version of the format.
 const VERSION: u64 = 1;
 
+/// The name of the list of goals in the files and reports of release 833d06f.
+pub(super) const OLD_GOALS: &str = "witnesses";
+
 const COVERAGE: TextFile = TextFile {
     what: "a file that --coverage wrote",
     remedy: "quorate check --coverage new.json",
@@ -54,7 +57,11 @@ fn parse(value: &Value) -> Result<Coverage, String> {
     }
     let mut coverage = Coverage::empty(runs, compared);
     for kind in Kind::ALL {
-        let (label, names) = (kind.name(), &value["happened"][kind.name()]);
+        let happened = &value["happened"];
+        let has = |label: &str| happened.get(label).is_some();
+        let is_old = kind == Kind::Goal && has(OLD_GOALS) && !has(kind.name());
+        let label = if is_old { OLD_GOALS } else { kind.name() };
+        let names = &happened[label];
         let names = names
             .as_array()
             .ok_or_else(|| format!("{label}: {names}, expected a list of names"))?;

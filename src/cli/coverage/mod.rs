@@ -165,7 +165,9 @@ fn report(coverage: &Coverage) -> String {
 pub(crate) fn json(coverage: &Coverage) -> Value {
     let object = |of: &dyn Fn(Kind) -> Vec<Item>| -> Map<String, Value> {
         let names = |kind| of(kind).iter().map(|item| json!(item.name)).collect::<Vec<Value>>();
-        Kind::ALL.into_iter().map(|kind| (kind.name().to_owned(), names(kind).into())).collect()
+        let lists = Kind::ALL.map(|kind| (kind.name(), kind));
+        let lists = lists.into_iter().chain([(file::OLD_GOALS, Kind::Goal)]);
+        lists.map(|(name, kind)| (name.to_owned(), names(kind).into())).collect()
     };
     let explained = coverage.explained().into_iter();
     let explained = explained.map(|(item, reason)| (item.name.to_owned(), json!(reason)));
