@@ -29,7 +29,9 @@ impl Finished<'_> {
             json!({ "cores": counts.cores, "greatest": counts.greatest, "explored": counts.explored })
         });
         let recorded = arguments.recorded(model).map(|distinct| {
-            json!({ "distinct": distinct, "server_sets": arguments.recorded_sets(model) })
+            // Generated states are not recorded. The deprecated field agrees with every run.
+            let (sets, generated) = (arguments.recorded_sets(model), report.counts.generated);
+            json!({ "distinct": distinct, "server_sets": sets, "generated": generated })
         });
         json!({
             "model": model.name,
@@ -64,7 +66,8 @@ impl Finished<'_> {
             "missing": report.missing,
             "unseen": self.unreached_goals(),
             "fingerprint_bits": FINGERPRINT_BITS,
-            "collision_one_in": self.collision_one_in(),
+            // Programs read an integer. The cast saturates, which only overstates the risk.
+            "collision_one_in": self.collision_one_in() as u64,
             "stopped_by": stopped_by,
             "violation": violation,
         })

@@ -34,11 +34,12 @@ pub(crate) fn run(format: Format) -> Result<Exit, Failure> {
 
 fn to_json(finding: &Finding) -> Value {
     let Finding { distinct, generated, counterexample } = finding;
+    let why = "a read returned an older version than an operation that had ended before it";
     json!({
         "distinct": distinct,
         "generated": generated,
         "exhausted": counterexample.is_none(),
-        "violation": counterexample.as_ref().map(|_| json!({ "property": LINEARIZABLE })),
+        "violation": counterexample.as_ref().map(|_| json!({ "property": LINEARIZABLE, "why": why })),
         "steps": counterexample.as_deref().unwrap_or_default(),
     })
 }

@@ -165,6 +165,11 @@ impl Finished<'_> {
         });
         let (signs, shown): (Vec<&str>, Vec<u64>) =
             summary.shown().map(|(name, states)| (name, states as u64)).unzip();
+        let mut signs = object(&signs, &shown);
+        // A deprecated sign. No state has it, because the lemma `first_own` says the opposite.
+        if plan.without != Some("first_own") {
+            signs.insert("led_without_a_no_op".into(), 0.into());
+        }
         json!({
             "servers": plan.servers,
             "terms": plan.terms,
@@ -178,7 +183,7 @@ impl Finished<'_> {
             "states": summary.states,
             "distinct": summary.distinct.len(),
             "unreachable": summary.unreachable(),
-            "signs": object(&signs, &shown),
+            "signs": signs,
             "seconds": self.elapsed.as_secs_f64(),
             "steps": object(&STEPS, &summary.steps),
             "changed": object(&STEPS, &summary.changed),

@@ -166,6 +166,9 @@ fn status(report: &Report, problems: &[Problem]) -> Value {
             "refused_logins": clients.refused_logins,
             "forwarded": clients.forwarded,
             "executed_for_peers": clients.executed_for_peers,
+            // Deprecated names.
+            "given_up": clients.timed_out,
+            "taken_over": clients.executed_for_peers,
         },
         "problems": problems.iter().map(Problem::to_string).collect::<Vec<String>>(),
         "stopped": status.stopped.as_deref(),
