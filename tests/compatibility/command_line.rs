@@ -10,7 +10,7 @@ use std::path::Path;
 
 #[test]
 fn subcommands_accept_their_options_and_operands() {
-    for release in Release::all() {
+    for release in Release::with("surface/command_line.txt") {
         let directory = HARNESS.directory(&release.scratch("arguments"));
         release.list("surface/command_line.txt").must_hold(|section| accepted(&directory, section));
     }

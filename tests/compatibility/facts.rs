@@ -40,6 +40,7 @@ fn describe(value: &Value, path: &str, place: &str, facts: &mut Facts) {
             }
         }
         scalar => {
+            facts.extend(scalar.is_u64().then(|| format!("{path} integer")));
             // jq prints 1.0 as 1.
             let float = scalar.as_f64().filter(|_| scalar.is_f64());
             let text = float.map_or_else(|| scalar.to_string(), |float| float.to_string());

@@ -9,7 +9,7 @@ use std::io::{BufRead, BufReader};
 
 #[test]
 fn redis_commands_keep_their_replies() {
-    for release in Release::all() {
+    for release in Release::with("surface/redis.txt") {
         let cluster = HARNESS.start(&release.scratch("redis"), 1);
         let port = cluster.ports[0].clients;
         release
@@ -20,7 +20,7 @@ fn redis_commands_keep_their_replies() {
 
 #[test]
 fn servers_keep_their_routes_fields_and_metrics() {
-    for release in Release::all() {
+    for release in Release::with("surface/http.txt") {
         let options = ["--log-format", "json", "--log-level", "debug"];
         let cluster = HARNESS.start_with(&release.scratch("servers"), 3, &options);
         // Some fields appear only once the followers are connected and the log lines are written.

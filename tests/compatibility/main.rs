@@ -7,6 +7,7 @@ mod facts;
 mod interfaces;
 mod list;
 mod logs;
+mod migration;
 mod observe;
 mod peer_protocol;
 mod release;

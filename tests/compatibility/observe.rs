@@ -46,10 +46,10 @@ fn command(directory: &Path, line: &str) -> Facts {
     facts
 }
 
-/// Runs the commands of a list on a copy of the stored files of each release.
+/// Runs the commands of a list on a copy of the stored files of each release that has it.
 #[track_caller]
 pub(crate) fn commands_must_hold(list: &str) {
-    for release in Release::all() {
+    for release in Release::with(list) {
         let files = release.unpack(HARNESS.directory(&release.scratch(list)));
         release.list(list).must_hold(|section| command(&files, &section.request));
     }

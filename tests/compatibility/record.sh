@@ -198,7 +198,7 @@ report() {
 # fetch PORT METHOD PATH [FILE]: sends an HTTP request. Leaves the body in $work/output.
 fetch() {
     echo "\$ ${*:2}"
-    curl -s -X "$2" ${4:+--data-binary "@$4"} -o "$work/output" \
+    curl -s -H Accept: -X "$2" ${4:+--data-binary "@$4"} -o "$work/output" \
         -w 'status %{http_code}\ntype %{content_type}\n' "http://127.0.0.1:$1$3" | sed 's/;.*//'
 }
 

@@ -4,18 +4,23 @@ use crate::list::List;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
-/// A folder that `record.sh` has written.
+/// The folder of a release.
 pub(crate) struct Release {
     folder: PathBuf,
 }
 
 impl Release {
-    /// Returns all releases: each folder beside this file is one.
+    /// Returns all releases that `record.sh` has recorded. Their folders have every list.
     pub(crate) fn all() -> Vec<Release> {
+        Release::with("content/logs.txt")
+    }
+
+    /// Returns the releases whose folder has a file. Each folder beside this file is a release.
+    pub(crate) fn with(file: &str) -> Vec<Release> {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility");
-        let folders = entries(&root).into_iter().filter(|path| path.is_dir());
+        let folders = entries(&root).into_iter().filter(|path| path.join(file).exists());
         let releases: Vec<Release> = folders.map(|folder| Release { folder }).collect();
-        assert!(!releases.is_empty(), "no release in {}", root.display());
+        assert!(!releases.is_empty(), "no release in {} has {file}", root.display());
         releases
     }
 
