@@ -13,9 +13,9 @@ use crate::cli::operator::read_password;
 use crate::cli::serve::credentials::USERS;
 use crate::cli::serve::settings::{DNS_NAME, cluster_name};
 use crate::cli::terminal::{note, print};
-use crate::cli::text::count;
+use crate::cli::text::{count, shell_word, shown};
 use crate::cli::text_file::TextFile;
-use crate::cli::values::{Expected, number, server};
+use crate::cli::values::{Expected, host_and_port, number, server};
 use quorate_core::ServerId;
 use quorate_peers::certificates::{
     ANY_SERVER, Certificates, FILES, certified_name, expiry, is_certifiable, operator_name,
@@ -68,7 +68,10 @@ pub(crate) struct CertificatesArguments {
 
 fn certifiable_name(text: &str) -> Result<String, Expected> {
     let name = cluster_name(text)?;
-    is_certifiable(&name).then_some(name).ok_or_else(|| Expected::new(DNS_NAME, "orders"))
+    let labels = text.split('.').map(|label| label.trim_matches('-'));
+    let trimmed = labels.filter(|label| !label.is_empty()).collect::<Vec<&str>>().join(".");
+    let expected = || Expected::maybe(DNS_NAME, Some(trimmed).filter(|name| is_certifiable(name)));
+    is_certifiable(&name).then_some(name).ok_or_else(expected)
 }
 
 /// A server with its names and addresses.
@@ -79,16 +82,28 @@ struct CertifiedServer {
 }
 
 fn certified_server(text: &str) -> Result<CertifiedServer, Expected> {
-    let expected = || Expected::new("ID=HOST without a port", "1=10.0.0.1");
-    let (id, hosts) = text.split_once('=').ok_or_else(expected)?;
-    let id = server(id).map_err(|_| expected())?;
-    let hosts: Vec<String> = hosts.split(',').map(str::to_owned).collect();
-    // An IPv6 address has colons, too.
-    let is_host = |host: &String| {
-        host.parse::<std::net::IpAddr>().is_ok()
-            || (!host.is_empty() && !host.contains([':', '/', '[', ' ']))
-    };
-    if hosts.iter().all(is_host) { Ok(CertifiedServer { id, hosts }) } else { Err(expected()) }
+    let what = "ID=HOST without a port, like 1=10.0.0.1";
+    let parts = text.split_once('=').and_then(|(id, hosts)| Some((server(id).ok()?, hosts)));
+    let (id, list) = parts.ok_or_else(|| Expected::new(what, ""))?;
+    let hosts = list.split(',').map(certified_host).collect::<Option<Vec<String>>>();
+    hosts.map(|hosts| CertifiedServer { id, hosts }).ok_or_else(|| {
+        let hosts = list
+            .split(',')
+            .map(|host| certified_host(host).or_else(|| certified_host(host_and_port(host)?.0)));
+        let hosts = hosts.collect::<Option<Vec<String>>>();
+        Expected::maybe(what, hosts.map(|hosts| format!("{}={}", id.get(), hosts.join(","))))
+    })
+}
+
+/// Parses a name or an IP address. An IPv6 address may have its brackets.
+fn certified_host(text: &str) -> Option<String> {
+    let host = text.trim();
+    let address = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
+    if address.parse::<std::net::IpAddr>().is_ok() {
+        return Some(address.to_owned());
+    }
+    let is_foreign = |c: char| ":/[ ".contains(c) || c.is_control();
+    (!host.is_empty() && !host.contains(is_foreign)).then(|| host.to_owned())
 }
 
 pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
@@ -98,7 +113,7 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
     let operator = directory.join("operator");
     authority.issue(&operator, vec![operator_name(cluster)], *days)?;
     let password = password(&operator.join("password"))?;
-    let mut text = format!("{}: keep it secret, it can add servers\n", authority.folder.display());
+    let mut text = format!("{}: keep it secret, it can add servers\n", shown(&authority.folder));
     for CertifiedServer { id, hosts } in servers {
         let folder = directory.join(id.to_string());
         let name = certified_name(*id, cluster);
@@ -114,11 +129,11 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
             let hash = hexadecimal(digest(&SHA256, password.as_bytes()).as_ref());
             write(&users, &format!("# NAME RIGHT SHA256-OF-PASSWORD\noperator write {hash}\n"))?;
         }
-        let (folder, host) = (folder.display(), &hosts[0]);
+        let (folder, host) = (shown(&folder), &hosts[0]);
         text += &format!("{folder}: copy it to {host}, for quorate serve --credentials\n");
     }
-    let operator = operator.display();
-    text += &format!("{operator}: for your commands, with QUORATE_CREDENTIALS={operator}\n");
+    let (word, operator) = (shell_word(&operator.to_string_lossy()), shown(&operator));
+    text += &format!("{operator}: for your commands, with QUORATE_CREDENTIALS={word}\n");
     print(&text)?;
     Ok(Exit::Holds)
 }
@@ -261,6 +276,8 @@ fn servers_are_parsed() {
     let hosts = |text: &str| certified_server(text).map(|server| server.hosts);
     assert_eq!(hosts("1=10.0.0.1"), Ok(vec!["10.0.0.1".into()]));
     assert_eq!(hosts("4=db4.example,::1"), Ok(vec!["db4.example".into(), "::1".into()]));
+    assert_eq!(hosts("n4=db4.example, [::1]"), hosts("4=db4.example,::1"));
+    assert_eq!(hosts("4=a,[::1]:7379").map_err(|wrong| wrong.correction), Err("4=a,::1".into()));
     for wrong in ["10.0.0.1", "0=a", "1=", "1=a,", "1=10.0.0.1:7379"] {
         assert!(hosts(wrong).is_err(), "{wrong}");
     }

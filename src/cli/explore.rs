@@ -6,18 +6,15 @@ use crate::cli::output_file::{must_be_writable, write};
 use crate::cli::scenario_file::read;
 use crate::cli::terminal::print;
 use crate::cli::text::shell_word;
-use crate::cli::values::{self, host_and_port};
+use crate::cli::values::{self, destination, expanded, find_name};
 use quorate_explorer::{Explorer, NEW_RUN, Run, report};
-use quorate_models::find;
+use quorate_models::{NAMED, find};
 use quorate_specification::script;
 use std::path::{Path, PathBuf};
 use std::thread;
 
 /// The default port of the page, used if it is free. A fixed port lets users share links to runs.
 const PORT: u16 = 7300;
-
-/// The URL schemes of live servers.
-const SCHEMES: [&str; 2] = ["http://", "https://"];
 
 /// Step through the protocol in a browser, view a saved run, or watch live servers
 #[derive(clap::Args)]
@@ -27,7 +24,7 @@ pub(crate) struct ExploreArguments {
     #[arg(value_name = "MODEL|FILE|ADDRESS")]
     run: Vec<String>,
     /// Local port; 0 picks a free one [default: 7300, or a free port]
-    #[arg(long, value_name = "PORT", value_parser = values::number::<u16>(0..=65_535, PORT.into()))]
+    #[arg(long, value_name = "PORT", value_parser = values::port(0))]
     port: Option<u16>,
     /// Save the page as a standalone HTML file and exit
     #[arg(long, value_name = "FILE")]
@@ -38,7 +35,7 @@ pub(crate) fn run(arguments: &ExploreArguments) -> Result<Exit, Failure> {
     let ExploreArguments { run, port, html } = arguments;
     must_be_writable("--html", html.as_deref())?;
     let explorer = match run.as_slice() {
-        [address, ..] if SCHEMES.iter().any(|scheme| address.starts_with(scheme)) => {
+        [address, ..] if is_address(address) => {
             let live = run.iter().map(|address| live_server(address)).collect::<Result<_, _>>()?;
             if html.is_some() {
                 let expected = "expected a model or a file; try quorate explore --html run.html";
@@ -100,18 +97,17 @@ fn new_explorer(port: Option<u16>, name: &str, text: &str) -> Result<Explorer, F
     Ok(explorer.with_models(search_models))
 }
 
+/// Returns whether an argument names a live server. A file has precedence, except over a URL.
+fn is_address(word: &str) -> bool {
+    word.contains("://") || (destination(word).is_some() && !Path::new(word).exists())
+}
+
 /// Returns the host and the port in the address of a live server.
 fn live_server(address: &str) -> Result<String, Failure> {
-    // quorate cluster prints addresses with this path.
-    let without_path = |rest| str::trim_end_matches(str::trim_end_matches(rest, "/status"), '/');
-    let server = SCHEMES.iter().find_map(|scheme| address.strip_prefix(scheme));
-    let server = server.map(without_path);
-    match server.filter(|server| host_and_port(server).is_some_and(|(_, port)| port > 0)) {
-        Some(server) => Ok(server.to_owned()),
-        None => Err(Failure::usage(format_args!(
-            "{address}; expected the http-listen of a server; try http://127.0.0.1:8001"
-        ))),
-    }
+    destination(address).ok_or_else(|| {
+        let expected = "expected the http-listen of a server, like http://127.0.0.1:8001";
+        Failure::usage(format_args!("{address}; {expected}; try quorate help explore"))
+    })
 }
 
 /// Saves a page on which a scenario can be viewed without a server, if a file is named.
@@ -133,15 +129,15 @@ pub(crate) fn run_of(name: &str, text: &str) -> Result<Run, Failure> {
 
 /// Returns the name and the text of the scenario that the page shows first.
 fn scenario(run: Option<&str>) -> Result<(String, String), Failure> {
-    match run {
-        None => Ok(("new run".into(), NEW_RUN.into())),
-        Some(name) => match find(name) {
-            Some(model) => Ok((name.into(), script(&model.bounds.setup(), &[], None))),
-            None => {
-                let file = Path::new(name);
-                let short = file.file_name().unwrap_or(file.as_os_str());
-                Ok((short.to_string_lossy().into_owned(), read(file)?))
-            }
-        },
+    let Some(word) = run else { return Ok(("new run".into(), NEW_RUN.into())) };
+    let file = expanded(word.into());
+    // A file has precedence over a model that is spelled differently.
+    let name = find_name(word, NAMED.iter().map(|model| model.name));
+    match name.filter(|name| *name == word || !file.exists()).and_then(find) {
+        Some(model) => Ok((model.name.into(), script(&model.bounds.setup(), &[], None))),
+        None => {
+            let short = file.file_name().unwrap_or(file.as_os_str());
+            Ok((short.to_string_lossy().into_owned(), read(&file)?))
+        }
     }
 }

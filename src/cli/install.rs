@@ -11,6 +11,7 @@ use std::path::PathBuf;
 #[derive(clap::Args)]
 pub(crate) struct CompletionsArguments {
     /// Shell to generate the script for
+    #[arg(ignore_case = true)]
     shell: Shell,
 }
 

@@ -2,11 +2,12 @@
 //! log.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::terminal::LongReport;
 use quorate_kv::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry};
 use quorate_peers::forwarding::{RequestId, SessionCommand};
 use quorate_server::LogCommand;
 use quorate_wal::{RealFiles, Verdict, inspect};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 /// The number of bytes shown of each key or value.
@@ -30,7 +31,7 @@ pub(crate) fn run(arguments: &LogArguments) -> Result<Exit, Failure> {
         );
         return Err(Failure::new(Exit::NoInput, message));
     }
-    let mut out = BufWriter::new(io::stdout().lock());
+    let mut out = LongReport::default();
     let verdict = inspect::<LogCommand, _>(RealFiles, directory, &numbered, &mut out)
         .and_then(|verdict| out.flush().map(|()| verdict));
     match verdict {

@@ -8,6 +8,7 @@ mod ci;
 mod command_line;
 mod coverage;
 mod diagram;
+mod escape;
 mod exit;
 mod explore;
 mod explore_models;
@@ -128,7 +129,7 @@ fn dispatch(subcommand: Command, line: &CommandLine) -> Result<Exit, Failure> {
 
 /// Returns the clap definition of the command line, with the subcommands listed in two groups.
 fn command() -> clap::Command {
-    let command = Cli::command();
+    let command = values::with_expanded_paths(Cli::command());
     let (mut first, mut others) = (String::new(), String::new());
     for subcommand in command.get_subcommands() {
         let name = subcommand.get_name();

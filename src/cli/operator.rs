@@ -4,6 +4,7 @@
 use crate::cli::exit::Failure;
 use crate::cli::terminal::note;
 use crate::cli::text_file::TextFile;
+use crate::cli::values::expanded;
 use quorate_peers::certificates::Certificates;
 use std::env;
 use std::io;
@@ -34,7 +35,7 @@ impl OperatorCredentials {
 
     fn read() -> Result<OperatorCredentials, String> {
         let folder = env::var_os(VARIABLE).filter(|folder| !folder.is_empty());
-        let Some(folder) = folder.map(PathBuf::from) else {
+        let Some(folder) = folder.map(PathBuf::from).map(expanded) else {
             return Ok(OperatorCredentials::default());
         };
         let certificates = Certificates::default();

@@ -2,6 +2,7 @@
 //! an hour of work is not lost to a typo.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::text::shell_word;
 use std::path::Path;
 
 /// The suggested file name for a counterexample.
@@ -14,9 +15,10 @@ pub(crate) fn must_be_writable(option: &str, file: Option<&Path>) -> Result<(), 
     let parent = parent.unwrap_or(Path::new("."));
     let show = file.display();
     let message = if file.is_dir() {
-        format!("{option}: {show:?}; expected a file, not a directory; try ls {show}")
+        let word = shell_word(&file.to_string_lossy());
+        format!("{option}: {show:?}; expected a file, not a directory; try ls {word}")
     } else if !parent.is_dir() {
-        let parent = parent.display();
+        let parent = shell_word(&parent.to_string_lossy());
         format!("{option}: {show:?}; expected a directory that exists; try mkdir -p {parent}")
     } else {
         return Ok(());

@@ -3,7 +3,7 @@
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::print;
-use crate::cli::text::{count, grouped};
+use crate::cli::text::{count, grouped, shown};
 use quorate_runtime::StateMachine;
 use quorate_server::Machine;
 use quorate_wal::{RealFiles, SnapshotReader, snapshots_in};
@@ -67,7 +67,7 @@ pub(crate) fn write(state: &Machine, out: &mut dyn Write) -> io::Result<()> {
 pub(crate) fn describe(file: &Path, Content { state, checksum, position }: &Content) -> String {
     let length = fs::metadata(file).map_or(0, |metadata| metadata.len());
     let (keys, _) = state.machine().keys();
-    let (file, keys, length) = (file.display(), count(keys, "key"), grouped(length));
+    let (file, keys, length) = (shown(file), count(keys, "key"), grouped(length));
     format!("SOUND: {file}: {position}{keys}, {length} bytes, checksum {checksum:08x}\n")
 }
 

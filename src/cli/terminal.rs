@@ -1,11 +1,26 @@
 //! Terminal output: results go to standard output, notes and progress to standard error.
+//!
+//! All of it is escaped here, because any text may contain a comment, a file name or a reply.
 
+use crate::cli::escape;
 use crate::cli::exit::{Exit, Failure};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IsTerminal, Write};
+use std::sync::LazyLock;
 use std::time::Duration;
+
+/// Stands for the escape character of a colour until the text is printed. It is random, so no input
+/// contains it.
+static COLOUR: LazyLock<String> =
+    LazyLock::new(|| format!("{:016x}", RandomState::new().hash_one(())));
 
 /// Prints to standard output. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    print_unescaped(&escape::lines(text).replace(&*COLOUR, "\x1b"))
+}
+
+/// Prints commands for a terminal or a CI system. The caller escapes all other text in them.
+pub(crate) fn print_unescaped(text: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
@@ -15,9 +30,30 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints a line to standard error, and ignores a failure to do so.
+/// Prints one line to standard error, and ignores a failure to do so.
 pub(crate) fn note(line: &str) {
-    let _ = writeln!(io::stderr().lock(), "{line}");
+    let _ = writeln!(io::stderr().lock(), "{}", escape::line(line));
+}
+
+/// Standard output for a report that is too long to collect. The caller flushes it at the end.
+#[derive(Default)]
+pub(crate) struct LongReport(Vec<u8>);
+
+impl Write for LongReport {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.extend_from_slice(bytes);
+        // Only whole lines can be escaped.
+        if self.0.len() >= 8 << 10 && bytes.ends_with(b"\n") {
+            self.flush()?;
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let text = escape::lines(&String::from_utf8_lossy(&std::mem::take(&mut self.0)));
+        let mut out = io::stdout().lock();
+        out.write_all(text.as_bytes()).and_then(|()| out.flush())
+    }
 }
 
 /// The colour of a verdict.
@@ -37,7 +73,7 @@ pub(crate) fn coloured(verdict: &str, colour: Colour) -> String {
     }
     let end = verdict.find([' ', ':', ',']).unwrap_or(verdict.len());
     let (word, rest) = verdict.split_at(end);
-    format!("\x1b[1;{}m{word}\x1b[0m{rest}", colour as u8)
+    format!("{0}[1;{1}m{word}{0}[0m{rest}", *COLOUR, colour as u8)
 }
 
 /// The progress of a long command: one line that is rewritten on a terminal, and a line every ten
@@ -72,6 +108,7 @@ impl ProgressLine {
         let line = line();
         if self.is_terminal {
             self.is_written = true;
+            let line = escape::line(&line);
             // With auto-wrap off, the terminal truncates a long line instead of wrapping it.
             let _ = write!(io::stderr().lock(), "\r\x1b[K\x1b[?7l{line}\x1b[?7h");
         } else {

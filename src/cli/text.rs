@@ -1,5 +1,7 @@
 //! Formatting of numbers, labels and long lines.
 
+use crate::cli::escape;
+use std::path::Path;
 use std::time::Duration;
 
 /// The width at which lines are wrapped.
@@ -73,11 +75,20 @@ pub(crate) fn wrapped(text: &str, indent: usize) -> String {
     out
 }
 
+/// Formats a path for a report, in which a line break would begin a line of its own.
+pub(crate) fn shown(path: &Path) -> String {
+    escape::line(&path.to_string_lossy())
+}
+
 /// Quotes a word for a shell, if necessary.
 pub(crate) fn shell_word(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:,=+@%".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
+    } else if word.char_indices().any(|(at, _)| escape::begins_actively(&word[at..])) {
+        // These quotes of bash, zsh and POSIX 2024 have escapes.
+        let quoted = word.as_bytes().escape_ascii().to_string().replace('#', r"\x23");
+        format!("$'{quoted}'")
     } else {
         format!("'{}'", word.replace('\'', r"'\''"))
     }
@@ -105,5 +116,6 @@ mod tests {
         assert_eq!([count(0, "step"), count(1, "step")], ["0 steps", "1 step"]);
         assert_eq!(shell_word("out/x-1.txt"), "out/x-1.txt");
         assert_eq!(shell_word("it's here.txt"), r"'it'\''s here.txt'");
+        assert_eq!(shell_word("'\x1b\n\\ ##[é"), r"$'\'\x1b\n\\ \x23\x23[\xc3\xa9'");
     }
 }

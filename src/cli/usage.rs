@@ -2,7 +2,7 @@
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::Failure;
-use crate::cli::values::Expected;
+use crate::cli::values::{Expected, nearest_name};
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use std::error::Error as _;
@@ -22,21 +22,20 @@ pub(crate) const SERVER_COMMANDS: [&str; 11] = [
     "certificates",
 ];
 
-/// Returns the expected value and an example, for an error about a value.
+/// Returns the expected value and a correction, for an error about a value.
 pub(crate) fn expected(error: &Error) -> Expected {
     if let Some(expected) = error.source().and_then(|source| source.downcast_ref::<Expected>()) {
         return expected.clone();
     }
     match error.get(ContextKind::ValidValue) {
         Some(ContextValue::Strings(known)) => {
-            let nearest = match error.get(ContextKind::SuggestedValue) {
-                Some(ContextValue::String(nearest)) => Some(nearest),
-                _ => known.first(),
+            let nearest = match error.get(ContextKind::InvalidValue) {
+                Some(ContextValue::String(word)) => {
+                    nearest_name(word, known.iter().map(String::as_str))
+                }
+                _ => None,
             };
-            Expected::new(
-                format_args!("one of {}", known.join(", ")),
-                nearest.map_or("", String::as_str),
-            )
+            Expected::maybe(format_args!("one of {}", known.join(", ")), nearest)
         }
         _ => Expected::new("another value", ""),
     }
@@ -56,10 +55,12 @@ pub(crate) fn failure(error: &Error, line: &CommandLine) -> Failure {
     let option = if option.starts_with('-') { option } else { "" };
     let subject =
         if option.is_empty() { argument.trim_matches(['[', ']', '<', '>', '.']) } else { option };
-    let corrected = |option: &str, wrong: &str, right: &str| match right {
-        "" => line.help(),
-        right => line.corrected(option, wrong, right).to_string(),
-    };
+    let corrected =
+        |option: &str, wrong: &str, right: &str| match line.corrected(option, wrong, right) {
+            // The wrong text may be only a part of a word.
+            corrected if right.is_empty() || corrected == *line => line.help(),
+            corrected => corrected.to_string(),
+        };
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
             let wrong = first(ContextKind::InvalidSubcommand);
@@ -85,8 +86,8 @@ pub(crate) fn failure(error: &Error, line: &CommandLine) -> Failure {
             format!("{subject}: no value; expected one; try {}", line.help())
         }
         ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
-            let Expected { what, example } = expected(error);
-            let suggestion = corrected(option, &value, &example);
+            let Expected { what, correction } = expected(error);
+            let suggestion = corrected(option, &value, &correction);
             format!("{subject}: {value:?}; expected {what}; try {suggestion}")
         }
         ErrorKind::TooManyValues => {

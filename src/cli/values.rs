@@ -1,24 +1,47 @@
-//! Parsers for option values: numbers, durations, sizes and addresses.
+//! Parsers for the values of options and settings. The modules inside have the grammars.
 //!
-//! An error says what is expected and gives an example, from which the suggested command is built.
+//! An error says what is expected. If it can tell what was meant, it has a correction, from which
+//! the suggested command is built.
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+mod address;
+mod name;
+mod path;
+mod quantity;
+
+#[cfg_attr(not(feature = "servers"), allow(unused_imports))]
+pub(crate) use address::{host_and_port, is_destination, without_url};
+pub(crate) use name::{find_name, is_name, nearest_name};
+pub(crate) use path::{expanded, with_expanded_paths};
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use quorate_core::ServerId;
+use std::ffi::OsStr;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::time::Duration;
+
+/// The default client port.
+const CLIENT_PORT: u16 = 6379;
+/// The default peer port.
+const PEER_PORT: u16 = 7379;
 
 /// The error of a parser.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Expected {
     pub(crate) what: String,
-    /// A value that is accepted.
-    pub(crate) example: String,
+    /// The accepted value that is nearest to the given one, or an empty string. It is never a mere
+    /// example: a pasted suggestion would run with a value that the user did not mean.
+    pub(crate) correction: String,
 }
 
 impl Expected {
-    pub(crate) fn new(what: impl fmt::Display, example: impl fmt::Display) -> Expected {
-        Expected { what: what.to_string(), example: example.to_string() }
+    pub(crate) fn new(what: impl fmt::Display, correction: impl fmt::Display) -> Expected {
+        Expected { what: what.to_string(), correction: correction.to_string() }
+    }
+
+    /// Creates an error with a correction, if there is one.
+    pub(crate) fn maybe(what: impl fmt::Display, correction: Option<impl fmt::Display>) -> Self {
+        Expected::new(what, correction.map(|value| value.to_string()).unwrap_or_default())
     }
 }
 
@@ -44,56 +67,70 @@ pub(crate) fn format() -> impl TypedValueParser<Value = Format> {
     one_of([("human", Format::Human), ("json", Format::Json)])
 }
 
-/// Returns a parser of words that stand for values.
+/// Returns a parser of names that stand for values.
 pub(crate) fn one_of<T: Clone + Send + Sync + 'static>(
     known: impl IntoIterator<Item = (&'static str, T)>,
 ) -> impl TypedValueParser<Value = T> {
-    let known: Vec<(&'static str, T)> = known.into_iter().collect();
-    let words: Vec<&'static str> = known.iter().map(|(word, _)| *word).collect();
-    PossibleValuesParser::new(words).map(move |word| {
-        let found = known.iter().find(|(name, _)| *name == word);
-        found.expect("the parser accepts known words only").1.clone()
-    })
+    let (names, values): (Vec<&'static str>, Vec<T>) = known.into_iter().unzip();
+    Names(names).map(move |place| values[place].clone())
 }
 
-/// Parses a decimal number whose digits may be grouped by underscores.
-fn digits(text: &str) -> Option<u64> {
-    let is_digit = |c: char| c.is_ascii_digit() || c == '_';
-    let is_number = text.chars().all(is_digit) && !text.starts_with('_') && !text.ends_with('_');
-    is_number.then(|| text.replace('_', "").parse().ok()).flatten()
+/// Parses a name in any spelling, and returns its position.
+#[derive(Clone)]
+struct Names(Vec<&'static str>);
+
+impl TypedValueParser for Names {
+    type Value = usize;
+
+    fn parse_ref(
+        &self,
+        command: &clap::Command,
+        argument: Option<&clap::Arg>,
+        word: &OsStr,
+    ) -> Result<usize, clap::Error> {
+        let found = word.to_str().and_then(|word| find_name(word, self.0.iter().copied()));
+        let word = found.map_or(word, OsStr::new);
+        let name = PossibleValuesParser::new(&self.0).parse_ref(command, argument, word)?;
+        Ok(self.0.iter().position(|known| *known == name).expect("the parser knows these names"))
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(self.0.iter().map(PossibleValue::new)))
+    }
 }
 
-/// Splits a text into a number and its unit.
-fn with_unit(text: &str) -> Option<(u64, &str)> {
-    let end = text.find(|c: char| !c.is_ascii_digit() && c != '_').unwrap_or(text.len());
-    Some((digits(&text[..end])?, &text[end..]))
+/// Returns the value of a text, also if it is spelled as in another locale.
+fn meant<T>(text: &str, parse: impl Fn(&str) -> Option<T>) -> Option<T> {
+    parse(text).or_else(|| quantity::respellings(text).iter().find_map(|text| parse(text)))
 }
 
-/// Returns a parser of numbers in a range.
+/// Returns a parser of counts in a range. An error shows the example if there is no maximum.
 pub(crate) fn number<T: TryFrom<u64>>(
     range: RangeInclusive<u64>,
     example: u64,
 ) -> impl Fn(&str) -> Result<T, Expected> + Clone + Send + Sync + 'static {
     move |text| {
-        let number = digits(text).filter(|number| range.contains(number));
+        let number = quantity::count(text).filter(|number| range.contains(number));
         number.and_then(|number| T::try_from(number).ok()).ok_or_else(|| {
-            let (least, most) = (range.start(), range.end());
-            match *most {
-                u64::MAX => Expected::new(format_args!("a number from {least}"), example),
-                _ => Expected::new(format_args!("a number from {least} to {most}"), example),
-            }
+            let (least, most) = (*range.start(), *range.end());
+            let what = match most {
+                u64::MAX => format!("a number from {least}, like {example}"),
+                _ => format!("a number from {least} to {most}"),
+            };
+            Expected::maybe(what, meant(text, quantity::count).map(|n| n.clamp(least, most)))
         })
     }
 }
 
-/// Parses the id of a server: `3`, or `n3` as servers are printed.
+/// Parses the id of a server: `3`, or `n3` as servers are printed. The error suggests no other id,
+/// because that is another server.
 pub(crate) fn server(text: &str) -> Result<ServerId, Expected> {
-    let id = number::<u32>(1..=u32::MAX.into(), 1)(text.strip_prefix('n').unwrap_or(text))?;
-    ServerId::new(id).ok_or_else(|| Expected::new("a number from 1", 1))
+    let digits = text.trim().strip_prefix(['n', 'N']).unwrap_or(text);
+    let id = number::<u32>(1..=u32::MAX.into(), 1)(digits).ok().and_then(ServerId::new);
+    id.ok_or_else(|| Expected::new(format_args!("a number from 1 to {}", u32::MAX), ""))
 }
 
-/// Parses the id of the server in a membership change. The error suggests no other id, because a
-/// pasted suggestion could remove the wrong server.
+/// Parses the id of the server in a membership change.
 pub(crate) fn member(text: &str) -> Result<ServerId, Expected> {
     server(text).map_err(|_| Expected::new("the number of a server, like 3", ""))
 }
@@ -113,20 +150,49 @@ impl fmt::Display for ServerAt {
 
 /// Parses a server with its address.
 pub(crate) fn server_at(text: &str) -> Result<ServerAt, Expected> {
-    let expected = || Expected::new("ID=HOST:PORT, like 4=10.0.0.4:7379", "");
-    let (id, address) = text.split_once('=').ok_or_else(expected)?;
-    let id = server(id).ok().filter(|_| is_destination(address)).ok_or_else(expected)?;
-    Ok(ServerAt { id, address: address.to_owned() })
+    let what = "ID=HOST:PORT, like 4=10.0.0.4:7379";
+    let parts = text.split_once('=').and_then(|(id, address)| Some((server(id).ok()?, address)));
+    let (id, address) = parts.ok_or_else(|| Expected::new(what, ""))?;
+    let at = |address| ServerAt { id, address };
+    let corrected = || address::corrected(address, PEER_PORT).map(at);
+    destination(address).map(at).ok_or_else(|| Expected::maybe(what, corrected()))
 }
 
-/// Parses a client address. A bare port means localhost.
-pub(crate) fn client_address(text: &str) -> Result<String, Expected> {
-    let address = match text.parse::<u16>() {
-        Ok(port) => format!("127.0.0.1:{port}"),
-        Err(_) => text.to_owned(),
+/// Parses an address to connect to, and returns it as `HOST:PORT`.
+pub(crate) fn destination(text: &str) -> Option<String> {
+    address::parse(text, address::LOOPBACK).filter(|address| address::is_destination(address))
+}
+
+fn expected_address(text: &str, port: u16) -> Expected {
+    let what = match text.contains('@') {
+        true => "an address without a login; commands take theirs from QUORATE_CREDENTIALS".into(),
+        false => format!("a port, or a host and a port, like 127.0.0.1:{port}"),
     };
-    let expected = || Expected::new("a port, or a host and a port", "127.0.0.1:6379");
-    Some(address).filter(|address| is_destination(address)).ok_or_else(expected)
+    Expected::maybe(what, address::corrected(text, port))
+}
+
+/// Parses the address of a client port.
+pub(crate) fn client_address(text: &str) -> Result<String, Expected> {
+    destination(text).ok_or_else(|| expected_address(text, CLIENT_PORT))
+}
+
+/// Parses the address of a peer port.
+pub(crate) fn peer_address(text: &str) -> Result<String, Expected> {
+    destination(text).ok_or_else(|| expected_address(text, PEER_PORT))
+}
+
+/// Returns a parser of addresses to listen on, whose corrections have this port. As for other
+/// servers, `:PORT` means all interfaces.
+pub(crate) fn listener(
+    port: u16,
+) -> impl Fn(&str) -> Result<String, Expected> + Clone + Send + Sync + 'static {
+    move |text| address::parse(text, "0.0.0.0").ok_or_else(|| expected_address(text, port))
+}
+
+/// Returns a parser of ports from `least`. The error suggests none, because no port is near another.
+pub(crate) fn port(least: u16) -> impl Fn(&str) -> Result<u16, Expected> + Clone + Send + Sync {
+    let parse = number(least.into()..=u16::MAX.into(), 1);
+    move |text| parse(text).map_err(|wrong| Expected::new(wrong.what, ""))
 }
 
 /// Parses a number of threads.
@@ -139,132 +205,65 @@ pub(crate) fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// Parses a time limit: seconds, or a number with a unit, possibly with a fraction.
+/// Parses a time limit. A number without a unit means seconds.
 pub(crate) fn time_limit(text: &str) -> Result<Duration, Expected> {
-    let unit = text.chars().last().filter(|c| c.is_ascii_alphabetic());
-    let scale = match unit {
-        None | Some('s') => 1.0,
-        Some('m') => 60.0,
-        Some('h') => 3_600.0,
-        Some(_) => f64::NAN,
+    let parse = |text: &str| {
+        let is_number = !text.contains(|c: char| c.is_alphabetic() && !"eE".contains(c));
+        let unit = if is_number { "s" } else { "" };
+        quantity::time(&format!("{text}{unit}")).filter(|time| !time.is_zero())
     };
-    let digits = unit.and_then(|unit| text.strip_suffix(unit)).unwrap_or(text);
-    let seconds = digits.parse::<f64>().unwrap_or(f64::NAN);
-    let time = Duration::try_from_secs_f64(seconds * scale).ok().filter(|time| !time.is_zero());
-    time.ok_or_else(|| Expected::new("a time like 90s, 5m or 2h", "5m"))
+    // In `1m30`, the last number could have any unit.
+    let mut candidates = quantity::respellings(text).into_iter().chain([format!("{text}s")]);
+    let what = "a time like 90s, 5m or 2h";
+    parse(text).ok_or_else(|| Expected::maybe(what, candidates.find(|text| parse(text).is_some())))
 }
 
-/// Parses a duration of whole milliseconds, seconds, minutes or hours. The unit is required.
+/// Parses a time that is usually some seconds, in whole milliseconds. The unit is required.
 pub(crate) fn duration(text: &str) -> Result<Duration, Expected> {
-    let milliseconds = with_unit(text).and_then(|(number, unit)| {
-        let scale = match unit {
-            "ms" => 1,
-            "s" => 1_000,
-            "m" => 60_000,
-            "h" => 3_600_000,
-            _ => return None,
-        };
-        number.checked_mul(scale).filter(|milliseconds| *milliseconds > 0)
-    });
-    let expected = || Expected::new("a time like 50ms, 5s or 1m", "50ms");
-    milliseconds.map(Duration::from_millis).ok_or_else(expected)
+    let is_large = quantity::count(text).is_some_and(|number| number >= 1_000);
+    milliseconds(text, if is_large { "ms" } else { "s" })
 }
 
-/// Parses a size in bytes, or in KiB, MiB or GiB with the unit K, M or G.
+/// Parses a time like [`duration`] that is usually less than a second.
+pub(crate) fn short_duration(text: &str) -> Result<Duration, Expected> {
+    milliseconds(text, if text.contains('.') { "s" } else { "ms" })
+}
+
+/// Parses a time, rounded down to milliseconds. The correction of a bare number has this unit.
+fn milliseconds(text: &str, unit: &str) -> Result<Duration, Expected> {
+    let parse = |text: &str| {
+        let time = quantity::time(text)?;
+        Some(Duration::from_millis(time.as_millis() as u64)).filter(|time| !time.is_zero())
+    };
+    let mut candidates = quantity::respellings(text).into_iter().chain([format!("{text}{unit}")]);
+    let what = "a time like 50ms, 5s or 1m";
+    parse(text).ok_or_else(|| Expected::maybe(what, candidates.find(|text| parse(text).is_some())))
+}
+
+/// Parses a size in bytes.
 pub(crate) fn size(text: &str) -> Result<u64, Expected> {
-    let bytes = with_unit(text).and_then(|(number, unit)| {
-        let shift = match unit {
-            "" => 0,
-            "K" | "k" => 10,
-            "M" | "m" => 20,
-            "G" | "g" => 30,
-            _ => return None,
-        };
-        number.checked_mul(1 << shift).filter(|bytes| *bytes > 0)
-    });
-    bytes.ok_or_else(|| Expected::new("a size like 800M or 4G", "4G"))
+    let parse = |text: &str| quantity::bytes(text).filter(|bytes| *bytes > 0);
+    let corrected = || meant(text, parse).map(quantity::written_bytes);
+    parse(text).ok_or_else(|| Expected::maybe("a size like 800M or 4G", corrected()))
 }
 
-/// Returns a parser of sizes in a range, whose bounds are written in command-line syntax.
+/// Returns a parser of sizes in a range, whose bounds are written in command-line syntax. An empty
+/// maximum means none.
 pub(crate) fn size_within<T: TryFrom<u64>>(
     least: &'static str,
     most: &'static str,
 ) -> impl Fn(&str) -> Result<T, Expected> + Clone + Send + Sync + 'static {
     move |text| {
-        let end = |text| size(text).unwrap_or(u64::MAX);
-        let bytes = size(text).ok().filter(|bytes| (end(least)..=end(most)).contains(bytes));
-        let expected = || Expected::new(format_args!("a size from {least} to {most}"), most);
-        bytes.and_then(|bytes| T::try_from(bytes).ok()).ok_or_else(expected)
+        let [low, high] = [least, most].map(|text| size(text).unwrap_or(u64::MAX));
+        let bytes = size(text).ok().filter(|bytes| (low..=high).contains(bytes));
+        bytes.and_then(|bytes| T::try_from(bytes).ok()).ok_or_else(|| {
+            let to = if most.is_empty() { "" } else { " to " };
+            let nearest = meant(text, quantity::bytes).map(|bytes| bytes.clamp(low, high));
+            let what = format_args!("a size from {least}{to}{most}");
+            Expected::maybe(what, nearest.map(quantity::written_bytes))
+        })
     }
-}
-
-/// Splits an address into host and port: `127.0.0.1:7001`, `[::1]:7001`, `db1.example:7001`.
-pub(crate) fn host_and_port(text: &str) -> Option<(&str, u16)> {
-    let (host, port) = text.rsplit_once(':')?;
-    let is_bracketed = host.starts_with('[') && host.ends_with(']');
-    let is_host = !host.is_empty() && (is_bracketed || !host.contains([':', '/', ' ', '=', ',']));
-    let port = port.bytes().all(|b| b.is_ascii_digit()).then(|| port.parse().ok()).flatten()?;
-    is_host.then_some((host, port))
-}
-
-/// Returns whether a text is an address to connect to. Port 0 means any free port, so it is valid
-/// only where a server listens.
-pub(crate) fn is_destination(address: &str) -> bool {
-    host_and_port(address).is_some_and(|(_, port)| port > 0)
 }
 
 #[cfg(test)]
-mod tests {
-    use super::{duration, host_and_port, number, size, size_within, time_limit};
-    use std::time::Duration;
-
-    #[test]
-    fn time_limits_have_optional_units() {
-        for (text, seconds) in [("90", 90), ("1.5m", 90), ("2h", 7_200), ("5s", 5)] {
-            assert_eq!(time_limit(text), Ok(Duration::from_secs(seconds)), "{text}");
-        }
-        for text in ["", "-1", "0", "5d", "5ms", "NaN", "inf", "1e400"] {
-            assert!(time_limit(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn durations_have_required_units() {
-        for (text, milliseconds) in [("50ms", 50), ("5s", 5_000), ("2m", 120_000)] {
-            assert_eq!(duration(text), Ok(Duration::from_millis(milliseconds)), "{text}");
-        }
-        for text in ["", "5", "ms", "0ms", "-5ms", "1.5s", "5 s"] {
-            assert!(duration(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn sizes_have_binary_units() {
-        assert_eq!((size("4G"), size("800m"), size("7")), (Ok(4 << 30), Ok(800 << 20), Ok(7)));
-        for text in ["", "G", "-1", "0", "99999999999G"] {
-            assert!(size(text).is_err(), "{text}");
-        }
-        assert_eq!(size_within::<usize>("1K", "1M")("1M"), Ok(1 << 20));
-        assert!(size_within::<usize>("1K", "1M")("1023").is_err());
-    }
-
-    #[test]
-    fn numbers_may_group_their_digits() {
-        assert_eq!(number::<u64>(1..=u64::MAX, 1)("1_000_000"), Ok(1_000_000));
-        for text in ["", "_1", "1_", "+1", "-1", "x", "256"] {
-            assert!(number::<u8>(0..=255, 1)(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn addresses_have_a_host_and_a_port() {
-        assert_eq!(host_and_port("127.0.0.1:7001"), Some(("127.0.0.1", 7001)));
-        assert_eq!(host_and_port("[::1]:0"), Some(("[::1]", 0)));
-        assert_eq!(host_and_port("db-1.example:65535"), Some(("db-1.example", 65535)));
-        let wrong =
-            ["", ":1", "host", "host:", "host:65536", "host:+1", "::1:7001", "a b:1", "a,b:1"];
-        for text in wrong {
-            assert_eq!(host_and_port(text), None, "{text}");
-        }
-    }
-}
+mod tests;

@@ -85,6 +85,11 @@ fn text_files_have_one_reader() {
 }
 
 #[test]
+fn the_command_has_one_printer() {
+    expect_none(&Workspace::get().rust.iter().flat_map(text::check_prints).collect::<Vec<_>>());
+}
+
+#[test]
 fn every_link_in_markdown_resolves() {
     let pages = source::files_with(".md");
     assert!(pages.iter().any(|page| page.path == "README.md"));

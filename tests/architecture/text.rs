@@ -24,6 +24,21 @@ const OTHER_READERS: [&str; 8] = [
     "src/cli/cluster/processes.rs",
 ];
 
+/// The calls that print without escapes.
+const PRINTS: [&str; 4] = ["print!(", "println!(", "stdout()", "stderr()"];
+
+/// The files of the command that may use them.
+const PRINTERS: [&str; 3] =
+    ["src/cli/terminal.rs", "src/cli/serve/logging.rs", "src/cli/simulate_servers/log.rs"];
+
+/// Checks that a file of the command prints through its module `terminal`.
+pub(crate) fn check_prints(file: &File) -> Vec<String> {
+    if !file.path.starts_with("src/cli/") || PRINTERS.contains(&file.path.as_str()) {
+        return Vec::new();
+    }
+    complaints(file, &PRINTS, "use print or note of src/cli/terminal.rs")
+}
+
 /// Checks that a file of a published crate reads text files with `quorate-text`.
 pub(crate) fn check_reads(file: &File) -> Vec<String> {
     let is_exempt = |path: &&str| file.path.starts_with(path);
@@ -59,4 +74,13 @@ fn other_readers_of_text_are_found() {
     }
     let good = "quorate_text::read(file, 1);\nfs::read_dir(folder);\nfs::read(\"/proc/self/stat\")";
     assert_eq!(found("src/cli/new.rs", good), 0);
+}
+
+#[test]
+fn unescaped_output_is_found() {
+    let found = |path: &str, text: &str| check_prints(&File::new(path, text)).len();
+    for bad in ["eprintln!(\"{name}\")", "print!(\"{name}\")", "io::stdout().lock()"] {
+        assert_eq!((found("src/cli/new.rs", bad), found(PRINTERS[0], bad)), (1, 0), "{bad}");
+    }
+    assert_eq!(found("src/cli/new.rs", "print(&text); child.stdout(Stdio::null())"), 0);
 }

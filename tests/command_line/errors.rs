@@ -31,7 +31,7 @@ fn wrong_command_lines_are_refused_with_a_correct_one() {
         "check pair --property VoteOnce --refinement yes",
         "check small --plain --validate",
         "check small --validate=yes",
-        "check --time-limit 5d",
+        "check --time-limit 1,5h",
         "check --state-limit 0",
         "check --memory-limit lots",
         "check --checkpoint",

@@ -356,18 +356,18 @@ fn argument(bound: &'static Bound) -> clap::Arg {
     let (first, rest) = bound.meaning.split_at(1);
     let help = first.to_uppercase() + rest;
     let argument = clap::Arg::new(bound.flag).long(bound.flag).help(help);
-    let (name, example) = match bound.domain {
+    let (name, range) = match bound.domain {
         Domain::Word(words) => {
-            return argument
-                .value_name("WORD")
-                .value_parser(clap::builder::PossibleValuesParser::new(words));
+            let words = words.iter().map(|word| (*word, (*word).to_owned()));
+            return argument.value_name("WORD").value_parser(one_of(words));
         }
-        Domain::Number(least, most) => ("N", 3.clamp(least, most)),
-        Domain::Budget(_) => ("N|any", 1),
+        Domain::Number(least, most) => ("N", least..=most),
+        Domain::Budget(most) => ("N|any", 0..=most),
     };
-    let parse = move |text: &str| match bound.parse(&mut { Bounds::LEAST }, text) {
-        Ok(()) => Ok(text.to_owned()),
-        Err(wrong) => Err(values::Expected::new(wrong.domain, example)),
+    let parse = move |text: &str| match values::number::<u64>(range.clone(), 1)(text) {
+        Ok(number) => Ok(number.to_string()),
+        Err(_) if name == "N|any" && values::is_name(text, "any") => Ok("any".to_owned()),
+        Err(wrong) => Err(values::Expected::new(bound.domain, wrong.correction)),
     };
     argument.value_name(name).value_parser(parse)
 }

@@ -10,7 +10,7 @@ use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::terminal::{note, print};
 use crate::cli::text_file::TextFile;
-use crate::cli::values::is_destination;
+use crate::cli::values::destination;
 use quorate_distributed::{ConnectError, Hosts, Job, listen};
 use quorate_models::on_disk::Workers;
 use std::collections::BTreeSet;
@@ -75,12 +75,12 @@ fn read_hosts(file: &Path) -> Result<Vec<String>, Failure> {
     let mut addresses: Vec<String> = Vec::new();
     for (number, line) in (1..).zip(text.lines()) {
         let address = line.split('#').next().unwrap_or_default().trim();
-        let expected = match address {
-            "" => continue,
-            _ if !is_destination(address) => "HOST:PORT, like node1:7300",
-            _ if addresses.iter().any(|known| known == address) => "each address once",
-            _ => {
-                addresses.push(address.to_owned());
+        let expected = match destination(address) {
+            _ if address.is_empty() => continue,
+            None => "HOST:PORT, like node1:7300",
+            Some(address) if addresses.contains(&address) => "each address once",
+            Some(address) => {
+                addresses.push(address);
                 continue;
             }
         };

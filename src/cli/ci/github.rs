@@ -1,8 +1,9 @@
 //! Writes annotations and a job summary when `quorate ci` runs in GitHub Actions.
 
 use crate::cli::ci::outcome::{Kind, Outcome};
+use crate::cli::escape;
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::terminal::print;
+use crate::cli::terminal::print_unescaped;
 use crate::cli::text::{grouped, seconds};
 use quorate_specification::definition;
 use std::env;
@@ -13,7 +14,7 @@ use std::io::Write as _;
 /// Prints annotations, and appends a table to the summary of the job.
 pub(crate) fn report(outcomes: &[Outcome], summary: &str) -> Result<(), Failure> {
     if env::var_os("GITHUB_ACTIONS").is_some() {
-        print(&annotations(outcomes))?;
+        print_unescaped(&annotations(outcomes))?;
     }
     let Some(file) = env::var_os("GITHUB_STEP_SUMMARY") else { return Ok(()) };
     let written = File::options().create(true).append(true).open(&file);
@@ -26,8 +27,7 @@ pub(crate) fn report(outcomes: &[Outcome], summary: &str) -> Result<(), Failure>
 /// Returns a workflow command for each check that did not pass. A violation refers to the
 /// definition of the property.
 pub(crate) fn annotations(outcomes: &[Outcome]) -> String {
-    let escaped =
-        |text: &str| text.trim().replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
+    let escaped = |text: &str| escape::lines(text.trim()).replace('%', "%25").replace('\n', "%0A");
     let mut out = String::new();
     for Outcome { name, kind, verdict, details, property, .. } in outcomes {
         let level = match kind {
@@ -51,7 +51,9 @@ fn markdown(outcomes: &[Outcome], summary: &str) -> String {
         let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
     }
     for outcome in outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed) {
-        let _ = write!(out, "\n**{}**\n```\n{}```\n", outcome.name, outcome.details);
+        // No line of the details may close the block.
+        let details = escape::lines(&outcome.details).replace("```", r"\u0060``");
+        let _ = write!(out, "\n**{}**\n```\n{details}```\n", outcome.name);
     }
     out + "\n"
 }

@@ -2,11 +2,16 @@
 //! count as skipped tests.
 
 use crate::cli::ci::outcome::{Kind, Outcome};
+use crate::cli::escape;
 use std::fmt::Write;
 
-/// Escapes a text for XML and HTML.
+/// Escapes a text for XML and HTML. XML has no form of most control characters.
 pub(super) fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    escape::lines(text)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
 }
 
 /// Returns the results as a document.

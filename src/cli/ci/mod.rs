@@ -17,7 +17,7 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::interrupt;
 use crate::cli::output_file::{must_be_writable, write};
 use crate::cli::terminal::print;
-use crate::cli::text::{grouped, seconds};
+use crate::cli::text::{grouped, seconds, shown};
 use crate::cli::values;
 use job::Job;
 use outcome::{Kind, Outcome};
@@ -78,7 +78,7 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     github::report(&outcomes, &summary)?;
     if let Some(violated) = outcomes.iter().find(|outcome| outcome.is_violated()) {
         write(&arguments.html, &page::html(violated))?;
-        print(&format!("the counterexample is in {}\n", arguments.html.display()))?;
+        print(&format!("the counterexample is in {}\n", shown(&arguments.html)))?;
     }
     Ok(exit(&outcomes))
 }
@@ -183,6 +183,17 @@ mod tests {
         assert!(xml.contains(r#"tests="4" failures="1" skipped="2""#), "{xml}");
         assert!(xml.contains("VIOLATED &lt;smoke&gt;\nsecond line</failure>"), "{xml}");
         assert_eq!(xml.matches("<skipped").count(), 2);
+    }
+
+    #[test]
+    fn details_stay_text() {
+        let mut failed = outcome("smoke", Kind::Failed, "VIOLATED");
+        failed.details = "a\x1b[2J\r\n::error::b ##[error]\n".into();
+        let failed = [failed];
+        for text in [junit::xml(&failed), github::annotations(&failed), page::html(&failed[0])] {
+            assert!(text.contains(r"a\u001b[2J\r"), "{text}");
+            assert!(text.contains(r"\u003a:error::b \u0023#[error]"), "{text}");
+        }
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::cli::explore::show_live;
 use crate::cli::interrupt::stop_signals;
 use crate::cli::serve::settings::even_number;
 use crate::cli::terminal::{note, print};
-use crate::cli::text::{count, shell_word};
+use crate::cli::text::{count, shell_word, shown};
 use crate::cli::values::number;
 use directory::{ClusterDirectory, free_ports, ports_from};
 use processes::{Process, Processes};
@@ -34,7 +34,7 @@ pub(crate) struct ClusterArguments {
     data: Option<PathBuf>,
     /// Client port of n1; the other client ports follow, then the peer and HTTP ports [default: free
     /// ports]
-    #[arg(long, value_name = "PORT", value_parser = number::<u16>(1..=65_535, 6379))]
+    #[arg(long, value_name = "PORT", value_parser = crate::cli::values::port(1))]
     port: Option<u16>,
 }
 
@@ -111,7 +111,7 @@ impl Cluster {
 
     fn introduction(&self, directory: &ClusterDirectory) -> String {
         let servers = count(self.servers.0.len(), "server");
-        let (path, cleanup) = (directory.path.display(), directory.cleanup_note());
+        let (path, cleanup) = (shown(&directory.path), directory.cleanup_note());
         let mut out = format!("{servers} on loopback; logs in {path}, {cleanup}\n");
         for Process { number, client_port, .. } in &self.servers.0 {
             out.push_str(&format!("  n{number}  redis-cli -p {client_port}\n"));

@@ -79,10 +79,9 @@ impl InductiveArguments {
 }
 
 fn states(text: &str) -> Result<States, Expected> {
-    match text {
-        "all" => Ok(States::All),
-        _ => number(1..=u64::MAX, 10_000)(text)
-            .map(States::Random)
-            .map_err(|_| Expected::new("a number of states, or all", "10_000")),
+    if values::is_name(text, "all") {
+        return Ok(States::All);
     }
+    let states = number(1..=u64::MAX, 10_000)(text).map(States::Random);
+    states.map_err(|wrong| Expected::new("a number of states, or all", wrong.correction))
 }

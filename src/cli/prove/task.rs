@@ -3,7 +3,9 @@
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::prove::arguments::ProveArguments;
+use crate::cli::text::shown;
 use crate::cli::text_file::TextFile;
+use crate::cli::values::{find_name, nearest_name};
 use quorate_proofs::ast::Description;
 use quorate_proofs::queries::Query;
 use quorate_proofs::solver::{Attempt, Solver};
@@ -48,6 +50,7 @@ pub(crate) fn task(arguments: &ProveArguments, line: &CommandLine) -> Result<Tas
         }
         None => all,
         Some(word) => {
+            let word = find_name(word, query_names(&all)).unwrap_or(word);
             let meant: Vec<Query> =
                 all.iter().filter(|query| query.is_meant_by(word)).cloned().collect();
             if meant.is_empty() {
@@ -107,14 +110,15 @@ fn describe(
     };
     match (&arguments.file, &arguments.mutation) {
         (None, None) => parsed(OWN.to_owned(), REPLICATION),
-        (Some(file), _) => parsed(file.display().to_string(), &DESCRIPTION.read(file)?),
+        (Some(file), _) => parsed(shown(file), &DESCRIPTION.read(file)?),
         (None, Some(wanted)) => {
             let bad =
                 |problem| Failure::new(Exit::BadData, format_args!("{}:{problem}", mutation::FILE));
             let all = mutation::own().map_err(bad)?;
-            let Some(found) = all.iter().find(|known| known.name == *wanted) else {
-                let known: Vec<&str> = all.iter().map(|known| known.name.as_str()).collect();
-                let suggestion = line.with("--mutation", known.first().unwrap_or(&"vote_twice"));
+            let known: Vec<&str> = all.iter().map(|known| known.name.as_str()).collect();
+            let wanted = find_name(wanted, known.clone()).unwrap_or(wanted);
+            let Some(found) = all.iter().find(|known| known.name == wanted) else {
+                let suggestion = corrected(line, "--mutation", nearest_name(wanted, known.clone()));
                 return Err(Failure::usage(format_args!(
                     "--mutation: {wanted:?}; expected one of {}; try {suggestion}",
                     known.join(", ")
@@ -126,13 +130,20 @@ fn describe(
     }
 }
 
+/// Returns the words that select queries: their names, and the parts of those.
+fn query_names(queries: &[Query]) -> Vec<&str> {
+    queries.iter().flat_map(|query| query.name.split('.').chain([query.name.as_str()])).collect()
+}
+
+/// Returns the command with the nearest name, or else the help.
+fn corrected(line: &CommandLine, option: &str, nearest: Option<&str>) -> String {
+    nearest.map_or_else(|| line.help(), |name| line.with(option, name).to_string())
+}
+
 /// Returns the message for a word that selects no query.
 fn unknown_query(word: &str, queries: &[Query], line: &CommandLine) -> String {
-    let names = queries.iter().flat_map(|query| query.name.split('.'));
-    let begins_alike = |name: &&str| name.get(..4) == word.get(..4);
-    let example = names.clone().find(begins_alike).unwrap_or("one_vote");
     format!(
         "--query: {word:?}; expected the name of a query, an action, an invariant or a property; try {}",
-        line.with("--query", example)
+        corrected(line, "--query", nearest_name(word, query_names(queries)))
     )
 }

@@ -1,6 +1,6 @@
 //! The addresses that a server announces to its peers, and that the log records.
 
-use crate::cli::values::{Expected, host_and_port, is_destination};
+use crate::cli::values::{Expected, host_and_port, is_destination, without_url};
 use quorate_core::Addresses;
 use quorate_peers::addresses::{is_wildcard, with_peer_address};
 use std::net::SocketAddr;
@@ -10,12 +10,13 @@ const MAX_LENGTH: usize = 253 + 6;
 
 /// Parses `HOST[:PORT]`.
 pub(super) fn advertised(text: &str) -> Result<String, Expected> {
+    let text = without_url(text).map_or(text, |(authority, _)| authority);
     let address = with_port(text, 1);
     let is_plain = text.len() <= MAX_LENGTH && text.bytes().all(|byte| byte.is_ascii_graphic());
     let is_port = text.bytes().all(|byte| byte.is_ascii_digit());
     let is_valid = is_plain && !is_port && is_destination(&address) && !is_wildcard(&address);
-    let what = "a host that other machines can reach, with an optional port";
-    is_valid.then(|| text.into()).ok_or_else(|| Expected::new(what, "db1.example:7379"))
+    let what = "a host that other machines can reach, with an optional port, like db1.example:7379";
+    is_valid.then(|| text.into()).ok_or_else(|| Expected::new(what, ""))
 }
 
 fn with_port(address: &str, port: u16) -> String {

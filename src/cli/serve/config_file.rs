@@ -7,7 +7,9 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::serve::settings::Settings;
 use crate::cli::text_file::TextFile;
 use crate::cli::usage::expected;
+use crate::cli::values::{is_name, nearest_name};
 use clap::{Arg, ArgAction, Args, Command};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::Path;
 use toml::Spanned;
@@ -27,18 +29,25 @@ fn options(text: &str) -> Result<Vec<OsString>, String> {
     let line = |at: usize| 1 + text[..at.min(text.len())].matches('\n').count();
     let table = DeTable::parse(text).map_err(|error| {
         let at = error.span().map_or(0, |span| span.start);
-        let what = error.message().replace('\n', ", ");
-        format!(":{}: {what}; expected a line like id = 1", line(at))
+        let (at, what) = (line(at), error.message().replace('\n', ", "));
+        let remedy = text.lines().nth(at - 1).and_then(quoted).map(|line| format!("; try {line}"));
+        format!(":{at}: {what}; expected a line like id = 1{}", remedy.unwrap_or_default())
     })?;
     let command = Settings::augment_args(Command::new("serve").no_binary_name(true));
-    let mut options = Vec::new();
+    let known: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).collect();
+    let (mut options, mut seen) = (Vec::new(), BTreeSet::new());
     for (key, value) in table.get_ref() {
-        let (name, at): (&str, usize) = (key.get_ref().as_ref(), line(key.span().start));
-        let setting = command.get_arguments().find(|argument| argument.get_long() == Some(name));
-        let setting = setting.ok_or_else(|| {
-            let known: Vec<&str> = command.get_arguments().filter_map(Arg::get_long).collect();
-            format!(":{at}: key: {name:?}; expected one of {}", known.join(", "))
+        let (key, at): (&str, usize) = (key.get_ref().as_ref(), line(key.span().start));
+        let setting = command.get_arguments().find_map(|argument| {
+            Some((argument.get_long().filter(|name| is_name(key, name))?, argument))
+        });
+        let (name, setting) = setting.ok_or_else(|| match nearest_name(key, known.clone()) {
+            Some(name) => format!(":{at}: key: {key:?}; expected a setting; try {name}"),
+            None => format!(":{at}: key: {key:?}; expected one of {}", known.join(", ")),
         })?;
+        if !seen.insert(name) {
+            return Err(format!(":{at}: key: {key:?}; expected {name} once, in one spelling"));
+        }
         let is_list = matches!(setting.get_action(), ArgAction::Append);
         let values = values(value, is_list).ok_or_else(|| {
             let kind = value.get_ref().type_str();
@@ -49,8 +58,8 @@ fn options(text: &str) -> Result<Vec<OsString>, String> {
             let option = format!("--{name}={value}");
             command.clone().try_get_matches_from([&option]).map_err(|error| {
                 let (expected, at) = (expected(&error), line(start));
-                let example = written(name, &expected.example, is_list);
-                format!(":{at}: {name}: {value:?}; expected {}; try {example}", expected.what)
+                let remedy = written(name, &expected.correction, is_list);
+                format!(":{at}: {name}: {value:?}; expected {}; try {remedy}", expected.what)
             })?;
             options.push(option.into());
         }
@@ -58,10 +67,22 @@ fn options(text: &str) -> Result<Vec<OsString>, String> {
     Ok(options)
 }
 
-/// Returns the line of a file that sets a value.
+/// Returns the TOML for a line like `heartbeat = 50ms` or `cluster: orders`.
+fn quoted(line: &str) -> Option<String> {
+    let (key, value) = line.split('#').next()?.split_once(['=', ':'])?;
+    let value = value.trim().trim_matches(['“', '”', '‘', '’']);
+    let corrected = format!("{} = {value:?}", key.trim());
+    let is_bare = !value.is_empty() && !value.contains(['"', '\'', '[']);
+    let is_corrected = DeTable::parse(line).is_err() && DeTable::parse(&corrected).is_ok();
+    (is_bare && is_corrected).then_some(corrected)
+}
+
+/// Returns the line of a file that sets a value, or the item of a list. Without a value, returns
+/// the help.
 fn written(name: &str, value: &str, is_list: bool) -> String {
     match is_list {
-        true => format!("{name} = [{value:?}]"),
+        _ if value.is_empty() => SETTINGS.remedy.to_owned(),
+        true => format!("{value:?}"),
         false if value.bytes().all(|byte| byte.is_ascii_digit()) => format!("{name} = {value}"),
         false => format!("{name} = {value:?}"),
     }
@@ -73,13 +94,13 @@ fn values(value: &Spanned<DeValue<'_>>, is_list: bool) -> Option<Vec<(usize, Str
         let text = match value.get_ref() {
             DeValue::String(text) => text.to_string(),
             DeValue::Integer(number) if number.radix() == 10 => number.as_str().to_owned(),
+            DeValue::Float(number) => number.as_str().to_owned(),
             _ => return None,
         };
         Some((value.span().start, text))
     };
     match value.get_ref() {
         DeValue::Array(values) if is_list => values.iter().map(one).collect(),
-        _ if is_list => None,
         _ => one(value).map(|value| vec![value]),
     }
 }
@@ -94,20 +115,32 @@ mod tests {
         let mut options = options(text).expect("the file is correct");
         options.sort();
         assert_eq!(options, ["--heartbeat=9ms", "--id=1", "--peer=2=a:1", "--peer=3=b:2,c:3"]);
+        let text = "MAX_CLIENTS = 1e3 # few\npeer = '2=a:1'\n";
+        assert_eq!(
+            super::options(text),
+            Ok(vec!["--max-clients=1e3".into(), "--peer=2=a:1".into()])
+        );
     }
 
     #[test]
     fn errors_name_the_line_and_a_correct_one() {
         let cases = [
             ("id = 1\nid = 2\n", ":2: duplicate key"),
-            ("\nid = 0\n", ":2: id: \"0\"; expected a number from 1 to 4294967295; try id = 1"),
+            (
+                "\nid = 0\n",
+                ":2: id: \"0\"; expected a number from 1 to 4294967295; try quorate help",
+            ),
             ("id = 0x1\n", ":1: id: a value of type integer; expected a string or a number"),
-            ("ids = 1\n", ":1: key: \"ids\"; expected one of id, data,"),
-            ("peer = \"2=a:1\"\n", ":1: peer: a value of type string; expected a list of strings"),
+            ("ids = 1\n", ":1: key: \"ids\"; expected a setting; try id"),
+            (
+                "log-level = 'info'\nlog_level = 'warn'",
+                ":2: key: \"log_level\"; expected log-level once",
+            ),
+            ("peer = true\n", ":1: peer: a value of type boolean; expected a list of strings"),
             ("peer = [\"a:1\"]\n", ":1: peer: \"a:1\"; expected ID=HOST:PORT"),
             (
-                "log-format = \"xml\"\n",
-                ":1: log-format: \"xml\"; expected one of human, json; try log-format = \"human\"",
+                "log-format = \"jsno\"\n",
+                ":1: log-format: \"jsno\"; expected one of human, json; try log-format = \"json\"",
             ),
             ("init = true\n", ":1: key: \"init\"; expected one of"),
             ("data = true\n", ":1: data: a value of type boolean; expected a string or a number"),
@@ -118,6 +151,12 @@ mod tests {
             let error = options(text).expect_err(text);
             assert!(error.starts_with(expected), "{text:?}: {error}");
             assert_eq!(error.lines().count(), 1, "{error}");
+        }
+        for text in
+            ["heartbeat = 9ms # fast", "heartbeat: 9ms", "heartbeat = “9ms”", "heartbeat = 9"]
+        {
+            let error = options(text).expect_err(text);
+            assert!(error.ends_with("; try heartbeat = \"9ms\""), "{error}");
         }
     }
 }

@@ -3,6 +3,7 @@
 //! The server never blocks on whoever reads its output. A background thread writes the lines, and
 //! lines that do not fit in its queue are dropped. The next line then reports how many.
 
+use crate::cli::escape;
 use crate::cli::values::one_of;
 use clap::builder::TypedValueParser;
 use quorate_core::ServerId;
@@ -107,7 +108,7 @@ where
             LogFormat::Json => line.insert_str(1, &format!("\"lost\":{lost},")),
         }
         // A message can contain text of a peer or a client.
-        writeln!(out, "{}", line.trim_end().replace('\n', "\\n"))
+        writeln!(out, "{}", escape::line(line.trim_end()))
     }
 }
 

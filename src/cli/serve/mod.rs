@@ -7,6 +7,7 @@ mod file_limit;
 mod first_start;
 mod logging;
 mod monitor;
+mod relative_paths;
 pub(crate) mod settings;
 
 use crate::cli::allocator::share_memory;
@@ -51,7 +52,7 @@ pub(crate) struct ServeArguments {
     init_if_empty: bool,
     /// Join a running cluster: at the first start, create the log, and learn the other servers from
     /// the one with this --peer-listen
-    #[arg(long, value_name = "ADDRESS", value_parser = settings::address)]
+    #[arg(long, value_name = "ADDRESS", value_parser = crate::cli::values::peer_address)]
     join: Option<String>,
     /// Keep the version of log and messages when all servers know a newer one, so that they can
     /// return to the previous release
@@ -68,9 +69,10 @@ pub(crate) struct ServeArguments {
 }
 
 impl ServeArguments {
-    /// Adds the settings of the configuration file to those of the command line.
-    fn with_file(self, line: &CommandLine) -> Result<ServeArguments, Failure> {
-        let Some(file) = &self.config else { return Ok(self) };
+    /// Adds the settings of the configuration file to those of the command line. Also returns
+    /// warnings about the file.
+    fn with_file(mut self, line: &CommandLine) -> Result<(ServeArguments, Vec<String>), Failure> {
+        let Some(file) = &self.config else { return Ok((self, Vec::new())) };
         let mut options = config_file::read(file)?;
         if !self.settings.peers.is_empty() {
             let is_peer = |option: &OsString| option.to_string_lossy().starts_with("--peer=");
@@ -80,9 +82,11 @@ impl ServeArguments {
         options.extend_from_slice(line.options());
         let command = Options::new("serve").no_binary_name(true).args_override_self(true);
         let matches = ServeArguments::augment_args(command).try_get_matches_from(options);
-        matches
+        let mut merged = matches
             .and_then(|matches| ServeArguments::from_arg_matches(&matches))
-            .map_err(|error| usage::failure(&error, line))
+            .map_err(|error| usage::failure(&error, line))?;
+        let warnings = relative_paths::resolve(&mut merged.settings, &mut self.settings, file);
+        Ok((merged, warnings))
     }
 
     /// Returns what the server does without a log, and adjusts the peers to that.
@@ -116,11 +120,12 @@ impl ServeArguments {
 pub(crate) fn run(arguments: ServeArguments, line: &CommandLine) -> Result<Exit, Failure> {
     ignore_hangups();
     share_memory();
-    let mut arguments = arguments.with_file(line)?;
+    let (mut arguments, warnings) = arguments.with_file(line)?;
     let first = arguments.first_start()?;
     let settings = &arguments.settings;
     let identity = settings.identity(line)?;
     let _guard = logging::start(identity.id, settings.log_format, settings.log_level);
+    warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     match serve(&arguments, &identity, &first) {
         // Programs expect JSON in the last line too.
         Err(failure) if settings.log_format == LogFormat::Json => {

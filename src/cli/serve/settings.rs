@@ -6,7 +6,8 @@ use crate::cli::exit::{Exit, Failure};
 use crate::cli::serve::advertised::{PortSettings, advertised, announced};
 use crate::cli::serve::logging::{LogFormat, log_format, log_level};
 use crate::cli::values::{
-    Expected, duration, host_and_port, is_destination, number, server, size, size_within,
+    Expected, client_address, duration, expanded, host_and_port, is_name, listener, number,
+    peer_address, server, short_duration, size_within,
 };
 use quorate_audit::FileRecorder;
 use quorate_core::{Addresses, Configuration, ServerId};
@@ -37,10 +38,10 @@ pub(crate) struct Settings {
     #[arg(long = "peer", value_name = "ID=ADDRESS[,CLIENTS]", value_parser = peer)]
     pub(crate) peers: Vec<Peer>,
     /// Address to listen on for peers
-    #[arg(long, value_name = "ADDRESS", value_parser = address, default_value = "127.0.0.1:7379")]
+    #[arg(long, value_name = "ADDRESS", value_parser = listener(7379), default_value = "127.0.0.1:7379")]
     pub(crate) peer_listen: String,
     /// Address to listen on for clients
-    #[arg(long, value_name = "ADDRESS", value_parser = address, default_value = "127.0.0.1:6379")]
+    #[arg(long, value_name = "ADDRESS", value_parser = listener(6379), default_value = "127.0.0.1:6379")]
     pub(crate) client_listen: String,
     /// Address to serve /status, /metrics, /healthz and /readyz on, or none; port 0 picks a free
     /// port
@@ -67,19 +68,19 @@ pub(crate) struct Settings {
     #[arg(long, value_parser = log_level(), default_value = "info")]
     pub(crate) log_level: LevelFilter,
     /// Heartbeat interval of a leader
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "50ms")]
+    #[arg(long, value_name = "TIME", value_parser = short_duration, default_value = "50ms")]
     heartbeat: Duration,
     /// Minimum election timeout
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "150ms")]
+    #[arg(long, value_name = "TIME", value_parser = short_duration, default_value = "150ms")]
     election_min: Duration,
     /// Maximum election timeout
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "300ms")]
+    #[arg(long, value_name = "TIME", value_parser = short_duration, default_value = "300ms")]
     election_max: Duration,
     /// Timeout for a client request
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5s")]
     request_timeout: Duration,
     /// Log size at which writes are refused
-    #[arg(long, value_name = "SIZE", value_parser = log_limit, default_value = "2G")]
+    #[arg(long, value_name = "SIZE", value_parser = size_within::<u64>("1M", ""), default_value = "2G")]
     max_log_bytes: u64,
     /// Size of a log segment file, a multiple of 512 [default: a quarter of --max-log-bytes, up to
     /// 64M]
@@ -89,7 +90,7 @@ pub(crate) struct Settings {
     #[arg(long, value_name = "DIR", value_parser = directory)]
     record: Option<PathBuf>,
     /// Maximum size of the recording; the oldest files are deleted
-    #[arg(long, value_name = "SIZE", value_parser = record_limit, default_value = "1G")]
+    #[arg(long, value_name = "SIZE", value_parser = size_within::<u64>("1M", ""), default_value = "1G")]
     record_bytes: u64,
     /// Maximum number of connected clients, up to 100000
     #[arg(long, value_name = "N", value_parser = number::<usize>(1..=100_000, 10_000), default_value = "10000")]
@@ -121,9 +122,17 @@ pub(crate) struct Peer {
     pub(crate) clients: Option<String>,
 }
 
+/// A setting that names a directory.
+pub(super) struct Directory<'a> {
+    pub(super) key: &'static str,
+    /// The extension of files that show that a directory is in use.
+    pub(super) extension: &'static str,
+    pub(super) path: Option<&'a mut PathBuf>,
+}
+
 fn directory(text: &str) -> Result<PathBuf, Expected> {
     let is_path = !text.is_empty();
-    is_path.then(|| text.into()).ok_or_else(|| Expected::new("a directory", "data/n1"))
+    is_path.then(|| expanded(text.into())).ok_or_else(|| Expected::new("a directory", ""))
 }
 
 /// The rule for the name of a cluster with certificates.
@@ -138,55 +147,55 @@ pub(crate) fn uncertifiable(cluster: &str) -> Option<String> {
 }
 
 pub(crate) fn cluster_name(text: &str) -> Result<String, Expected> {
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-    let is_name = (1..=64).contains(&text.len()) && text.bytes().all(is_allowed);
-    let expected =
-        || Expected::new("1 to 64 letters, digits, dots, dashes or underscores", "orders");
-    is_name.then(|| text.into()).ok_or_else(expected)
-}
-
-pub(super) fn address(text: &str) -> Result<String, Expected> {
-    let expected = || Expected::new("a host and a port, like 127.0.0.1:7001", "127.0.0.1:7001");
-    host_and_port(text).map(|_| text.into()).ok_or_else(expected)
+    let is_foreign = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
+    let is_valid = |name: &str| (1..=64).contains(&name.len()) && !name.contains(is_foreign);
+    is_valid(text).then(|| text.into()).ok_or_else(|| {
+        let corrected = Some(text.trim().replace(is_foreign, "-")).filter(|name| is_valid(name));
+        Expected::maybe("1 to 64 letters, digits, dots, dashes or underscores", corrected)
+    })
 }
 
 fn address_or_none(text: &str) -> Result<String, Expected> {
-    let or_none = |expected: Expected| {
-        Expected::new(format_args!("{}, or none", expected.what), expected.example)
-    };
-    if text == "none" { Ok(text.into()) } else { address(text).map_err(or_none) }
-}
-
-fn log_limit(text: &str) -> Result<u64, Expected> {
-    let size = size(text).ok().filter(|size| *size >= 1 << 20);
-    size.ok_or_else(|| Expected::new("a size from 1M", "2G"))
-}
-
-fn record_limit(text: &str) -> Result<u64, Expected> {
-    let size = size(text).ok().filter(|size| *size >= 1 << 20);
-    size.ok_or_else(|| Expected::new("a size from 1M", "1G"))
+    let is_none = |word| is_name(text, word);
+    match listener(8080)(text) {
+        Err(_) if is_none("none") || is_none("no") => Ok("none".into()),
+        Err(Expected { what, correction }) => Err(Expected::new(what + ", or none", correction)),
+        address => address,
+    }
 }
 
 fn segment(text: &str) -> Result<u64, Expected> {
-    let size = size_within::<u64>("64K", "1G")(text).ok().filter(|size| size.is_multiple_of(512));
-    size.ok_or_else(|| Expected::new("a size from 64K to 1G, a multiple of 512", "64M"))
+    let what = "a size from 64K to 1G, a multiple of 512";
+    match size_within::<u64>("64K", "1G")(text) {
+        Ok(size) if size.is_multiple_of(512) => Ok(size),
+        Ok(size) => Err(Expected::new(what, size.next_multiple_of(512))),
+        Err(wrong) => Err(Expected::new(what, wrong.correction)),
+    }
 }
 
 fn peer(text: &str) -> Result<Peer, Expected> {
-    let expected = || {
-        let what = "ID=HOST:PORT, optionally followed by a comma and the client address";
-        Expected::new(what, "2=127.0.0.1:7002")
-    };
-    let (id, addresses) = text.split_once('=').ok_or_else(expected)?;
-    let id = server(id).map_err(|_| expected())?;
+    let what = "ID=HOST:PORT, optionally followed by a comma and the client address";
+    let parts = text.split_once('=').and_then(|(id, rest)| Some((server(id).ok()?, rest)));
+    let (id, addresses) = parts.ok_or_else(|| Expected::new(what, ""))?;
     let (address, clients) = match addresses.split_once(',') {
-        Some((address, clients)) => (address, Some(clients)),
-        None => (addresses, None),
+        Some((address, clients)) => {
+            let address = peer_address(address);
+            // A port alone belongs to the host of the peer.
+            let host = address.as_deref().ok().and_then(host_and_port).map(|(host, _)| host);
+            let port = clients.trim().trim_start_matches(':').parse::<u16>().ok();
+            let full = host.zip(port).map(|(host, port)| format!("{host}:{port}"));
+            (address, Some(client_address(full.as_deref().unwrap_or(clients))))
+        }
+        None => (peer_address(addresses), None),
     };
-    if !is_destination(address) || !clients.is_none_or(is_destination) {
-        return Err(expected());
+    if let (Ok(address), Ok(clients)) = (address.clone(), clients.clone().transpose()) {
+        return Ok(Peer { id, address, clients });
     }
-    Ok(Peer { id, address: address.to_owned(), clients: clients.map(str::to_owned) })
+    let parts = std::iter::once(address).chain(clients);
+    let parts: Vec<String> =
+        parts.map(|part| part.unwrap_or_else(|wrong| wrong.correction)).collect();
+    let is_corrected = parts.iter().all(|part| !part.is_empty());
+    Err(Expected::maybe(what, is_corrected.then(|| format!("{}={}", id.get(), parts.join(",")))))
 }
 
 /// The identity of a server, from settings that are valid together.
@@ -227,6 +236,15 @@ impl Settings {
             Failure::usage(format_args!("peer: {expected}; try quorate help serve"))
         })?;
         Ok(Identity { id, data, cluster, configuration })
+    }
+
+    /// Returns the settings that name directories.
+    pub(super) fn directories(&mut self) -> [Directory<'_>; 3] {
+        [
+            Directory { key: "data", extension: "wal", path: self.data.as_mut() },
+            Directory { key: "credentials", extension: "crt", path: self.credentials.as_mut() },
+            Directory { key: "record", extension: "record", path: self.record.as_mut() },
+        ]
     }
 
     /// Removes this server from the peers. Returns whether it was among them.
@@ -326,4 +344,13 @@ pub(crate) fn even_number(servers: usize) -> String {
         "{servers} servers: a majority is {majority}, so {tolerated} may fail, as with {fewer} servers; use an \
          odd number"
     )
+}
+
+#[test]
+fn a_peer_has_one_host_unless_it_names_two() {
+    let clients = |text| peer(text).map(|peer| peer.clients.unwrap_or_default());
+    assert_eq!(clients("2=db2:7379,6379"), Ok("db2:6379".into()));
+    assert_eq!(clients("n2=db2:7379, redis://lb"), Ok("lb:6379".into()));
+    let correction = |text| peer(text).expect_err("no port").correction;
+    assert_eq!([correction("2=db2,lb"), correction("2=db2:0,lb")], ["2=db2:7379,lb:6379", ""]);
 }

@@ -2,7 +2,9 @@
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::Failure;
-use crate::cli::values::{self, Expected, Format, number, one_of};
+use crate::cli::values::{
+    self, Expected, Format, find_name, is_name, nearest_name, number, one_of,
+};
 use quorate_models::simulation::{Checks, Faults, Plan};
 use std::path::PathBuf;
 
@@ -78,17 +80,19 @@ impl SimulateArguments {
 
 /// Parses a set of faults.
 fn faults(text: &str) -> Result<Faults, Expected> {
-    match text {
-        "all" => return Ok(Faults::ALL),
-        "none" => return Ok(Faults::NONE),
-        _ => {}
+    match find_name(text, ["all", "none"]) {
+        Some("all") => return Ok(Faults::ALL),
+        Some(_) => return Ok(Faults::NONE),
+        None => {}
     }
     let mut faults = Faults::NONE;
-    for name in text.split(',') {
-        let known = Faults::NAMED.iter().find(|(known, _)| *known == name);
+    for word in text.split(',') {
+        let known = Faults::NAMED.iter().find(|(known, _)| is_name(word, known));
         let (_, set) = known.ok_or_else(|| {
-            let names = Faults::NAMED.map(|(name, _)| name).join(", ");
-            Expected::new(format_args!("all, none, or some of {names}"), "crashes,loss")
+            let names = Faults::NAMED.map(|(name, _)| name);
+            let words = text.split_terminator(',').map(|word| nearest_name(word, names));
+            let corrected = words.collect::<Option<Vec<&str>>>().map(|names| names.join(","));
+            Expected::maybe(format_args!("all, none, or some of {}", names.join(", ")), corrected)
         })?;
         *set(&mut faults) = true;
     }

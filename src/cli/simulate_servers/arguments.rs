@@ -15,7 +15,7 @@ pub(crate) struct SimulateServersArguments {
     #[arg(long, value_name = "N", value_parser = number::<u64>(1..=u64::MAX, 100), default_value = "100")]
     pub(crate) seeds: u64,
     /// Run seeds until this much simulated time has passed in total, instead of --seeds
-    #[arg(long, value_name = "TIME", value_parser = long_time, conflicts_with = "seeds")]
+    #[arg(long, value_name = "TIME", value_parser = values::time_limit, conflicts_with = "seeds")]
     pub(crate) total: Option<Duration>,
     /// Save progress in this file, and resume where the last run stopped
     #[arg(long, value_name = "FILE", conflicts_with = "seed")]
@@ -88,24 +88,13 @@ impl SimulateServersArguments {
 }
 
 fn numbers(text: &str) -> Result<Numbers, Expected> {
-    match text {
-        "all" => Ok(Numbers(None)),
-        "none" => Ok(Numbers(Some(Vec::new()))),
-        list => {
-            let numbers: Result<Vec<usize>, _> = list.split(',').map(str::parse).collect();
-            let expected = || Expected::new("all, none, or numbers like 3,8", "all");
-            numbers.map(|numbers| Numbers(Some(numbers))).map_err(|_| expected())
+    match values::find_name(text, ["all", "none"]) {
+        Some("all") => Ok(Numbers(None)),
+        Some(_) => Ok(Numbers(Some(Vec::new()))),
+        None => {
+            let numbers: Result<_, _> = text.split(',').map(number(0..=u64::MAX, 3)).collect();
+            let expected = |_| Expected::new("all, none, or numbers like 3,8", "");
+            numbers.map(|numbers| Numbers(Some(numbers))).map_err(expected)
         }
     }
-}
-
-/// Parses a time that may be as long as days.
-fn long_time(text: &str) -> Result<Duration, Expected> {
-    let days = text.strip_suffix('d').and_then(|days| days.parse::<u32>().ok());
-    let time = match days {
-        Some(days) => Some(Duration::from_secs(u64::from(days) * 86_400)),
-        None => values::time_limit(text).ok(),
-    };
-    let time = time.filter(|time| !time.is_zero());
-    time.ok_or_else(|| Expected::new("a time like 90s, 2h or 10d", "2h"))
 }

@@ -107,3 +107,10 @@ pub(crate) fn happened(total: &Total) -> String {
 pub(crate) fn replaced(total: &Total) -> String {
     format!("{}, {} of them dead", counted(total.replacements, "server"), grouped(total.dead))
 }
+
+#[test]
+fn printed_times_are_accepted() {
+    for time in [90, 150, 9_000, 216_000].map(Duration::from_secs) {
+        assert_eq!(crate::cli::values::time_limit(&simulated(time)), Ok(time));
+    }
+}
