@@ -5,7 +5,7 @@ mod file;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::output_file::must_be_writable;
 use crate::cli::terminal::{Colour, coloured, print};
-use crate::cli::text::{count, labelled, wrapped};
+use crate::cli::text::{count, labelled, shell_word, shown, wrapped};
 use crate::cli::values::{self, Format};
 use quorate_core::AbstractAction;
 use quorate_models::{Coverage, Item, Kind};
@@ -28,9 +28,9 @@ pub(crate) fn run(arguments: &CoverageArguments) -> Result<Exit, Failure> {
     let mut together = Coverage::default();
     for file in &arguments.files {
         let coverage = file::read(file)?.ok_or_else(|| {
-            let show = file.display();
+            let (show, word) = (file.display(), shell_word(&file.to_string_lossy()));
             let expected = "no such file; expected one that --coverage wrote";
-            let message = format!("{show}: {expected}; try quorate check --coverage {show}");
+            let message = format!("{show}: {expected}; try quorate check --coverage {word}");
             Failure::new(Exit::NoInput, message)
         })?;
         together.add(&coverage);
@@ -94,7 +94,7 @@ pub(crate) fn abstract_json(exercised: Exercised) -> Value {
 
 /// Describes the merged coverage of a file after a run with `--coverage`.
 pub(crate) fn merged_in_words(file: &Path, merged: Option<&Coverage>) -> String {
-    let file = file.display();
+    let file = shown(file);
     let Some(coverage) = merged else {
         return format!("not added to {file}: a run that ends in a violation does not count");
     };

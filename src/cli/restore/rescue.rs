@@ -8,7 +8,8 @@
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::restore::majority::{self, names};
 use crate::cli::restore::survivor::{self, History, Survivor};
-use crate::cli::snapshot;
+use crate::cli::text::shown;
+use crate::cli::{escape, snapshot};
 use quorate_core::{Membership, Payload, ServerId};
 use quorate_runtime::StateMachine;
 use quorate_server::{Machine, SharedStore};
@@ -89,9 +90,9 @@ impl Rescue {
         for (place, survivor) in self.survivors.iter().enumerate() {
             let Survivor { directory, id, cluster, last, damage, .. } = survivor;
             if let Some(damage) = damage {
-                report += &format!("DAMAGED: {damage}\n");
+                report += &format!("DAMAGED: {}\n", escape::line(&damage.to_string()));
             }
-            let (directory, name) = (directory.display(), &cluster.name);
+            let (directory, name) = (shown(directory), &cluster.name);
             let remark = match place == self.chosen {
                 true => ", the most recent log",
                 false if self.has_other_log(survivor) => ", not the log that the cluster knew",
