@@ -19,6 +19,7 @@ mod interrupt;
 mod list;
 mod open_files;
 mod output_file;
+mod program;
 mod properties;
 mod prove;
 mod replay;

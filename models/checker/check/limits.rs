@@ -118,12 +118,11 @@ pub fn memory_peak() -> Option<u64> {
 }
 
 /// Returns the memory in bytes that this process can use before the system runs out, on Linux. It
-/// includes the memory in use and respects the limit of the control group.
+/// includes the memory in use and respects the limits of its control group and of those above it.
 pub fn memory_available() -> Option<u64> {
     let machine = kibibytes_in("/proc/meminfo", "MemAvailable:")? + memory_used()?;
-    let group = std::fs::read_to_string("/sys/fs/cgroup/memory.max").ok();
-    let group = group.and_then(|text| text.trim().parse().ok()).unwrap_or(u64::MAX);
-    Some(machine.min(group))
+    let group = super::control_group::memory_limit("/".as_ref());
+    Some(group.map_or(machine, |group| machine.min(group)))
 }
 
 /// Returns a size from a file of `/proc` in bytes.

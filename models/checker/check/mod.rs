@@ -31,6 +31,7 @@
 pub(crate) mod atomic_step;
 mod bounds;
 mod bounds_in_words;
+mod control_group;
 mod counterexample;
 pub(crate) mod counters;
 mod coverage;

@@ -2,6 +2,7 @@
 
 use crate::cli::check::arguments::CheckArguments;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::program;
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{Checkpoint, Mode, Named};
 use std::fmt::{self, Display};
@@ -76,7 +77,7 @@ fn with_options(arguments: &CheckArguments, model: &Named) -> String {
 /// Returns a hash of this executable. A different build could reach different states from the same
 /// checkpoint.
 fn build() -> io::Result<u64> {
-    let mut program = File::open(std::env::current_exe()?)?;
+    let mut program = File::open(program::file()?)?;
     let (mut hasher, mut piece) = (DefaultHasher::new(), vec![0; 1 << 16]);
     loop {
         match program.read(&mut piece)? {

@@ -5,6 +5,7 @@ use crate::cli::check::checkpoint::Subject;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::open_files::raise_limit;
+use crate::cli::program;
 use crate::cli::terminal::note;
 use crate::cli::text::memory;
 use quorate_models::on_disk::{Error, ErrorKind, Storage};
@@ -95,7 +96,7 @@ pub(super) fn start_again(line: &CommandLine, limit: u64, begun: Instant) -> Fai
     let mut line = line.with("--search", "disk");
     line.0.retain(|word| word != "--");
     let spent = begun.elapsed().as_millis().to_string();
-    let start = |program| Command::new(program).args(&line.0).env(SPENT, spent).exec();
-    let (Ok(error) | Err(error)) = std::env::current_exe().map(start);
+    let start = |mut command: Command| command.args(&line.0).env(SPENT, spent).exec();
+    let (Ok(error) | Err(error)) = program::command().map(start);
     Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}; try {line}"))
 }

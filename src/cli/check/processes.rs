@@ -8,6 +8,7 @@ use crate::cli::check::checkpoint::Subject;
 use crate::cli::check::on_disk;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::program;
 use crate::cli::terminal::{note, print};
 use crate::cli::text_file::TextFile;
 use crate::cli::values::destination;
@@ -18,7 +19,7 @@ use std::io::{self, BufRead, BufReader};
 use std::net::TcpListener;
 use std::ops::ControlFlow;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 /// The environment variable that lists the addresses of all earlier processes, separated by spaces.
 const EARLIER: &str = "QUORATE_EARLIER_PROCESSES";
@@ -140,7 +141,7 @@ fn start_child(
     earlier: &[String],
     children: &mut Vec<Child>,
 ) -> io::Result<String> {
-    let mut command = Command::new(std::env::current_exe()?);
+    let mut command = program::command()?;
     command.args(&line.0).env(EARLIER, earlier.join(" "));
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
     let output = BufReader::new(child.stdout.take().expect("the output is piped"));
