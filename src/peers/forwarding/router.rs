@@ -98,6 +98,8 @@ type Results<M> = Vec<RequestResult<ReplyOf<M>>>;
 /// A batch of requests without complete results.
 pub struct PendingBatch<M: Replicated> {
     requests: RequestsOf<M>,
+    /// The results of the first writes, which have left `requests` because they need no retry.
+    answered: Results<M>,
     owner: usize,
     deadline: Instant,
     /// The number of the first write in the session of this thread, once the batch has one.
@@ -138,6 +140,7 @@ impl<M: Replicated> PendingBatch<M> {
     ) -> PendingBatch<M> {
         let mut batch = PendingBatch {
             requests,
+            answered: Vec::new(),
             owner,
             deadline: now + router.timeout,
             first: None,
@@ -182,6 +185,7 @@ impl<M: Replicated> PendingBatch<M> {
             self.forget_route(router);
             let is_busy = results.iter().any(|result| matches!(result, Err(RequestError::Busy)));
             if self.is_in_doubt && is_busy && !is_late {
+                self.keep_answered(&mut results);
                 self.attempt = Attempt::Wait;
                 self.replies = self.new_replies(results.len(), router);
                 self.retry_at = Some(now + PAUSE);
@@ -197,6 +201,18 @@ impl<M: Replicated> PendingBatch<M> {
             }
         }
         None
+    }
+
+    /// Removes the first writes from the batch as far as they have replies. A batch that is larger
+    /// than the mailbox of the leader would otherwise never fit.
+    fn keep_answered(&mut self, results: &mut Results<M>) {
+        let Requests::Writes(writes) = &mut self.requests else { return };
+        let has_reply = |result: &&RequestResult<_>| {
+            matches!(result, Ok(SessionReply::Reply(_) | SessionReply::Registered(_)))
+        };
+        let count = results.iter().take_while(has_reply).count();
+        writes.drain(..count);
+        self.answered.extend(results.drain(..count));
     }
 
     /// Postpones the next attempt if the batch or its results may still be in transit, because a
@@ -252,7 +268,8 @@ impl<M: Replicated> PendingBatch<M> {
             Requests::Writes(writes) => match self.admit(writes.len(), router) {
                 Admission::Numbered(first) => {
                     self.first = Some(first);
-                    Requests::Writes(numbered(writes, first))
+                    let number = first.number + self.answered.len() as u64;
+                    Requests::Writes(numbered(writes, RequestId { number, ..first }))
                 }
                 Admission::Register => {
                     self.attempt = Attempt::Register;
@@ -342,6 +359,7 @@ impl<M: Replicated> PendingBatch<M> {
                 *result = Err(RequestError::InDoubt);
             }
         }
+        results.splice(..0, self.answered.drain(..));
         results
     }
 }

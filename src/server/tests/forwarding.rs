@@ -130,12 +130,16 @@ impl FakeLeader {
     /// Returns a result as soon as this leader can send to the follower. The follower may have
     /// connected to a new leader first, and sent requests to it.
     fn answer(&self, batch: BatchId, result: RequestResult<SessionReply<Reply>>) {
+        self.answer_all(batch, vec![result]);
+    }
+
+    fn answer_all(&self, batch: BatchId, results: Vec<RequestResult<SessionReply<Reply>>>) {
         let begun = Instant::now();
         while !self.mesh.is_connected(id(1)) {
             assert!(begun.elapsed() < LIMIT, "timed out waiting until {} connects to n1", self.me);
             std::thread::sleep(Duration::from_millis(1));
         }
-        let (from, to, first, results) = (self.me, id(1), 0, vec![result]);
+        let (from, to, first) = (self.me, id(1), 0);
         let dropped =
             self.mesh.send(&mut vec![Packet::Results { from, to, batch, first, results }]);
         assert_eq!(dropped, 0, "the result was not sent");
@@ -185,15 +189,17 @@ impl Follower {
         Follower::start(listen(self.peers), leaders, self.disk, incarnation, NEVER)
     }
 
-    /// Sends a command, and waits until the server processes it.
-    fn ask(&self, command: &str) -> Client {
+    /// Sends commands, one on each line, and waits until the server processes them.
+    fn ask(&self, commands: &str) -> Client {
         let stream = TcpStream::connect(self.server.address()).expect("it listens");
         stream.set_read_timeout(Some(LIMIT)).expect("a timeout");
         let mut client = Client { stream, arrived: Vec::new() };
         let mut out = b"PING\r\n".to_vec();
-        let words: Vec<&str> = command.split(' ').collect();
-        resp::write_array(&mut out, words.len());
-        words.iter().for_each(|word| resp::write_bulk(&mut out, word.as_bytes()));
+        for command in commands.lines() {
+            let words: Vec<&str> = command.split(' ').collect();
+            resp::write_array(&mut out, words.len());
+            words.iter().for_each(|word| resp::write_bulk(&mut out, word.as_bytes()));
+        }
         client.stream.write_all(&out).expect("it is open");
         // The server writes this reply after it has processed all commands that arrived with it.
         assert_eq!(client.reply(), Value::Simple("PONG".into()));
@@ -316,6 +322,22 @@ fn requests_are_repeated_after_a_lost_packet() {
     let (batch, _) = n3.next_forwarded();
     n3.answer(batch, done());
     assert_eq!(client.reply(), Value::OK);
+}
+
+#[test]
+fn batch_in_doubt_passes_a_small_mailbox_in_parts() {
+    let (follower, [n2, n3]) = cluster(NEVER);
+    n2.lead(1, &follower);
+    let mut client = follower.ask("SET a 1\nSET b 2\nSET c 3");
+    let (_, Requests::Writes(sent)) = n2.next_forwarded() else { panic!("no writes") };
+    n3.lead(2, &follower);
+    for first in 0..3 {
+        let (batch, repeated) = n3.next_forwarded();
+        assert_eq!(repeated, Requests::Writes(sent[first..].to_vec()));
+        let refused = (first + 1..3).map(|_| Err(RequestError::Busy));
+        n3.answer_all(batch, [done()].into_iter().chain(refused).collect());
+    }
+    (0..3).for_each(|_| assert_eq!(client.reply(), Value::OK));
 }
 
 #[test]
