@@ -113,9 +113,9 @@ fn the_text_format_describes_the_same_samples() {
     let cluster = HARNESS.concurrent().start("metrics_as_text", 1);
     let port = cluster.http_port(0);
     wait_until("the server is ready", || get(port, "/readyz").code == 200);
-    let text = exchange(port, b"GET /metrics HTTP/1.0\r\nAccept: text/plain;version=0.0.4\r\n\r\n");
+    let text = exchange(port, b"GET /metrics HTTP/1.0\r\nAccept: */*\r\n\r\n");
     assert!(text.head.contains("\r\ncontent-type: text/plain; version=0.0.4;"), "{}", text.head);
-    let mut expected = Vec::new();
+    let mut expected = vec!["# EOF".to_owned()];
     for (name, metric) in metrics(port).0 {
         let (suffix, kind) = match metric.kind.as_str() {
             "info" => ("_info", "gauge"),

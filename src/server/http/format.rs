@@ -13,7 +13,8 @@ pub(super) enum Format {
 
 impl Format {
     /// Returns the format for a header field `Accept`. It is OpenMetrics, unless the client gives
-    /// `text/plain` a greater weight. Wildcards state no preference.
+    /// `text/plain` a greater weight. `*/*` counts only for `text/plain`, because that is what the
+    /// tools behind `curl` read.
     pub(super) fn accepted(field: &str) -> Format {
         let weight = |media_type: &str| {
             let weight_in = |range: &str| {
@@ -23,9 +24,10 @@ impl Format {
                     parts.find_map(|part| part.strip_prefix(['q', 'Q'])?.strip_prefix('='));
                 weight.unwrap_or("1").parse().ok()
             };
-            field.split(',').filter_map(weight_in).fold(0.0, f32::max)
+            field.split(',').filter_map(weight_in).reduce(f32::max)
         };
-        match weight("text/plain") > weight("application/openmetrics-text") {
+        let text = weight("text/plain").or_else(|| weight("*/*")).unwrap_or(0.0);
+        match text > weight("application/openmetrics-text").unwrap_or(0.0) {
             true => Format::Prometheus,
             false => Format::OpenMetrics,
         }
@@ -62,8 +64,8 @@ impl Format {
                     };
                     writeln!(out, "# HELP {name}{suffix} {help}\n# TYPE {name}{suffix} {kind}")
                 }
-                // `UNIT` and `EOF`.
-                ["#", ..] => Ok(()),
+                // `EOF` stays as a plain comment, for scripts that look for it.
+                ["#", "UNIT", ..] => Ok(()),
                 _ => writeln!(out, "{line}"),
             };
         }
@@ -75,19 +77,20 @@ impl Format {
 fn the_weights_of_the_client_choose_the_format() {
     let open_metrics = [
         "",
-        "*/*",
+        "application/openmetrics-text, */*",
         "text/html",
-        "text/plain;q=0",
+        "text/plain;q=0, */*",
         "text/plain;q=much",
         "text/plain, application/openmetrics-text",
         "application/openmetrics-text;version=1.0.0,text/plain;version=0.0.4;q=0.5,*/*;q=0.1",
     ];
     let prometheus = [
+        "*/*",
         "text/plain",
         "Text/Plain; version=0.0.4",
         "application/vnd.google.protobuf;encoding=delimited;q=0.7,text/plain;version=0.0.4;q=0.3",
         "application/openmetrics-text; Q=0.2, text/plain; q=0.5",
     ];
     assert_eq!(open_metrics.map(Format::accepted), [Format::OpenMetrics; 7]);
-    assert_eq!(prometheus.map(Format::accepted), [Format::Prometheus; 4]);
+    assert_eq!(prometheus.map(Format::accepted), [Format::Prometheus; 5]);
 }

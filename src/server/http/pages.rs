@@ -23,7 +23,7 @@ const INDEX: &str = "\
 /healthz   200 while the server runs, 503 with the reason when it has stopped
 /readyz    200 while it can serve requests, 503 with the reason otherwise
 /status    its state as JSON
-/metrics   its metrics in the OpenMetrics format, or the Prometheus text format for Accept: text/plain
+/metrics   its metrics in OpenMetrics or the Prometheus text format, as the header Accept asks
 ";
 
 /// Returns the page at a path. `watcher` reads the state of the server, and is `None` before its
