@@ -111,9 +111,11 @@ impl Drop for Http {
             let _ = stream.shutdown(Shutdown::Both);
         }
         drop(open);
-        // After each connection, the listener checks whether to stop.
-        wake_listener(self.address, Duration::from_secs(1));
-        if let Some(listener) = self.listener.take() {
+        // After each connection, the listener checks whether to stop. The process may have no file
+        // descriptor left for this one, and must still exit.
+        let is_woken =
+            TcpStream::connect_timeout(&local(self.address), Duration::from_secs(1)).is_ok();
+        if let Some(listener) = self.listener.take().filter(|_| is_woken) {
             // A panic has been reported on standard error, and the thread has ended.
             let _ = listener.join();
         }
@@ -191,12 +193,6 @@ impl State {
     fn lock(&self) -> MutexGuard<'_, Open> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// Connects to a listener of this process, so that its thread returns from `accept` and can check
-/// whether to stop. If that fails, other connections are waiting and have the same effect.
-fn wake_listener(address: SocketAddr, limit: Duration) {
-    let _ = TcpStream::connect_timeout(&local(address), limit);
 }
 
 /// Returns the address at which this machine reaches a listener.
