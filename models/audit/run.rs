@@ -2,7 +2,8 @@
 //!
 //! Messages are identified by their content. The protocol does not distinguish equal messages, so
 //! no message needs a number. Each one arrives at most as often as it was sent, except for the
-//! signs of life that a connection repeats ([`is_sign_of_life`]).
+//! signs of life that a connection repeats ([`is_sign_of_life`]). A read round may also overtake
+//! its AppendEntries, in a heartbeat at index 0.
 
 use crate::checker::Checker;
 use crate::input::{RecordedInput, with_commands, without_commands};
@@ -12,7 +13,10 @@ use crate::replica::Replica;
 use crate::restore;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, ActionResult, Command, Envelope, Server, Setup};
-use quorate_core::{Input, Parameters, Proposal, RequestId, ServerId, State, Term};
+use quorate_core::{
+    Index, Input, LogPosition, Message, Parameters, Proposal, RequestId, Round, ServerId, State,
+    Term,
+};
 use quorate_runtime::is_sign_of_life;
 use quorate_specification::{ASSERTIONS, Violation};
 use rustc_hash::FxHashMap;
@@ -61,6 +65,8 @@ pub(crate) struct Run {
     sent: FxHashMap<quorate_core::Envelope<()>, Sent>,
     /// The last signs of life that have arrived from one server at another.
     repeatable: FxHashMap<(ServerId, ServerId), VecDeque<Arrived>>,
+    /// The newest read round that a leader has sent to a follower in a term.
+    rounds: FxHashMap<(ServerId, ServerId, Term), Round>,
     /// If the run was resumed, the number of messages that were sent and received since then, from
     /// one server to another.
     since_resumed: Option<FxHashMap<(ServerId, ServerId), i64>>,
@@ -81,6 +87,7 @@ impl Run {
             replicas: setup.ids().map(new).collect(),
             sent: FxHashMap::default(),
             repeatable: FxHashMap::default(),
+            rounds: FxHashMap::default(),
             since_resumed: None,
             checker: Checker::new(&setup, except),
             requests: 0,
@@ -204,7 +211,8 @@ impl Run {
     ) -> Option<&'a quorate_core::Envelope<()>> {
         match input {
             RecordedInput::Receive(message) if !self.sent.contains_key(message) => {
-                self.repeated(message).is_none().then_some(message)
+                (self.repeated(message).is_none() && self.round(message).is_none())
+                    .then_some(message)
             }
             _ => None,
         }
@@ -304,7 +312,8 @@ impl Run {
                 (Action::Propose { server, requests }, input)
             }
             RecordedInput::Receive(message) => {
-                let envelope = self.take(message).or_else(|| self.part(message));
+                let envelope = self.take(message).or_else(|| self.round(message));
+                let envelope = envelope.or_else(|| self.part(message));
                 let envelope = envelope.ok_or_else(|| never_sent(server, message))?;
                 (Action::Deliver(envelope.clone()), Input::Receive(envelope))
             }
@@ -337,6 +346,18 @@ impl Run {
     /// flight for its other parts. This reads all messages, including the lost ones.
     fn part(&self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
         self.sent.values().find_map(|sent| part_of(&sent.envelope, message))
+    }
+
+    /// Returns a heartbeat at index 0, if it states only a read round that its sender has reached.
+    fn round(&self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
+        let Message::AppendEntries { previous, entries, commit_index, round } = &message.message
+        else {
+            return None;
+        };
+        let is_bare = (*previous, *commit_index) == (LogPosition::default(), Index::ZERO)
+            && entries.is_empty();
+        let newest = self.rounds.get(&(message.from, message.to, message.term))?;
+        (is_bare && Round::ZERO < *round && round <= newest).then(|| restore::message(message))
     }
 
     fn next_request(&mut self) -> RequestId {
@@ -377,6 +398,11 @@ impl Run {
         result: &ActionResult,
     ) -> Result<(), Violation> {
         for envelope in result.step.iter().flat_map(|step| &step.effects.send) {
+            if let Message::AppendEntries { round, .. } = envelope.message
+                && round > Round::ZERO
+            {
+                self.rounds.insert((envelope.from, envelope.to, envelope.term), round);
+            }
             let sent = self.sent.entry(without_commands(envelope));
             sent.or_insert_with(|| Sent { envelope: envelope.clone(), copies: 0 }).copies += 1;
         }

@@ -1,9 +1,9 @@
 //! The state machine of an inbound connection, which a peer has dialed.
 //!
 //! The peer introduces itself, and then only sends packets. This side answers the hello, and later
-//! writes at most the reason why it ends the connection. It then keeps reading for a moment: if
-//! unread bytes were left, the system would reset the connection, and the peer could lose the
-//! reason.
+//! writes only packets that overtake a backlog, or the reason why it ends the connection. It then
+//! keeps reading for a moment: if unread bytes were left, the system would reset the connection,
+//! and the peer could lose the reason.
 
 use crate::frame::{self, Decoder};
 use crate::handshake::{self, LIMIT, Refusal, Supplement};
@@ -11,6 +11,7 @@ use crate::introduction::reachable;
 use crate::local::{Admission, Local};
 use crate::message::{self, Content, PeerMessage};
 use crate::network::Event;
+use crate::reverse_channel::{self, ReverseChannel};
 use crate::sender::Peers;
 use crate::sign_of_life::SignOfLife;
 use crate::snapshots;
@@ -29,6 +30,8 @@ pub(crate) struct Accepted<S> {
     input: Decoder,
     phase: Phase,
     sign_of_life: SignOfLife,
+    /// Exists while the connection is open, if the peer reads packets on it.
+    reverse: Option<Arc<ReverseChannel>>,
     /// Tells other connections of the peer that this one exists.
     admission: Option<Arc<Admission>>,
     /// The time at which the connection ends. Only packets of an admitted peer extend it.
@@ -51,7 +54,8 @@ impl<S: Stream> Accepted<S> {
     pub(crate) fn new(stream: S, address: SocketAddr, deadline: Instant) -> Accepted<S> {
         let (socket, input) = (Socket::new(stream), Decoder::new(LIMIT));
         let (phase, sign_of_life) = (Phase::Greeting, SignOfLife::default());
-        Accepted { socket, address, input, phase, sign_of_life, admission: None, deadline }
+        let (reverse, admission) = (None, None);
+        Accepted { socket, address, input, phase, sign_of_life, reverse, admission, deadline }
     }
 
     /// Returns the server that sends packets on this connection.
@@ -129,7 +133,7 @@ impl<S: Stream> Accepted<S> {
         let Some(hello) = handshake::read_hello(&mut self.input)? else { return Ok(()) };
         let Context { local, peers, now, .. } = context;
         let who = handshake::check_hello(&local.me, hello)?;
-        let Supplement { dialed, .. } = Supplement::of_hello(hello);
+        let Supplement { dialed, reads_packets, .. } = Supplement::of_hello(hello);
         local.me.check_certificate(&who, &self.socket.stream)?;
         let (peer, incarnation) = (who.id(), who.incarnation);
         let heard = local.hear(&who);
@@ -148,6 +152,7 @@ impl<S: Stream> Accepted<S> {
                 let supplement = supplement_for(peer, local, peers);
                 self.socket.out = handshake::welcome_with(&local.me, peer, &supplement);
                 let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
+                self.reverse = reads_packets.then(|| peers.reverse.open(peer));
                 context.new_peer = Some(NewPeer { id: peer, announced, dialed });
                 context.events.push(Event::Accepted { peer, incarnation });
             }
@@ -216,6 +221,42 @@ impl<S: Stream> Accepted<S> {
         decoded
     }
 
+    /// Writes the frames of the reverse channel. They are lost if the peer reads nothing.
+    pub(crate) fn write_reverse(&mut self) {
+        let frames = self.reverse.as_ref().map(|channel| channel.take()).unwrap_or_default();
+        if !frames.is_empty() && self.socket.unwritten() < reverse_channel::MAX_UNSENT {
+            self.socket.out.extend(frames);
+            // An error reaches the event loop as a socket event.
+            let _ = self.socket.write();
+        }
+    }
+
+    /// Delivers packets that have overtaken those of this connection, if they come from its peer.
+    pub(crate) fn on_overtaking<P: PeerMessage, D: Dial>(
+        &mut self,
+        origin: Origin,
+        payloads: &[Vec<u8>],
+        context: &mut Context<'_, D>,
+        received: &mut Received<P>,
+    ) -> Next {
+        let Some(peer) = self.peer().filter(|peer| self.phase == Phase::Open(*peer, origin)) else {
+            return Next::Wait;
+        };
+        let route = (peer, context.local.me.id());
+        for payload in payloads {
+            match message::decode::<P>(payload) {
+                Ok(Content::Packet(packet)) if (packet.sender(), packet.receiver()) == route => {
+                    self.sign_of_life.note(packet.kind(), payload);
+                    received.packets.push((origin, packet));
+                }
+                _ => return self.close(context, "an invalid packet on the reverse channel".into()),
+            }
+        }
+        let is_receiving = self.input.buffered().len() >= frame::LONG;
+        context.peers.count_received(peer, payloads.len(), is_receiving);
+        Next::Wait
+    }
+
     /// Ends the connection of a server that has just been removed.
     pub(crate) fn remove<D: Dial>(&mut self, index: Index, context: &mut Context<'_, D>) -> Next {
         let Some(server) = self.peer() else { return Next::Wait };
@@ -239,7 +280,7 @@ impl<S: Stream> Accepted<S> {
 
     /// Writes the last bytes, and leaves the other side some time to read them.
     fn answer_last<D: Dial>(&mut self, bytes: Vec<u8>, context: &Context<'_, D>) {
-        self.phase = Phase::Lingering;
+        (self.phase, self.reverse) = (Phase::Lingering, None);
         self.deadline = context.now + context.peers.config.timings.linger;
         self.socket.out.extend(bytes);
     }
@@ -265,5 +306,6 @@ fn supplement_for<S>(receiver: ServerId, local: &Local, peers: &Peers<S>) -> Sup
     let all = peers.all();
     let others = all.iter().filter(|peer| peer.id != receiver && is_member(peer.id));
     let relayed = others.filter_map(|peer| Some((peer.id, peer.addresses().announced.clone()?)));
-    Supplement { dialed: None, is_advertised: peers.is_advertised, relayed: relayed.collect() }
+    let (is_advertised, relayed) = (peers.is_advertised, relayed.collect());
+    Supplement { is_advertised, relayed, ..Supplement::default() }
 }

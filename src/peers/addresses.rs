@@ -15,7 +15,8 @@ pub struct Announcement {
     pub server: ServerId,
     /// Its addresses. They are wildcards if it listens on all addresses and advertises none.
     pub addresses: Addresses,
-    /// Whether its operator has chosen the peer address. Otherwise, it is that of the listener.
+    /// Whether its operator has chosen the peer address for the log. Otherwise, it is that of the
+    /// listener, and the log may keep another one.
     pub is_advertised: bool,
     /// For a peer, the address at which this server is connected to it. For this server, the
     /// addresses at which its peers are connected to it.

@@ -1,20 +1,23 @@
 //! The state machine of an outbound connection, which this server dials to one peer.
 //!
 //! The dialer connects, introduces itself, and then only sends. The peer answers the hello, and
-//! later sends at most the reason why it ends the connection. A *round* tries each known
-//! address of the peer once, until the peer answers. The next round begins after an exponential
-//! backoff, or when the peer has connected to this server.
+//! later sends only packets that overtake a backlog, or the reason why it ends the connection. A
+//! *round* tries each known address of the peer once, until the peer answers. The next round begins
+//! after an exponential backoff, or when the peer has connected to this server.
 
 use crate::addresses::Answer;
 use crate::backoff::Backoff;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
+use crate::message::PACKET;
 use crate::network::Event;
 use crate::output::Output;
 use crate::peer::{Peer, Timings, count};
+use crate::reverse_channel;
 use crate::socket::{ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial};
 use quorate_core::ServerId;
+use quorate_runtime::Origin;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::atomic::Ordering;
@@ -42,6 +45,10 @@ pub(crate) struct Dialer {
     must_redial: bool,
     /// For each address, the last reported reason of an outage.
     reported: BTreeMap<String, String>,
+    /// The peer that has last answered.
+    origin: Option<Origin>,
+    /// The payloads of packets that have arrived on the reverse channel in this turn.
+    overtaking: Vec<Vec<u8>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -117,7 +124,15 @@ impl Dialer {
             failed: Vec::new(),
             must_redial: false,
             reported: BTreeMap::new(),
+            origin: None,
+            overtaking: Vec::new(),
         }
+    }
+
+    /// Takes the payloads that have arrived on the reverse channel, with their sender.
+    pub(crate) fn take_overtaking(&mut self) -> Option<(Origin, Vec<Vec<u8>>)> {
+        let origin = self.origin.filter(|_| !self.overtaking.is_empty())?;
+        Some((origin, std::mem::take(&mut self.overtaking)))
     }
 
     pub(crate) fn deadline(&self) -> Option<Instant> {
@@ -183,6 +198,7 @@ impl Dialer {
         let (timings, now) = (&context.peers.config.timings, context.now);
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));
         let mut output = peer.output();
+        output.elapse(timings.keepalive.min(timings.stalled));
         if let Some(socket) = output.socket.as_mut().filter(|socket| socket.unwritten() > 0) {
             // The system reports room only when much of its buffer is free, which takes seconds on
             // a slow link.
@@ -219,9 +235,9 @@ impl Dialer {
             self.answers = Decoder::new(LIMIT);
             let hello = Hello { from: context.local.me.clone(), to: peer.id };
             let dialed = Some(self.address.clone());
+            let supplement = Supplement { dialed, reads_packets: true, ..Supplement::default() };
             let mut output = peer.output();
-            output
-                .begin(stream, hello.encode_with(&Supplement { dialed, ..Supplement::default() }));
+            output.begin(stream, hello.encode_with(&supplement));
             output.write()
         });
         match begun {
@@ -272,7 +288,10 @@ impl Dialer {
                 let answer = self.answers.next_frame().map(|answer| answer.map(<[u8]>::to_vec));
                 let answer = answer.map_err(HandshakeError::Frame)?;
                 let Some(answer) = answer else { break };
-                self.on_answer(&answer, peer, output, context)?;
+                match (self.phase, answer.first()) {
+                    (Phase::Open { .. }, Some(&PACKET)) => self.overtaking.push(answer),
+                    _ => self.on_answer(&answer, peer, output, context)?,
+                }
             }
             if is_ended {
                 return Err(End::Failed(match self.phase {
@@ -301,7 +320,7 @@ impl Dialer {
         if self.phase != Phase::Greeting {
             return Err(End::Failed(match handshake::reason(answer) {
                 Some(why) => format!("refused by the other side: {why}"),
-                None => "protocol error: the acceptor sent a packet".into(),
+                None => "protocol error: the acceptor sent an unknown frame".into(),
             }));
         }
         let who = handshake::check_answer(&context.local.me, peer.id, answer)?;
@@ -315,6 +334,8 @@ impl Dialer {
         }
         let Supplement { is_advertised, relayed, .. } = Supplement::of_welcome(answer);
         context.relayed = relayed;
+        self.origin = Some(who.origin());
+        self.answers.set_limit(reverse_channel::MAX_FRAME);
         let (address, announced) = (self.address.clone(), who.member.addresses);
         peer.addresses().answered = Some(Answer { address, announced, is_advertised });
         peer.addresses().note_attempt(&self.address, false);

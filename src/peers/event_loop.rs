@@ -4,9 +4,9 @@
 //! returns the packets that have arrived, and the events. A thread calls [`EventLoop::turn`] after
 //! each poll of the operating system; a simulation calls it directly.
 //!
-//! A connection carries packets in one direction, from the server that has dialed it. For each peer
-//! there is a `Dialer`, and usually one `Accepted` connection. The peers are those in the settings
-//! until the protocol core names the members of the cluster.
+//! A connection carries packets from the server that has dialed it; `reverse_channel` is the
+//! exception. For each peer there is a `Dialer`, and usually one `Accepted` connection. The peers
+//! are those in the settings until the protocol core names the members of the cluster.
 //!
 //! **Bootstrap.** Before the cluster has started, a connection carries only the two hellos, which
 //! state each side's bootstrap stage. The owner of the event loop makes each stage durable
@@ -149,7 +149,9 @@ impl<D: Dial> EventLoop<D> {
 
     /// Returns whether a connection can continue without an event.
     pub fn is_ready(&self) -> bool {
-        !self.unfinished.is_empty() || self.peers.has_new_cluster()
+        !self.unfinished.is_empty()
+            || self.peers.has_new_cluster()
+            || self.peers.reverse.has_frames()
     }
 
     /// Returns the time at which the next turn must begin, if no event comes earlier.
@@ -169,6 +171,9 @@ impl<D: Dial> EventLoop<D> {
         messages.has_new_cluster = false;
         if let Some(cluster) = self.peers.take_new_cluster() {
             self.follow(cluster, now);
+        }
+        if self.peers.reverse.take_notice() {
+            self.accepted.iter_mut().flatten().for_each(Accepted::write_reverse);
         }
         for (slot, dialed) in messages.dialed.drain(..) {
             self.dial(slot, now, |dialer, peer, context| dialer.on_dialed(peer, context, dialed));
@@ -227,21 +232,38 @@ impl<D: Dial> EventLoop<D> {
             let act = |dialer: &mut Dialer, peer: &_, context: &mut Context<'_, D>| {
                 dialer.on_ready(peer, context, readiness);
             };
-            return self.dial(slot, now, act);
+            self.dial(slot, now, act);
+            return self.deliver_overtaking(slot, now, received);
         }
         let accepted = slot / 2;
         let peer = self.serve(accepted, now, |accepted, context| {
-            // A packet contains commands of a user's type, which may panic when it is decoded. The
-            // panic has been reported on standard error. It ends one connection, and no other.
-            let turn = || accepted.on_ready(readiness, context, received);
-            let next = catch_unwind(AssertUnwindSafe(turn));
-            next.unwrap_or_else(|_| accepted.close(context, "a packet has caused a panic".into()))
+            decoding(accepted, context, |accepted, context| {
+                accepted.on_ready(readiness, context, received)
+            })
         });
         // The peer is up, so the next attempt to dial it may begin at once.
         if let Some(peer) = peer {
             self.replace_earlier(peer.id, accepted, now);
             self.dialers.on_connection(peer, &self.peers, now);
         }
+    }
+
+    /// Passes the packets that a dialer has read to the connection whose backlog they have overtaken.
+    fn deliver_overtaking<P: PeerMessage>(
+        &mut self,
+        slot: usize,
+        now: Instant,
+        received: &mut Received<P>,
+    ) {
+        let Some((dialer, peer)) = self.dialers.get_mut(slot) else { return };
+        let Some((origin, payloads)) = dialer.take_overtaking() else { return };
+        let mut peers = self.accepted.iter().map(|accepted| accepted.as_ref()?.peer());
+        let Some(accepted) = peers.position(|id| id == Some(peer.id)) else { return };
+        self.serve(accepted, now, |accepted, context| {
+            decoding(accepted, context, |accepted, context| {
+                accepted.on_overtaking(origin, &payloads, context, received)
+            })
+        });
     }
 
     /// Gives each dialer a turn.
@@ -376,4 +398,15 @@ impl<D: Dial> EventLoop<D> {
             }
         }
     }
+}
+
+/// Runs a turn that decodes packets. They contain commands of a user's type, which may panic. The
+/// panic has been reported on standard error. It ends one connection, and no other.
+fn decoding<D: Dial>(
+    accepted: &mut Accepted<D::Stream>,
+    context: &mut Context<'_, D>,
+    turn: impl FnOnce(&mut Accepted<D::Stream>, &mut Context<'_, D>) -> Next,
+) -> Next {
+    let next = catch_unwind(AssertUnwindSafe(|| turn(accepted, context)));
+    next.unwrap_or_else(|_| accepted.close(context, "a packet has caused a panic".into()))
 }

@@ -8,7 +8,7 @@
 //! The dialer sends a [`Hello`]. The acceptor answers with a frame: [`WELCOME`] and its own hello,
 //! [`REFUSED`] and a reason, or [`REMOVED`] if the cluster has removed the dialer. The dialer may
 //! refuse in turn. Afterwards, the connection carries messages from the dialer to the acceptor. The
-//! acceptor sends only the reason if it ends the connection.
+//! acceptor sends only packets that overtake a backlog, and the reason if it ends the connection.
 //!
 //! | bytes of a hello | content |
 //! |---|---|
@@ -154,6 +154,8 @@ pub(crate) struct Supplement {
     pub(crate) is_advertised: bool,
     /// From the acceptor: the addresses that other members have announced to it.
     pub(crate) relayed: Vec<(ServerId, String)>,
+    /// From the dialer: whether it reads packets; see `reverse_channel`.
+    pub(crate) reads_packets: bool,
 }
 
 impl Supplement {
@@ -236,7 +238,8 @@ impl Identity {
         // A leader may query its own address, in order to record it.
         let is_self =
             hello.from.member.log == self.member.log && (only_asks || self.stage == Stage::Asking);
-        if hello.from.id() == self.id() && !is_self {
+        // An operator's tool has the greatest id, which a server may have too.
+        if hello.from.id() == self.id() && !is_self && !is_visit {
             return Err(Refusal::DuplicateId(self.id()));
         }
         if hello.to != self.id() && !only_asks {

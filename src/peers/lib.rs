@@ -12,7 +12,8 @@
 //!    [`certificates`] of a server.
 //! 4. [`event_loop`]: the connections between all servers, without threads. `dialer` and `accepted`
 //!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
-//!    each peer at one of its [`addresses`]. `sign_of_life` prevents elections on slow links.
+//!    each peer at one of its [`addresses`]. On slow links, `sign_of_life` prevents elections,
+//!    and `reverse_channel` lets reads overtake large writes.
 //! 5. [`mesh`]: the event loop on a thread, with the sockets of the operating system. [`network`]:
 //!    its interface.
 //! 6. [`snapshots`]: snapshot transfers, on dedicated connections.
@@ -45,6 +46,7 @@ mod peer;
 mod pem;
 pub mod poll;
 mod replicated;
+mod reverse_channel;
 pub mod sender;
 pub mod sessions;
 mod sign_of_life;
@@ -54,7 +56,7 @@ pub mod testing;
 pub mod tls_stream;
 pub mod turn;
 
-pub use message::{MessageKind, PeerMessage};
+pub use message::{MessageKind, Overtaking, PeerMessage};
 pub use peer::{Config, Timings, validate_peers};
 
 /// The configuration of property tests: the same cases in each run.

@@ -11,7 +11,7 @@
 //! handshake, which state each server's bootstrap stage ([`MeshThread::found`]).
 //! [`quorate_core::Founding`] decides the next stage.
 
-use crate::addresses::{Announcement, is_wildcard};
+use crate::addresses::Announcement;
 use crate::certificates::Certificates;
 use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
@@ -164,14 +164,24 @@ impl MeshThread {
     /// # Errors
     /// The configuration contradicts itself, or the system has no socket left.
     pub fn new(config: Config, listener: TcpListener) -> Result<MeshThread, StartError> {
+        MeshThread::announcing(config, false, listener)
+    }
+
+    /// Prepares the connections as [`MeshThread::new`] does. See [`Announcement::is_advertised`].
+    ///
+    /// # Errors
+    /// As for [`MeshThread::new`].
+    pub fn announcing(
+        config: Config,
+        is_advertised: bool,
+        listener: TcpListener,
+    ) -> Result<MeshThread, StartError> {
         let address = listener.local_addr()?;
         let (poll, inbox) = poll_with_inbox()?;
         let acceptor = Acceptor::new(&poll, listener)?;
         let stalled = config.timings.stalled;
         let certificates = config.certificates.clone();
         let sockets = PeerSockets { poll, inbox: Arc::clone(&inbox), certificates, stalled };
-        let announced = &config.me.member.addresses.peers;
-        let is_advertised = !is_wildcard(announced) && announced.parse() != Ok(address);
         let event_loop = EventLoop::announcing(config, is_advertised, sockets, Instant::now());
         Ok(MeshThread {
             event_loop: event_loop.map_err(StartError::Config)?,
@@ -333,7 +343,12 @@ impl<P: PeerMessage> Mesh<P> {
 
 impl<P: PeerMessage> Network<P> for Mesh<P> {
     fn send(&self, packets: &mut Vec<P>) -> usize {
-        self.sender.send(packets)
+        let dropped = self.sender.send(packets);
+        if self.sender.peers.reverse.has_frames() {
+            // The flag wakes the event loop, which owns the accepted connections.
+            let _ = self.inbox.push(|messages| messages.has_new_cluster = true);
+        }
+        dropped
     }
 
     fn is_connected(&self, peer: ServerId) -> bool {

@@ -2,14 +2,14 @@
 
 use crate::frame::{self, FrameError};
 use postcard::ser_flavors::Flavor;
-use quorate_core::{Envelope, Index, LogPosition, Message, ServerId, Term};
+use quorate_core::{Envelope, Index, LogPosition, Message, Round, ServerId, Term};
 use quorate_runtime::is_sign_of_life;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt;
 
 /// The first byte of a frame with a packet.
-const PACKET: u8 = 3;
+pub(crate) const PACKET: u8 = 3;
 /// The whole payload of a keepalive.
 pub(crate) const KEEPALIVE: u8 = 4;
 
@@ -30,6 +30,51 @@ pub trait PeerMessage: Serialize + DeserializeOwned + Send + 'static {
     /// Returns how a connection with a backlog treats the message.
     fn kind(&self) -> MessageKind {
         MessageKind::Other
+    }
+
+    /// Returns the part of the message that may arrive before earlier messages.
+    fn overtaking(&self) -> Overtaking<Self> {
+        Overtaking::Never
+    }
+}
+
+/// The part of a message that may overtake a backlog.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Overtaking<P> {
+    /// No part.
+    Never,
+    /// The whole message.
+    Whole,
+    /// The read round of an AppendEntries.
+    Round {
+        /// The term of the leader.
+        term: Term,
+        /// The round.
+        round: Round,
+        /// A heartbeat that states only the term and the round.
+        heartbeat: P,
+    },
+}
+
+impl<P> Overtaking<P> {
+    /// Returns the part of a message of the protocol. `wrap` turns a heartbeat into a packet.
+    pub(crate) fn of<C>(envelope: &Envelope<C>, wrap: impl FnOnce(Envelope<C>) -> P) -> Self {
+        let Envelope { from, to, term, ref message } = *envelope;
+        match *message {
+            Message::AppendAccepted { .. } | Message::AppendRejected { .. } => Overtaking::Whole,
+            // The follower would reject the message itself, because it lacks the overtaken entries,
+            // and the leader would send them again. But every log matches at index 0. The follower
+            // echoes the round, which is all that a read needs [Ongaro14 §6.4].
+            Message::AppendEntries { round, .. } if round > Round::ZERO => {
+                let (previous, commit_index) = (LogPosition::default(), Index::ZERO);
+                let message =
+                    Message::AppendEntries { previous, entries: Vec::new(), commit_index, round };
+                let heartbeat = wrap(Envelope { from, to, term, message });
+                Overtaking::Round { term, round, heartbeat }
+            }
+            _ => Overtaking::Never,
+        }
     }
 }
 

@@ -9,6 +9,13 @@ use crate::message::{self, KEEPALIVE, MessageKind, PeerMessage, Unsendable};
 use crate::socket::{Socket, Stream};
 use std::collections::VecDeque;
 use std::io;
+use std::time::Duration;
+
+/// The length from which a packet counts as a backlog even if the socket has taken it, in bytes.
+const LARGE: usize = 128 * 1024;
+
+/// The bytes that a slow link carries in a millisecond: 4 Mbit/s.
+const SLOW_RATE: u128 = 500;
 
 /// The connection to one peer, and the packets for it.
 pub(crate) struct Output<S> {
@@ -24,6 +31,9 @@ pub(crate) struct Output<S> {
     packets: VecDeque<usize>,
     /// The last long batch of entries, and the value of `added` after it.
     long_batch: Option<(MessageKind, usize)>,
+    /// The bytes of large packets that a slow link may still hold. The system and proxies buffer
+    /// megabytes, so this is an estimate.
+    in_transit: usize,
 }
 
 /// The limits of [`Output::send`], in bytes.
@@ -55,6 +65,7 @@ impl<S> Default for Output<S> {
             added: 0,
             packets: VecDeque::new(),
             long_batch: None,
+            in_transit: 0,
         }
     }
 }
@@ -90,6 +101,23 @@ impl<S: Stream> Output<S> {
         }
     }
 
+    /// Returns whether a new packet may have to wait for earlier ones.
+    pub(crate) fn has_backlog(&self) -> bool {
+        self.is_open && (self.in_transit > 0 || self.is_blocked())
+    }
+
+    fn is_blocked(&self) -> bool {
+        self.socket.as_ref().is_some_and(|socket| socket.unwritten() > 0)
+    }
+
+    /// Lowers the estimate of the bytes in transit, after this time has passed.
+    pub(crate) fn elapse(&mut self, time: Duration) {
+        if !self.is_blocked() {
+            let carried = usize::try_from(time.as_millis() * SLOW_RATE).unwrap_or(usize::MAX);
+            self.in_transit = self.in_transit.saturating_sub(carried);
+        }
+    }
+
     /// Encodes packets, and writes as much as the socket takes.
     pub(crate) fn send<P: PeerMessage>(
         &mut self,
@@ -115,6 +143,9 @@ impl<S: Stream> Output<S> {
                     let length = buffer.len() - before;
                     self.added += length;
                     self.packets.push_back(self.added);
+                    if length >= LARGE {
+                        self.in_transit = max_unsent.min(self.in_transit + length);
+                    }
                     if length >= frame::LONG && matches!(kind, MessageKind::Commands { .. }) {
                         self.long_batch = Some((kind, self.added));
                     }
@@ -160,12 +191,13 @@ impl<S: Stream> Output<S> {
 #[cfg(test)]
 mod tests {
     use super::{Output, SendLimits};
-    use crate::forwarding::Packet;
+    use crate::forwarding::{BatchId, Packet, Requests};
     use crate::socket::{Readiness, Stream};
     use quorate_core::{
         Entry, Envelope, Index, LogPosition, Message, Payload, Round, ServerId, Term,
     };
     use std::io::{self, ErrorKind, Read, Write};
+    use std::time::Duration;
 
     /// A stream that takes a certain number of bytes.
     struct Pipe(usize);
@@ -242,6 +274,25 @@ mod tests {
         assert_eq!(output.send([1, 2, 2, 2].map(batch).into_iter(), limits).dropped, 2);
         assert_eq!(make_room(&mut output, 1 << 20), 2);
         assert_eq!(output.send([batch(2)].into_iter(), limits).written, 1);
+    }
+
+    #[test]
+    fn large_packet_is_a_backlog_until_a_slow_link_has_carried_it() {
+        let [from, to] = [1, 2].map(|number| ServerId::new(number).expect("not zero"));
+        let batch = BatchId { incarnation: 1, number: 1 };
+        let requests = Requests::Writes(vec!["x".repeat(200_000)]);
+        let large = Packet::<String, (), ()>::Forward { from, to, batch, requests };
+        let mut output = Output::default();
+        output.begin(Pipe(0), Vec::new());
+        output.open();
+        assert!(!output.has_backlog());
+        output.send([large].into_iter(), SendLimits { max_frame: 1 << 20, max_unsent: 1 << 20 });
+        output.elapse(Duration::from_secs(10));
+        assert_eq!(make_room(&mut output, 1 << 20), 1);
+        for expected in [true, false] {
+            output.elapse(Duration::from_millis(300));
+            assert_eq!(output.has_backlog(), expected);
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::message::PeerMessage;
 use crate::network::{Event, Handlers, Network, PeerStatus};
 use crate::output::SendLimits;
 use crate::peer::{Config, Peer, count};
+use crate::reverse_channel::ReverseChannels;
 use crate::socket::Stream;
 use quorate_core::ServerId;
 use quorate_runtime::{ClusterStatus, SnapshotSource};
@@ -18,6 +19,7 @@ pub struct Peers<S> {
     pub(crate) config: Config,
     /// See [`Announcement::is_advertised`].
     pub(crate) is_advertised: bool,
+    pub(crate) reverse: ReverseChannels,
     /// The list is replaced as a whole.
     all: RwLock<Arc<[Arc<Peer<S>>]>>,
     /// The members of the cluster, if the event loop has not seen them.
@@ -27,7 +29,7 @@ pub struct Peers<S> {
 impl<S> Peers<S> {
     pub(crate) fn new(config: Config, is_advertised: bool) -> Peers<S> {
         let (all, new_cluster) = (RwLock::new(Arc::default()), Mutex::default());
-        Peers { config, is_advertised, all, new_cluster }
+        Peers { config, is_advertised, reverse: ReverseChannels::default(), all, new_cluster }
     }
 
     /// Returns the current peers. No code panics while it holds the lock.
@@ -82,7 +84,8 @@ pub struct Sender<P, S> {
 }
 
 impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
-    /// Packets to one peer stay in order while its connection lasts.
+    /// Packets to one peer stay in order while its connection lasts, unless they may
+    /// [overtake](PeerMessage::overtaking) a backlog.
     fn send(&self, packets: &mut Vec<P>) -> usize {
         let config = &self.peers.config;
         let limits = SendLimits { max_frame: config.max_frame, max_unsent: config.max_unsent };
@@ -90,7 +93,18 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
         for peer in self.peers.all().iter() {
             let mut for_peer = packets.extract_if(.., |packet| packet.receiver() == peer.id);
             let Some(first) = for_peer.next() else { continue };
-            let sent = peer.output().send([first].into_iter().chain(for_peer), limits);
+            let mut output = peer.output();
+            let has_backlog = output.has_backlog();
+            let keeps_its_place = |packet: &P| {
+                let overtakes = has_backlog && self.peers.reverse.offer(packet);
+                if overtakes {
+                    peer.count_write(1);
+                }
+                !overtakes
+            };
+            let all = [first].into_iter().chain(for_peer);
+            let sent = output.send(all.filter(keeps_its_place), limits);
+            drop(output);
             if sent.written > 0 {
                 peer.count_write(sent.written);
             }

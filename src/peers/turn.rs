@@ -25,7 +25,7 @@ pub struct Messages<S> {
     pub dialed: Vec<(usize, io::Result<S>)>,
     /// Inbound connections, each with the remote address.
     pub accepted: Vec<(S, SocketAddr)>,
-    /// Whether the members of the cluster have changed.
+    /// Whether the members of the cluster have changed, or a sender has left other work.
     pub has_new_cluster: bool,
     /// Whether the mesh is stopping.
     pub is_stopping: bool,

@@ -3,7 +3,8 @@ use crate::testing::{RecordedCluster, n};
 use crate::{DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE, MESSAGES_WERE_SENT};
 use quorate_cluster::{Action, Command, Entry, Envelope, NetworkKind, Setup};
 use quorate_core::{
-    CommitNotice, Configuration, Input, Message, Parameters, Payload, ServerSet, Term,
+    CommitNotice, Configuration, Input, Message, Parameters, Payload, RequestId, Round, ServerSet,
+    Term,
 };
 use quorate_specification::{Scenario, replay};
 
@@ -103,6 +104,20 @@ fn parts_of_a_message_were_sent() {
     let mut audited = with_leader();
     audited.recorded.write_in_parts(|_| ());
     assert_eq!(audited.audit.finding(), None);
+}
+
+#[test]
+fn read_round_may_overtake_its_message_but_not_its_read() {
+    let mut audited = with_leader();
+    audited.recorded.perform(&Action::Read { server: n(1), request: RequestId(6) });
+    for round in [1, 2].map(Round) {
+        assert_eq!(audited.audit.finding(), None);
+        let (previous, entries, commit_index) = Default::default();
+        let message = Message::AppendEntries { previous, entries, commit_index, round };
+        let heartbeat = Envelope { from: n(1), to: n(2), term: Term(1), message };
+        audited.recorded.record(n(2), &Input::Receive(heartbeat));
+    }
+    assert_finds(&audited, 2, MESSAGES_WERE_SENT, "n1>n2@1 AppendEntries");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The packets that servers exchange: protocol messages, forwarded requests and their results.
 
-use crate::message::{MessageKind, PeerMessage};
+use crate::message::{MessageKind, Overtaking, PeerMessage};
 use crate::replicated::Wire;
 use quorate_core::{Envelope, ServerId};
 use quorate_runtime::{Error, Operation, ReplySink, Request, StateMachine};
@@ -184,6 +184,14 @@ impl<C: Wire, Q: Wire, R: Wire> PeerMessage for Packet<C, Q, R> {
         match self {
             Packet::Protocol(envelope) => MessageKind::of(envelope),
             Packet::Forward { .. } | Packet::Results { .. } => MessageKind::Other,
+        }
+    }
+
+    fn overtaking(&self) -> Overtaking<Self> {
+        match self {
+            Packet::Protocol(envelope) => Overtaking::of(envelope, Packet::Protocol),
+            Packet::Forward { requests: Requests::Writes(_), .. } => Overtaking::Never,
+            Packet::Forward { .. } | Packet::Results { .. } => Overtaking::Whole,
         }
     }
 

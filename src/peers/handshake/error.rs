@@ -73,7 +73,7 @@ impl fmt::Display for Refusal {
             Refusal::Cluster { theirs, ours } => write!(
                 f,
                 "cluster {theirs:?} there, {ours:?} here; give all servers of a cluster the same name, and \
-                 each cluster its own"
+                 each cluster its own; a new name needs an empty directory"
             ),
             Refusal::WrongServer { expected, actual } => write!(
                 f,
