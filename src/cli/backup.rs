@@ -7,15 +7,19 @@
 use crate::cli::client::no_answer;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::known_cluster::{Contact, KnownCluster};
+use crate::cli::marker::Marker;
 use crate::cli::operator::OperatorCredentials;
 use crate::cli::output_file::must_be_writable;
 use crate::cli::snapshot::{describe, read, write};
 use crate::cli::terminal::print;
 use crate::cli::values::client_address;
+use quorate_peers::certificates::Certificates;
+use quorate_peers::handshake::Identity;
 use quorate_peers::snapshots::fetch_state_of;
 use quorate_runtime::StateMachine;
 use quorate_server::Machine;
 use quorate_wal::{RealFiles, save_snapshot};
+use std::io;
 use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
@@ -43,14 +47,9 @@ pub(crate) fn run(arguments: &BackupArguments) -> Result<Exit, Failure> {
         let text = format!("FILE: {}; expected a regular file, which is replaced", file.display());
         return Err(Failure::new(Exit::CannotWrite, text));
     }
-    let mut attempt = 1;
+    let (mut attempt, mut others) = (1, Vec::new());
     let state = loop {
-        let named = Contact::with_member(address)?;
-        let cluster = KnownCluster::of(&named);
-        if !cluster.is_identified() {
-            return Err(unidentified(&named));
-        }
-        match fetch(&cluster, &named) {
+        match fetch(&Contact::with_member(address)?, &mut others) {
             Ok(state) => break state,
             Err(why) if attempt == ATTEMPTS => return Err(no_answer(address, &why)),
             Err(_) => attempt += 1,
@@ -64,33 +63,66 @@ pub(crate) fn run(arguments: &BackupArguments) -> Result<Exit, Failure> {
     Ok(Exit::Holds)
 }
 
-/// Returns the failure for a server whose cluster cannot be told from others.
-fn unidentified(named: &Contact) -> Failure {
-    let (address, id) = (&named.address, named.name().trim_start_matches('n'));
-    Failure::new(
-        Exit::Unavailable,
-        format_args!(
-            "{address}: its release names its cluster only on the peer port, and none confirms this \
-             address; expected the --client-listen of a server with a reachable peer port; try \
-             another server, an upgrade, or after a move quorate member move {id}=HOST:PORT"
-        ),
-    )
-}
-
-/// Fetches the data from the leader that `named` knows.
-fn fetch(cluster: &KnownCluster, named: &Contact) -> Result<Machine, String> {
+/// Fetches the data from the leader that `named` knows. `others` has the ids of the clusters that
+/// have proved to be other ones.
+fn fetch(named: &Contact, others: &mut Vec<Option<String>>) -> Result<Machine, String> {
     let leader = named.members.facts.get("leader");
     let name = leader.filter(|name| *name != "-").ok_or("it has no leader")?;
-    let operator = OperatorCredentials::get().map_err(|error| error.to_string())?;
+    let certificates = &OperatorCredentials::get().map_err(|error| error.to_string())?.certificates;
+    let mut cluster = KnownCluster::of(named);
+    let addresses = cluster.peer_addresses(name);
+    if !cluster.is_identified() {
+        let marker = Marker::write(&named.address).map_err(|why| {
+            format!("its peer port does not confirm its cluster, and a marker key fails: {why}")
+        })?;
+        // This copy of the data has the marker, so it is not the backup.
+        let identify = |address: &str| find_cluster(address, certificates, &marker, others);
+        cluster.identify(at_any(name, &addresses, identify)?);
+    }
+    at_any(name, &addresses, |address| {
+        let check = |who: &Identity| cluster.check_peer(name, who);
+        Machine::read(&mut fetch_state_of(address, certificates, check)?)
+    })
+}
+
+/// Returns the id of the cluster whose leader has this peer address, if its data has the marker.
+/// Otherwise, adds the id to `others`, whose data is not read again.
+fn find_cluster(
+    address: &str,
+    certificates: &Certificates,
+    marker: &Marker,
+    others: &mut Vec<Option<String>>,
+) -> io::Result<Option<String>> {
+    const OTHER: &str = "a server of another cluster answers there";
+    let mut id = None;
+    let data = fetch_state_of(address, certificates, |who| {
+        id = who.cluster_id();
+        if others.contains(&id) { Err(OTHER.into()) } else { Ok(()) }
+    })?;
+    if marker.is_in(data)? {
+        return Ok(id);
+    }
+    others.push(id);
+    Err(io::Error::other(OTHER))
+}
+
+/// Returns the first result that `read` gets from a peer address of the leader `name`.
+fn at_any<T>(
+    name: &str,
+    addresses: &[String],
+    mut read: impl FnMut(&str) -> io::Result<T>,
+) -> Result<T, String> {
     let mut first = None;
-    for address in cluster.peer_addresses(name) {
-        let data =
-            fetch_state_of(&address, &operator.certificates, |who| cluster.check_peer(name, who));
-        match data.and_then(|mut data| Machine::read(&mut data)) {
-            Ok(state) => return Ok(state),
+    for address in addresses {
+        match read(address) {
+            Ok(found) => return Ok(found),
             Err(error) => first = first.or(Some(format!("sends no data from {address}: {error}"))),
         }
     }
     let why = first.unwrap_or_else(|| "its address is unknown".into());
-    Err(format!("{name} leads, and {why}; this machine must reach its --peer-advertise"))
+    let id = name.trim_start_matches('n');
+    Err(format!(
+        "{name} leads, and {why}; give it a peer address that this machine reaches, with \
+         --peer-advertise or quorate member move {id}=HOST:PORT"
+    ))
 }

@@ -7,6 +7,7 @@
 use crate::cli::client::{ClientError, Connection, Facts, no_answer};
 use crate::cli::cluster_id::{self, Port};
 use crate::cli::exit::Failure;
+use crate::cli::marker::Marker;
 use crate::cli::members::{Member, Members};
 use crate::cli::values::host_and_port;
 use quorate_kv::resp::Value;
@@ -56,7 +57,7 @@ impl Contact {
     }
 
     /// Sends a command to the server.
-    pub(crate) fn request(mut self, words: &[&str]) -> Result<Value, ClientError> {
+    pub(crate) fn request(&mut self, words: &[&str]) -> Result<Value, ClientError> {
         self.connection.request(words)
     }
 
@@ -89,6 +90,12 @@ pub(crate) enum Miss {
     Unconfirmed(Box<Contact>),
 }
 
+impl Miss {
+    fn other_cluster(address: &str) -> Miss {
+        Miss::Wrong(format!("a server of another cluster answers at {address}"))
+    }
+}
+
 impl fmt::Display for Miss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -111,6 +118,8 @@ pub(crate) struct KnownCluster {
     named: String,
     /// The servers, in the order of discovery.
     servers: Vec<KnownServer>,
+    /// The key that identifies the cluster if ids do not.
+    marker: Option<Marker>,
 }
 
 /// The addresses at which a server may be.
@@ -138,7 +147,7 @@ impl KnownCluster {
     /// Returns the cluster of the server that the operator has named.
     pub(crate) fn of(named: &Contact) -> KnownCluster {
         let (id, address) = (named.cluster_id(), named.address.clone());
-        let mut cluster = KnownCluster { id, named: address, servers: Vec::new() };
+        let mut cluster = KnownCluster { id, named: address, servers: Vec::new(), marker: None };
         cluster.add(named.name(), &named.address);
         cluster.learn(named);
         cluster
@@ -147,6 +156,11 @@ impl KnownCluster {
     /// Returns whether the cluster can be told from others.
     pub(crate) fn is_identified(&self) -> bool {
         self.id.is_some()
+    }
+
+    /// Sets the id of the cluster, from a peer port that has proved to belong to it.
+    pub(crate) fn identify(&mut self, id: Option<String>) {
+        self.id = id;
     }
 
     /// Adds a client address of a server.
@@ -184,6 +198,28 @@ impl KnownCluster {
 
     /// Connects to a server, at the first of its addresses at which it answers.
     pub(crate) fn connect(&self, name: &str) -> Result<Contact, Miss> {
+        self.connect_with(name, |_| None)
+    }
+
+    /// Connects as [`KnownCluster::connect`] does. If no id confirms a server, a [`Marker`] may.
+    pub(crate) fn connect_or_mark(&mut self, name: &str) -> Result<Contact, Miss> {
+        let mut marker = self.marker.take();
+        let connected = self.connect_with(name, |contact| {
+            if !marker.as_ref().is_some_and(Marker::is_fresh) {
+                marker = Marker::write(&self.named).ok();
+            }
+            marker.as_ref()?.is_at(contact)
+        });
+        self.marker = marker;
+        connected
+    }
+
+    /// Tries the addresses of a server. `is_ours` may know the cluster of a server if ids do not.
+    fn connect_with(
+        &self,
+        name: &str,
+        mut is_ours: impl FnMut(&mut Contact) -> Option<bool>,
+    ) -> Result<Contact, Miss> {
         let unknown = || Miss::Wrong("its address for clients is unknown".into());
         let server = &self.servers[self.place(name).ok_or_else(unknown)?];
         let (wildcards, known): (Vec<_>, Vec<_>) = server
@@ -193,7 +229,7 @@ impl KnownCluster {
         let guesses = server.guesses.iter().filter(|guess| !known.contains(guess));
         let mut first = None;
         for address in known.iter().copied().chain(guesses) {
-            match self.connect_at(name, address) {
+            match self.connect_at(name, address, &mut is_ours) {
                 Ok(contact) => return Ok(contact),
                 Err(miss @ Miss::Unconfirmed(_)) => first = Some(miss),
                 // A wrong guess says nothing about the server.
@@ -207,19 +243,26 @@ impl KnownCluster {
         Err(first.or_else(|| wildcards.first().map(no_host)).unwrap_or_else(unknown))
     }
 
-    fn connect_at(&self, name: &str, address: &str) -> Result<Contact, Miss> {
-        let contact = Contact::open(address).map_err(Miss::Silent)?;
+    fn connect_at(
+        &self,
+        name: &str,
+        address: &str,
+        is_ours: impl FnOnce(&mut Contact) -> Option<bool>,
+    ) -> Result<Contact, Miss> {
+        let mut contact = Contact::open(address).map_err(Miss::Silent)?;
         let theirs = self.id.as_ref().and_then(|_| contact.cluster_id());
         let is_named = self.id.is_none() && address == self.named;
         match theirs {
-            Some(_) if theirs != self.id => {
-                Err(Miss::Wrong(format!("a server of another cluster answers at {address}")))
-            }
+            Some(_) if theirs != self.id => Err(Miss::other_cluster(address)),
             _ if contact.name() != name => Err(Miss::Wrong(format!(
                 "another server has its address for clients on this machine: {} answers at {address}",
                 contact.name()
             ))),
-            None if !is_named => Err(Miss::Unconfirmed(Box::new(contact))),
+            None if !is_named => match is_ours(&mut contact) {
+                Some(true) => Ok(contact),
+                Some(false) => Err(Miss::other_cluster(address)),
+                None => Err(Miss::Unconfirmed(Box::new(contact))),
+            },
             _ => Ok(contact),
         }
     }

@@ -125,7 +125,8 @@ impl Servers {
 
     /// Sends the command to the next server, once that has proved to be the expected one.
     fn ask(&mut self, words: &[&str]) -> Result<Answer, Miss> {
-        let contact = self.named.take().map_or_else(|| self.cluster.connect(&self.next), Ok);
+        let contact =
+            self.named.take().map_or_else(|| self.cluster.connect_or_mark(&self.next), Ok);
         self.asked.clone_from(contact.as_ref().map_or(&self.next, |contact| &contact.address));
         if let Some(leader) = self.leader.as_mut().filter(|leader| leader.name == self.next) {
             leader.problem = contact.as_ref().err().map(Miss::to_string);
@@ -133,7 +134,7 @@ impl Servers {
             leader.misled_since =
                 is_misled.then(|| leader.misled_since.unwrap_or_else(Instant::now));
         }
-        let contact = contact?;
+        let mut contact = contact?;
         self.cluster.learn(&contact);
         contact.request(words).and_then(Answer::of).map_err(Miss::Silent)
     }

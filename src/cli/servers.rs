@@ -8,6 +8,7 @@ pub(crate) mod cluster;
 pub(crate) mod cluster_id;
 pub(crate) mod known_cluster;
 pub(crate) mod log;
+pub(crate) mod marker;
 pub(crate) mod member;
 pub(crate) mod members;
 pub(crate) mod operation;

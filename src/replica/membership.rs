@@ -84,7 +84,7 @@ impl fmt::Display for MembershipError {
             MembershipError::OldId { id, founders } => write!(
                 f,
                 "id: {id}; expected a greater one than those of {founders}, the initial members, \
-                 because ids are never reused"
+                 because ids are never reused; start with such an id and an empty directory"
             ),
             MembershipError::Restored => f.write_str(
                 "join: the log begins with a backup; expected an empty one, because the cluster sends its \

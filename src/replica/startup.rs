@@ -25,6 +25,7 @@ pub struct Startup<'a, C> {
     recovered: Recovered<C>,
     /// The error from the attempt to create the log, if it already existed.
     already_created: Option<WalError>,
+    is_advertised: bool,
 }
 
 /// The current activity of a starting server.
@@ -72,7 +73,7 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
             }
         }
         let (wal, recovered) = Wal::open(RealFiles, data, &owner, *options)?;
-        Ok(Startup { config, wal, recovered, already_created })
+        Ok(Startup { config, wal, recovered, already_created, is_advertised: false })
     }
 
     /// Refuses [`Config::create`] after the cluster has started. An interrupted bootstrap may be
@@ -85,6 +86,13 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
             Some(error) if self.recovered.is_started && self.config.join.is_none() => Err(error),
             _ => Ok(self),
         }
+    }
+
+    /// Sets whether the announced peer address replaces another one in the log, even one that works.
+    /// By default, it does not.
+    #[must_use]
+    pub fn advertising(self, is_advertised: bool) -> Startup<'a, C> {
+        Startup { is_advertised, ..self }
     }
 
     /// Returns the content of the log.
@@ -108,7 +116,7 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         observer: impl Fn(Progress<'_>),
         mut is_stopped: impl FnMut() -> bool,
     ) -> Result<Connected<C>, OpenError> {
-        let Startup { config, mut wal, recovered, .. } = self;
+        let Startup { config, mut wal, recovered, is_advertised, .. } = self;
         let Config { cluster, peers, certificates, .. } = config;
         let incarnation = random_id();
         let settings = Settings { cluster, id: config.id, addresses, peers, incarnation };
@@ -124,7 +132,8 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         }
         let mut mesh_config = quorate_peers::Config::new(me, peers.clone());
         mesh_config.certificates = certificates.clone();
-        let mut mesh = MeshThread::new(mesh_config, listener).map_err(OpenError::Mesh)?;
+        let mut mesh = MeshThread::announcing(mesh_config, is_advertised, listener)
+            .map_err(OpenError::Mesh)?;
         let report = |event: &Event| observer(Progress::Connection(event));
         membership::found(&mut wal, &mut mesh, report, is_stopped)
             .map_err(OpenError::Membership)?;

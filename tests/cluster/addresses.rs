@@ -3,29 +3,30 @@
 use crate::harness::{HARNESS, run};
 use crate::membership::list;
 use crate::observe::status;
+use crate::relay::Relay;
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, Ports, Process, wait_for, wait_until};
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{TcpStream, ToSocketAddrs};
 use std::path::Path;
 
 /// The options of a server that starts no election, and never stops relying on a leader.
-const PASSIVE: [&str; 4] = ["--election-min", "1h", "--election-max", "2h"];
+pub(crate) const PASSIVE: [&str; 4] = ["--election-min", "1h", "--election-max", "2h"];
 
 /// Runs a command line. Returns its exit code, and its output with its errors.
-fn quorate(line: &str) -> (Option<i32>, String) {
+pub(crate) fn quorate(line: &str) -> (Option<i32>, String) {
     let (code, stdout, stderr) = run(&line.split(' ').collect::<Vec<_>>());
     (code, stdout + &stderr)
 }
 
-fn must_succeed(line: &str) -> String {
+pub(crate) fn must_succeed(line: &str) -> String {
     let (code, output) = quorate(line);
     assert_eq!(code, Some(0), "{line}: {output}");
     output
 }
 
-fn set(cluster: &Cluster, index: usize, value: &str) {
+pub(crate) fn set(cluster: &Cluster, index: usize, value: &str) {
     wait_until_serving(cluster, index);
     let again = ["TRYAGAIN", "INDOUBT"];
     let reply = cluster.connect(index).request_until_done(&["SET", "key", value], &again);
@@ -33,15 +34,20 @@ fn set(cluster: &Cluster, index: usize, value: &str) {
 }
 
 /// Returns the data in a backup through a server, or the error.
-fn backup(cluster: &Cluster, index: usize) -> Result<String, String> {
-    let file = cluster.directory.join("backup");
-    match quorate(&format!("backup {} {}", cluster.ports[index].clients, file.display())) {
+pub(crate) fn backup(cluster: &Cluster, index: usize) -> Result<String, String> {
+    backup_at(cluster, cluster.ports[index].clients)
+}
+
+/// Returns the data in a backup through a client port, or the error.
+pub(crate) fn backup_at(cluster: &Cluster, port: u16) -> Result<String, String> {
+    let file = cluster.directory.join(format!("backup-{port}"));
+    match quorate(&format!("backup {port} {}", file.display())) {
         (Some(0), _) => Ok(String::from_utf8_lossy(&fs::read(file).expect("a file")).into_owned()),
         (_, error) => Err(error),
     }
 }
 
-fn status_of_all(cluster: &Cluster, index: usize) -> String {
+pub(crate) fn status_of_all(cluster: &Cluster, index: usize) -> String {
     must_succeed(&format!("status --all {}", cluster.ports[index].clients))
 }
 
@@ -58,7 +64,7 @@ fn wait_until_listed(cluster: &Cluster, host: &str) {
     }
 }
 
-fn wait_until_serving(cluster: &Cluster, index: usize) {
+pub(crate) fn wait_until_serving(cluster: &Cluster, index: usize) {
     wait_until("the server answers", || cluster.info(index).is_some());
 }
 
@@ -111,7 +117,7 @@ fn any_set_of_servers_restarts_at_new_addresses() {
 }
 
 /// Starts a server that listens on all addresses.
-fn start_on_all_addresses(cluster: &mut Cluster, index: usize, more: &[&str]) {
+pub(crate) fn start_on_all_addresses(cluster: &mut Cluster, index: usize, more: &[&str]) {
     let Ports { peers, clients } = cluster.ports[index];
     let (peers, clients) = (format!("0.0.0.0:{peers}"), format!("0.0.0.0:{clients}"));
     let listen = ["--insecure", "--peer-listen", &peers, "--client-listen", &clients];
@@ -141,6 +147,24 @@ fn wildcards_heal_and_advertised_names_stay_unresolved() {
     start_on_all_addresses(&mut cluster, 2, &["--peer-advertise", &n3]);
     cluster.wait_until_caught_up(2);
     must_succeed(&format!("member move 3={n3} --at {at}"));
+}
+
+#[test]
+fn a_name_in_peer_listen_gives_way_to_member_move() {
+    let mut cluster = HARNESS.concurrent().prepare("listen_name", 1, &["--init-if-empty"]);
+    let Ports { peers, clients } = cluster.ports[0];
+    let name = format!("localhost:{peers}");
+    cluster.start_server(0, &["--peer-listen", &name]);
+    set(&cluster, 0, "named");
+    assert!(list(&cluster, 0)[1].contains(&format!(" peers={name} ")));
+    let ip = name.to_socket_addrs().expect("a known name").next().expect("an address");
+    must_succeed(&format!("member move 1={ip} --at {clients}"));
+    // The leader records the new HTTP address, and keeps the peer address.
+    cluster.kill(0);
+    cluster.start_server(0, &["--peer-listen", &name, "--http-advertise", "localhost:1"]);
+    wait_until_serving(&cluster, 0);
+    wait_until("the log has changed", || list(&cluster, 0)[1].contains(" http=localhost:1"));
+    assert!(list(&cluster, 0)[1].contains(&format!(" peers={ip} ")));
 }
 
 #[test]
@@ -213,6 +237,12 @@ pub(crate) fn commands_check_who_answers(name: &str, program: Option<&Path>) {
     assert!(backup(&ours, 1).expect("a backup").contains("our data"));
     assert_eq!(must_succeed(&format!("transfer 1 --at {at}")), "n1 leads\n");
     assert_eq!(live_servers(&ours, 1).matches("\"found\":true").count(), 2);
+    // No peer port vouches for a mapped client port.
+    let mapped = Relay::to(at).port;
+    let table = must_succeed(&format!("status --all {mapped}"));
+    assert_eq!(table.matches(" voter, cluster not confirmed\n").count(), 2, "{table}");
+    assert!(backup_at(&ours, mapped).expect("a backup").contains("our data"));
+    assert_eq!(must_succeed(&format!("transfer 1 --at {mapped}")), "n1 leads\n");
 
     let http = format!("127.0.0.1:{}", ours.http_port(0));
     theirs.ports[0] = move_away(&mut ours, 0);
@@ -233,17 +263,11 @@ pub(crate) fn commands_check_who_answers(name: &str, program: Option<&Path>) {
         assert!(error.contains(other), "{error}");
     });
 
-    // n1 is back at new addresses. Only this release records them by itself.
+    // n1 is back at new addresses. An earlier release does not record them.
     (1..3).for_each(|index| ours.kill(index));
     ours.start_server(0, &PASSIVE);
     (1..3).for_each(|index| ours.start_server(index, &[]));
     set(&ours, 0, "our new data");
-    if program.is_some() {
-        let error = backup(&ours, 0).expect_err("its peer port is unknown");
-        assert!(error.contains("quorate member move 1=HOST:PORT"), "{error}");
-        must_succeed(&format!("member move {} --at {at}", ours.server_at(0)));
-        ours.wait_until_caught_up(0);
-    }
     assert!(backup(&ours, 0).expect("a backup").contains("our new data"));
 }
 

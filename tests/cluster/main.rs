@@ -20,6 +20,8 @@ mod recordings;
 mod redis_crate;
 mod redis_programs;
 mod refusals;
+mod relay;
+mod remedies;
 mod repairs;
 mod replacements;
 mod restarts;

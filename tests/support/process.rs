@@ -58,6 +58,14 @@ impl Process {
         }
     }
 
+    /// Lets the process open no more files.
+    #[cfg(target_os = "linux")]
+    pub fn limit_open_files(&self) {
+        use rustix::process::{Resource, Rlimit, prlimit};
+        let none = Rlimit { current: Some(0), maximum: Some(0) };
+        prlimit(Some(Pid::from_child(&self.0)), Resource::Nofile, none).expect("a child");
+    }
+
     /// Sends SIGSTOP, and waits until all threads have stopped.
     pub fn pause(&self) {
         signal(Signal::STOP, self.id());

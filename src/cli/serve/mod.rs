@@ -167,6 +167,7 @@ fn serve(
     let http = ports.http.map(|listener| Http::start(listener, &clients)).transpose();
     let http = http.map_err(|error| no_thread(&error))?;
     let startup = open_log(&config, first).map_err(refused)?;
+    let startup = startup.advertising(settings.peer_advertise.is_some());
     // The client port is closed during the bootstrap. A command that waited there could take effect
     // long after its client has given up.
     let client_port = startup.recovered().is_started.then_some(ports.clients);

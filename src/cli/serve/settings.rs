@@ -50,7 +50,7 @@ pub(crate) struct Settings {
     /// Address at which other machines reach the peer port; a name stays unresolved [default: that
     /// of --peer-listen]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = advertised)]
-    peer_advertise: Option<String>,
+    pub(super) peer_advertise: Option<String>,
     /// Address at which other machines reach the client port [default: that of --client-listen]
     #[arg(long, value_name = "HOST[:PORT]", value_parser = advertised)]
     client_advertise: Option<String>,
