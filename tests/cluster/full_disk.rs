@@ -2,10 +2,12 @@
 
 use crate::harness::HARNESS;
 use crate::load::{Load, LoadOptions};
+use crate::refusals::assert_refused;
 use quorate_support::{Process, wait_until};
 use std::fs;
 use std::io::Read;
 use std::path::PathBuf;
+use std::process::Command;
 use std::time::Duration;
 
 /// The server with its data on the small file system.
@@ -58,6 +60,13 @@ fn a_server_stops_on_a_full_disk_and_restarts_with_free_space() {
     assert!(text.contains("make room for at least one more segment"), "{text}");
 
     fs::remove_file(ballast).expect("exists");
+    let remount = |mode: &str| {
+        let status = Command::new("mount").args(["-o", mode]).arg(&disk).status();
+        assert!(status.expect("the system has mount").success(), "{mode}");
+    };
+    remount("remount,bind,ro");
+    assert_refused(cluster.command(SERVER), 73, &["mount it with write access"]);
+    remount("remount,bind,rw");
     cluster.start_server(SERVER, &[]);
     cluster.wait_until_caught_up(SERVER);
     // Without another server, the cluster needs this one.
