@@ -73,6 +73,7 @@ pub fn parse(text: &str) -> Result<Description, Problem> {
 /// # Errors
 /// The same as for [`parse`].
 pub fn describe(forms: &[Node]) -> Result<Description, Problem> {
+    crate::limits::check(forms)?;
     let mut description = Description {
         sorts: Vec::new(),
         symbols: Vec::new(),

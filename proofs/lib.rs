@@ -16,6 +16,7 @@ pub mod ast;
 pub mod axioms;
 pub mod evaluate;
 mod forms;
+mod limits;
 pub mod mutation;
 pub mod prove;
 pub mod queries;

@@ -43,7 +43,7 @@ pub fn stratify(description: &Description, assertions: &[Assertion]) -> Result<V
     let assertions = assertions.iter().map(|asserted| (&asserted.origin, &asserted.formula));
     for (origin, formula) in axioms.chain(assertions) {
         graph.origin = origin;
-        graph.visit(formula, true, &Scope::new());
+        graph.visit(formula, Some(true), &Scope::new());
     }
     let sorts = description.sorts.iter().map(|sort| Sort::Named(sort.name.clone()));
     sorted(sorts.collect(), &graph.edges)
@@ -93,16 +93,18 @@ impl Graph<'_> {
         }
     }
 
-    /// Adds the dependencies of a formula that is asserted, or negated if `holds` is false.
-    fn visit(&mut self, formula: &Expression, holds: bool, scope: &Scope) {
+    /// Adds the dependencies of a formula that is asserted, or negated if `holds` is false. Without
+    /// `holds`, it is used in both ways.
+    fn visit(&mut self, formula: &Expression, holds: Option<bool>, scope: &Scope) {
+        let negated = holds.map(|holds| !holds);
         match formula {
             Expression::Constant(_) | Expression::Variable(_) => {}
-            Expression::Not(part) => self.visit(part, !holds, scope),
+            Expression::Not(part) => self.visit(part, negated, scope),
             Expression::And(parts) | Expression::Or(parts) => {
                 parts.iter().for_each(|part| self.visit(part, holds, scope));
             }
             Expression::Implies(a, b) => {
-                self.visit(a, !holds, scope);
+                self.visit(a, negated, scope);
                 self.visit(b, holds, scope);
             }
             Expression::Equal(a, b) => {
@@ -126,18 +128,17 @@ impl Graph<'_> {
                 });
                 self.visit(&known.body, holds, &inner.collect());
             }
-            Expression::Forall(variables, body) => {
-                self.quantified(variables, body, holds, holds, scope);
-            }
-            Expression::Exists(variables, body) => {
-                self.quantified(variables, body, !holds, holds, scope);
+            Expression::Forall(variables, body) | Expression::Exists(variables, body) => {
+                let is_forall = matches!(formula, Expression::Forall(..));
+                for way in [true, false].into_iter().filter(|way| negated != Some(*way)) {
+                    self.quantified(variables, body, is_forall == way, way, scope);
+                }
             }
         }
     }
 
     fn both_ways(&mut self, formula: &Expression, scope: &Scope) {
-        self.visit(formula, true, scope);
-        self.visit(formula, false, scope);
+        self.visit(formula, None, scope);
     }
 
     fn quantified(
@@ -159,7 +160,7 @@ impl Graph<'_> {
             };
             inner.insert(variable.name.clone(), sorts);
         }
-        self.visit(body, holds, &inner);
+        self.visit(body, Some(holds), &inner);
     }
 }
 

@@ -256,3 +256,41 @@ fn a_sentence_of_several_lines_stays_a_comment() {
         assert_eq!(quoted, ["; (assert false)"], "{line_end:?}");
     }
 }
+
+#[test]
+fn descriptions_are_limited_with_their_definitions_expanded() {
+    let with = |definitions: &str, formula: &str| {
+        parse(&format!(
+            "(sort node \"N.\") (state p () Bool \"P.\") {definitions} (init off (not p))
+             (action set () \"S.\" (modifies p) (update p')) (group all \"A.\")
+             (property claim \"C.\" \"R.\" {formula})"
+        ))
+    };
+    let lines = |count, line: &dyn Fn(usize) -> String| (0..count).map(line).collect::<String>();
+    let chain = |count, body: &str| {
+        let body = |n: usize| body.replace('#', &format!("d{n}"));
+        let later = lines(count, &|n| format!("(define d{} () \"D.\" {})", n + 1, body(n)));
+        format!("(define d0 () \"D.\" p) {later}")
+    };
+    let nested = "(= p ".repeat(150) + "(exists ((n node)) p)" + &")".repeat(150);
+    for description in [with("", &nested), with(&chain(200, "(not #)"), "d200")] {
+        let description = description.expect("within the limits");
+        for query in queries(&description) {
+            assert!(stratify(&description, &query.assertions).is_ok());
+        }
+    }
+    let quantified =
+        lines(40, &|n| format!("(= p (forall ((n{n} node)) ")) + "p" + &"))".repeat(40);
+    let claims = lines(3000, &|n| format!("(invariant i{n} \"I.\" \"R.\" p)"));
+    for (refused, limit) in [
+        (with(&chain(40, "(and # #)"), "d40"), "2000000 terms"),
+        (with("", &quantified), "2000000 terms"),
+        (with(&chain(600, "#"), "p"), "500 nested lists"),
+        (with("", &format!("(and {})", "p ".repeat(10_000))), "10000 items"),
+        (with(&lines(100, &|n| format!("(sort s{n} \"S.\")")), "p"), "100 sorts"),
+        (with(&format!("(group many \"M.\") {claims}"), "p"), "30000000 terms in the queries"),
+    ] {
+        let message = refused.err().map(|problem| problem.message).unwrap_or_default();
+        assert!(message.contains(limit), "{limit}: {message}");
+    }
+}
