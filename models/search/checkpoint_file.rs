@@ -7,7 +7,7 @@ use core::fmt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fs::{self, File, OpenOptions, TryLockError};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
 /// The first line of the file.
@@ -95,7 +95,7 @@ pub(crate) fn read<T: DeserializeOwned>(
     subject: &str,
 ) -> Result<Option<(T, Vec<u8>)>, CheckpointError> {
     let path = folder.join(name);
-    let bytes = match fs::read(&path) {
+    let bytes = match read_bytes(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(CheckpointError::Io(path, error)),
@@ -113,6 +113,16 @@ pub(crate) fn read<T: DeserializeOwned>(
     }
     let (content, notes) = postcard::take_from_bytes(content).map_err(|_| damaged())?;
     Ok(Some((content, notes.to_vec())))
+}
+
+/// Reads a file, or only its first bytes if it is no checkpoint.
+fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
+    let (file, mut bytes) = (File::open(path)?, Vec::new());
+    (&file).take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
+    if bytes == MAGIC.as_bytes() {
+        (&file).read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
 }
 
 /// Replaces a file, and makes it durable.

@@ -58,10 +58,32 @@ pub(crate) struct Failure {
 
 impl Failure {
     pub(crate) fn new(exit: Exit, message: impl fmt::Display) -> Failure {
-        Failure { exit, message: message.to_string() }
+        let message = message.to_string();
+        Failure { exit, message: if exit == Exit::BadData { shortened(message) } else { message } }
     }
 
     pub(crate) fn usage(message: impl fmt::Display) -> Failure {
         Failure::new(Exit::Usage, message)
     }
+}
+
+/// The number of bytes that remain at each end of a message about a file. It may quote a huge line.
+const KEPT: usize = 1500;
+
+/// Removes the middle of a long message. The subject and the remedy remain.
+fn shortened(mut message: String) -> String {
+    if message.len() > 2 * KEPT {
+        let from = message.floor_char_boundary(KEPT);
+        let to = message.ceil_char_boundary(message.len() - KEPT);
+        message.replace_range(from..to, " ... ");
+    }
+    message
+}
+
+#[test]
+fn a_message_about_a_huge_line_keeps_its_ends() {
+    let message = format!("line 13: {}; expected end.", "é".repeat(1_000_000));
+    let Failure { message, .. } = Failure::new(Exit::BadData, message);
+    assert!(message.starts_with("line 13: é") && message.ends_with("é; expected end."));
+    assert!(message.len() < 3100 && message.contains("é ... é"));
 }

@@ -57,5 +57,8 @@ fn ask(address: &str) -> io::Result<String> {
             count => answer.extend_from_slice(&buffer[..count]),
         }
     }
+    if answer.len() > MAX_ANSWER {
+        return Err(io::Error::other("its answer exceeds 1 MiB; it is not a server of quorate"));
+    }
     Err(io::Error::new(ErrorKind::TimedOut, "no complete answer in time"))
 }

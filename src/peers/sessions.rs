@@ -16,7 +16,8 @@ use imbl::OrdMap;
 use postcard::ser_flavors::Size;
 use quorate_core::Index;
 use quorate_runtime::{Frozen, StateMachine};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read, Write};
 use std::sync::Arc;
 
@@ -96,6 +97,7 @@ struct ReplyLimits {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(bound(deserialize = "R: Clone + Deserialize<'de>"))]
 struct Table<R> {
+    #[serde(deserialize_with = "read_map")]
     sessions: OrdMap<u64, Session<R>>,
     /// The maximum number of sessions.
     limit: usize,
@@ -112,10 +114,18 @@ struct Table<R> {
 struct Session<R> {
     /// The replies that the client may not have, with their sizes, by the numbers of their
     /// commands.
+    #[serde(deserialize_with = "read_map")]
     replies: OrdMap<u64, (u64, R)>,
     /// The client has the replies to all commands up to this number.
     received: u64,
     last_use: u64,
+}
+
+/// Reads a map. `OrdMap` itself would reserve memory for as many items as the input announces.
+fn read_map<'de, D: Deserializer<'de>, V: Clone + Deserialize<'de>>(
+    input: D,
+) -> Result<OrdMap<u64, V>, D::Error> {
+    Ok(BTreeMap::<u64, V>::deserialize(input)?.into_iter().collect())
 }
 
 impl<R: Clone> Table<R> {
@@ -335,6 +345,14 @@ mod tests {
 
         fn query(&self, (): &()) -> Arc<[u8]> {
             Arc::clone(&self.0)
+        }
+    }
+
+    #[test]
+    fn announced_numbers_of_sessions_and_replies_reserve_no_memory() {
+        let many = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
+        for table in [many.to_vec(), [&[1, 2][..], &many].concat()] {
+            assert!(postcard::from_bytes::<super::Table<u8>>(&table).is_err());
         }
     }
 

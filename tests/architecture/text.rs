@@ -9,10 +9,8 @@ use crate::source::{File, line_of};
 const READS: [&str; 4] = ["read_to_string(", "fs::read(", "from_pem_file(", "pem_file_iter("];
 
 /// The files and folders that may use them, because no person writes what they read.
-const OTHER_READERS: [&str; 8] = [
+const OTHER_READERS: [&str; 6] = [
     // Binary formats.
-    "models/audit/recording/",
-    "models/search/checkpoint_file.rs",
     "src/wal/",
     // Requests of the page, and its program.
     "models/explorer/",

@@ -8,8 +8,9 @@ use crate::recording::summary::Summary;
 use quorate_core::{Parameters, ServerId, State};
 use std::collections::VecDeque;
 use std::fmt;
-use std::fs;
-use std::path::PathBuf;
+use std::fs::File;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 
 /// An event in a recording.
 #[derive(Clone, Debug)]
@@ -123,7 +124,7 @@ impl Recording {
         let Some(file) = self.files.pop_front() else { return Ok(false) };
         let last = self.number.replace(file.number);
         self.has_gap |= last.is_some_and(|last| last.checked_add(1) != Some(file.number));
-        let bytes = fs::read(&file.path).map_err(|error| Unreadable {
+        let bytes = read(&file.path).map_err(|error| Unreadable {
             path: file.path.clone(),
             why: error.to_string(),
             is_missing: true,
@@ -179,6 +180,16 @@ impl Recording {
         }
         Ok(())
     }
+}
+
+/// Reads a file, or only its first bytes if it is no recording.
+fn read(path: &Path) -> io::Result<Vec<u8>> {
+    let (mut file, mut bytes) = (File::open(path)?, Vec::new());
+    file.by_ref().take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
+    if bytes == MAGIC {
+        file.read_to_end(&mut bytes)?;
+    }
+    Ok(bytes)
 }
 
 fn damaged(file: &RecordFile, offset: usize, why: &str) -> Unreadable {

@@ -85,6 +85,17 @@ impl Record {
         }
     }
 
+    /// Returns the number of entries and proposals that the record announces.
+    fn announced(&self) -> u64 {
+        match self {
+            Record::Propose(count) => *count as u64,
+            Record::Append { entries, .. } => {
+                entries.iter().fold(0, |sum, (_, count)| sum.saturating_add(*count))
+            }
+            _ => 0,
+        }
+    }
+
     fn decode(self, me: ServerId) -> RecordedInput {
         match self {
             Record::ElectionTimeout => RecordedInput::ElectionTimeout,
@@ -113,6 +124,9 @@ impl Record {
 /// The maximum number of writes, proposals, or entries of one term in a record. The limits of a
 /// server are much lower. A single forged number could otherwise exhaust the memory of the audit.
 const MAX_COUNT: usize = 1 << 20;
+
+/// The maximum number of entries and proposals in all records of a block.
+const MAX_IN_BLOCK: u64 = 1 << 24;
 
 /// Counts the entries of each term, if exactly the first entry of each new term is a no-op and all
 /// others are commands.
@@ -171,9 +185,13 @@ pub(crate) fn batch(
     bytes: &[u8],
 ) -> Result<(Summary, Vec<RecordedInput>), postcard::Error> {
     let (summary, mut rest) = postcard::take_from_bytes(bytes)?;
-    let mut inputs = Vec::new();
+    let (mut inputs, mut announced) = (Vec::new(), 0_u64);
     while !rest.is_empty() {
         let (record, after) = postcard::take_from_bytes::<Record>(rest)?;
+        announced = announced.saturating_add(record.announced());
+        if announced > MAX_IN_BLOCK {
+            return Err(postcard::Error::DeserializeBadEncoding);
+        }
         inputs.push(record.decode(me));
         rest = after;
     }

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 /// The number of entries of each term in a log, the oldest term first.
 type Runs = Vec<(Term, u64)>;
 
-/// The maximum length of a log that a file can describe.
-const MAX_ENTRIES: u64 = 1 << 32;
+/// The maximum length of a log that a file can describe. Such a log takes 3 GiB.
+const MAX_ENTRIES: u64 = 1 << 27;
 
 /// A state with its log as the number of entries in each term, and its memberships.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -55,7 +55,7 @@ impl WholeState {
     pub(crate) fn restore(self) -> Result<State<()>, &'static str> {
         let length = self.log.iter().try_fold(0_u64, |sum, (_, count)| sum.checked_add(*count));
         if length.is_none_or(|length| length > MAX_ENTRIES) {
-            return Err("the log is too long");
+            return Err("the log has more than 134,217,728 entries");
         }
         let mut state = self.state;
         let first = state.log.last_index().next();
