@@ -53,14 +53,13 @@
 //! 1. The inputs of a core without the content of commands: `input`.
 //! 2. The replay of one server and of the cluster: `replica`, `run`. A server may receive a
 //!    `part` of a message.
-//! 3. The checks of each step: `checker`, with the ends of long logs in a `window`.
+//! 3. The checks of each step: [`WindowChecker`](quorate_specification::WindowChecker).
 //! 4. The audit of running servers: `live`.
 //! 5. Recordings in files: `recording`.
 //! 6. Their audit: `merge`, with a `lane` for each server. It begins in the middle of a run with a
 //!    `cut`, for which each server is replayed `alone`.
 
 mod alone;
-mod checker;
 mod cut;
 mod input;
 mod lane;
@@ -74,7 +73,6 @@ mod restore;
 mod run;
 #[cfg(test)]
 mod testing;
-mod window;
 
 pub use input::RecordedInput;
 pub use live::{Finding, LiveAudit};

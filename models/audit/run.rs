@@ -5,7 +5,6 @@
 //! signs of life that a connection repeats ([`is_sign_of_life`]). A read round may also overtake
 //! its AppendEntries, in a heartbeat at index 0.
 
-use crate::checker::Checker;
 use crate::input::{RecordedInput, with_commands, without_commands};
 use crate::part::part_of;
 use crate::recording::summary::Summary;
@@ -18,7 +17,7 @@ use quorate_core::{
     Term,
 };
 use quorate_runtime::is_sign_of_life;
-use quorate_specification::{ASSERTIONS, Violation};
+use quorate_specification::{ASSERTIONS, Violation, WindowChecker};
 use rustc_hash::FxHashMap;
 use std::collections::VecDeque;
 
@@ -70,7 +69,7 @@ pub(crate) struct Run {
     /// If the run was resumed, the number of messages that were sent and received since then, from
     /// one server to another.
     since_resumed: Option<FxHashMap<(ServerId, ServerId), i64>>,
-    checker: Checker,
+    checker: WindowChecker,
     /// The number of requests.
     requests: u64,
     /// Memory for summaries.
@@ -89,7 +88,7 @@ impl Run {
             repeatable: FxHashMap::default(),
             rounds: FxHashMap::default(),
             since_resumed: None,
-            checker: Checker::new(&setup, except),
+            checker: WindowChecker::new(&setup, except),
             requests: 0,
             memory: Vec::new(),
             actions: None,
@@ -107,7 +106,7 @@ impl Run {
     ) -> Result<Run, Violation> {
         replicas.iter_mut().for_each(|replica| restore::number(&mut replica.server));
         let servers: Vec<Server> = replicas.iter().map(|replica| replica.server.clone()).collect();
-        let checker = Checker::resume(&setup, except, servers, restore::FIRST_REQUEST)?;
+        let checker = WindowChecker::resume(&setup, except, servers, restore::FIRST_REQUEST)?;
         Ok(Run {
             replicas,
             since_resumed: Some(FxHashMap::default()),
@@ -130,19 +129,19 @@ impl Run {
     /// Sets the number of entries that remain when the window of the checker moves.
     #[cfg(test)]
     pub(crate) fn keep_in_window(&mut self, kept: u64) {
-        self.checker.kept = kept;
+        self.checker.keep(kept);
     }
 
     /// Returns whether the window of the checker has left a server behind.
     #[cfg(test)]
     pub(crate) fn has_server_behind(&self) -> bool {
-        !self.checker.behind.is_empty()
+        !self.checker.behind().is_empty()
     }
 
     /// Changes the history of the checker, so that a property does not hold.
     #[cfg(test)]
     pub(crate) fn assume_leader(&mut self, term: Term, leader: ServerId) {
-        self.checker.cluster.history.leaders.entry(term).or_default().insert(leader);
+        self.checker.assume_leader(term, leader);
     }
 
     fn replica_mut(&mut self, id: ServerId) -> &mut Replica {

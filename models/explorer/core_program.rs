@@ -1,6 +1,6 @@
 //! The core as a command-line program, which the standalone page runs as WebAssembly.
 //!
-//! The first line of its input is `run` or `search`. The rest is the text that the explorer's web
+//! The first line of its input is `run`, `steps` or `search`. The rest is the text that the explorer's web
 //! server receives at this path. Each line of the output is an answer in JSON, and the last one
 //! counts. After an error, the exit code is 1, and standard error contains the reason.
 //!
@@ -32,8 +32,9 @@ fn answer() -> Result<(), String> {
     io::stdin().read_to_string(&mut input).map_err(|error| format!("the request: {error}"))?;
     match input.split_once('\n') {
         Some(("run", text)) => requests::run(text).map(|run| print(&run)),
+        Some(("steps", text)) => requests::steps(text).map(|steps| print(&steps)),
         Some(("search", text)) => requests::search(text, |state| print(&state.to_string())),
-        _ => Err("expected run or search on the first line".into()),
+        _ => Err("expected run, steps or search on the first line".into()),
     }
 }
 

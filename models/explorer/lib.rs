@@ -1,7 +1,7 @@
 //! The explorer: a web page on which the user steps through the real protocol core and sees what it
 //! does.
 //!
-//! **A run is a text.** The page holds a scenario. [`Run::of`] runs it on the core and returns the
+//! **A run is a text.** The page holds a scenario. [`Steps::of`] runs it on the core and returns the
 //! cluster after each action, with the actions that are possible next. So undo shortens the text, a
 //! branch changes its end, a link contains it, and a counterexample opens like any other run. The
 //! [`Explorer`] serves the page and this one function. Its only state is the current search.
@@ -16,11 +16,12 @@
 //! actions that they list.
 //!
 //! # Reading order
-//! `run`, `stories`, `search`, `breadth_first`, `random_runs`, `requests`, `page` with the modules
-//! in `page/`, `searches`, `live`, `live_run`, `server`. `core_program` is the core of a page
+//! `run`, `steps`, `stories`, `search`, `breadth_first`, `random_runs`, `requests`, `page` with the modules
+//! in `page/`, `searches`, `live`, `live_run`, `server` with `http`. `core_program` is the core of a page
 //! without a server.
 
 mod breadth_first;
+mod http;
 mod live;
 mod live_run;
 mod page;
@@ -30,11 +31,13 @@ mod run;
 mod search;
 mod searches;
 mod server;
+mod steps;
 mod stories;
 
 pub use live::Fetch;
-pub use page::{NEW_RUN, report, standalone};
-pub use run::Run;
+pub use page::{NEW_RUN, report, saved, standalone};
+pub use run::{Notes, Run};
 pub use search::Search;
 pub use searches::ModelSearch;
 pub use server::Explorer;
+pub use steps::Steps;

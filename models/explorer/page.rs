@@ -1,14 +1,22 @@
 //! Builds the page as one self-contained HTML file.
 
 use crate::run::Run;
+use crate::steps::Steps;
 use crate::stories::stories;
-use base64::prelude::{BASE64_STANDARD, Engine};
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
+use miniz_oxide::deflate::compress_to_vec;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_specification::{ASSERTIONS, COUPLED, GOALS, PROPERTIES, REFINEMENT};
 use serde_json::{Value, json};
 
 const HTML: &str = include_str!("page/index.html");
 const STYLE: &str = include_str!("page/style.css");
+
+/// The length of the JSON of a run above which a page holds it deflated, in bytes.
+const MAX_PLAIN: usize = 256 << 10;
+
+/// The level of deflate. It shrinks a long run to a tenth or less.
+const LEVEL: u8 = 3;
 
 /// The scenario in which nothing has happened yet.
 pub const NEW_RUN: &str = "scenario version=1\nsetting servers=3 network=faulty\nend\n";
@@ -44,11 +52,16 @@ const MODULES: &[(&str, &str)] = &[
 
 /// Returns a page on which a run can be viewed without a server.
 pub fn report(name: &str, run: &Run) -> String {
+    saved(name, &run.into())
+}
+
+/// Returns a page on which a run of any length can be viewed without a server.
+pub fn saved(name: &str, run: &Steps) -> String {
     of_run(name, run, "saved", &[])
 }
 
 /// Returns the page for a user who steps through the core with a server.
-pub(crate) fn served(name: &str, run: &Run) -> String {
+pub(crate) fn served(name: &str, run: &Steps) -> String {
     of_run(name, run, "served", &[])
 }
 
@@ -60,14 +73,18 @@ pub(crate) fn live() -> String {
 /// Returns a page that needs no server to step through the core. `core` is the program
 /// `explorer-core` in WebAssembly.
 pub fn standalone(core: &[u8]) -> String {
-    let run = Run::of(NEW_RUN).expect("the scenario is constant and valid");
+    let run = Steps::of(NEW_RUN).expect("the scenario is constant and valid");
     of_run("new run", &run, "served", core)
 }
 
-fn of_run(name: &str, run: &Run, mode: &str, core: &[u8]) -> String {
+fn of_run(name: &str, run: &Steps, mode: &str, core: &[u8]) -> String {
     let goals = GOALS
         .iter()
         .map(|goal| json!({ "name": goal.name, "chapter": goal.chapter, "reading": goal.reading }));
+    let run: Value = match run.json.len() <= MAX_PLAIN {
+        true => serde_json::from_str(&run.json).expect("steps are JSON"),
+        false => BASE64_URL_SAFE_NO_PAD.encode(compress_to_vec(run.json.as_bytes(), LEVEL)).into(),
+    };
     let data = json!({
         "name": name,
         "mode": mode,

@@ -4,6 +4,7 @@ use crate::breadth_first::BreadthFirst;
 use crate::random_runs::RandomRuns;
 use crate::run::Run;
 use crate::search::Search;
+use crate::steps::Steps;
 use serde_json::Value;
 use std::time::Duration;
 
@@ -17,6 +18,14 @@ const TIME_SLICE: Duration = Duration::from_millis(100);
 pub fn run(text: &str) -> Result<String, String> {
     let run = Run::of(text).map_err(|error| error.to_string())?;
     serde_json::to_string(&run).map_err(|error| error.to_string())
+}
+
+/// Runs a scenario. Returns its [`Steps`] as JSON.
+///
+/// # Errors
+/// Returns the first line that is invalid or impossible.
+pub fn steps(text: &str) -> Result<String, String> {
+    Steps::of(text).map(|steps| steps.json).map_err(|error| error.to_string())
 }
 
 /// Searches for a goal with one thread. The request is that of [`Search::parse`]. Calls `tell` with

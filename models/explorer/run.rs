@@ -1,10 +1,12 @@
-//! A run in the form that the page displays.
+//! A run with whole frames, and the comments of its scenario.
 
 use quorate_specification::{Frame, Scenario, ScenarioError, frames};
 use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// A run of the core, with the explanations of its scenario.
+///
+/// Its size grows with the square of the logs. [`Steps`](crate::Steps) suits long runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Run {
     /// The first lines of the scenario, up to its first instruction.
@@ -31,20 +33,42 @@ impl Run {
     /// Runs a scenario.
     ///
     /// # Errors
-    /// Returns the first line that is invalid or impossible.
+    /// Returns the first line that is invalid or impossible, or at which [`frames`] reaches its
+    /// limit.
     pub fn of(text: &str) -> Result<Run, ScenarioError> {
         let scenario = Scenario::parse(text)?;
-        let (about, mut comments) = comments(text);
-        let explained = frames(&scenario)?.into_iter().map(|frame| {
-            // A comment before a line without an action belongs to the next action.
-            let later = comments.split_off(&(frame.line + 1));
-            let before = std::mem::replace(&mut comments, later);
-            let note: Vec<String> = before.into_values().collect();
-            ExplainedFrame { note: (!note.is_empty()).then(|| note.join(" ")), frame }
-        });
-        let frames = explained.collect();
+        let mut notes = Notes::of(text);
+        let explained = |frame: Frame| ExplainedFrame { note: notes.before(frame.line), frame };
+        let frames = frames(&scenario)?.into_iter().map(explained).collect();
         let expected = scenario.expected_violation().map(str::to_owned);
-        Ok(Run { heading: scenario.heading(), about, expected, frames })
+        Ok(Run { heading: scenario.heading(), about: notes.about, expected, frames })
+    }
+}
+
+/// The comments of a scenario.
+#[derive(Clone, Debug)]
+pub struct Notes {
+    /// The explanation at the beginning, in paragraphs.
+    pub(crate) about: Vec<String>,
+    /// The other comments, by the line that they explain.
+    later: BTreeMap<usize, String>,
+}
+
+impl Notes {
+    /// Returns the comments in the text of a scenario.
+    pub fn of(text: &str) -> Notes {
+        let (about, later) = comments(text);
+        Notes { about, later }
+    }
+
+    /// Removes and returns the comments up to a line. So a comment before a line without an action
+    /// belongs to the next action.
+    pub fn before(&mut self, line: usize) -> Option<String> {
+        let mut note = Vec::new();
+        while let Some(first) = self.later.first_entry().filter(|first| *first.key() <= line) {
+            note.push(first.remove());
+        }
+        (!note.is_empty()).then(|| note.join(" "))
     }
 }
 

@@ -3,10 +3,11 @@
 //! Several threads search with different strategies. They report their progress here, and stop when
 //! the search is over.
 
-use crate::run::Run;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
-use quorate_specification::{CheckedCluster, Goal, Scenario, Transition, guarded, reachability};
+use quorate_specification::{
+    CheckedCluster, Goal, Scenario, Transition, abridged_frames, guarded, reachability,
+};
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -40,12 +41,17 @@ impl Search {
         let (name, text) = request.split_once('\n').unwrap_or((request, ""));
         let goal = reachability::find(name.trim())
             .ok_or_else(|| format!("{name:?}; expected a goal from `quorate list`"))?;
-        let run = Run::of(text).map_err(|error| error.to_string())?;
         let scenario = Scenario::parse(text).map_err(|error| error.to_string())?;
         let setup = scenario.setup();
         let mut start = CheckedCluster::begin(&scenario).cluster().clone();
-        let is_at_start = run.frames.len() == 1 && start == Cluster::new(&setup);
-        for action in run.frames.iter().filter_map(|frame| frame.frame.action.as_ref()) {
+        let mut actions = Vec::new();
+        let frames = abridged_frames(&scenario, |abridged| {
+            actions.extend(abridged.frame.action);
+            Ok(())
+        });
+        frames.map_err(|error| error.to_string())?;
+        let is_at_start = actions.is_empty() && start == Cluster::new(&setup);
+        for action in &actions {
             let action = Action::from_notation(action).map_err(|error| error.to_string())?;
             guarded(|| start.perform(&setup.parameters, &action))?
                 .map_err(|error| format!("{action}: {error}"))?;

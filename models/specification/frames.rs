@@ -3,23 +3,34 @@
 //! JSON reports and the explorer use these frames. They are a stable format: fields may be added,
 //! but existing ones keep their names and meanings. `can` lists the actions that are possible next,
 //! so a viewer needs no knowledge of the protocol.
+//!
+//! Each frame has whole logs, so the frames grow with the square of a run. Abridged frames do not.
 
 use crate::reachability::GoalSet;
-use crate::refinement::coupling::coupled;
+use crate::scenario::abridged;
 use crate::scenario::describe::describe_effects;
 use crate::scenario::replay::all_actions;
+use crate::scenario::run_checks::{Failed, RunChecks};
+use crate::scenario::stepper::Stepper;
 use crate::{
     ASSERTIONS, CheckedCluster, PROPERTIES, Refinement, Scenario, ScenarioError, Transition,
-    Violation, guarded, reachability,
+    Violation, reachability,
 };
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{
-    Action, ActionKind, Choices, Cluster, Entry, Envelope, Server, Waiting, WaitingKind, Write,
+    Action, ActionKind, Choices, Cluster, Entry, Envelope, Log, Server, Waiting, WaitingKind, Write,
 };
 use quorate_core::{
-    Configuration, Flow, Parameters, Progress, RequestId, Role, ServerId, ServerSet, Snapshot,
+    Configuration, Flow, Index, Progress, RequestId, Role, ServerId, ServerSet, Snapshot,
 };
 use serde::Serialize;
+use std::collections::BTreeMap;
+
+/// The number of entries that an abridged frame has of a log, at least.
+const KEPT: u64 = 24;
+
+/// The maximum number of entries and messages in all whole frames of a run. They take about 1 GiB.
+const MAX_ITEMS: usize = 10_000_000;
 
 /// The cluster after an action, or at the start.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -189,27 +200,66 @@ pub struct RequestFrame {
     pub reads: bool,
 }
 
+/// A frame with only the last entries of long logs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct AbridgedFrame {
+    /// The frame. Its `committed` is empty.
+    pub frame: Frame,
+    /// For each server, the index up to which `log`, `disk` and `line` omit entries, or zero.
+    pub omitted: Vec<u64>,
+    /// The number of committed entries.
+    pub committed: u64,
+}
+
 /// Runs a scenario. Returns a frame for the start and one for each action.
 ///
 /// The run continues after a violation, so that a viewer can show what follows from it.
 ///
 /// # Errors
-/// Returns the first line that is impossible.
+/// Returns the first line that is impossible, or at which the frames exceed ten million entries and
+/// messages. [`abridged_frames`] has no such limit.
 pub fn frames(scenario: &Scenario) -> Result<Vec<Frame>, ScenarioError> {
-    let mut recorder = Recorder::new(scenario);
-    let mut frames = vec![recorder.start()];
-    for (line, action) in all_actions(scenario)? {
-        frames.push(Frame { line, ..recorder.perform(&action) });
-    }
+    let (mut frames, mut items) = (Vec::new(), 0);
+    Recorder::new(scenario, None).run(scenario, |AbridgedFrame { frame, .. }| {
+        let logs =
+            frame.servers.iter().flatten().map(|server| server.log.len() + server.disk.len());
+        items += logs.sum::<usize>() + frame.committed.len() + frame.messages.len();
+        frames.push(frame);
+        if items > MAX_ITEMS {
+            let expected = "expected a shorter run; try quorate replay, which abridges logs";
+            return Err(format!("frames with more than {MAX_ITEMS} entries; {expected}"));
+        }
+        Ok(())
+    })?;
     Ok(frames)
+}
+
+/// Runs a scenario like [`frames`], and passes each frame to `visit` in abridged form. Returns the
+/// whole servers at the end.
+///
+/// # Errors
+/// Returns the first line that is impossible, or whose frame `visit` refuses.
+pub fn abridged_frames(
+    scenario: &Scenario,
+    visit: impl FnMut(AbridgedFrame) -> Result<(), String>,
+) -> Result<Vec<ServerFrame>, ScenarioError> {
+    let mut recorder = Recorder::new(scenario, Some(KEPT));
+    recorder.run(scenario, visit)?;
+    let possible = recorder.possible();
+    let whole = |server| ServerFrame {
+        can: actions_of(server, &possible),
+        ..server_frame(server, Index::ZERO)
+    };
+    Ok(recorder.stepper.cluster.servers.iter().map(whole).collect())
 }
 
 /// A cluster with the checks beside it.
 struct Recorder {
-    parameters: Parameters,
-    cluster: Cluster,
-    /// The abstract protocol, until a step diverges from it.
-    refinement: Option<Refinement>,
+    stepper: Stepper,
+    checks: RunChecks,
+    /// The number of entries that frames have of a log, if they are abridged.
+    kept: Option<u64>,
     /// The servers of the last frame.
     servers: Vec<ServerFrame>,
     /// The reached goals, as bits.
@@ -219,117 +269,148 @@ struct Recorder {
 }
 
 impl Recorder {
-    fn new(scenario: &Scenario) -> Recorder {
+    fn new(scenario: &Scenario, kept: Option<u64>) -> Recorder {
         let cluster = CheckedCluster::begin(scenario).cluster().clone();
-        let refinement = Some(Refinement::new(&cluster));
-        let parameters = scenario.setup.parameters;
-        Recorder {
-            parameters,
-            cluster,
-            refinement,
-            servers: Vec::new(),
-            goals: 0,
-            has_failed: false,
+        let checks = RunChecks::new(scenario.setup, Refinement::new(&cluster));
+        let stepper = Stepper::new(scenario.setup.parameters, cluster);
+        Recorder { stepper, checks, kept, servers: Vec::new(), goals: 0, has_failed: false }
+    }
+
+    /// Passes the frames of a scenario to `visit`.
+    fn run(
+        &mut self,
+        scenario: &Scenario,
+        mut visit: impl FnMut(AbridgedFrame) -> Result<(), String>,
+    ) -> Result<(), ScenarioError> {
+        let mut visit = |abridged: AbridgedFrame| {
+            let line = abridged.frame.line;
+            visit(abridged).map_err(|reason| ScenarioError { line, reason })
+        };
+        let mut last = self.start();
+        for (line, action) in all_actions(scenario)? {
+            visit(last)?;
+            last = self.perform(&action);
+            last.frame.line = line;
         }
+        if !self.has_failed {
+            last.frame
+                .violated
+                .extend(self.checks.check_end(&self.stepper.cluster).err().map(pair));
+        }
+        visit(last)
     }
 
     /// Returns the first frame, with the properties that the initial state violates.
-    fn start(&mut self) -> Frame {
-        let cluster = &self.cluster;
+    fn start(&mut self) -> AbridgedFrame {
+        let mut start = self.frame(None, None);
+        let cluster = &self.stepper.cluster;
         let violations = PROPERTIES
             .iter()
             .filter_map(|property| Some((property.name, property.state(cluster).err()?)));
-        let mut violated: Vec<(&'static str, String)> = violations.collect();
-        let coupling =
-            self.refinement.as_ref().map(|refinement| coupled(&refinement.abstract_state, cluster));
-        if let Some(Err(Violation { property, why })) = coupling {
-            violated.push((property, why));
-        }
-        Frame { violated, ..self.frame(None) }
+        let coupling = self.checks.coupled(cluster).err().map(pair);
+        start.frame.violated = violations.chain(coupling).collect();
+        start
     }
 
     /// Performs an action that was possible in the replay.
-    fn perform(&mut self, action: &Action) -> Frame {
-        let before = self.cluster.clone();
-        let result = match guarded(|| self.cluster.perform(&self.parameters, action)) {
-            Ok(performed) => performed.expect("the replay has performed this action"),
-            Err(why) => {
-                self.has_failed = true;
-                let violated = vec![(ASSERTIONS, why)];
-                return Frame { violated, ..self.frame(Some(action)) };
-            }
-        };
-        let after = &self.cluster;
-        let transition = Transition { before: &before, action, result: &result, after };
-        let violations = PROPERTIES.iter().filter_map(|property| {
-            let holds = property.step(&transition).and_then(|()| property.state(after));
-            Some((property.name, holds.err()?))
+    fn perform(&mut self, action: &Action) -> AbridgedFrame {
+        let performed = self.stepper.perform(action, |transition| {
+            let failed = self.checks.check(transition).err();
+            let violated = failed.map(|failed| violations(transition, failed)).unwrap_or_default();
+            let new = reachability::newly_seen(transition, self.goals);
+            (transition.acting(), describe_effects(transition), violated, new)
         });
-        let mut violated: Vec<(&'static str, String)> = violations.collect();
-        let diverged = self
-            .refinement
-            .as_mut()
-            .and_then(|refinement| refinement.check(&transition, None).err());
-        if let Some(Violation { property, why }) = diverged {
-            violated.push((property, why));
-            self.refinement = None;
-        }
-        let new = reachability::newly_seen(&transition, self.goals);
+        let performed = performed.expect("the replay has performed this action");
+        let (acting, did, violated, new) = performed.unwrap_or_else(|why| {
+            self.has_failed = true;
+            (None, Vec::new(), vec![(ASSERTIONS, why)], 0)
+        });
         self.goals |= new;
         let reached = reachability::in_set(new).map(|goal| goal.name).collect();
-        let did = describe_effects(&transition);
-        Frame { did, violated, reached, ..self.frame(Some(action)) }
+        let abridged = self.frame(Some(action), acting);
+        AbridgedFrame { frame: Frame { did, violated, reached, ..abridged.frame }, ..abridged }
     }
 
-    /// Returns the present cluster as a frame without effects.
-    fn frame(&mut self, action: Option<&Action>) -> Frame {
-        let cluster = &self.cluster;
+    /// Returns the actions that are possible next.
+    fn possible(&self) -> Vec<Action> {
         let mut possible = Vec::new();
         if !self.has_failed {
             let mut choices = Choices::all();
             choices.offer(ActionKind::Wipe, true);
-            cluster.enabled_actions(&choices, &mut possible);
+            self.stepper.cluster.enabled_actions(&choices, &mut possible);
         }
+        possible
+    }
+
+    /// Returns the last entry that the frame of a server omits.
+    fn last_omitted(&self, server: &Server) -> Index {
+        self.kept.map_or(Index::ZERO, |kept| abridged::last_omitted(server, kept))
+    }
+
+    /// Returns the servers that differ from the last frame, after an action of `acting`.
+    fn changed_servers(
+        &mut self,
+        acting: Option<ServerId>,
+        possible: &[Action],
+    ) -> Vec<Option<ServerFrame>> {
+        let mut changed = Vec::new();
+        for (place, server) in self.stepper.cluster.servers.iter().enumerate() {
+            let (known, can) = (self.servers.get(place), actions_of(server, possible));
+            let now = match known.filter(|_| acting != Some(server.state.id) && !self.has_failed) {
+                Some(known) => (known.can != can).then(|| ServerFrame { can, ..known.clone() }),
+                None => {
+                    Some(ServerFrame { can, ..server_frame(server, self.last_omitted(server)) })
+                }
+            };
+            let now = now.filter(|now| known != Some(now));
+            match (self.servers.get_mut(place), &now) {
+                (Some(known), Some(now)) => known.clone_from(now),
+                (None, _) => self.servers.extend(now.clone()),
+                (Some(_), None) => {}
+            }
+            changed.push(now);
+        }
+        changed
+    }
+
+    /// Returns the present cluster as a frame without effects.
+    fn frame(&mut self, action: Option<&Action>, acting: Option<ServerId>) -> AbridgedFrame {
+        let possible = self.possible();
         let is_of_network = |action: &&Action| matches!(action, Action::Cut { .. } | Action::Heal);
-        let can = possible.iter().filter(is_of_network).map(Action::to_string).collect();
-        let servers = cluster.servers.iter();
-        let servers: Vec<ServerFrame> =
-            servers.map(|server| server_frame(server, &possible)).collect();
-        let changed = servers.iter().enumerate().map(|(place, server)| {
-            (self.servers.get(place) != Some(server)).then(|| server.clone())
-        });
-        let changed = changed.collect();
-        self.servers = servers;
-        let cluster = &self.cluster;
-        let in_flight = cluster.network.in_flight.iter();
-        let cuts = cluster.network.cuts.iter();
-        Frame {
+        let servers = self.changed_servers(acting, &possible);
+        let cluster = &self.stepper.cluster;
+        let (cuts, waiting) = (cluster.network.cuts.iter(), cluster.clients.waiting.iter());
+        let committed = if self.kept.is_none() { &cluster.history.committed[..] } else { &[] };
+        let frame = Frame {
             action: action.map(Action::to_string),
             line: 0,
             did: Vec::new(),
-            servers: changed,
+            servers,
             configuration: newest_configuration(cluster).into(),
-            messages: in_flight
-                .map(|(envelope, count)| message_frame(envelope, *count, &possible))
-                .collect(),
+            messages: message_frames(cluster, &possible),
             cuts: cuts.map(|(from, to)| (from.to_string(), to.to_string())).collect(),
-            can,
-            waiting: cluster
-                .clients
-                .waiting
-                .iter()
-                .map(|(id, waiting)| request_frame(*id, waiting))
-                .collect(),
-            committed: cluster
-                .history
-                .committed
-                .iter()
-                .map(|committed| entry_frame(&committed.entry))
-                .collect(),
+            can: possible.iter().filter(is_of_network).map(Action::to_string).collect(),
+            waiting: waiting.map(|(id, waiting)| request_frame(*id, waiting)).collect(),
+            committed: committed.iter().map(|committed| entry_frame(&committed.entry)).collect(),
             violated: Vec::new(),
             reached: Vec::new(),
-        }
+        };
+        let omitted = cluster.servers.iter().map(|server| self.last_omitted(server).0).collect();
+        AbridgedFrame { frame, omitted, committed: cluster.history.commit_index().0 }
     }
+}
+
+/// Returns everything that a failed action violates.
+fn violations(transition: &Transition<'_>, failed: Failed) -> Vec<(&'static str, String)> {
+    let violations = PROPERTIES.iter().filter_map(|property| {
+        let holds = property.step(transition).and_then(|()| property.state(transition.after));
+        Some((property.name, holds.err()?))
+    });
+    violations.chain(failed.diverged.map(pair)).collect()
+}
+
+fn pair(Violation { property, why }: Violation) -> (&'static str, String) {
+    (property, why)
 }
 
 fn newest_configuration(cluster: &Cluster) -> &Configuration {
@@ -340,15 +421,24 @@ fn newest_configuration(cluster: &Cluster) -> &Configuration {
     newest.expect("a cluster has servers").configuration()
 }
 
-fn message_frame(envelope: &Envelope, count: usize, possible: &[Action]) -> MessageFrame {
+fn message_frames(cluster: &Cluster, possible: &[Action]) -> Vec<MessageFrame> {
+    let mut can: BTreeMap<&Envelope, Vec<&'static str>> = BTreeMap::new();
+    for action in possible {
+        if let Action::Deliver(envelope) | Action::Duplicate(envelope) | Action::Drop(envelope) =
+            action
+        {
+            can.entry(envelope).or_default().push(action.name());
+        }
+    }
+    let frames = cluster.network.in_flight.iter().map(|(envelope, count)| {
+        message_frame(envelope, *count, can.remove(envelope).unwrap_or_default())
+    });
+    frames.collect()
+}
+
+fn message_frame(envelope: &Envelope, count: usize, can: Vec<&'static str>) -> MessageFrame {
     let notation = envelope.message.to_notation();
     let (kind, rest) = notation.split_once(' ').unwrap_or((notation.as_str(), ""));
-    let can = |action: &Action| match action {
-        Action::Deliver(other) if other == envelope => Some("deliver"),
-        Action::Duplicate(other) if other == envelope => Some("duplicate"),
-        Action::Drop(other) if other == envelope => Some("drop"),
-        _ => None,
-    };
     MessageFrame {
         from: envelope.from.to_string(),
         to: envelope.to.to_string(),
@@ -356,7 +446,7 @@ fn message_frame(envelope: &Envelope, count: usize, possible: &[Action]) -> Mess
         kind: kind.to_owned(),
         rest: rest.to_owned(),
         count,
-        can: possible.iter().filter_map(can).collect(),
+        can,
     }
 }
 
@@ -397,10 +487,6 @@ fn entry_frame(entry: &Entry) -> EntryFrame {
     EntryFrame { term: entry.term.0, what: what.to_owned() }
 }
 
-fn entry_frames(entries: &[Entry]) -> Vec<EntryFrame> {
-    entries.iter().map(entry_frame).collect()
-}
-
 fn name(id: Option<ServerId>) -> Option<String> {
     id.map(|id| id.to_string())
 }
@@ -409,7 +495,14 @@ fn names(servers: ServerSet) -> Vec<String> {
     servers.iter().map(|id| id.to_string()).collect()
 }
 
-fn server_frame(server: &Server, possible: &[Action]) -> ServerFrame {
+/// Returns the possible actions of a server.
+fn actions_of(server: &Server, possible: &[Action]) -> Vec<String> {
+    let is_own = |action: &&Action| acting_server(action) == Some(server.state.id);
+    possible.iter().filter(is_own).map(Action::to_string).collect()
+}
+
+/// Returns a server without its possible actions, and without the entries up to an index.
+fn server_frame(server: &Server, omitted: Index) -> ServerFrame {
     let (state, disk) = (&server.state, &server.disk);
     let pre_votes = state.role.follower().and_then(|follower| follower.pre_votes);
     let (role, votes, peers) = match &state.role {
@@ -420,7 +513,7 @@ fn server_frame(server: &Server, possible: &[Action]) -> ServerFrame {
         }
     };
     let successor = state.role.leader().and_then(|leader| leader.successor);
-    let is_own = |action: &&Action| acting_server(action) == Some(state.id);
+    let entries = |log: &Log| log.after(omitted, usize::MAX).map(entry_frame).collect();
     ServerFrame {
         id: state.id.to_string(),
         role,
@@ -432,17 +525,17 @@ fn server_frame(server: &Server, possible: &[Action]) -> ServerFrame {
         configuration: state.configuration().into(),
         successor: successor.map(|successor| successor.to_notation()),
         snapshot: state.log.snapshot().into(),
-        log: entry_frames(&state.log.entries()),
+        log: entries(&state.log),
         commit: state.commit_index.0,
         applied: state.last_applied.0,
         disk_snapshot: disk.log.snapshot().into(),
-        disk: entry_frames(&disk.log.entries()),
+        disk: entries(&disk.log),
         disk_term: disk.term.0,
         disk_vote: name(disk.voted_for),
         writes: disk.pending_writes.iter().map(write_frame).collect(),
         peers,
-        can: possible.iter().filter(is_own).map(Action::to_string).collect(),
-        line: server.to_string(),
+        can: Vec::new(),
+        line: abridged::notation(server, omitted),
     }
 }
 
@@ -459,7 +552,7 @@ fn write_frame(write: &Write) -> WriteFrame {
     WriteFrame {
         keep: write.truncate_to.0,
         snapshot: write.snapshot.as_ref().map(SnapshotFrame::from),
-        entries: entry_frames(&write.entries),
+        entries: write.entries.iter().map(entry_frame).collect(),
         term: write.term.0,
         vote: name(write.voted_for),
         does: write.action.to_notation(),

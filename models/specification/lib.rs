@@ -20,6 +20,7 @@ pub mod recovery;
 mod refinement;
 mod scenario;
 mod transition;
+mod window;
 
 pub use abstract_protocol::{
     Abstract, AbstractServer, Exercised, GUARDS, Guard, GuardFailed, INVARIANT, Leadership, Lemma,
@@ -29,8 +30,8 @@ pub use assertions::{ASSERTIONS, guarded};
 pub use client_history::{ClientHistory, LINEARIZABILITY};
 pub use definition::{Definition, definition, property_names};
 pub use frames::{
-    ConfigurationFrame, EntryFrame, Frame, MessageFrame, PeerFrame, RequestFrame, ServerFrame,
-    SnapshotFrame, WriteFrame, frames,
+    AbridgedFrame, ConfigurationFrame, EntryFrame, Frame, MessageFrame, PeerFrame, RequestFrame,
+    ServerFrame, SnapshotFrame, WriteFrame, abridged_frames, frames,
 };
 pub use properties::{Check, PROPERTIES, Property, PropertyInfo, check_state, check_step};
 pub use reachability::{GOALS, Goal};
@@ -40,7 +41,8 @@ pub use refinement::message_truth::is_fact;
 pub use refinement::{REFINEMENT, Refinement, facts_hold, refine};
 pub use scenario::checked_cluster::CheckedCluster;
 pub use scenario::describe::describe;
-pub use scenario::record::{first_difference, record, script, summarise};
+pub use scenario::record::{abridged_record, first_difference, record, script, summarise};
 pub use scenario::replay::{Performed, Replay, replay};
 pub use scenario::{Scenario, ScenarioError};
 pub use transition::{Transition, Violation};
+pub use window::checker::WindowChecker;

@@ -4,9 +4,12 @@
 use crate::cli::text::count;
 use quorate_cluster::Action;
 use quorate_core::{ServerId, Successor};
-use quorate_explorer::Run;
+use quorate_explorer::Notes;
 use quorate_models::Counterexample;
-use quorate_specification::{ConfigurationFrame, EntryFrame, Frame, ServerFrame, SnapshotFrame};
+use quorate_specification::{
+    AbridgedFrame, ConfigurationFrame, EntryFrame, Frame, Scenario, ScenarioError, ServerFrame,
+    SnapshotFrame, abridged_frames,
+};
 use std::fmt::Write;
 
 /// The distance between two lanes, in characters.
@@ -18,54 +21,53 @@ const SNAPSHOT_LEGEND: &str = "  snap: snapshot of all entries up to this one";
 
 /// Returns the diagram of a counterexample, or the effects of each step.
 pub(crate) fn of_counterexample(found: &Counterexample, is_verbose: bool) -> String {
-    match Run::of(&found.script) {
-        Ok(run) if !is_verbose => diagram(&run),
-        _ => {
-            let steps = (1..).zip(&found.steps).map(|(number, step)| {
-                let effects = step.did.iter().map(|effect| format!("       {effect}\n"));
-                format!("{number:3}. {}\n{}", step.action, effects.collect::<String>())
-            });
-            steps.collect()
-        }
+    if !is_verbose && let Ok(diagram) = diagram(&found.script) {
+        return diagram;
     }
+    let steps = (1..).zip(&found.steps).map(|(number, step)| {
+        let effects = step.did.iter().map(|effect| format!("       {effect}\n"));
+        format!("{number:3}. {}\n{}", step.action, effects.collect::<String>())
+    });
+    steps.collect()
 }
 
 /// Returns the diagram of a scenario, or its text if it cannot run.
 pub(crate) fn of_script(script: &str) -> String {
-    Run::of(script).map_or_else(|_| script.to_owned(), |run| diagram(&run))
+    diagram(script).unwrap_or_else(|_| script.to_owned())
 }
 
-/// Returns the diagram of a run, and the logs at its end.
-pub(crate) fn diagram(run: &Run) -> String {
+/// Returns the diagram of a scenario, and the logs at its end.
+pub(crate) fn diagram(text: &str) -> Result<String, ScenarioError> {
     let mut servers: Vec<ServerFrame> = Vec::new();
-    let mut out = String::new();
-    for (number, step) in run.frames.iter().enumerate() {
-        let before = servers.clone();
-        update(&mut servers, &step.frame);
+    let (mut out, mut notes, mut number) = (String::new(), Notes::of(text), 0);
+    let end = abridged_frames(&Scenario::parse(text)?, |AbridgedFrame { mut frame, .. }| {
+        let events = events(&servers, &frame);
+        update(&mut servers, &mut frame);
         if number == 0 {
             let names = servers.iter().map(|server| format!("{:LANE$}", server.id));
             let _ = writeln!(out, "      {}", names.collect::<String>().trim_end());
         }
-        if let Some(note) = &step.note {
+        if let Some(note) = notes.before(frame.line) {
             let _ = writeln!(out, "      # {note}");
         }
-        let action = step.frame.action.as_ref().and_then(|text| text.parse::<Action>().ok());
-        if let Some(action) = action {
-            let lanes = lanes(&action, &servers, &step.frame.configuration);
-            let text = [vec![label(&action)], events(&before, &servers, &step.frame)].concat();
+        if let Some(action) = frame.action.and_then(|text| text.parse::<Action>().ok()) {
+            let lanes = lanes(&action, &servers, &frame.configuration);
+            let text = [vec![label(&action)], events].concat();
             let _ = writeln!(out, "{number:4}. {lanes} {}", text.join("; "));
         }
-    }
-    out + &logs(&servers)
+        number += 1;
+        Ok(())
+    })?;
+    Ok(out + &logs(&end))
 }
 
 /// Replaces the servers that have changed.
-fn update(servers: &mut Vec<ServerFrame>, frame: &Frame) {
-    for (place, server) in frame.servers.iter().enumerate() {
+fn update(servers: &mut Vec<ServerFrame>, frame: &mut Frame) {
+    for (place, server) in frame.servers.drain(..).enumerate() {
         let Some(server) = server else { continue };
         match servers.get_mut(place) {
-            Some(known) => known.clone_from(server),
-            None => servers.push(server.clone()),
+            Some(known) => *known = server,
+            None => servers.push(server),
         }
     }
 }
@@ -134,9 +136,10 @@ fn label(action: &Action) -> String {
 }
 
 /// Describes the new roles and commit indices, refused changes, and the violated properties.
-fn events(before: &[ServerFrame], after: &[ServerFrame], frame: &Frame) -> Vec<String> {
+fn events(before: &[ServerFrame], frame: &Frame) -> Vec<String> {
     let mut events = Vec::new();
-    for (before, after) in before.iter().zip(after) {
+    for (before, after) in before.iter().zip(&frame.servers) {
+        let Some(after) = after else { continue };
         let (id, role, term, commit) = (&after.id, after.role, after.term, after.commit);
         if before.role != role {
             events.push(format!("{id}: {role} of term {term}"));
@@ -196,8 +199,9 @@ fn log(server: &ServerFrame, first: u64, width: usize) -> String {
         let earlier = (snapshot.index - first) as usize * (width + 1);
         let text = "─".repeat(earlier) + &text;
         let marked = mark(server, snapshot.index, &text, snapshot == disk_snapshot);
-        let width = earlier + width;
-        let _ = write!(out, " {marked:width$}");
+        // A format cannot pad to more than 65,535 characters.
+        let padding = (earlier + width).saturating_sub(marked.chars().count());
+        let _ = write!(out, " {marked}{:padding$}", "");
     }
     for (index, entry) in (snapshot.index + 1..).zip(&server.log) {
         let place = index.checked_sub(disk_snapshot.index + 1);

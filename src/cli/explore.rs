@@ -7,7 +7,7 @@ use crate::cli::scenario_file::read;
 use crate::cli::terminal::print;
 use crate::cli::text::shell_word;
 use crate::cli::values::{self, destination, expanded, find_name};
-use quorate_explorer::{Explorer, NEW_RUN, Run, report};
+use quorate_explorer::{Explorer, NEW_RUN, Steps, saved};
 use quorate_models::{NAMED, find};
 use quorate_specification::script;
 use std::path::{Path, PathBuf};
@@ -84,7 +84,7 @@ fn with_live_servers(_: Explorer, _: Vec<String>) -> Result<Explorer, Failure> {
 
 fn new_explorer(port: Option<u16>, name: &str, text: &str) -> Result<Explorer, Failure> {
     let run = run_of(name, text)?;
-    let bind = |port| Explorer::bind(port, name, run.clone());
+    let bind = |port| Explorer::listen(port, name, run.clone());
     let explorer = match port {
         Some(port) => bind(port),
         None => bind(PORT).or_else(|_| bind(0)),
@@ -113,7 +113,7 @@ fn live_server(address: &str) -> Result<String, Failure> {
 /// Saves a page on which a scenario can be viewed without a server, if a file is named.
 pub(crate) fn save_page(file: Option<&Path>, name: &str, text: &str) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
-    write(file, &report(name, &run_of(name, text)?))
+    write(file, &saved(name, &run_of(name, text)?))
 }
 
 /// Returns the command that shows a scenario.
@@ -122,9 +122,9 @@ pub(crate) fn command(file: &Path) -> String {
 }
 
 /// Runs a scenario.
-pub(crate) fn run_of(name: &str, text: &str) -> Result<Run, Failure> {
+fn run_of(name: &str, text: &str) -> Result<Steps, Failure> {
     let fail = |error| Failure::new(Exit::BadData, format_args!("{name}: {error}"));
-    Run::of(text).map_err(fail)
+    Steps::of(text).map_err(fail)
 }
 
 /// Returns the name and the text of the scenario that the page shows first.

@@ -10,7 +10,7 @@ use crate::cli::properties::violation;
 use crate::cli::scenario_file::read;
 use crate::cli::terminal::{Colour, coloured, print};
 use crate::cli::text::count;
-use quorate_specification::{Replay, Scenario, first_difference, record, replay};
+use quorate_specification::{Replay, Scenario, abridged_record, first_difference, replay};
 use std::fmt::Write;
 use std::path::PathBuf;
 
@@ -36,8 +36,8 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let scenario = Scenario::parse(&text).map_err(fail)?;
     let run = replay(&scenario).map_err(fail)?;
     let steps = match arguments.verbose {
-        true => record(&text, &run),
-        false => diagram(&explore::run_of(&file.display().to_string(), &text)?) + "\n",
+        true => abridged_record(&text, &run),
+        false => diagram(&text).map_err(fail)? + "\n",
     };
     print(&(steps + &report(&text, &run)))?;
     explore::save_page(html, &file.display().to_string(), &text)?;

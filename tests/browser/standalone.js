@@ -15,7 +15,7 @@ const runStories = (page) => page.evaluate(async () => {
   const { ask } = await import("quorate/core");
   const { stories } = JSON.parse(document.getElementById("data").textContent);
   const runs = [];
-  for (const { text } of stories) runs.push(await ask("run", "POST", text));
+  for (const { text } of stories) runs.push(await ask("steps", "POST", text));
   return runs;
 });
 

@@ -22,8 +22,9 @@ function extend(run) {
 test("new kinds of actions, roles, messages and entries are shown", async () => {
   const { address } = await explore();
   const page = await openPage(address);
-  await page.route("**/run", async (route) => {
-    const response = await route.fetch();
+  await page.route("**/steps", async (route) => {
+    // The page also accepts whole frames.
+    const response = await route.fetch({ url: `${address}/run` });
     await route.fulfill({ response, json: extend(await response.json()) });
   });
   await perform(page, "election_timeout n1");

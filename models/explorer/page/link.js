@@ -2,9 +2,19 @@
 
 const FRAGMENT = /^#?([\w-]*)(?:\.(\d+))?$/;
 
-async function transform(bytes, stream) {
-  const output = new Blob([bytes]).stream().pipeThrough(stream);
-  return new Uint8Array(await new Response(output).arrayBuffer());
+async function transform(bytes, stream, limit = Infinity) {
+  let length = 0;
+  const limited = new TransformStream({
+    transform(chunk, controller) {
+      length += chunk.length;
+      if (length > limit) controller.terminate();
+      else controller.enqueue(chunk);
+    },
+  });
+  const output = new Blob([bytes]).stream().pipeThrough(stream).pipeThrough(limited);
+  const result = new Uint8Array(await new Response(output).arrayBuffer());
+  if (length > limit) throw new RangeError(`it holds more than ${limit >> 20} MiB`);
+  return result;
 }
 
 /** Deflates a text and encodes it as base64url. */
@@ -15,11 +25,11 @@ export async function pack(text) {
   return base64.replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
 }
 
-/** Returns the text that `pack` has encoded. */
-export async function unpack(packed) {
+/** Returns the text that `pack` has encoded. `limit` is its maximum length in bytes. */
+export async function unpack(packed, limit) {
   const base64 = atob(packed.replaceAll("-", "+").replaceAll("_", "/"));
   const bytes = Uint8Array.from(base64, (character) => character.charCodeAt(0));
-  const text = await transform(bytes, new DecompressionStream("deflate-raw"));
+  const text = await transform(bytes, new DecompressionStream("deflate-raw"), limit);
   return new TextDecoder("utf-8", { fatal: true }).decode(text);
 }
 

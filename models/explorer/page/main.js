@@ -18,10 +18,13 @@ import { commands, moves } from "quorate/toolbar";
 /** The delay before a move changes the address, because browsers limit the rate of changes. */
 const ADDRESS_DELAY = 200;
 
+/** The maximum length of a scenario in bytes. */
+const MAX_SCENARIO = 64 << 20;
+
 const element = (id) => document.getElementById(id);
 
 /** Runs a scenario on the core. */
-const runScenario = async (text) => prepare(await ask("run", "POST", text));
+const runScenario = async (text) => prepare(await ask("steps", "POST", text));
 
 class Page {
   constructor(data) {
@@ -107,7 +110,8 @@ class Page {
 
   async openFile(input) {
     const [file] = input.files;
-    if (file) await this.open(await file.text());
+    if (file?.size > MAX_SCENARIO) report(`The file has more than ${MAX_SCENARIO >> 20} MiB.`);
+    else if (file) await this.open(await file.text());
     // The user can choose the same file again.
     input.value = "";
   }
@@ -130,8 +134,8 @@ class Page {
 
   async runLink(packed) {
     if (!this.isServed) throw new Error("a saved report contains only one run");
-    const text = await unpack(packed).catch(() => {
-      throw new Error("it is incomplete or damaged");
+    const text = await unpack(packed, MAX_SCENARIO).catch((error) => {
+      throw error instanceof RangeError ? error : new Error("it is incomplete or damaged");
     });
     return runScenario(text);
   }
@@ -175,7 +179,10 @@ function spoken({ action, violated }) {
   return `${subject} ${event} ${detail}. ${names ? `Violated: ${names}` : "All properties hold"}.`;
 }
 
-const page = new Page(JSON.parse(element("data").textContent));
+const embedded = JSON.parse(element("data").textContent);
+// A long run is deflated.
+if (typeof embedded.run === "string") embedded.run = JSON.parse(await unpack(embedded.run));
+const page = new Page(embedded);
 addEventListener("popstate", () => page.followAddress());
 addEventListener("resize", () => page.history.draw());
 followKeys(page);

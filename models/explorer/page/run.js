@@ -6,21 +6,28 @@ const WIDTH = 100;
 const [TABLE_LINES, ROW_LINES] = [15, 3];
 
 /** Returns a log in which the place of each entry follows from its index, also after a snapshot. */
-const aligned = (snapshot, entries) => Array(snapshot.index).concat(entries);
+const aligned = (first, entries) => new Proxy(entries, {
+  get: (_, place) => (place === "length" ? first + entries.length : entries[place - first]),
+});
 
 const withAlignedLogs = (server) => ({
   ...server,
-  log: aligned(server.snapshot, server.log),
-  disk: aligned(server.disk_snapshot, server.disk),
+  log: aligned(Math.max(server.snapshot.index, server.omitted ?? 0), server.log),
+  disk: aligned(Math.max(server.disk_snapshot.index, server.omitted ?? 0), server.disk),
 });
 
-/** Fills in the servers that a frame omits because they did not change, and measures the run. */
+/** Fills in what a frame omits because it did not change, and measures the run. */
 export function prepare(run) {
-  let servers = [];
+  const received = [];
+  let last;
   const frames = run.frames.map((frame) => {
-    servers = frame.servers.map((server, place) =>
-      (server ? withAlignedLogs(server) : servers[place]));
-    return { ...frame, servers };
+    const servers = frame.servers.map((server, place) => {
+      if (!server) return last.servers[place];
+      received[place] = { ...received[place], ...server };
+      return withAlignedLogs(received[place]);
+    });
+    last = { ...last, ...frame, servers };
+    return last;
   });
   return { ...run, frames, size: measure(frames) };
 }

@@ -14,7 +14,7 @@ export class WebAssemblyCore {
 
   /** Answers a request like the server of the explorer, with an `answer` or a `problem`. */
   async ask(path, method, body) {
-    if (path === "run") return new Promise((resolve) => { this.start(path, body, resolve); });
+    if (path !== "search") return new Promise((resolve) => { this.start(path, body, resolve); });
     if (method !== "GET") this.cancel();
     if (method === "POST") return this.startSearch(body);
     return { answer: this.search };

@@ -3,8 +3,9 @@
 mod common;
 
 use common::ask;
-use quorate_explorer::{Explorer, Run};
-use std::net::SocketAddr;
+use quorate_explorer::{Explorer, Run, Steps, requests, saved};
+use std::io::{Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::Duration;
 
 const SCENARIO: &str = "scenario version=1\nsetting servers=3 network=faulty\nend\n";
@@ -114,4 +115,55 @@ fn a_search_refuses_unknown_goals_and_wrong_scenarios() {
     let (status, why) = ask("leader_elected\nscenario version=2\n");
     assert!(status == 400 && why.starts_with("line 1: "), "{why}");
     assert_eq!(ask("leader_elected").0, 400);
+}
+
+/// Sends the bytes of a request and nothing more. Returns the whole response.
+fn send(address: SocketAddr, request: &str) -> String {
+    let mut stream = TcpStream::connect(address).expect("it listens");
+    stream.set_read_timeout(Some(Duration::from_secs(30))).expect("a timeout");
+    stream.write_all(request.as_bytes()).expect("it is open");
+    stream.shutdown(Shutdown::Write).expect("it is open");
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("an answer within 30 s");
+    answer
+}
+
+#[test]
+fn requests_are_limited_whatever_they_announce() {
+    let address = start();
+    let post = |rest: &str| format!("POST /steps HTTP/1.1\r\nHost: localhost\r\n{rest}");
+    let chunked = "Transfer-Encoding: chunked\r\n\r\n";
+    let (first, rest) = SCENARIO.split_at(10);
+    let chunks = format!("a\r\n{first}\r\n{:x}\r\n{rest}\r\n0\r\n\r\n", rest.len());
+    let huge = "Content-Length: 1000000000000000\r\n\r\n";
+    for (request, expected) in [
+        (post(huge), "more than 67108864 bytes"),
+        (post(huge).replace("/steps", "/none"), "404 Not Found"),
+        (post("Content-Length: 9\r\n\r\nshort"), "shorter than announced"),
+        (post("Content-Length: -1\r\n\r\n"), "no length"),
+        (post(&format!("{chunked}1\r\n#\r\nffffffffffffffff\r\n")), "more than 67108864 bytes"),
+        (post(&format!("{chunked}x\r\n")), "the length of a chunk"),
+        (post(&"a: b\r\n".repeat(200)) + "\r\n", "at most 128 fields"),
+        (post(&"a".repeat(300_000)), "within 262144 bytes"),
+        (
+            post(&format!("Expect: 100-continue\r\n{chunked}{chunks}")),
+            "Continue\r\n\r\nHTTP/1.1 200",
+        ),
+    ] {
+        let answer = send(address, &request);
+        assert!(answer.contains(expected), "{expected}: {answer}");
+    }
+}
+
+#[test]
+fn steps_and_pages_grow_linearly() {
+    let sizes = |writes: usize| {
+        let lines: String = (1..=writes).map(|n| format!("propose n1 r{n}\nsettle\n")).collect();
+        let text = ELECTED.replace("end\n", &format!("settle\n{lines}end\n"));
+        let json = requests::steps(&text).expect("a scenario");
+        (json.len(), saved("run", &Steps::of(&text).expect("a scenario")).len())
+    };
+    let ((short_json, short_page), (json, page)) = (sizes(40), sizes(120));
+    assert!(json < 4 * short_json, "{short_json} and {json} bytes");
+    assert!(page - short_page < 80 * 4000, "{short_page} and {page} bytes; 4 kB for each write");
 }

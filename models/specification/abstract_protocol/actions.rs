@@ -164,10 +164,10 @@ impl<C: Clone> Abstract<C> {
             held.iter().map(|entry| entry.term).eq(segment.iter().map(|entry| entry.term))
         });
         if !has_segment {
-            let kept = logs::prefix(&node.log, previous).unwrap_or_default();
-            let log = [kept, segment].concat();
+            let segment = segment.to_vec();
             if let Some(node) = self.nodes.get_mut(&server) {
-                node.log = log;
+                node.log.truncate(previous.0 as usize);
+                node.log.extend(segment);
             }
         }
         self.set_term(server, term);

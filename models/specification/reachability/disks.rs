@@ -1,6 +1,6 @@
 //! Reachability goals for disks and crashes.
 
-use super::{entry_at, leads, step};
+use super::{entries_after, entry_at, leads, step};
 use crate::transition::Transition;
 use quorate_cluster::{Action, Entry, Server};
 use quorate_core::Index;
@@ -72,6 +72,7 @@ fn overwritten(transition: &Transition<'_>, test: impl Fn(&Entry, Index) -> bool
         return false;
     };
     let new = |index| entry_at(transition, &after.disk.log, index);
-    let mut old = before.disk.log.indexed_entries();
+    let kept = before.disk.confirmed().index;
+    let mut old = entries_after(&before.disk.log, kept);
     old.any(|(index, entry)| new(index) != Some(entry) && test(entry, index))
 }

@@ -209,6 +209,12 @@ fn step<'a>(transition: &Transition<'a>) -> Option<Step<'a>> {
     Some(Step { before, after, effects: &step.effects })
 }
 
+/// Returns the entries of a log after an index, with their indices.
+fn entries_after(log: &Log, index: Index) -> impl Iterator<Item = (Index, &Entry)> {
+    let first = index.max(log.snapshot().last.index).next();
+    (first.0..).map(Index).zip(log.after(index, usize::MAX))
+}
+
 /// Returns the entry of a log at an index after an action. The history has those in its snapshot.
 fn entry_at<'a>(transition: &Transition<'a>, log: &'a Log, index: Index) -> Option<&'a Entry> {
     if index > log.snapshot().last.index {

@@ -1,6 +1,6 @@
 //! Reachability goals for replication and commitment.
 
-use super::{arrival, entry_at, leads, performed, step};
+use super::{arrival, entries_after, entry_at, leads, performed, step};
 use crate::transition::Transition;
 use quorate_cluster::{Command, Committed, State};
 use quorate_core::{AbstractAction, Flow, Index, Message, Payload, Progress, Role, ServerId};
@@ -53,8 +53,7 @@ pub(super) fn commit_ahead_of_durable(transition: &Transition<'_>) -> bool {
 pub(super) fn entries_truncated(transition: &Transition<'_>) -> bool {
     step(transition).is_some_and(|step| {
         let Some(write) = &step.effects.write else { return false };
-        let index = write.truncate_to.next();
-        let mut old = step.before.log.indexed_entries().skip_while(|(at, _)| *at < index);
+        let mut old = entries_after(&step.before.log, write.truncate_to);
         let new = |index| entry_at(transition, &step.after.log, index);
         matches!(step.after.role, Role::Follower(_))
             && old.any(|(index, entry)| new(index) != Some(entry))
@@ -79,8 +78,9 @@ fn repeated(transition: &Transition<'_>, test: impl Fn(&State, Index) -> bool) -
         let last = previous.index.plus(entries.len() as u64);
         let was_taken = envelope.term == step.after.current_term
             && matches!(&step.after.role, Role::Follower(follower) if follower.verified >= last);
-        let was_held = step.before.log == step.after.log;
-        !entries.is_empty() && was_taken && was_held && test(step.after, last)
+        let (old, new) = (&step.before.log, &step.after.log);
+        let was_held = || old.last_index() == new.last_index() && old == new;
+        !entries.is_empty() && was_taken && test(step.after, last) && was_held()
     })
 }
 

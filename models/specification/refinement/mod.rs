@@ -98,6 +98,11 @@ impl Refinement {
         acting.map_or(Ok(()), |server| coupled_server(&self.abstract_state, &server, committed))?;
         Ok(exercised)
     }
+
+    /// Follows a transition, and checks only the guards of its abstract actions.
+    pub(crate) fn advance(&mut self, transition: &Transition<'_>) -> Result<(), Violation> {
+        Comparison::new(&mut self.abstract_state, transition, None).replay()
+    }
 }
 
 /// Replays the abstract actions of a transition, and compares the disks of all servers and the sent
@@ -154,23 +159,26 @@ impl<'a, 't> Comparison<'a, 't> {
         self.violation(REFINEMENT, why)
     }
 
-    /// Replays the abstract actions, and compares the sent messages and the disks of some servers.
-    fn run<'s>(
-        mut self,
-        mut servers: impl Iterator<Item = Cow<'s, Server>>,
-    ) -> Result<Exercised, Violation> {
+    /// Replays the abstract actions.
+    fn replay(&mut self) -> Result<(), Violation> {
         let Transition { result, after, .. } = *self.transition;
         for action in &result.synced {
             self.perform(action, None, &"a write that became durable")?;
         }
         self.replay_restore()?;
-        if let Some(step) = &result.step {
-            self.replay_events(step, after)?;
-        }
+        result.step.as_ref().map_or(Ok(()), |step| self.replay_events(step, after))
+    }
+
+    /// Replays the abstract actions, and compares the sent messages and the disks of some servers.
+    fn run<'s>(
+        mut self,
+        mut servers: impl Iterator<Item = Cow<'s, Server>>,
+    ) -> Result<Exercised, Violation> {
+        self.replay()?;
         servers
             .try_for_each(|server| nodes_are_disks(self.state, &server))
             .map_err(|why| self.diverged(&why))?;
-        let sent = result.step.iter().flat_map(|step| &step.effects.send);
+        let sent = self.transition.result.step.iter().flat_map(|step| &step.effects.send);
         for envelope in sent {
             is_fact(self.state, envelope)
                 .map_err(|why| self.diverged(&describe(envelope, &why)))?;

@@ -2,22 +2,22 @@
 
 use super::Scenario;
 use super::describe::{describe_effects, describe_outcomes};
-use crate::assertions::{ASSERTIONS, guarded};
+use super::run_checks::RunChecks;
+use super::stepper::Stepper;
+use crate::assertions::ASSERTIONS;
 use crate::properties::{self, PropertyInfo};
 use crate::refinement::Refinement;
-use crate::refinement::coupling::coupled;
 use crate::transition::{Transition, Violation};
-use quorate_cluster::{Action, Cluster, Entry, InvalidAction, Server, Setup};
-use quorate_core::{Outcome, Payload, RequestId};
+use quorate_cluster::{Action, Cluster, Entry, InvalidAction, Setup};
+use quorate_core::{Outcome, Payload, RequestId, ServerId};
 use std::collections::BTreeMap;
 
 /// A cluster with the state of the abstract protocol.
 #[derive(Clone, Debug)]
 pub struct CheckedCluster {
     pub(super) setup: Setup,
-    pub(super) cluster: Cluster,
-    /// The abstract protocol, until a step violates the refinement.
-    refinement: Option<Refinement>,
+    pub(super) stepper: Stepper,
+    checks: RunChecks,
     /// The answers to clients.
     pub(super) answers: BTreeMap<RequestId, Outcome>,
     /// The property that the scenario expects to be violated.
@@ -31,8 +31,8 @@ pub(super) struct Observed {
     pub(super) effects: Vec<String>,
     /// The effects that clients and operators see, one line each.
     pub(super) outcomes: Vec<String>,
-    /// Each changed server before and after the action.
-    pub(super) changed: Vec<(Server, Server)>,
+    /// The server that took a step or restarted.
+    pub(super) acting: Option<ServerId>,
     /// The expected violation if there is one, or else the first.
     pub(super) violation: Option<Violation>,
 }
@@ -48,49 +48,47 @@ impl CheckedCluster {
         let refinement = Refinement::resume(&mut cluster);
         cluster.clients.issued = last_command(&cluster);
         let expected = scenario.expected_violation().map(str::to_owned);
-        let (setup, refinement) = (scenario.setup, Some(refinement));
-        CheckedCluster { setup, cluster, refinement, answers: BTreeMap::new(), expected }
+        let setup = scenario.setup;
+        let stepper = Stepper::new(setup.parameters, cluster);
+        let checks = RunChecks::new(setup, refinement);
+        CheckedCluster { setup, stepper, checks, answers: BTreeMap::new(), expected }
     }
 
     /// Returns the current state of the cluster.
     pub const fn cluster(&self) -> &Cluster {
-        &self.cluster
+        &self.stepper.cluster
     }
 
     /// Checks the initial state.
     pub(super) fn check_start(&self) -> Result<(), Violation> {
-        properties::check_state(&self.cluster)?;
-        let refinement = self.refinement.as_ref();
-        refinement.map_or(Ok(()), |known| coupled(&known.abstract_state, &self.cluster))
+        properties::check_state(self.cluster())?;
+        self.checks.coupled(self.cluster())
+    }
+
+    /// Checks the last state.
+    pub(super) fn check_end(&self) -> Result<(), Violation> {
+        self.checks.check_end(self.cluster())
     }
 
     /// Performs an action and checks everything.
     pub(super) fn perform(&mut self, action: &Action) -> Result<Observed, InvalidAction> {
-        let before = self.cluster.clone();
-        let result = match guarded(|| self.cluster.perform(&self.setup.parameters, action)) {
-            Ok(performed) => performed?,
-            Err(why) => {
-                let violation = Some(Violation { property: ASSERTIONS, why });
-                return Ok(Observed { violation, ..Observed::default() });
+        let observed = self.stepper.perform(action, |transition| {
+            let replies = transition.result.step.iter().flat_map(|step| &step.effects.reply);
+            self.answers.extend(replies.map(|reply| (reply.request, reply.outcome)));
+            let (failed, expected) = (self.checks.check(transition).err(), &self.expected);
+            Observed {
+                effects: describe_effects(transition),
+                outcomes: describe_outcomes(transition),
+                acting: transition.acting(),
+                violation: failed.and_then(|failed| {
+                    violation_in(transition, failed.diverged, expected.as_deref())
+                }),
             }
-        };
-        let replies = result.step.iter().flat_map(|step| &step.effects.reply);
-        self.answers.extend(replies.map(|reply| (reply.request, reply.outcome)));
-        let after = &self.cluster;
-        let transition = Transition { before: &before, action, result: &result, after };
-        let refinement = self.refinement.as_mut();
-        let diverged = refinement.and_then(|refinement| refinement.check(&transition, None).err());
-        if diverged.is_some() {
-            self.refinement = None;
-        }
-        let servers = before.servers.iter().zip(&after.servers);
-        let changed = servers.filter(|(before, after)| before != after);
-        Ok(Observed {
-            effects: describe_effects(&transition),
-            outcomes: describe_outcomes(&transition),
-            changed: changed.map(|(before, after)| (before.clone(), after.clone())).collect(),
-            violation: violation_in(&transition, diverged, self.expected.as_deref()),
-        })
+        })?;
+        Ok(observed.unwrap_or_else(|why| Observed {
+            violation: Some(Violation { property: ASSERTIONS, why }),
+            ..Observed::default()
+        }))
     }
 }
 

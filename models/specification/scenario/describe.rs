@@ -1,7 +1,6 @@
 //! Describes the effects of an action and the servers that it changed.
 
 use crate::transition::Transition;
-use quorate_cluster::Server;
 use quorate_cluster::notation::Written;
 use quorate_core::{ChangeRefusal, Event, Outcome, Refusal, Reply, StepDown};
 
@@ -12,7 +11,7 @@ pub fn describe(transition: &Transition<'_>) -> Vec<String> {
     let mut lines = describe_effects(transition);
     for (before, after) in transition.before.servers.iter().zip(&transition.after.servers) {
         if before != after {
-            lines.push(mark_changes(before, after));
+            lines.push(mark_changed_parts(&before.to_string(), &after.to_string()));
         }
     }
     lines
@@ -40,11 +39,6 @@ pub(crate) fn describe_effects(transition: &Transition<'_>) -> Vec<String> {
         lines.extend(effects.reply.iter().map(describe_reply));
     }
     lines
-}
-
-/// Returns the notation of a server with its changes marked.
-pub(super) fn mark_changes(before: &Server, after: &Server) -> String {
-    mark_changed_parts(&before.to_string(), &after.to_string())
 }
 
 /// Returns a notation with a star before each new or changed part. Removed parts follow at the end,

@@ -2,6 +2,7 @@
 //!
 //! `src/guide/reference_scenarios.md` defines the language.
 
+pub(crate) mod abridged;
 pub(crate) mod checked_cluster;
 pub(crate) mod describe;
 pub(crate) mod expectation;
@@ -9,6 +10,8 @@ pub(crate) mod initial_state;
 pub(crate) mod pattern;
 pub(crate) mod record;
 pub(crate) mod replay;
+pub(crate) mod run_checks;
+pub(crate) mod stepper;
 
 use crate::scenario::expectation::Expectation;
 use crate::scenario::initial_state::can_start;

@@ -4,17 +4,77 @@
 //! - [`summarise`] shows one short line for each changed server. The files in `tests/scenarios`
 //!   contain this record, and their test compares it.
 
-use super::describe::mark_changes;
+use super::abridged;
+use super::describe::mark_changed_parts;
 use super::replay::{Performed, Replay};
 use super::{END, VERSION, script_of};
+use crate::assertions::ASSERTIONS;
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Action, Server, Setup};
-use quorate_core::{LogPosition, Role, ServerId};
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_cluster::{Action, Cluster, Server, Setup};
+use quorate_core::{LogPosition, Role, ServerSet};
+use std::collections::BTreeSet;
 
-/// Returns the text of a scenario with a full record of a run.
+/// The number of entries that an abridged record shows of a log.
+const KEPT: u64 = 64;
+
+/// Returns the text of a scenario with a full record of a run. Its length grows with the square of
+/// the logs.
 pub fn record(text: &str, run: &Replay) -> String {
-    annotate(text, run, "  | ", |line, performed| {
+    annotate(text, run, Kind::Full { kept: u64::MAX }).collect()
+}
+
+/// Returns the [`record`] with only the last 64 entries of each log.
+pub fn abridged_record(text: &str, run: &Replay) -> String {
+    annotate(text, run, Kind::Full { kept: KEPT }).collect()
+}
+
+/// Returns the text of a scenario with a short record of a run.
+pub fn summarise(text: &str, run: &Replay) -> String {
+    annotate(text, run, Kind::Short).collect()
+}
+
+/// Returns the first line at which the record in a file differs from a run. The file can have a
+/// record of any kind, or none.
+pub fn first_difference(text: &str, run: &Replay) -> Option<usize> {
+    if !text.lines().any(is_record) {
+        return None;
+    }
+    let differs = |kind| {
+        let lines = |part: String| part.lines().map(str::to_owned).collect::<Vec<_>>();
+        let now = annotate(text, run, kind).flat_map(lines);
+        let place = text.lines().zip(now).position(|(then, now)| then.trim() != now.trim());
+        place.map(|place| place + 1)
+    };
+    let kinds = [Kind::Short, Kind::Full { kept: KEPT }, Kind::Full { kept: u64::MAX }];
+    kinds.into_iter().try_fold(0, |last, kind| Some(differs(kind)?.max(last)))
+}
+
+fn is_record(line: &str) -> bool {
+    line.trim_start().starts_with('|')
+}
+
+/// A kind of record.
+#[derive(Clone, Copy)]
+enum Kind {
+    /// All effects, and each changed server with this many entries of its logs.
+    Full { kept: u64 },
+    /// The outcomes, and a summary of each changed server.
+    Short,
+}
+
+impl Kind {
+    const fn prefix(self) -> &'static str {
+        match self {
+            Kind::Full { .. } => "  | ",
+            Kind::Short => "    | ",
+        }
+    }
+
+    /// Describes the actions of one line of the script.
+    fn actions(self, line: &str, performed: &[Performed]) -> Vec<String> {
+        if matches!(self, Kind::Short) {
+            return performed.iter().flat_map(|action| action.observed.outcomes.clone()).collect();
+        }
         // The same line delivers these messages, so their sending is not news.
         let delivered: BTreeSet<String> = performed
             .iter()
@@ -31,83 +91,57 @@ pub fn record(text: &str, run: &Replay) -> String {
                 performed.observed.effects.iter().filter(|effect| !delivered.contains(*effect));
             out.extend(effects.map(|effect| format!("  {effect}")));
         }
-        let changed = changed_servers(performed).into_values();
-        let changed = changed.filter(|(before, after)| before != after);
-        out.extend(changed.map(|(before, after)| format!("  {}", mark_changes(before, after))));
         out
-    })
-}
-
-/// Returns the text of a scenario with a short record of a run.
-pub fn summarise(text: &str, run: &Replay) -> String {
-    annotate(text, run, "    | ", |_, performed| {
-        let mut out: Vec<String> =
-            performed.iter().flat_map(|performed| performed.observed.outcomes.clone()).collect();
-        let changed = changed_servers(performed).into_values();
-        let changed = changed.map(|(before, after)| (summary(before), summary(after)));
-        out.extend(changed.filter(|(before, after)| before != after).map(|(_, after)| after));
-        out
-    })
-}
-
-/// Returns the first line at which the record in a file differs from a run. The file can have a
-/// record of either kind, or none.
-pub fn first_difference(text: &str, run: &Replay) -> Option<usize> {
-    if !text.lines().any(is_record) {
-        return None;
     }
-    let differs = |now: String| {
-        let place = text.lines().zip(now.lines()).position(|(then, now)| then.trim() != now.trim());
-        place.map(|place| place + 1)
-    };
-    Some(differs(record(text, run))?.max(differs(summarise(text, run))?))
-}
 
-fn is_record(line: &str) -> bool {
-    line.trim_start().starts_with('|')
-}
-
-/// Replaces the record in a text. `results` returns the lines for one line of the script.
-fn annotate(
-    text: &str,
-    run: &Replay,
-    prefix: &str,
-    results: impl Fn(&str, &[&Performed]) -> Vec<String>,
-) -> String {
-    let mut by_line: BTreeMap<usize, Vec<&Performed>> = BTreeMap::new();
-    for performed in &run.performed {
-        by_line.entry(performed.line).or_default().push(performed);
+    /// Describes a server, if it has changed.
+    fn change(self, servers: [&Server; 2]) -> Option<String> {
+        let Kind::Full { kept } = self else {
+            let [before, after] = servers.map(summary);
+            return (before != after).then_some(after);
+        };
+        let [one, other] = servers.map(|server| abridged::last_omitted(server, kept));
+        let [before, after] = servers.map(|server| abridged::notation(server, one.min(other)));
+        (before != after).then(|| format!("  {}", mark_changed_parts(&before, &after)))
     }
-    let mut out = String::new();
-    let mut add = |prefix: &str, line: &str| out.extend([prefix, line, "\n"]);
+}
+
+/// Replaces the record in a text. Returns each line of the script with the lines below it.
+fn annotate(text: &str, run: &Replay, kind: Kind) -> impl Iterator<Item = String> {
+    let (mut before, mut after) = (run.start.clone(), run.start.clone());
+    let mut later = run.performed.as_slice();
     let last = run.performed.last().map(|performed| performed.line);
-    for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !is_record(line)) {
-        add("", line);
-        if let Some(performed) = by_line.get(&number) {
-            results(&script_of(line), performed).iter().for_each(|result| add(prefix, result));
-        }
+    (1..).zip(text.lines()).filter(|(_, line)| !is_record(line)).map(move |(number, line)| {
+        let performed;
+        (performed, later) = later.split_at(later.partition_point(|next| next.line <= number));
+        let mut results = kind.actions(&script_of(line), performed);
+        repeat(&mut after, run, performed);
+        let acting: ServerSet = performed.iter().filter_map(|one| one.observed.acting).collect();
+        let servers = acting.iter().filter_map(|id| Some([before.server(id)?, after.server(id)?]));
+        results.extend(servers.filter_map(|servers| kind.change(servers)));
+        repeat(&mut before, run, performed);
         for (_, violation) in run.other_violations.iter().filter(|(line, _)| *line == number) {
-            add(prefix, &format!("violates {}: {}", violation.property, violation.why));
+            results.push(format!("violates {}: {}", violation.property, violation.why));
         }
         if let Some(violation) = &run.violation
             && last == Some(number)
             && run.other_violations.iter().all(|(_, other)| other != violation)
         {
-            add(prefix, &format!("VIOLATED {}: {}", violation.property, violation.why));
+            results.push(format!("VIOLATED {}: {}", violation.property, violation.why));
         }
-    }
-    out
+        let results = results.iter().flat_map(|result| [kind.prefix(), result, "\n"]);
+        [line, "\n"].into_iter().chain(results).collect()
+    })
 }
 
-/// Returns the servers that some actions changed, before the first and after the last of them.
-fn changed_servers<'a>(
-    performed: &[&'a Performed],
-) -> BTreeMap<ServerId, (&'a Server, &'a Server)> {
-    let mut changed: BTreeMap<ServerId, (&Server, &Server)> = BTreeMap::new();
-    for (before, after) in performed.iter().flat_map(|performed| &performed.observed.changed) {
-        changed.entry(after.state.id).or_insert((before, after)).1 = after;
+/// Performs actions of a run again, except one that failed an assertion.
+fn repeat(cluster: &mut Cluster, run: &Replay, performed: &[Performed]) {
+    for Performed { action, observed, .. } in performed {
+        if observed.violation.as_ref().is_none_or(|found| found.property != ASSERTIONS) {
+            // The action was possible in the run.
+            let _ = cluster.perform(&run.parameters, action);
+        }
     }
-    changed
 }
 
 /// Returns the state of a server in one short line: its id and term, its role and its vote. Then

@@ -13,7 +13,7 @@ use crate::recovery::Possibility;
 use crate::transition::Violation;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster, Envelope};
-use quorate_core::{Role, ServerId, ServerSet, Term};
+use quorate_core::{Parameters, Role, ServerId, ServerSet, Term};
 
 /// One action of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,6 +40,10 @@ pub struct Replay {
     pub expected: Option<String>,
     /// The cluster at the end.
     pub end: Cluster,
+    /// The cluster at the start. A record repeats the actions from there.
+    pub(super) start: Cluster,
+    /// The parameters of the servers.
+    pub(super) parameters: Parameters,
 }
 
 impl Replay {
@@ -69,9 +73,11 @@ impl Replay {
 /// Returns the first line whose action is impossible, or whose expectation is not met.
 pub fn replay(scenario: &Scenario) -> Result<Replay, ScenarioError> {
     let Run { checked, performed, violation, other_violations, .. } = run(scenario, true)?;
-    let CheckedCluster { cluster: end, expected, .. } = checked;
+    let CheckedCluster { setup, stepper, expected, .. } = checked;
+    let (start, end) = (CheckedCluster::begin(scenario).stepper.cluster, stepper.cluster);
+    let parameters = setup.parameters;
     let violation = violation.or_else(|| other_violations.first().map(|(_, first)| first.clone()));
-    Ok(Replay { performed, violation, other_violations, expected, end })
+    Ok(Replay { performed, violation, other_violations, expected, end, start, parameters })
 }
 
 /// Returns the actions of a scenario, each with its line. They continue after a violation, so that
@@ -102,6 +108,10 @@ fn run(scenario: &Scenario, stops: bool) -> Result<Run, ScenarioError> {
             return Err(ScenarioError { line: *line, reason });
         }
     }
+    if run.violation.is_none() {
+        let line = run.performed.last().map_or(0, |last| last.line);
+        run.note(line, run.checked.check_end().err());
+    }
     Ok(run)
 }
 
@@ -114,6 +124,9 @@ struct Run {
     violation: Option<Violation>,
     other_violations: Vec<(usize, Violation)>,
 }
+
+/// The maximum number of actions of a run.
+const MAX_ACTIONS: usize = 1_000_000;
 
 /// The maximum number of actions of one `settle`.
 const SETTLE_LIMIT: usize = 10_000;
@@ -139,7 +152,8 @@ impl Run {
     }
 
     fn expect(&mut self, line: usize, claim: &Expectation) -> Result<(), String> {
-        let CheckedCluster { setup, cluster, answers, .. } = &self.checked;
+        let CheckedCluster { setup, answers, .. } = &self.checked;
+        let cluster = self.checked.cluster();
         // No single action violates a possibility property.
         if let Expectation::Violated(property) = claim
             && let Some(possibility) = Possibility::named(property)
@@ -154,6 +168,10 @@ impl Run {
     fn perform(&mut self, line: usize, action: Action) -> Result<(), String> {
         if self.violation.is_some() {
             return Ok(());
+        }
+        if self.performed.len() == MAX_ACTIONS {
+            let expected = "expected a shorter run; put `end` before this line";
+            return Err(format!("more than {MAX_ACTIONS} actions; {expected}"));
         }
         let performed = self.checked.perform(&action);
         let observed = performed.map_err(|invalid| format!("{action}: {invalid}"))?;
@@ -179,7 +197,7 @@ impl Run {
     }
 
     fn must_exist(&self, server: ServerId) -> Result<(), String> {
-        let cluster = &self.checked.cluster;
+        let cluster = self.checked.cluster();
         let exists = cluster.server(server).is_some();
         let last = cluster.servers.len();
         if exists {
@@ -193,12 +211,12 @@ impl Run {
     fn find(&self, pattern: &Pattern) -> Result<Envelope, String> {
         self.must_exist(pattern.from)?;
         self.must_exist(pattern.to)?;
-        let in_flight = &self.checked.cluster.network.in_flight;
+        let in_flight = &self.checked.cluster().network.in_flight;
         let matching: Vec<&Envelope> = in_flight.keys().filter(|e| pattern.matches(e)).collect();
         match matching[..] {
             [envelope] => Ok(envelope.clone()),
             [] => {
-                let all = everything_in_flight(&self.checked.cluster);
+                let all = everything_in_flight(self.checked.cluster());
                 Err(format!("no such message; in flight: {all}"))
             }
             _ => {
@@ -213,13 +231,13 @@ impl Run {
     fn find_all(&self, handling: Handling, pattern: &Pattern) -> Result<Vec<Envelope>, String> {
         self.must_exist(pattern.from)?;
         self.must_exist(pattern.to)?;
-        let in_flight = &self.checked.cluster.network.in_flight;
+        let in_flight = &self.checked.cluster().network.in_flight;
         let matching = in_flight.iter().filter(|(envelope, _)| pattern.matches(envelope));
         let times = |count: usize| if handling == Handling::Duplicate { 1 } else { count };
         let all: Vec<Envelope> =
             matching.flat_map(|(envelope, count)| vec![envelope.clone(); times(*count)]).collect();
         if all.is_empty() {
-            let all = everything_in_flight(&self.checked.cluster);
+            let all = everything_in_flight(self.checked.cluster());
             return Err(format!("no such message; in flight: {all}"));
         }
         Ok(all)
@@ -267,28 +285,28 @@ impl Run {
     }
 
     fn term(&self, server: ServerId) -> Term {
-        let server = self.checked.cluster.server(server);
+        let server = self.checked.cluster().server(server);
         server.map(|server| server.state.current_term).unwrap_or_default()
     }
 
     fn has_role(&self, server: ServerId, test: impl Fn(&Role) -> bool) -> bool {
-        self.checked.cluster.server(server).is_some_and(|server| test(&server.state.role))
+        self.checked.cluster().server(server).is_some_and(|server| test(&server.state.role))
     }
 
     /// Finishes all pending writes of a server.
     fn finish_writes(&mut self, line: usize, server: ServerId) -> Result<(), String> {
-        let cluster = &self.checked.cluster;
+        let cluster = self.checked.cluster();
         let count = cluster.server(server).map_or(0, |server| server.disk.pending_writes.len());
         if count == 0 { Ok(()) } else { self.perform(line, Action::Sync { server, count }) }
     }
 
     /// Finishes all writes and delivers all messages among some servers.
     fn settle(&mut self, line: usize, among: Option<ServerSet>) -> Result<(), String> {
-        let all = self.checked.cluster.servers.iter().map(|server| server.state.id).collect();
+        let all = self.checked.cluster().servers.iter().map(|server| server.state.id).collect();
         let among: ServerSet = among.unwrap_or(all);
         among.iter().try_for_each(|server| self.must_exist(server))?;
         for _ in 0..SETTLE_LIMIT {
-            let Some(action) = next_to_settle(&self.checked.cluster, among) else { return Ok(()) };
+            let Some(action) = next_to_settle(self.checked.cluster(), among) else { return Ok(()) };
             self.perform(line, action)?;
             if self.violation.is_some() {
                 return Ok(());
@@ -300,7 +318,7 @@ impl Run {
 
 /// Returns the next action that brings a group of servers to rest: a sync of all pending writes of
 /// the first server that has some, or else a delivery.
-fn next_to_settle(cluster: &Cluster, among: ServerSet) -> Option<Action> {
+pub(super) fn next_to_settle(cluster: &Cluster, among: ServerSet) -> Option<Action> {
     let mut members = cluster.servers.iter().filter(|server| among.contains(server.state.id));
     if let Some(busy) = members.find(|server| !server.disk.pending_writes.is_empty()) {
         return Some(Action::Sync { server: busy.state.id, count: busy.disk.pending_writes.len() });

@@ -2,13 +2,13 @@
 
 use crate::cli::ci::junit::escaped;
 use crate::cli::ci::outcome::Outcome;
-use quorate_explorer::{Run, report};
+use quorate_explorer::{Steps, saved};
 
 /// Returns the explorer with the run of a counterexample. If it is no run of the core from the
 /// start, the page has its report as text.
 pub(crate) fn html(Outcome { name, details, script, .. }: &Outcome) -> String {
-    match Run::of(script) {
-        Ok(run) => report(name, &run),
+    match Steps::of(script) {
+        Ok(run) => saved(name, &run),
         Err(_) => format!(
             "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
              <meta name=\"viewport\" content=\"width=device-width\">\n\

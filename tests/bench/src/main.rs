@@ -27,6 +27,7 @@ mod numbers;
 mod operations;
 mod processes;
 mod readme;
+mod replay;
 mod scratch;
 mod simulation;
 mod stateright;
@@ -50,6 +51,7 @@ const BENCHMARKS: &[Benchmark] = &[
     Benchmark { name: "log", run: log::measure },
     Benchmark { name: "build", run: compile::measure },
     Benchmark { name: "simulation", run: simulation::measure },
+    Benchmark { name: "replay", run: replay::measure },
 ];
 
 fn main() -> ExitCode {

@@ -4,16 +4,14 @@
 //! one of a short run. The window moves when the servers share enough committed entries. A server
 //! that is far behind, for example because it is down, does not hold the window back.
 
-use crate::window::Window;
+use super::Window;
+use crate::properties::{LogMatching, Property, committed_prefix, first_violation};
+use crate::{PROPERTIES, PropertyInfo, Refinement, Transition, Violation, coupled, is_fact};
 use quorate_cluster::{
     Action, ActionResult, Clients, Cluster, Entry, Envelope, History, Server, Setup, WaitingKind,
     Write,
 };
-use quorate_core::{Index, Message, RequestId, Role, ServerId};
-use quorate_specification::properties::{LogMatching, Property, committed_prefix, first_violation};
-use quorate_specification::{
-    PROPERTIES, PropertyInfo, Refinement, Transition, Violation, coupled, is_fact,
-};
+use quorate_core::{Index, Message, RequestId, Role, ServerId, Term};
 
 /// The number of entries that remain in the window when it moves.
 const KEPT: u64 = 16;
@@ -21,30 +19,33 @@ const KEPT: u64 = 16;
 /// A server is far behind if it lacks this many windows of committed entries.
 const FAR: u64 = 32;
 
-/// A cluster in a window, with the state of the abstract protocol.
-#[derive(Debug)]
-pub(crate) struct Checker {
+/// Checks the steps of a long run on the ends of its logs.
+///
+/// It forgets a prefix of committed entries that the servers share. The indices in a violation
+/// count from the end of this prefix.
+#[derive(Clone, Debug)]
+pub struct WindowChecker {
     window: Window,
     /// The committed entries before the window.
     forgotten: Vec<Entry>,
     /// The servers whose logs end before the window.
-    pub(crate) behind: Vec<ServerId>,
-    pub(crate) cluster: Cluster,
+    behind: Vec<ServerId>,
+    cluster: Cluster,
     /// The cluster before the last action. Its memory is reused.
     before: Cluster,
     refinement: Refinement,
     /// The properties to check.
     properties: Vec<&'static PropertyInfo>,
     /// The number of entries that remain in the window when it moves.
-    pub(crate) kept: u64,
+    kept: u64,
 }
 
-impl Checker {
+impl WindowChecker {
     /// Begins with a cluster that has never run. `except` names a property that is not checked.
-    pub(crate) fn new(setup: &Setup, except: Option<&str>) -> Checker {
+    pub fn new(setup: &Setup, except: Option<&str>) -> WindowChecker {
         let cluster = Cluster::new(setup);
         let properties = PROPERTIES.iter().filter(|property| Some(property.name) != except);
-        Checker {
+        WindowChecker {
             window: Window { after: Index::ZERO, configuration: setup.configuration() },
             forgotten: Vec::new(),
             behind: Vec::new(),
@@ -61,13 +62,13 @@ impl Checker {
     ///
     /// # Errors
     /// If the states of the servers are inconsistent.
-    pub(crate) fn resume(
+    pub fn resume(
         setup: &Setup,
         except: Option<&str>,
         servers: Vec<Server>,
         next_request: RequestId,
-    ) -> Result<Checker, Violation> {
-        let mut checker = Checker::new(setup, except);
+    ) -> Result<WindowChecker, Violation> {
+        let mut checker = WindowChecker::new(setup, except);
         checker.cluster.history = History::assumed_of(&servers, |_| None);
         checker.cluster.servers = servers;
         let window = checker.forget(checker.forgettable());
@@ -88,12 +89,47 @@ impl Checker {
         violation.map_or(Ok(checker), Err)
     }
 
+    /// Takes over a run that holds so far. Returns `None` if the window would forget nothing.
+    pub(crate) fn take_over(
+        setup: &Setup,
+        cluster: &Cluster,
+        refinement: &Refinement,
+    ) -> Option<WindowChecker> {
+        if cluster.history.commit_index().0 < 4 * KEPT {
+            return None;
+        }
+        let mut checker = WindowChecker::new(setup, None);
+        checker.cluster.servers.clone_from(&cluster.servers);
+        checker.cluster.clients.clone_from(&cluster.clients);
+        checker.cluster.history.clone_from(&cluster.history);
+        if checker.forgettable().0 < KEPT {
+            return None;
+        }
+        checker.refinement.clone_from(refinement);
+        checker.move_window().ok().map(|()| checker)
+    }
+
+    /// Sets the number of entries that remain in the window when it moves.
+    pub const fn keep(&mut self, entries: u64) {
+        self.kept = entries;
+    }
+
+    /// Returns the servers whose logs end before the window.
+    pub fn behind(&self) -> &[ServerId] {
+        &self.behind
+    }
+
+    /// Records that a server became leader of a term before the run was resumed.
+    pub fn assume_leader(&mut self, term: Term, leader: ServerId) {
+        self.cluster.history.leaders.entry(term).or_default().insert(leader);
+    }
+
     /// Returns whether a message states a fact, so that it can have been sent before the run was
     /// resumed.
     ///
     /// A server that has crashed since then no longer knows what it acknowledged. If it was later
     /// removed, no other server may have heard of the acknowledgement. Its log still shows it.
-    pub(crate) fn assume_sent(&mut self, envelope: &Envelope) -> bool {
+    pub fn assume_sent(&mut self, envelope: &Envelope) -> bool {
         let envelope = self.window.envelope(envelope);
         let Envelope { from, term, ref message, .. } = envelope;
         let state = &mut self.refinement.abstract_state;
@@ -113,7 +149,7 @@ impl Checker {
     ///
     /// # Errors
     /// Returns the first violation. The checker must not be used afterwards.
-    pub(crate) fn check(
+    pub fn check(
         &mut self,
         action: &Action,
         result: &ActionResult,

@@ -9,6 +9,9 @@
 //! the match index, and zero promises nothing. The first entry of the window is kept so that terms
 //! can be compared.
 
+pub(crate) mod checker;
+
+use crate::refinement::Refinement;
 use quorate_cluster::{
     ActionResult, Disk, Effects, Entry, Envelope, Log, Server, ServerStep, State, Write,
 };
@@ -16,7 +19,6 @@ use quorate_core::{
     AbstractAction, Applied, Configuration, Durable, Event, Flow, Index, Leader, LogPosition,
     Message, Outcome, PendingWrite, Progress, Role, Snapshot,
 };
-use quorate_specification::Refinement;
 use std::collections::BTreeMap;
 use std::mem;
 

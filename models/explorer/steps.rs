@@ -1,0 +1,126 @@
+//! A run in the form that the page receives. Its size grows linearly with the actions.
+//!
+//! It is the JSON of a [`Run`], with these differences:
+//! - A frame omits `configuration`, `messages`, `cuts`, `can` and `waiting` if they did not change.
+//!   A server omits each field that did not change.
+//! - The logs of a server lack the entries up to its index `omitted`.
+//! - `committed` has only a `length`.
+
+use crate::run::{Notes, Run};
+use quorate_specification::{
+    AbridgedFrame, Frame, Scenario, ScenarioError, ServerFrame, abridged_frames,
+};
+use serde::Serialize;
+
+/// The maximum length of the JSON, in bytes. Browsers limit a string to twice as much.
+const MAX_LENGTH: usize = 256 << 20;
+
+/// A run of the core for the page. Unlike a [`Run`], it can be long.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Steps {
+    pub(crate) json: String,
+}
+
+impl Steps {
+    /// Runs a scenario.
+    ///
+    /// # Errors
+    /// Returns the first line that is invalid or impossible, or at which the run exceeds 256 MiB.
+    pub fn of(text: &str) -> Result<Steps, ScenarioError> {
+        let (scenario, mut notes) = (Scenario::parse(text)?, Notes::of(text));
+        let mut json = Json(vec![b'{']);
+        json.field("heading", &scenario.heading());
+        json.field("about", &notes.about);
+        json.field("expected", &scenario.expected_violation());
+        json.0.extend(br#""frames":["#);
+        let mut known = Known::default();
+        abridged_frames(&scenario, |abridged| {
+            json.0.push(b'{');
+            json.field("note", &notes.before(abridged.frame.line));
+            known.write_changes(abridged, &mut json);
+            json.close(b'}');
+            if json.0.len() > MAX_LENGTH {
+                let expected = "expected a shorter run; put `end` before this line";
+                return Err(format!("a page of more than {} MiB; {expected}", MAX_LENGTH >> 20));
+            }
+            Ok(())
+        })?;
+        json.close(b']');
+        json.close(b'}');
+        json.0.pop();
+        Ok(Steps { json: String::from_utf8(json.0).expect("JSON is UTF-8") })
+    }
+}
+
+impl From<&Run> for Steps {
+    fn from(run: &Run) -> Steps {
+        Steps { json: serde_json::to_string(run).expect("a run has only texts as keys") }
+    }
+}
+
+/// JSON in which each finished value has a comma after it.
+struct Json(Vec<u8>);
+
+impl Json {
+    fn field(&mut self, name: &str, value: &impl Serialize) {
+        self.0.extend([b"\"", name.as_bytes(), b"\":"].concat());
+        serde_json::to_writer(&mut self.0, value).expect("a frame has only texts as keys");
+        self.0.push(b',');
+    }
+
+    /// Ends an object or an array.
+    fn close(&mut self, bracket: u8) {
+        self.0.pop_if(|last| *last == b',');
+        self.0.extend([bracket, b',']);
+    }
+}
+
+/// Writes the fields of a struct that differ from those of an earlier one, if there is one. The list
+/// must be complete, so the compiler notices a new field.
+macro_rules! write_changed {
+    ($json:expr, $old:expr, $new:expr, $type:ident { $($field:ident)* } $(except $($other:ident)*)?) => {
+        let $type { $($field,)* $($($other: _,)*)? } = $new;
+        $(if $old.is_none_or(|old: &$type| old.$field != *$field) {
+            $json.field(stringify!($field), $field);
+        })*
+    };
+}
+
+/// What the page knows from the earlier frames.
+#[derive(Default)]
+struct Known {
+    frame: Option<Frame>,
+    servers: Vec<Option<ServerFrame>>,
+}
+
+impl Known {
+    fn write_changes(&mut self, abridged: AbridgedFrame, json: &mut Json) {
+        let AbridgedFrame { mut frame, omitted, committed, .. } = abridged;
+        json.field("action", &frame.action);
+        json.field("did", &frame.did);
+        json.field("violated", &frame.violated);
+        json.field("reached", &frame.reached);
+        write_changed!(json, self.frame.as_ref(), &frame,
+            Frame { configuration messages cuts can waiting }
+            except action line did servers committed violated reached);
+        json.0.extend(format!(r#""committed":{{"length":{committed}}},"servers":["#).bytes());
+        self.servers.resize(frame.servers.len(), None);
+        let servers = frame.servers.drain(..).zip(omitted);
+        for ((server, omitted), known) in servers.zip(&mut self.servers) {
+            let Some(server) = server else {
+                json.0.extend(b"null,");
+                continue;
+            };
+            json.0.push(b'{');
+            json.field("omitted", &omitted);
+            write_changed!(json, known.as_ref(), &server, ServerFrame {
+                id role term vote leader votes pre_votes configuration successor snapshot log commit
+                applied disk_snapshot disk disk_term disk_vote writes peers can line
+            });
+            json.close(b'}');
+            *known = Some(server);
+        }
+        json.close(b']');
+        self.frame = Some(frame);
+    }
+}
