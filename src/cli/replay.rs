@@ -10,7 +10,7 @@ use crate::cli::properties::violation;
 use crate::cli::scenario_file::read;
 use crate::cli::terminal::{Colour, coloured, print};
 use crate::cli::text::count;
-use quorate_specification::{Replay, Scenario, abridged_record, first_difference, replay};
+use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
 use std::fmt::Write;
 use std::path::PathBuf;
 
@@ -48,12 +48,21 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     Ok(Exit::Violated)
 }
 
+/// The length in bytes below which a line cannot hold a log that a record abridges.
+const SHORT_LINE: usize = 300;
+
+/// Returns the record of a run. It has whole logs only if the text may have long ones.
+fn record_like(text: &str, run: &Replay) -> String {
+    let has_long_logs = !text.contains("[..") && text.lines().any(|line| line.len() > SHORT_LINE);
+    if has_long_logs { record(text, run) } else { abridged_record(text, run) }
+}
+
 /// Returns the verdict.
 fn report(text: &str, run: &Replay) -> String {
     let mut out = String::new();
     // The record may be in today's words, or in those of release 833d06f.
     if let Some(line) = first_difference(text, run)
-        && let Some(old) = old_record::first_difference(text, &record(text, run))
+        && let Some(old) = old_record::first_difference(text, &record_like(text, run))
     {
         let line = line.max(old);
         let _ = writeln!(out, "DIFFERS from the record in the file, from line {line}");
