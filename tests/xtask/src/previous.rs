@@ -74,7 +74,26 @@ fn compile_examples() -> Result<Tally, String> {
 
 /// The step `api`: compares the Rust API of all published crates with that of the release.
 pub(crate) fn api() -> Tally {
-    unpack("api").map_or_else(|tally| tally, |_| run_line("api", API, &[]))
+    if let Err(tally) = unpack("api") {
+        return tally;
+    }
+    let lock = |folder| fs::read_to_string(workspace_root().join(folder).join("Cargo.lock"));
+    let (today, release) = match (lock("."), lock(SOURCE)) {
+        (Ok(today), Ok(release)) => (today, release),
+        (Err(error), _) | (_, Err(error)) => {
+            return Tally::failure(&format!("Cargo.lock: {error}"));
+        }
+    };
+    // The tool fails on a crate that the release lacks.
+    let excluded = new_crates(&today, &release).into_iter().flat_map(|name| ["--exclude", name]);
+    run_line("api", &API.iter().copied().chain(excluded).collect::<Vec<&str>>(), &[])
+}
+
+/// Returns our crates that only the first of two lock files has.
+fn new_crates<'a>(today: &'a str, release: &str) -> Vec<&'a str> {
+    let new = today.lines().filter(|line| !release.lines().any(|known| known == *line));
+    let names = new.filter_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'));
+    names.filter(|name| name.starts_with("quorate-")).collect()
 }
 
 /// The step `upgrade`: upgrades and downgrades servers under load.
@@ -134,7 +153,14 @@ fn has(commit: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{commit, has};
+    use super::{commit, has, new_crates};
+
+    #[test]
+    fn only_our_new_crates_are_excluded() {
+        let release = "name = \"quorate-core\"\n";
+        let today = format!("{release} \"quorate-a\",\nname = \"quorate-a\"\nname = \"strsim\"\n");
+        assert_eq!(new_crates(&today, release), ["quorate-a"]);
+    }
 
     #[test]
     fn the_file_names_a_whole_commit() {
