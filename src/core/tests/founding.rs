@@ -82,3 +82,50 @@ fn founders_have_unique_ids_and_logs() {
         founders.lists(member(1, 0).id, LogId(10)) && !founders.lists(member(1, 0).id, LogId(20))
     );
 }
+
+/// Moves a server to its next stage, and returns that stage.
+fn advance(founding: &mut Founding) -> Stage {
+    let stage = founding.next().unwrap();
+    founding.enter(stage.clone());
+    assert_eq!(founding.stage(), &stage);
+    stage
+}
+
+#[test]
+fn smallest_id_proposes_and_all_agree_before_one_starts() {
+    let members = [member(1, 10), member(2, 20), member(3, 30)];
+    let gathering = Stage::Gathering(ids(&[1, 2, 3]));
+    let [mut first, mut second, _] = members.clone().map(|me| Founding::new(me, gathering.clone()));
+    assert_eq!((first.missing(), first.next()), (ids(&[2, 3]), None));
+    for member in &members {
+        first.hear(member, &gathering).unwrap();
+        second.hear(member, &gathering).unwrap();
+    }
+    assert_eq!(second.next(), None);
+    let recorded = advance(&mut first);
+    second.hear(&members[0], &recorded).unwrap();
+    assert_eq!(advance(&mut second), recorded);
+
+    first.hear(&members[1], &recorded).unwrap();
+    assert_eq!((first.missing(), first.next()), (ids(&[3]), None));
+    first.hear(&members[2], &recorded).unwrap();
+    let started = advance(&mut first);
+    // One server that has started proves that all have agreed.
+    second.hear(&members[0], &started).unwrap();
+    assert_eq!(advance(&mut second), started);
+
+    let Stage::Started(founders) = started else { panic!("{started:?}") };
+    assert_eq!(founders.members(), members);
+    let membership = founders.membership().unwrap();
+    assert_eq!(membership.member(members[1].id), Some(&members[1]));
+}
+
+#[test]
+fn only_a_server_that_has_started_may_have_joined_later() {
+    let founders = Founders::new(vec![member(1, 10), member(2, 20)]).unwrap();
+    let (recorded, started) = (Stage::Recorded(founders.clone()), Stage::Started(founders));
+    let mut founding = Founding::new(member(1, 10), started.clone());
+    assert!(founding.hear(&member(3, 30), &started).is_ok());
+    assert!(founding.hear(&member(3, 30), &recorded).is_err());
+    assert!(founding.hear(&member(2, 21), &started).is_err());
+}

@@ -12,3 +12,4 @@ mod rules_reads;
 mod rules_replication;
 mod rules_snapshots;
 mod rules_transfer;
+mod values;

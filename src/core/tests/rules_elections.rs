@@ -369,3 +369,11 @@ fn leader_refuses_second_leader_of_its_term() {
     assert_eq!(server.log(), [1], "a leader only appends to its own log");
     assert!(matches!(server.progress(2).flow, Flow::Streaming { .. }));
 }
+
+#[test]
+fn candidate_that_has_yielded_sends_no_vote_to_itself() {
+    let mut server = Server::new(3);
+    server.timeout();
+    server.receive(2, 1, append(at(0, 0), &[], 0));
+    assert_eq!(sent_to(&server.sync(), 1), []);
+}

@@ -8,7 +8,7 @@ use crate::common::{
 };
 use quorate_core::{
     AbstractAction, ChangeRefusal, Configuration, Entry, Envelope, Event, Index, Input,
-    LogPosition, Message, Parameters, Payload, ServerSet, State, StepDown, Term,
+    LogPosition, Message, Parameters, Payload, ServerSet, State, StepDown, Successor, Term,
 };
 
 /// Settings in which a leader accepts every safe change.
@@ -325,4 +325,46 @@ mod careful_changes {
         leader.receive(4, 1, accepted(2, 0));
         assert_eq!(refusal(&change(&mut leader, voters(&[1, 4]))), None);
     }
+}
+
+/// Returns a server that was not an initial member. Its log makes it a voter, removes it, and then
+/// changes the membership once more.
+fn added_and_removed(commit_index: u64) -> State<u8> {
+    let entry = |servers: &[u8]| Entry {
+        term: Term(1),
+        payload: Payload::Membership(Box::new(voters(servers).into())),
+    };
+    let log = [entry(&[1, 2, 3]), entry(&[2, 3]), entry(&[2, 3, 4])].into_iter().collect();
+    let state = State::recover(id(1), voters(&[2, 3]), Term(1), None, log);
+    State { commit_index: Index(commit_index), ..state }
+}
+
+#[test]
+fn server_may_lead_until_its_removal_is_committed() {
+    let states = [0, 1, 2, 3].map(added_and_removed);
+    assert_eq!(states.each_ref().map(State::may_lead), [true, true, false, false]);
+    assert_eq!(states.each_ref().map(State::membership_is_committed), [false, false, false, true]);
+}
+
+/// All servers have caught up, but the old voters alone would have no majority.
+#[test]
+fn refusal_names_a_new_voter_on_which_the_cluster_would_depend() {
+    let mut leader = Server::settled(3, &[]);
+    for learner in [4, 5] {
+        let next = leader.state.configuration().with_learner(id(learner)).unwrap();
+        change(&mut leader, next);
+        replicate(&mut leader, [2, 3, 4, learner]);
+    }
+    let next = leader.state.configuration().joint(set(&[1, 4, 5])).unwrap();
+    assert_eq!(refusal(&change(&mut leader, next)), Some(ChangeRefusal::NotInStep(id(4))));
+}
+
+#[test]
+fn removed_leader_keeps_the_successor_that_was_named() {
+    let mut leader = leader(3);
+    change(&mut leader, voters(&[2, 3]));
+    replicate(&mut leader, [3]);
+    leader.step(Input::Transfer(Successor::Server(id(3))));
+    assert_eq!(replicate(&mut leader, [2]), [2]);
+    assert_eq!(leader.state.leader_hint(), Some(id(3)));
 }

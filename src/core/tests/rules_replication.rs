@@ -1,8 +1,8 @@
 //! The rules of replication: AppendEntries, flow control and commits.
 
 use crate::common::{
-    Effects, Server, accepted, append, appends_to, at, id, outcomes, proposal, refused, rejected,
-    sent_to, stale_term, stepped_down,
+    Effects, Server, WITHOUT_PRE_VOTE, accepted, append, appends_to, at, id, outcomes, proposal,
+    refused, rejected, sent_to, stale_term, stepped_down,
 };
 use quorate_core::{
     AbstractAction, CommitNotice, Event, Flow, Index, Input, Outcome, Parameters, Refusal,
@@ -413,4 +413,33 @@ fn committed(effects: &Effects) -> Option<(u64, usize)> {
         | Event::ChangeRefused(_)
         | Event::Refused { .. } => None,
     })
+}
+
+#[test]
+fn new_entries_get_one_acknowledgement_when_they_are_durable() {
+    let mut follower = Server::follower(3, 1, &[1]);
+    assert_eq!(sent_to(&follower.receive(2, 1, append(at(1, 1), &[1], 0)), 2), []);
+    assert_eq!(sent_to(&follower.sync(), 2), [accepted(2, 0)]);
+    // A write of the term alone acknowledges nothing.
+    follower.receive(3, 2, append(at(9, 1), &[], 0));
+    assert_eq!(sent_to(&follower.sync(), 3), []);
+}
+
+/// The entries may come from an earlier leader, so no write has performed the action in this term.
+#[test]
+fn acknowledgement_performs_the_abstract_action() {
+    let effects = Server::follower(3, 2, &[1]).receive(2, 2, append(at(1, 1), &[], 0));
+    let (server, term, previous, last) = (id(1), Term(2), Index(1), Index(1));
+    let action = AbstractAction::Replicate { server, term, previous, last };
+    assert_eq!(effects.events, [Event::Performed(action)]);
+}
+
+#[test]
+fn rejection_of_an_unsent_entry_or_of_none_changes_nothing() {
+    let mut leader = Server::settled_within(Parameters { window: 1, ..WITHOUT_PRE_VOTE }, 3, &[]);
+    leader.propose(1);
+    leader.propose(2);
+    leader.receive(2, 1, rejected(3, at(1, 1), 0));
+    assert!(!leader.is_probing(2));
+    assert!(refused(&leader.receive(2, 1, rejected(0, at(0, 0), 0))).is_some());
 }

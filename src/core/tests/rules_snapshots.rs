@@ -192,3 +192,29 @@ fn configuration_is_rolled_back_to_that_of_the_snapshot() {
     let founders: &Configuration = &follower.state.first_configuration;
     assert_eq!(founders.voters().len(), 2);
 }
+
+/// A snapshot is large, so new entries do not cause another one.
+#[test]
+fn leader_sends_its_snapshot_once_until_the_follower_replies() {
+    let mut leader = compacted();
+    assert!(sends_snapshot(&leader.receive(3, 1, rejected(3, at(0, 0), 0)), 3));
+    assert!(!sends_snapshot(&leader.propose(3), 3));
+    assert!(!leader.state.is_installing_snapshot());
+}
+
+#[test]
+fn needless_snapshot_is_not_acknowledged_before_the_term_is_durable() {
+    let mut follower = Server::restarted(3, 1, None, &[1]);
+    assert_eq!(sent_to(&follower.receive(2, 2, install(at(1, 1))), 2), []);
+}
+
+#[test]
+fn snapshot_has_an_entry_and_contains_its_membership() {
+    assert!(refused(&Server::follower(3, 1, &[]).receive(2, 1, install(at(0, 0)))).is_some());
+    let is_refused = |index| {
+        let membership = Some((Index(index), Box::new(cluster(3).into())));
+        let message = Message::InstallSnapshot(Snapshot { last: at(2, 1), membership });
+        refused(&Server::follower(3, 1, &[]).receive(2, 1, message)).is_some()
+    };
+    assert_eq!([2, 3].map(is_refused), [false, true]);
+}
