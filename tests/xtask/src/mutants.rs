@@ -49,6 +49,12 @@ const OPTIONS: [&str; 4] = ["--format", "json", "--time-limit", "30m"];
 /// Options of a deterministic search.
 const DETERMINISTIC: [&str; 4] = ["--search", "bfs", "--threads", "1"];
 
+/// Options for the unmodified copy, where only the verdict matters.
+const COVERING: [&str; 2] = ["--search", "covering"];
+
+/// Words of checks that the covering search refuses, or for which it is slower.
+const NOT_COVERING: [&str; 3] = ["--plain", "--validate", "in-flight"];
+
 /// Options of a simulation. It runs one seed after the other until a check fails.
 const UNTIL_A_VIOLATION: [&str; 4] = ["--seeds", "1000000", "--minimise", "no"];
 
@@ -134,8 +140,8 @@ fn run_patches<'a>(patches: &[&'a Patch]) -> (Tally, Vec<(&'a Patch, Option<Muta
     };
     // All baselines run first, so that the unmodified copy is built once. Their errors appear
     // later.
-    for check in patches.iter().flat_map(|patch| patch.checks()) {
-        let _ = runner.baseline(check);
+    for patch in patches {
+        let _ = runner.baselines_of(patch);
     }
     let mut tally = Tally::default();
     let mut rows: Vec<(&Patch, Option<MutationResult>)> = Vec::new();
@@ -170,7 +176,7 @@ struct Runner {
     build: PathBuf,
     /// Whether the command has the subcommands for servers, which take longer to build.
     has_servers: bool,
-    /// The result of each check on the unmodified copy.
+    /// The result of each check, with its options, on the unmodified copy.
     baselines: BTreeMap<Vec<String>, Result<Pass, String>>,
 }
 
@@ -194,10 +200,7 @@ impl Runner {
 
     /// Applies a patch, runs its checks, and restores the copy. An unexpected result is an error.
     fn run(&mut self, patch: &Patch) -> Result<MutationResult, String> {
-        let mut baselines = Vec::new();
-        for check in patch.checks() {
-            baselines.push(self.baseline(check)?);
-        }
+        let baselines = self.baselines_of(patch)?;
         self.tree.apply(&patch.path)?;
         let result = self.check_mutation(patch, &baselines);
         self.tree.restore()?;
@@ -235,14 +238,19 @@ impl Runner {
         Ok(MutationResult { all, end_to_end: Some(result) })
     }
 
+    /// Returns the results of the checks of a patch without the mutation.
+    fn baselines_of(&mut self, patch: &Patch) -> Result<Vec<Pass>, String> {
+        patch.checks().map(|check| self.baseline(baseline_check(check, &patch.expected))).collect()
+    }
+
     /// Returns the result of a check without a mutation. Each check runs once.
-    fn baseline(&mut self, check: &[String]) -> Result<Pass, String> {
-        if let Some(known) = self.baselines.get(check) {
+    fn baseline(&mut self, check: Vec<String>) -> Result<Pass, String> {
+        if let Some(known) = self.baselines.get(&check) {
             return known.clone();
         }
         println!("== without mutation: {}", check.join(" "));
-        let result = self.run_baseline(check);
-        self.baselines.insert(check.to_vec(), result.clone());
+        let result = self.run_baseline(&check);
+        self.baselines.insert(check, result.clone());
         result
     }
 
@@ -288,6 +296,18 @@ impl Runner {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         Ok(Verdict::new(status.code(), &text(&stdout), &text(&stderr)))
     }
+}
+
+/// Returns the form of a check that must pass on the unmodified copy.
+///
+/// The covering search reaches the same verdict several times as fast. It does not fit an equivalent
+/// mutation, whose count of states is compared.
+fn baseline_check(check: &[String], expected: &Expected) -> Vec<String> {
+    let fits = check.first().is_some_and(|word| word == "check")
+        && matches!(expected, Expected::Killed(_))
+        && !check.iter().any(|word| NOT_COVERING.contains(&word.as_str()));
+    let search = COVERING.iter().filter(|_| fits).map(|word| (*word).to_owned());
+    check.iter().cloned().chain(search).collect()
 }
 
 /// Returns the options for the check of an applied patch.
