@@ -9,7 +9,9 @@ use crate::resp::{Request, Value};
 use crate::session_commands as session;
 use crate::set_command;
 use crate::transactions;
-use crate::{Command, Limits, Query, info, member_commands};
+use crate::{Command, Limits, Query, client_command, info, member_commands, subcommands};
+
+mod description;
 
 /// A command that clients can send.
 pub struct ClientCommand {
@@ -106,10 +108,10 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("reset", 1, connection::reset),
     local("auth", -2, connection::auth),
     local("select", 2, connection::select),
-    local("client", -2, connection::client),
+    local("client", -2, client_command::client),
     local("readonly", 1, connection::readonly),
     local("readwrite", 1, connection::readwrite),
-    local("command", -1, connection::command),
+    local("command", -1, description::command),
     local("config", -2, connection::config),
     local("info", -1, info::info),
     local("role", 1, info::role),
@@ -120,8 +122,7 @@ pub static COMMANDS: &[ClientCommand] = &[
 impl ClientCommand {
     /// Returns whether a request with this number of arguments is valid, the name included.
     pub fn accepts(&self, arguments: usize) -> bool {
-        let arity = usize::try_from(self.arity.unsigned_abs()).unwrap_or(usize::MAX);
-        if self.arity < 0 { arguments >= arity } else { arguments == arity }
+        subcommands::allows(self.arity, arguments)
     }
 }
 
@@ -226,8 +227,19 @@ fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
 /// The maximum number of bytes of a command that an error echoes.
 const MAX_SHOWN: usize = 128;
 
-/// Returns the same error as Redis, with the command name and the first arguments.
+/// The commands of Redis for scripts.
+const FOR_SCRIPTS: [&str; 8] =
+    ["eval", "evalsha", "eval_ro", "evalsha_ro", "script", "fcall", "fcall_ro", "function"];
+const NO_SCRIPTS: &str = "scripts are not supported; use SET or DELEX with IFEQ, or WATCH and \
+                          MULTI; the guide \"Lock a resource\" has recipes for locks";
+
+/// Returns the same error as Redis, with the command name and the first arguments. A command for
+/// scripts gets the remedy instead.
 fn unknown_command(request: &Request<'_>) -> Problem {
+    let name = shown(argument(request, 0), MAX_SHOWN);
+    if FOR_SCRIPTS.iter().any(|known| name.eq_ignore_ascii_case(known)) {
+        return format!("ERR unknown command '{name}': {NO_SCRIPTS}").into();
+    }
     let mut arguments = String::new();
     for argument in request.iter().skip(1) {
         if arguments.len() >= MAX_SHOWN {
@@ -235,7 +247,6 @@ fn unknown_command(request: &Request<'_>) -> Problem {
         }
         arguments.push_str(&format!("'{}' ", shown(argument, MAX_SHOWN - arguments.len())));
     }
-    let name = shown(argument(request, 0), MAX_SHOWN);
     format!("ERR unknown command '{name}', with args beginning with: {arguments}").into()
 }
 

@@ -1,11 +1,13 @@
 //! Commands that concern the connection or the server, and never touch the store.
 
 use crate::access::Access;
+use crate::client_command::{checked_name, id};
 use crate::connection_state::{ConnectionState, Host};
 use crate::info::REDIS_VERSION;
 use crate::parse::{NOT_AN_INTEGER, Parsed, Problem, SYNTAX, argument, is, shown, wrong_number};
 use crate::pattern::matches;
 use crate::resp::{Protocol, Request, Value, parse_integer};
+use crate::subcommands::{self, Subcommand};
 
 type Result = std::result::Result<Parsed, Problem>;
 
@@ -19,10 +21,6 @@ const NO_LOGIN: Problem = Problem::Borrowed(
 
 fn reply(value: Value) -> Result {
     Ok(Parsed::Reply(value))
-}
-
-fn id(state: &ConnectionState) -> Value {
-    Value::Integer(i64::try_from(state.id).unwrap_or(i64::MAX))
 }
 
 pub(crate) fn ping(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
@@ -47,6 +45,7 @@ pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Hos
     state.is_readonly = false;
     state.is_in_transaction = false;
     state.name.clear();
+    state.user = None;
     state.access = Access::default();
     state.update_access(host);
     reply(Value::Simple("RESET".into()))
@@ -72,8 +71,21 @@ pub(crate) fn auth(state: &mut ConnectionState, request: &Request<'_>, host: &dy
         3 => (argument(request, 1), argument(request, 2)),
         _ => return Err(SYNTAX),
     };
-    state.access = host.log_in(&state.address, name, password).ok_or(WRONG_LOGIN)?;
+    log_in(state, name, password, host)?;
     reply(Value::OK)
+}
+
+fn log_in(
+    state: &mut ConnectionState,
+    name: &[u8],
+    password: &[u8],
+    host: &dyn Host,
+) -> std::result::Result<(), Problem> {
+    state.access = host.log_in(&state.address, name, password).ok_or(WRONG_LOGIN)?;
+    // Libraries split a line of CLIENT LIST at spaces and equals signs.
+    let plain = |byte: &u8| if byte.is_ascii_graphic() && *byte != b'=' { *byte } else { b'?' };
+    state.user = Some(name.iter().map(plain).map(char::from).collect());
+    Ok(())
 }
 
 fn has_no_users(state: &ConnectionState) -> bool {
@@ -120,7 +132,7 @@ pub(crate) fn hello(state: &mut ConnectionState, request: &Request<'_>, host: &d
     }
     let name = name.map(|name| checked_name(name, "Client names")).transpose()?;
     if let Some((name, password)) = login {
-        state.access = host.log_in(&state.address, name, password).ok_or(WRONG_LOGIN)?;
+        log_in(state, name, password, host)?;
     } else if state.needs_login() {
         return Err(NO_LOGIN);
     }
@@ -141,112 +153,40 @@ pub(crate) fn hello(state: &mut ConnectionState, request: &Request<'_>, host: &d
     ]))
 }
 
-/// Checks that a name can appear in a line of CLIENT LIST.
-fn checked_name(name: &[u8], what: &str) -> std::result::Result<Vec<u8>, Problem> {
-    if name.iter().all(|byte| (b'!'..=b'~').contains(byte)) {
-        return Ok(name.to_vec());
-    }
-    Err(format!("ERR {what} cannot contain spaces, newlines or special characters.").into())
-}
+pub(crate) static CONFIG: &[Subcommand] = &[
+    Subcommand {
+        name: "get",
+        arity: -3,
+        arguments: "<pattern> [<pattern> ...]",
+        summary: "Returns the settings that match a pattern.",
+        run: |_, request, host| Ok(settings(request, host)),
+    },
+    Subcommand {
+        name: "set",
+        arity: -4,
+        arguments: "<parameter> <value> [<parameter> <value> ...]",
+        summary: "Fails, because settings are given when the server starts.",
+        run: |_, request, _| {
+            let option = shown(argument(request, 2), 128);
+            let reason = "settings are given when the server starts";
+            Err(format!("ERR CONFIG SET '{option}' is not supported: {reason}").into())
+        },
+    },
+];
 
-/// A command with subcommands, such as `CLIENT ID`.
-struct Subcommand<'a> {
-    command: &'a str,
-    name: &'a [u8],
-    arguments: usize,
-}
-
-impl<'a> Subcommand<'a> {
-    fn of(command: &'a str, request: &Request<'a>) -> Subcommand<'a> {
-        Subcommand { command, name: argument(request, 1), arguments: request.len() }
-    }
-
-    /// Returns whether the subcommand has this name. `arity` includes both names; a negative number
-    /// is a minimum.
-    fn is(&self, name: &str, arity: isize) -> std::result::Result<bool, Problem> {
-        let is_valid = match arity {
-            ..0 => self.arguments >= arity.unsigned_abs(),
-            _ => self.arguments == arity.unsigned_abs(),
-        };
-        match is(self.name, name) {
-            true if !is_valid => Err(wrong_number(&format!("{}|{name}", self.command))),
-            is_named => Ok(is_named),
-        }
-    }
-
-    fn unknown(&self) -> Problem {
-        let (name, command) = (shown(self.name, 128), self.command.to_uppercase());
-        format!("ERR unknown subcommand '{name}'. Try {command} HELP.").into()
-    }
-}
-
-pub(crate) fn client(
+pub(crate) fn config(
     state: &mut ConnectionState,
     request: &Request<'_>,
     host: &dyn Host,
 ) -> Result {
-    let subcommand = Subcommand::of("client", request);
-    if subcommand.is("id", 2)? {
-        return reply(id(state));
-    }
-    if subcommand.is("getname", 2)? {
-        let name = state.name.clone();
-        return reply(if name.is_empty() { Value::Null } else { Value::Bulk(name) });
-    }
-    if subcommand.is("setname", 3)? {
-        state.name = checked_name(argument(request, 2), "Client names")?;
-        return reply(Value::OK);
-    }
-    if subcommand.is("setinfo", 4)? {
-        let (attribute, value) = (argument(request, 2), argument(request, 3));
-        if is(attribute, "lib-name") {
-            state.library = checked_name(value, "lib-name")?;
-        } else if is(attribute, "lib-ver") {
-            state.library_version = checked_name(value, "lib-ver")?;
-        } else {
-            let attribute = shown(attribute, 128);
-            return Err(format!("ERR Unrecognized option '{attribute}'").into());
-        }
-        return reply(Value::OK);
-    }
-    // The store evicts no keys and records no access times.
-    if subcommand.is("no-evict", 3)? || subcommand.is("no-touch", 3)? {
-        let is_valid = ["on", "off"].iter().any(|word| is(argument(request, 2), word));
-        return if is_valid { reply(Value::OK) } else { Err(SYNTAX) };
-    }
-    if subcommand.is("info", 2)? {
-        return reply(Value::Text(state.describe() + "\n"));
-    }
-    if subcommand.is("list", 2)? {
-        let lines = std::iter::once(state.describe()).chain(host.other_clients(state.id));
-        return reply(Value::Text(lines.map(|line| line + "\n").collect()));
-    }
-    Err(subcommand.unknown())
+    subcommands::run(CONFIG, state, request, host)
 }
 
-/// Clients use the command list for completion or routing. They also work with an empty list.
-pub(crate) fn command(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
-    let is_count = request.get(1).is_some_and(|name| is(name, "count"));
-    reply(if is_count { Value::Integer(0) } else { Value::Array(Vec::new()) })
-}
-
-pub(crate) fn config(_: &mut ConnectionState, request: &Request<'_>, host: &dyn Host) -> Result {
-    let subcommand = Subcommand::of("config", request);
-    if subcommand.is("get", -3)? {
-        let is_requested = |name: &str| {
-            let mut patterns = request.iter().skip(2);
-            patterns.any(|pattern| matches(&pattern.to_ascii_lowercase(), name.as_bytes()))
-        };
-        let settings = host.settings().into_iter().filter(|(name, _)| is_requested(name));
-        let pair = |(name, value): (&str, String)| (Value::bulk(name), Value::bulk(value));
-        return reply(Value::Map(settings.map(pair).collect()));
-    }
-    if subcommand.is("set", -4)? {
-        let option = shown(argument(request, 2), 128);
-        return Err(format!(
-            "ERR CONFIG SET '{option}' is not supported: settings are given when the server starts"
-        )
-        .into());
-    }
-    Err(subcommand.unknown())
+fn settings(request: &Request<'_>, host: &dyn Host) -> Value {
+    let is_requested = |name: &str| {
+        let mut patterns = request.iter().skip(2);
+        patterns.any(|pattern| matches(&pattern.to_ascii_lowercase(), name.as_bytes()))
+    };
+    let settings = host.settings().into_iter().filter(|(name, _)| is_requested(name));
+    Value::Map(settings.map(|(name, value)| (Value::bulk(name), Value::bulk(value))).collect())
 }

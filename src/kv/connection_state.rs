@@ -3,6 +3,7 @@
 use crate::Limits;
 use crate::access::{Access, Right};
 use crate::resp::Protocol;
+use crate::usage::{ClientTimes, Usage};
 
 /// The state of one connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -10,6 +11,8 @@ pub struct ConnectionState {
     pub(crate) id: u64,
     pub(crate) address: String,
     pub(crate) name: Vec<u8>,
+    /// The name with which the client has logged in.
+    pub(crate) user: Option<String>,
     pub(crate) library: Vec<u8>,
     pub(crate) library_version: Vec<u8>,
     pub(crate) protocol: Protocol,
@@ -33,6 +36,16 @@ pub trait Host {
 
     /// Returns the settings for CONFIG GET.
     fn settings(&self) -> Vec<(&'static str, String)>;
+
+    /// Returns the resources that the server uses. By default, all are 0.
+    fn usage(&self) -> Usage {
+        Usage::default()
+    }
+
+    /// Returns the times of the connection with this id, if they are known.
+    fn client_times(&self, _id: u64) -> Option<ClientTimes> {
+        None
+    }
 
     /// Updates a client's access after the users have changed. By default, a host has no users.
     fn update_access(&self, _access: &mut Access) {}
@@ -116,6 +129,7 @@ impl ConnectionState {
             id,
             address,
             name: Vec::new(),
+            user: None,
             library: Vec::new(),
             library_version: Vec::new(),
             protocol: Protocol::Resp2,
@@ -151,6 +165,9 @@ impl ConnectionState {
         self.access.right == Right::Login
     }
 
+    /// Records that the server has refused a command without parsing it.
+    pub fn on_refused_command(&mut self) {}
+
     /// Returns the line of CLIENT LIST for this connection.
     pub fn describe(&self) -> String {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -159,13 +176,14 @@ impl ConnectionState {
             Protocol::Resp3 => 3,
         };
         format!(
-            "id={} addr={} name={} flags={} db=0 resp={protocol} lib-name={} lib-ver={}",
+            "id={} addr={} name={} flags={} db=0 resp={protocol} lib-name={} lib-ver={} user={}",
             self.id,
             self.address,
             text(&self.name),
             if self.is_readonly { "r" } else { "N" },
             text(&self.library),
             text(&self.library_version),
+            self.user.as_deref().unwrap_or("default"),
         )
     }
 }

@@ -7,6 +7,7 @@
 use crate::connection_state::{ConnectionState, Follower, Host, Info};
 use crate::parse::{Parsed, Problem, is};
 use crate::resp::{Request, Value};
+use crate::usage::Usage;
 
 /// The Redis version whose replies the store imitates.
 pub(crate) const REDIS_VERSION: &str = "7.0.0";
@@ -49,7 +50,7 @@ pub(crate) fn info(
     request: &Request<'_>,
     host: &dyn Host,
 ) -> Result<Parsed, Problem> {
-    let info = host.info();
+    let (info, usage) = (host.info(), host.usage());
     let is_wanted = |section: &str| {
         let every = ["all", "everything", "default"];
         let mut asked = request.iter().skip(1);
@@ -59,8 +60,9 @@ pub(crate) fn info(
     let sections = [
         ("Server", server(&info)),
         ("Clients", clients(&info)),
+        ("Memory", memory(usage)),
         ("Persistence", vec![line("loading", 0), line("aof_enabled", 1)]),
-        ("Stats", stats(&info)),
+        ("Stats", stats(&info, usage)),
         ("Replication", replication(&info)),
         ("Keyspace", keyspace(&info)),
         ("Quorate", quorate(&info)),
@@ -91,13 +93,23 @@ fn server(info: &Info) -> Vec<Line> {
     ]
 }
 
+/// The store has no blocking commands.
 fn clients(info: &Info) -> Vec<Line> {
-    vec![line("connected_clients", info.clients.now), line("maxclients", info.clients.limit)]
+    vec![
+        line("connected_clients", info.clients.now),
+        line("maxclients", info.clients.limit),
+        line("blocked_clients", 0),
+    ]
 }
 
-fn stats(info: &Info) -> Vec<Line> {
+fn memory(usage: Usage) -> Vec<Line> {
+    vec![line("used_memory", usage.memory), line("buffered_input_bytes", usage.buffered_input)]
+}
+
+fn stats(info: &Info, usage: Usage) -> Vec<Line> {
     vec![
         line("total_connections_received", info.clients.accepted),
+        line("total_commands_processed", usage.commands),
         line("rejected_connections", info.clients.refused),
         line("acl_access_denied_auth", info.clients.refused_logins),
     ]
@@ -113,6 +125,7 @@ fn replication(info: &Info) -> Vec<Line> {
         let link = if info.leader.is_some() { "up" } else { "down" };
         lines.push(line("master_link_status", link));
         lines.push(line("slave_repl_offset", info.last_applied));
+        lines.push(line("slave_read_only", 0));
     }
     lines.push(line("connected_slaves", info.followers.len()));
     for (place, Follower { host, port, acknowledged }) in info.followers.iter().enumerate() {

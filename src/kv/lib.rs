@@ -15,6 +15,7 @@
 
 mod access;
 mod bytes;
+mod client_command;
 mod command;
 pub mod commands;
 mod connection_commands;
@@ -30,8 +31,10 @@ pub mod resp;
 mod session_commands;
 mod set_command;
 mod store;
+mod subcommands;
 mod thresholds;
 mod transactions;
+mod usage;
 
 pub use access::{Access, Right};
 pub use bytes::Bytes;
@@ -42,6 +45,7 @@ pub use parse::Parsed;
 pub use reply::{Failure, Reply};
 pub use store::Store;
 pub use thresholds::Thresholds;
+pub use usage::{ClientTimes, Usage};
 
 /// The configuration for property tests, which generates the same cases in every run.
 #[cfg(test)]

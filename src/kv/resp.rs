@@ -5,7 +5,7 @@
 //! encode replies.
 //!
 //! Protocol errors are worded as in Redis, because clients match on them. After such an error, the
-//! connection must be closed.
+//! connection must be closed, unless the command is merely too large.
 
 mod decode;
 mod inline;

@@ -99,6 +99,12 @@ impl KvServer {
         Ok(KvServer { replica: Some(replica), registry, threads, limits })
     }
 
+    /// Limits the memory for the commands of all clients that send a pipeline before they read, in
+    /// bytes. Beyond it, the rest of such a pipeline is refused. Default 256 MiB.
+    pub fn set_max_input(&self, bytes: usize) {
+        self.registry.input.set_limit(bytes);
+    }
+
     /// Returns the handle for requests from this process.
     pub fn client(&self) -> &Client<Machine> {
         &self.registry.server.client

@@ -153,7 +153,8 @@ fn long_pipelines_are_answered_in_order() {
 /// must close the connections.
 #[test]
 fn clients_that_never_read_are_disconnected() {
-    let options = ["--output-timeout", "2s", "--max-output-bytes", "64K"];
+    let options =
+        ["--output-timeout", "2s", "--max-output-bytes", "64K", "--max-input-bytes", "4M"];
     let cluster = HARNESS.start_with("never_read", 1, &options);
     let http = cluster.http_port(0);
     let mut good = cluster.connect(0);

@@ -38,6 +38,7 @@ fn wrong_settings_are_refused() {
         "--max-clients 100001",
         "--max-pipeline 4097",
         "--max-key-bytes 2M",
+        "--max-input-bytes 1",
         "--max-output-bytes 1",
         "--output-timeout 10",
         "--segment-bytes 1000",

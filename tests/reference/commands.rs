@@ -10,12 +10,13 @@ use quorate_support::Client;
 const PAGE: Page = Page(include_str!("../../src/guide/reference_commands.md"));
 
 /// Subcommands of Redis. The server must refuse those that the page does not list.
-const OF_REDIS: [(&str, &str); 2] = [
+const OF_REDIS: [(&str, &str); 3] = [
     (
         "CLIENT",
         "CACHING GETNAME GETREDIR HELP ID INFO KILL LIST NO-EVICT NO-TOUCH PAUSE REPLY SETINFO \
          SETNAME TRACKING TRACKINGINFO UNBLOCK UNPAUSE",
     ),
+    ("COMMAND", "COUNT DOCS GETKEYS GETKEYSANDFLAGS HELP INFO LIST"),
     ("CONFIG", "GET HELP RESETSTAT REWRITE SET"),
 ];
 
@@ -26,7 +27,10 @@ fn forms(command: &str) -> Vec<String> {
 }
 
 fn subcommands(command: &str) -> Vec<String> {
-    forms(command).iter().map(|syntax| first_word(&syntax[command.len() + 1..])).collect()
+    forms(command)
+        .iter()
+        .filter_map(|syntax| syntax.get(command.len() + 1..).map(first_word))
+        .collect()
 }
 
 /// Counts the words outside of brackets.

@@ -192,6 +192,7 @@ fn serve(
     let log = monitor::connection_log(clients.strangers.clone());
     let node = KvServer::start(runtime, clients, client_port, environment, log);
     let node = node.map_err(|error| Failure::new(Exit::Failed, error))?;
+    node.set_max_input(settings.max_input_bytes);
     if let Some(http) = &http {
         http.show(node.watcher());
     }

@@ -75,8 +75,8 @@ pub(crate) struct Settings {
     /// Maximum election timeout
     #[arg(long, value_name = "TIME", value_parser = duration, default_value = "300ms")]
     election_max: Duration,
-    /// Timeout for a client request
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "5s")]
+    /// Timeout for a client request; keep it below that of the clients
+    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "2500ms")]
     request_timeout: Duration,
     /// Log size at which writes are refused
     #[arg(long, value_name = "SIZE", value_parser = log_limit, default_value = "2G")]
@@ -103,6 +103,9 @@ pub(crate) struct Settings {
     /// Maximum value size, up to 3M
     #[arg(long, value_name = "SIZE", value_parser = size_within::<usize>("1", "3M"), default_value = "1M")]
     max_value_bytes: usize,
+    /// Memory for the pipelines of all paused clients, 64K to 2G
+    #[arg(long, value_name = "SIZE", value_parser = size_within::<usize>("64K", "2G"), default_value = "256M")]
+    pub(crate) max_input_bytes: usize,
     /// Size of unread replies at which a client is paused, 1K to 64M
     #[arg(long, value_name = "SIZE", value_parser = size_within::<usize>("1K", "64M"), default_value = "1M")]
     max_output_bytes: usize,

@@ -375,6 +375,43 @@ fn transactions_are_refused_as_a_whole() {
 }
 
 #[test]
+fn client_list_has_filters() {
+    let ids = |line| {
+        let list = answer(&words(line));
+        ["id=7 ", "id=1 "].map(|id| list.contains(id))
+    };
+    assert_eq!(ids("client list type NORMAL"), [true, true]);
+    assert_eq!(ids("client list id 1 99"), [false, true]);
+    assert_eq!(answer(&words("client list type pubsub")), "$0\r\n\r\n");
+}
+
+#[test]
+fn commands_describe_themselves() {
+    assert_eq!(answer(&words("command count")), format!(":{}\r\n", COMMANDS.len()));
+    for line in ["command", "command info", "command list"] {
+        assert!(answer(&words(line)).starts_with(&format!("*{}\r\n", COMMANDS.len())), "{line}");
+    }
+    let docs = "*2 $3 get *4 $7 summary $16 Returns a value. $5 group $6 string ";
+    assert_eq!(answer(&words("command docs GET nosuch")).replace("\r\n", " "), docs);
+    assert_eq!(answer(&words("command getkeys once 1 1 0 incr k")), "*1\r\n$1\r\nk\r\n");
+    let many = [&["command", "info"][..], &["get"; 1001]].concat();
+    assert!(answer(&many).starts_with("-ERR more than 1000 names"));
+    for name in ["client", "command", "config"] {
+        let help = answer(&[name, "help"]);
+        assert!(help.ends_with("+HELP\r\n+    Returns this text.\r\n"), "{help}");
+        assert!(answer(&["command", "info", name]).contains(&format!("{name}|help")));
+    }
+}
+
+#[test]
+fn scripts_are_refused_with_the_remedy() {
+    for line in ["EVAL return 0", "evalsha 0123 1 k", "script load return", "fcall f 0"] {
+        let error = answer(&words(line));
+        assert!(error.starts_with("-ERR unknown command") && error.contains("IFEQ"), "{error}");
+    }
+}
+
+#[test]
 fn hello_changes_the_protocol_version() {
     let mut state = state();
     parse_words(&mut state, &words("hello 3 setname"));
@@ -398,7 +435,6 @@ fn hello_changes_the_protocol_version() {
 
 #[test]
 fn names_are_unique_and_arities_are_checked() {
-    assert_eq!(answer(&words("command docs get")), "*0\r\n");
     for command in COMMANDS {
         assert_eq!(command.name, command.name.to_lowercase());
         let same = COMMANDS.iter().filter(|other| other.name == command.name);
@@ -496,6 +532,7 @@ fn some_users_may_only_read() {
     let hello = ask_guarded(&mut state, "hello 3 auth reader p setname x");
     assert!(hello.is_some_and(|reply| reply.starts_with('*')));
     assert_eq!((state.protocol(), &*state.name), (Protocol::Resp3, &b"x"[..]));
+    assert!(state.describe().ends_with(" user=reader"));
     for line in ["get k", "scan 0", "ttl k", "getex k"] {
         assert_eq!(ask_guarded(&mut state, line), None, "{line}");
     }

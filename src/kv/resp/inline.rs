@@ -8,7 +8,7 @@
 pub(super) fn split(line: &[u8], out: &mut Vec<u8>, mut word: impl FnMut(usize, usize)) -> bool {
     let mut rest = line;
     loop {
-        rest = rest.trim_ascii_start();
+        rest = &rest[rest.iter().take_while(|byte| is_space(**byte)).count()..];
         // In Redis, a zero byte ends the line.
         if rest.first().is_none_or(|byte| *byte == 0) {
             return true;
@@ -86,8 +86,13 @@ fn take_single_quoted<'a>(mut rest: &'a [u8], out: &mut Vec<u8>) -> Option<&'a [
 
 /// Returns the rest of a line after a closing quote, if white space or the end follows.
 fn at_word_end(rest: &[u8]) -> Option<&[u8]> {
-    let ends = rest.first().is_none_or(|byte| byte.is_ascii_whitespace() || *byte == 0);
+    let ends = rest.first().is_none_or(|byte| is_space(*byte) || *byte == 0);
     ends.then_some(rest)
+}
+
+/// Returns whether a byte is white space in C, which includes the vertical tab.
+fn is_space(byte: u8) -> bool {
+    byte.is_ascii_whitespace() || byte == 0x0b
 }
 
 fn hex_digit(digit: u8) -> u8 {
@@ -99,7 +104,7 @@ fn hex_digit(digit: u8) -> u8 {
 
 #[test]
 fn lines_are_split_into_words() {
-    let cases: [(&str, Option<&[&[u8]]>); 14] = [
+    let cases: [(&str, Option<&[&[u8]]>); 15] = [
         ("", Some(&[])),
         ("   ", Some(&[])),
         ("set  a\tb ", Some(&[b"set", b"a", b"b"])),
@@ -109,6 +114,7 @@ fn lines_are_split_into_words() {
         (r"'\'\n'", Some(&[b"'\\n"])),
         (r#""" ''"#, Some(&[b"", b""])),
         (r#"a"b c""#, Some(&[b"ab c"])),
+        ("\x0b'a'\x0bb\x0bc \x0b", Some(&[b"a", b"b\x0bc"])),
         ("a\0b", Some(&[b"a"])),
         (r#""open"#, None),
         ("'open", None),

@@ -36,9 +36,16 @@ const MIN_BUFFER: usize = 4 * 1024;
 const MAX_IDLE: usize = 128 * 1024;
 /// The number of arguments for which a connection keeps memory allocated.
 const USUAL_ARGUMENTS: usize = 1024;
+/// The limits of Redis for the number of arguments and for the length of one. A command within them
+/// can be skipped.
+const VALID_COUNT: usize = i32::MAX as usize;
+const VALID_LENGTH: usize = 512 * 1024 * 1024;
 
-/// The reason why bytes are not a command, worded as in Redis. The rest of the stream cannot be
-/// parsed.
+/// The methods of HTTP.
+const METHODS: [&str; 9] =
+    ["GET", "HEAD", "PUT", "PATCH", "DELETE", "OPTIONS", "CONNECT", "TRACE", "PRI"];
+
+/// The reason why bytes are not a command, worded as in Redis.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ProtocolError {
     /// The line with the number of arguments does not end.
@@ -107,6 +114,15 @@ impl<'a> Request<'a> {
         self.arguments.get(position).map(|range| slice(self.bytes, *range))
     }
 
+    /// Returns whether this is a line of an HTTP request: the first one, or the header `Host`. The
+    /// connection must then be closed. Otherwise, a web page could send commands in the body.
+    pub fn is_http(&self) -> bool {
+        let name = self.get(0).unwrap_or_default();
+        let is = |word: &str| name.eq_ignore_ascii_case(word.as_bytes());
+        let has_version = self.get(2).is_some_and(|word| word.starts_with(b"HTTP/"));
+        is("POST") || is("Host:") || has_version && METHODS.into_iter().any(is)
+    }
+
     /// Returns the command that begins at this position, if there is one.
     pub(crate) fn inner(&self, position: usize) -> Option<Request<'a>> {
         let arguments = self.arguments.get(position..).filter(|rest| !rest.is_empty())?;
@@ -139,6 +155,8 @@ pub struct Requests {
     /// The length of the parsed part of the current command.
     parsed: usize,
     words: Vec<u8>,
+    /// While a command is skipped: the number of bytes before its next argument, or its end.
+    unwanted: Option<usize>,
 }
 
 /// The result of a search for the end of a line.
@@ -162,6 +180,7 @@ impl Requests {
             missing: 0,
             parsed: 0,
             words: Vec::new(),
+            unwanted: None,
         };
         requests.set_limits(limits);
         requests
@@ -214,16 +233,20 @@ impl Requests {
     /// Returns the next command, or `None` until all of it has arrived.
     ///
     /// # Errors
-    /// The bytes are not a command. Later calls return the same error.
+    /// The bytes are not a command. Later calls return the same error, unless
+    /// [`Requests::skip_oversized`] succeeds.
     pub fn next_request(&mut self) -> Result<Option<Request<'_>>, ProtocolError> {
         self.release();
+        if !self.skip()? {
+            return Ok(None);
+        }
         while self.missing == 0 {
             self.arguments.clear();
             self.arguments.shrink_to(USUAL_ARGUMENTS);
             match self.buffer.first() {
                 None => return Ok(None),
                 Some(b'*') => {
-                    if !self.parse_count()? {
+                    if !self.parse_count(self.limits.arguments)? {
                         return Ok(None);
                     }
                 }
@@ -248,6 +271,41 @@ impl Requests {
         Ok(Some(Request { bytes: &self.buffer[..self.returned], arguments: &self.arguments }))
     }
 
+    /// After an error, skips the command if it is valid and merely exceeds the limits. Its bytes
+    /// are then dropped as they arrive. Returns whether later commands can be parsed.
+    pub fn skip_oversized(&mut self) -> bool {
+        let is_valid = match self.missing {
+            _ if self.unwanted.is_some() => false,
+            0 => self.buffer.starts_with(b"*") && self.parse_count(VALID_COUNT) == Ok(true),
+            _ => matches!(self.parse_length(VALID_LENGTH), Ok(Some(_))),
+        };
+        if is_valid {
+            self.unwanted = Some(std::mem::take(&mut self.parsed));
+        }
+        is_valid
+    }
+
+    /// Drops the bytes of a skipped command. Returns `false` until all of them have arrived.
+    fn skip(&mut self) -> Result<bool, ProtocolError> {
+        while let Some(unwanted) = self.unwanted {
+            let count = unwanted.min(self.buffer.len());
+            self.buffer.advance(count);
+            self.unwanted = Some(unwanted - count);
+            if count < unwanted {
+                return Ok(false);
+            } else if self.missing == 0 {
+                self.unwanted = None;
+            } else {
+                let Some((from, length)) = self.parse_length(VALID_LENGTH)? else {
+                    return Ok(false);
+                };
+                self.unwanted = Some(from + length + 2);
+                self.missing -= 1;
+            }
+        }
+        Ok(true)
+    }
+
     /// Removes the last returned command from the buffer.
     fn release(&mut self) {
         self.buffer.advance(std::mem::take(&mut self.returned));
@@ -257,7 +315,7 @@ impl Requests {
     }
 
     /// Parses the line with the number of arguments. Returns `false` until it is complete.
-    fn parse_count(&mut self) -> Result<bool, ProtocolError> {
+    fn parse_count(&mut self, limit: usize) -> Result<bool, ProtocolError> {
         let end = match find_line(&self.buffer, 0, self.limits.inline) {
             Line::Complete(end) => end,
             Line::Partial => return Ok(false),
@@ -266,7 +324,7 @@ impl Requests {
         let count = parse_integer(&self.buffer[1..end]).ok_or(ProtocolError::InvalidCount)?;
         // Redis skips commands without arguments, and treats negative numbers like zero.
         let count = usize::try_from(count.max(0)).unwrap_or(usize::MAX);
-        if count > self.limits.arguments {
+        if count > limit {
             return Err(ProtocolError::InvalidCount);
         }
         if count == 0 {
@@ -278,12 +336,14 @@ impl Requests {
         Ok(true)
     }
 
-    /// Parses an argument. Returns `false` until it is complete.
-    fn parse_argument(&mut self) -> Result<bool, ProtocolError> {
+    /// Parses the line before an argument. Returns the position and the length of the argument, or
+    /// `None` until the line is complete.
+    #[inline]
+    fn parse_length(&self, limit: usize) -> Result<Option<(usize, usize)>, ProtocolError> {
         let (bytes, at) = (&self.buffer[..], self.parsed);
         let end = match find_line(bytes, at, self.limits.inline) {
             Line::Complete(end) => end,
-            Line::Partial => return Ok(false),
+            Line::Partial => return Ok(None),
             Line::TooLong => return Err(ProtocolError::TooBigLength),
         };
         match bytes.get(at) {
@@ -292,9 +352,14 @@ impl Requests {
         }
         let length = parse_integer(bytes.get(at + 1..end).unwrap_or_default());
         let length = length.and_then(|length| usize::try_from(length).ok());
-        let length = length.filter(|length| *length <= self.limits.bulk);
-        let length = length.ok_or(ProtocolError::InvalidLength)?;
-        let from = end + 2;
+        let length = length.filter(|length| *length <= limit);
+        Ok(Some((end + 2, length.ok_or(ProtocolError::InvalidLength)?)))
+    }
+
+    /// Parses an argument. Returns `false` until it is complete.
+    fn parse_argument(&mut self) -> Result<bool, ProtocolError> {
+        let Some((from, length)) = self.parse_length(self.limits.bulk)? else { return Ok(false) };
+        let bytes = &self.buffer[..];
         let after = from + length + 2;
         if after > self.limits.request {
             return Err(ProtocolError::TooBigRequest(self.limits.request));

@@ -5,6 +5,7 @@
 //! the client that has been idle for longest, which is *evicted*. So a server with room never
 //! closes an idle connection, and only a client that has logged in can evict another.
 
+use quorate_kv::ClientTimes;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -36,6 +37,7 @@ pub(crate) fn is_operator_command(name: &[u8]) -> bool {
 pub(crate) struct Activity {
     /// The start of the server.
     epoch: Instant,
+    connected_at: Instant,
     /// The milliseconds from `epoch` to the last activity, [`BUSY`] or [`EVICTED`].
     idle_since: AtomicU64,
     /// Gives the connection a turn.
@@ -102,16 +104,27 @@ impl Admission {
     }
 
     /// Adds a connection. Returns `None` if the reserve is full, too.
-    pub(crate) fn add(&mut self, id: u64) -> Option<Admitted> {
+    pub(crate) fn add(&mut self, id: u64, now: Instant) -> Option<Admitted> {
         let is_in_reserve = self.is_full();
         if is_in_reserve && self.reserve.len() >= RESERVE {
             return None;
         }
         let (epoch, idle_since) = (self.epoch, AtomicU64::new(BUSY));
-        let activity = Arc::new(Activity { epoch, idle_since, wake: Mutex::default() });
+        let activity =
+            Arc::new(Activity { epoch, connected_at: now, idle_since, wake: Mutex::default() });
         let connections = if is_in_reserve { &mut self.reserve } else { &mut self.clients };
         connections.insert(id, Arc::clone(&activity));
         Some(Admitted { activity, is_in_reserve })
+    }
+
+    /// Returns the age and the idle time of a connection.
+    pub(crate) fn times(&self, id: u64, now: Instant) -> Option<ClientTimes> {
+        let activity = self.clients.get(&id).or_else(|| self.reserve.get(&id))?;
+        let idle_since = activity.idle_since.load(Ordering::Relaxed);
+        let mut times = ClientTimes::default();
+        times.age = now.saturating_duration_since(activity.connected_at).as_secs();
+        times.idle = milliseconds(self.epoch, now).saturating_sub(idle_since) / 1000;
+        Some(times)
     }
 
     /// Turns a connection of the reserve into a client. Returns `false` if there is no room.
@@ -152,15 +165,17 @@ impl Admission {
 fn the_reserve_is_bounded_and_busy_clients_are_never_evicted() {
     let start = Instant::now();
     let mut admission = Admission::new(2, start);
-    let mut admit = |id| admission.add(id);
+    let mut admit = |id| admission.add(id, start);
     let admitted: Vec<Admitted> = (0..100).map_while(&mut admit).collect();
     assert_eq!((admitted.len(), admission.clients()), (2 + RESERVE, 2));
     // The client 1 is idle for a moment. Connections in the reserve make no room.
     admitted[1..].iter().for_each(|admitted| admitted.activity.set_idle(start));
     assert!(admitted[1].activity.set_busy());
+    let times = |id| admission.times(id, start + MIN_IDLE).map(|times| (times.age, times.idle));
+    assert_eq!([times(1), times(2), times(99)], [Some((10, 0)), Some((10, 10)), None]);
     admission.make_room(start + 10 * MIN_IDLE);
     assert!(!admission.promote(2));
     admission.remove(0);
     assert!(admission.promote(2) && !admission.promote(3));
-    assert!(admission.add(100).is_some_and(|admitted| admitted.is_in_reserve));
+    assert!(admission.add(100, start).is_some_and(|admitted| admitted.is_in_reserve));
 }

@@ -2,7 +2,8 @@
 //!
 //! A connection parses the commands that have arrived, and collects them into batches (`batch.rs`).
 //! While a batch executes, the connection neither parses nor reads, so TCP applies backpressure to
-//! a client that sends too fast. Replies are written with one system call.
+//! a client that sends too fast. Replies are written with one system call. If the client does not
+//! read them, the connection reads ahead (`read_ahead.rs`).
 //!
 //! No function here blocks. A connection has a *turn* when something has happened to it: bytes or
 //! results have arrived, the socket has room again, or a deadline has passed.
@@ -11,7 +12,10 @@
 //! doubt), the commands pipelined behind it are not executed, because the client relies on their
 //! order.
 
+mod read_ahead;
+
 use crate::clients::admission::{Activity, RESERVE_TIMEOUT, is_operator_command};
+use crate::clients::backlog::Backlog;
 use crate::clients::batch::{BatchBuilder, ParsedCommand};
 use crate::clients::inbox::NewConnection;
 use crate::clients::registry::{ClientRegistry, FULL};
@@ -25,6 +29,7 @@ use quorate_peers::forwarding::{
     PendingBatch, RequestId, RequestResult, Router, SessionCommand, SessionReply,
 };
 use quorate_peers::socket::{Next, ReadResult, Socket, Stream};
+use read_ahead::Overflow;
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -45,6 +50,8 @@ const LIMITS_BEFORE_LOGIN: resp::Limits =
 
 const AFTER_FAILURE: &str =
     "TRYAGAIN a write before this command failed on this connection; the command had no effect";
+const OVERFLOWED: &str = "ERR the pipeline exceeds the server's max-input-bytes, so the command had \
+                          no effect; send fewer commands before reading the replies";
 
 /// The resources of a thread, which it lends to each connection in turn.
 pub(crate) struct LoopContext {
@@ -58,6 +65,8 @@ pub(crate) struct LoopContext {
     pub(crate) arrived: Vec<u8>,
     pub(crate) input: BytesMut,
     pub(crate) output: Vec<u8>,
+    /// The number of commands that were parsed in this turn.
+    pub(crate) commands: u64,
 }
 
 /// The state of one connection.
@@ -68,6 +77,10 @@ pub(crate) struct Connection<S> {
     id: u64,
     slot: usize,
     requests: Requests,
+    backlog: Backlog,
+    /// The last time at which the backlog grew.
+    buffered_at: Instant,
+    overflow: Option<Overflow>,
     /// Whether the client must log in. Until then, its limits are small.
     needs_login: bool,
     /// The time at which the client is disconnected if it has not logged in.
@@ -119,6 +132,9 @@ impl<S: Stream> Connection<S> {
             id,
             slot,
             requests: Requests::new(request_limits(needs_login, context)),
+            backlog: Backlog::new(Arc::clone(&context.registry.input)),
+            buffered_at: context.now,
+            overflow: None,
             needs_login,
             login_until: context.now + LOGIN_TIMEOUT,
             reserve_until: admitted.is_in_reserve.then(|| context.now + RESERVE_TIMEOUT),
@@ -140,10 +156,11 @@ impl<S: Stream> Connection<S> {
     /// Returns the time at which the connection needs a turn even without an event.
     pub(crate) fn deadline(&self, context: &LoopContext) -> Option<Instant> {
         let timeout = context.registry.settings().output_timeout;
-        let stalled = self.stalled_since.map(|since| since + timeout);
+        let stalled = self.stuck_since().map(|since| since + timeout);
         let pending = self.pending.as_ref().map(PendingBatch::deadline);
         let login = self.needs_login.then_some(self.login_until);
-        stalled.into_iter().chain(pending).chain(login).chain(self.reserve_deadline()).min()
+        let (reserve, input) = (self.reserve_deadline(), self.read_ahead_deadline(context.now));
+        [stalled, pending, login, reserve, input].into_iter().flatten().min()
     }
 
     /// Returns the end of the time in the reserve. A command in progress postpones it.
@@ -165,7 +182,7 @@ impl<S: Stream> Connection<S> {
             return Err(ErrorKind::TimedOut.into());
         }
         let timeout = context.registry.settings().output_timeout;
-        if self.stalled_since.is_some_and(|since| since + timeout <= context.now) {
+        if self.stuck_since().is_some_and(|since| since + timeout <= context.now) {
             context.registry.on_timeout(self.id, self.socket.unwritten(), context.now);
             return Err(ErrorKind::TimedOut.into());
         }
@@ -192,13 +209,17 @@ impl<S: Stream> Connection<S> {
             (_, true) => Some(context.now),
             (_, false) => self.stalled_since.or(Some(context.now)),
         };
+        let next = next.and_then(|next| match next {
+            Next::Wait if self.stalled_since.is_some() => self.read_ahead(context),
+            next => Ok(next),
+        });
         self.socket.return_buffer(&mut context.output);
         self.requests.return_buffer(&mut context.input);
         let has_replied = self.results.len() == 0 && self.socket.unwritten() == 0;
         if has_replied && !self.is_executing() {
             self.activity.set_idle(self.active_at);
         }
-        if has_replied && self.is_closing { Ok(Next::Close) } else { next }
+        if has_replied && self.is_closing { self.linger(context) } else { next }
     }
 
     /// Leaves the reserve when the time there is over. Returns `false` if the server has no room,
@@ -235,27 +256,43 @@ impl<S: Stream> Connection<S> {
             }
             match self.parse_commands(context) {
                 Pause::BatchStarted | Pause::LimitReached => {}
-                Pause::InputEmpty if self.is_ended => self.is_closing = true,
-                Pause::InputEmpty if !self.socket.can_read => {
-                    self.has_failed = false;
-                    return Ok(Next::Wait);
-                }
-                Pause::InputEmpty if has_read => return Ok(Next::Continue),
-                Pause::InputEmpty => {
+                Pause::InputEmpty if self.has_input() && has_read => return Ok(Next::Continue),
+                Pause::InputEmpty if self.has_input() => {
                     has_read = true;
-                    self.requests.borrow_buffer(&mut context.input);
-                    let size = if self.needs_login { BEFORE_LOGIN } else { context.arrived.len() };
-                    match self.socket.read(&mut context.arrived[..size])? {
-                        ReadResult::Bytes(bytes) => {
-                            self.active_at = context.now;
-                            self.requests.feed(bytes);
-                        }
-                        ReadResult::Nothing => {}
-                        ReadResult::End => self.is_ended = true,
-                    }
+                    self.read(context)?;
+                }
+                Pause::InputEmpty if self.is_ended => self.is_closing = true,
+                Pause::InputEmpty => {
+                    self.has_failed = false;
+                    self.is_closing = self.overflow.is_some();
+                    return Ok(Next::Wait);
                 }
             }
         }
+    }
+
+    /// Returns whether there may be bytes that the parser has not seen.
+    fn has_input(&self) -> bool {
+        !self.backlog.is_empty() || self.socket.can_read && !self.is_ended
+    }
+
+    /// Gives the parser the next piece of input.
+    fn read(&mut self, context: &mut LoopContext) -> io::Result<()> {
+        self.requests.borrow_buffer(&mut context.input);
+        if let Some(bytes) = self.backlog.pop() {
+            self.requests.feed(&bytes);
+            return Ok(());
+        }
+        let size = if self.needs_login { BEFORE_LOGIN } else { context.arrived.len() };
+        match self.socket.read(&mut context.arrived[..size])? {
+            ReadResult::Bytes(bytes) => {
+                self.active_at = context.now;
+                self.requests.feed(bytes);
+            }
+            ReadResult::Nothing => {}
+            ReadResult::End => self.is_ended = true,
+        }
+        Ok(())
     }
 
     /// Takes the results of the pending batch, or the reply to an operator. Returns whether nothing
@@ -311,10 +348,12 @@ impl<S: Stream> Connection<S> {
         for _ in 0..pipeline {
             match self.parse(&mut state, context) {
                 Ok(Some(command)) => {
+                    context.commands += 1;
                     if !self.handle(command, context) {
                         return Pause::BatchStarted;
                     }
                 }
+                Ok(None) if self.is_closing => {}
                 // After the batch, the same input is parsed again, with the same outcome.
                 Ok(None) | Err(_) if self.start_batch(state.protocol(), context) => {
                     return Pause::BatchStarted;
@@ -339,7 +378,8 @@ impl<S: Stream> Connection<S> {
         }
     }
 
-    /// Returns the next command, or `None` until it has arrived.
+    /// Returns the next command, or `None` until it has arrived. An HTTP request closes the
+    /// connection.
     fn parse(
         &mut self,
         state: &mut ConnectionState,
@@ -351,19 +391,42 @@ impl<S: Stream> Connection<S> {
             self.requests.set_limits(request_limits(self.needs_login, context));
         }
         let before = state.protocol();
-        let Some(request) = self.requests.next_request()? else { return Ok(None) };
+        let answer = |request| {
+            Ok(Some(ParsedCommand { request, is_stale_read: false, before, after: before }))
+        };
+        if let Some(overflow) = self.overflow.as_mut().filter(|overflow| overflow.unanswered > 0) {
+            overflow.unanswered -= 1;
+            return answer(Parsed::Reply(Value::Error(OVERFLOWED.into())));
+        }
+        let request = match self.requests.next_request() {
+            Ok(Some(request)) => request,
+            Ok(None) => return Ok(None),
+            Err(error) if self.needs_login => return Err(error),
+            // After a close, libraries would send the whole pipeline again.
+            Err(error) => {
+                if !self.requests.skip_oversized() {
+                    return Err(error);
+                }
+                state.on_refused_command();
+                let limit = context.registry.settings().requests.request;
+                let text = format!("ERR the command is over the limit of {limit} bytes");
+                return answer(Parsed::Reply(Value::Error(text.into())));
+            }
+        };
+        if request.is_http() {
+            context.registry.on_refused(state, "an HTTP request on the client port", context.now);
+            self.is_closing = true;
+            return Ok(None);
+        }
+        if self.overflow.is_some() {
+            return answer(Parsed::Reply(Value::Error(OVERFLOWED.into())));
+        }
         if self.reserve_until.is_some()
             && !self.needs_login
             && !request.get(0).is_some_and(is_operator_command)
         {
             if !context.registry.promote(self.id, true, context.now) {
-                let request = Parsed::Quit(Value::Error(FULL.into()));
-                return Ok(Some(ParsedCommand {
-                    request,
-                    is_stale_read: false,
-                    before,
-                    after: before,
-                }));
+                return answer(Parsed::Quit(Value::Error(FULL.into())));
             }
             self.reserve_until = None;
         }

@@ -19,6 +19,7 @@ use quorate_peers::forwarding::Router;
 use quorate_peers::socket::{Next, Readiness, Sockets};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// The maximum size of a read, in bytes.
@@ -59,7 +60,16 @@ impl<P: Sockets> EventLoop<P> {
         let (arrived, input, output) = (vec![0; READ], BytesMut::new(), Vec::new());
         EventLoop {
             sockets,
-            context: LoopContext { router, registry, now, unix_time: 0, arrived, input, output },
+            context: LoopContext {
+                router,
+                registry,
+                now,
+                unix_time: 0,
+                arrived,
+                input,
+                output,
+                commands: 0,
+            },
             slots: Vec::new(),
             free: Vec::new(),
             ready: Vec::new(),
@@ -118,6 +128,8 @@ impl<P: Sockets> EventLoop<P> {
         }
         self.serve_ready();
         self.context.router.submit();
+        let commands = std::mem::take(&mut self.context.commands);
+        self.context.registry.counters.commands.fetch_add(commands, Ordering::Relaxed);
         if let Some(expiry) = &mut self.expiry {
             expiry.turn(&self.context.registry.server, now, unix_time);
         }

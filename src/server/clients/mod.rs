@@ -7,12 +7,13 @@
 //!
 //! # Reading order
 //! 1. `registry`: the connected clients. `settings`: their limits. `admission`: a full server.
-//! 2. `batch`, `connection` and `replies`: one client.
+//! 2. `batch`, `backlog`, `connection` and `replies`: one client.
 //! 3. `inbox`, `deadlines` and `event_loop`: all connections of one thread. `expiry`: the removal
 //!    of expired keys, for which one thread has a timer.
 //! 4. `poll`: the thread, with its sockets.
 
 mod admission;
+mod backlog;
 mod batch;
 mod connection;
 mod deadlines;

@@ -1,6 +1,7 @@
 //! Tracks the connected clients, and answers their queries about the server.
 
 use crate::clients::admission::Admission;
+use crate::clients::backlog::InputBudget;
 use crate::clients::inbox::NewConnection;
 use crate::clients::settings::ClientSettings;
 use crate::member_list::MemberList;
@@ -8,7 +9,10 @@ use crate::rate_limit::RateLimit;
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
 use quorate_core::ServerId;
-use quorate_kv::{Access, ConnectionState, Connections, Follower, Host, Info, Query, Reply, resp};
+use quorate_kv::{
+    Access, ClientTimes, ConnectionState, Connections, Follower, Host, Info, Query, Reply, Usage,
+    resp,
+};
 use quorate_peers::forwarding::PeerLinks;
 use quorate_runtime::{Client, FollowerStatus, RoleName, Status};
 use std::collections::BTreeMap;
@@ -41,6 +45,7 @@ pub(crate) struct Counters {
     pub(crate) accepted: AtomicU64,
     pub(crate) refused: AtomicU64,
     pub(crate) timed_out: AtomicU64,
+    pub(crate) commands: AtomicU64,
     /// The number of operator commands in progress.
     pub(crate) operators: AtomicUsize,
 }
@@ -52,6 +57,8 @@ pub(crate) struct ClientRegistry {
     started: Instant,
     open: Mutex<Open>,
     pub(crate) counters: Counters,
+    pub(crate) input: Arc<InputBudget>,
+    overflows: RateLimit,
     refusals: RateLimit,
     timeouts: RateLimit,
     late_logins: RateLimit,
@@ -73,6 +80,8 @@ impl ClientRegistry {
             started: now,
             open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
+            input: Arc::default(),
+            overflows: RateLimit::new(LOG_INTERVAL),
             refusals: RateLimit::new(LOG_INTERVAL),
             timeouts: RateLimit::new(LOG_INTERVAL),
             late_logins: RateLimit::new(LOG_INTERVAL),
@@ -93,7 +102,7 @@ impl ClientRegistry {
     ) -> Option<NewConnection<S>> {
         let mut open = self.lock();
         let id = open.last_id + 1;
-        let Some(admitted) = open.admission.add(id) else {
+        let Some(admitted) = open.admission.add(id, now) else {
             drop(open);
             self.on_full(now);
             let mut reply = Vec::new();
@@ -166,6 +175,14 @@ impl ClientRegistry {
                 disconnected,
                 "disconnected clients that read nothing for {timeout:?}"
             );
+        }
+    }
+
+    /// Logs a pipeline that exceeds the input budget.
+    pub(crate) fn on_overflow(&self, id: u64, now: Instant) {
+        if let Some(refused) = self.overflows.record(now) {
+            let limit = self.input.limit();
+            tracing::warn!(client = id, limit, refused, "refused pipelines above max-input-bytes");
         }
     }
 
@@ -281,6 +298,18 @@ impl Host for ClientRegistry {
         others.map(describe).collect()
     }
 
+    fn usage(&self) -> Usage {
+        let mut usage = Usage::default();
+        usage.memory = resident_memory().unwrap_or(0);
+        usage.buffered_input = self.input.used() as u64;
+        usage.commands = self.counters.commands.load(Ordering::Relaxed);
+        usage
+    }
+
+    fn client_times(&self, id: u64) -> Option<ClientTimes> {
+        self.lock().admission.times(id, Instant::now())
+    }
+
     fn update_access(&self, access: &mut Access) {
         self.settings.users.update_access(access);
     }
@@ -300,12 +329,22 @@ impl Host for ClientRegistry {
             ("appendonly", "yes".into()),
             ("appendfsync", "always".into()),
             ("databases", "1".into()),
+            ("maxmemory", "0".into()),
+            ("maxmemory-policy", "noeviction".into()),
             ("maxclients", settings.max_clients.to_string()),
             ("max-pipeline", settings.pipeline.to_string()),
             ("max-key-bytes", settings.sizes.key.to_string()),
             ("max-value-bytes", settings.sizes.value.to_string()),
+            ("max-input-bytes", self.input.limit().to_string()),
             ("max-output-bytes", settings.max_output.to_string()),
             ("output-timeout", format!("{}ms", settings.output_timeout.as_millis())),
         ]
     }
+}
+
+/// Returns the resident memory of this process in bytes, on Linux.
+fn resident_memory() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    line.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kibibytes| kibibytes * 1024)
 }

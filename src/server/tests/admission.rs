@@ -34,7 +34,7 @@ fn operators_reach_a_full_server() {
     let mut operator = cluster.connect(0);
     let lines = ["INFO clients", "member LIST", "MEMBER PROMOTE 70000", "DEL k", "INFO"];
     operator.send(&lines.map(encode).concat());
-    let info = "# Clients\r\nconnected_clients:1\r\nmaxclients:1\r\n";
+    let info = "# Clients\r\nconnected_clients:1\r\nmaxclients:1\r\nblocked_clients:0\r\n";
     assert_eq!(operator.receive(), Some(Value::bulk(info)));
     assert!(matches!(operator.receive(), Some(Value::Array(lines)) if lines.len() == 2));
     let promoted = format!("{:?}", operator.receive());

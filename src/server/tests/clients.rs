@@ -4,6 +4,7 @@ use crate::common::{Cluster, Connection, encode, wait_until};
 use quorate_kv::resp::Value;
 use quorate_server::ClientSettings;
 use std::io::Write;
+use std::net::Shutdown;
 use std::time::{Duration, Instant};
 
 fn text(value: &str) -> Value {
@@ -246,9 +247,97 @@ fn client_that_never_reads_is_disconnected() {
     }
     let mut connection: Connection = cluster.connect(0);
     assert_eq!(connection.ask("STRLEN large"), Value::Integer(500_000));
-    wait_until("the server disconnects the client", || connection.ask("INFO clients") == info("1"));
+    wait_until("the server disconnects the client", || {
+        info(&mut connection, "connected_clients") == 1
+    });
 }
 
-fn info(clients: &str) -> Value {
-    text(&format!("# Clients\r\nconnected_clients:{clients}\r\nmaxclients:10000\r\n"))
+/// Returns a number of INFO.
+fn info(connection: &mut Connection, field: &str) -> u64 {
+    let Value::Bulk(text) = connection.ask("INFO") else { panic!("no text") };
+    let text = String::from_utf8(text).expect("UTF-8");
+    let value = text.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));
+    value.and_then(|value| value.parse().ok()).expect("a number")
+}
+
+/// The number of rounds in a pipeline that exceeds the buffers of the sockets in both directions.
+const ROUNDS: i64 = 200;
+
+/// Sends a long pipeline without reading. Each round increments `rounds`, and gets a large reply.
+fn send_long_pipeline(cluster: &Cluster) -> Connection {
+    let mut connection = cluster.connect(0);
+    connection.stream.set_write_timeout(Some(Duration::from_secs(30))).expect("a timeout");
+    let set = format!("SET large {} GET", "v".repeat(200_000));
+    let round = [encode("INCR rounds"), encode(&set)].concat();
+    (0..ROUNDS).for_each(|_| connection.send(&round));
+    connection
+}
+
+#[test]
+fn long_pipeline_is_buffered_until_the_client_reads() {
+    let cluster = Cluster::start(1);
+    cluster.leader();
+    let mut connection = send_long_pipeline(&cluster);
+    assert!(info(&mut cluster.connect(0), "buffered_input_bytes") > 0);
+    connection.stream.shutdown(Shutdown::Write).expect("it is open");
+    for round in 1..=ROUNDS {
+        assert_eq!(connection.receive(), Some(Value::Integer(round)));
+        assert!(matches!(connection.receive(), Some(Value::Bulk(_) | Value::Null)));
+    }
+    assert_eq!(connection.receive(), None);
+    let mut connection = cluster.connect(0);
+    assert_eq!(info(&mut connection, "buffered_input_bytes"), 0);
+    assert_eq!(info(&mut connection, "total_commands_processed"), 2 * ROUNDS as u64 + 2);
+}
+
+#[test]
+fn pipeline_beyond_the_input_limit_gets_errors_without_effect() {
+    let cluster = Cluster::start(1);
+    cluster.leader();
+    cluster.servers[0].as_ref().expect("it runs").set_max_input(1 << 20);
+    let mut connection = send_long_pipeline(&cluster);
+    let replies: Vec<Value> = std::iter::from_fn(|| connection.receive()).collect();
+    assert_eq!(replies.len() as i64, 2 * ROUNDS);
+    let is_refused =
+        |reply: &Value| matches!(reply, Value::Error(error) if error.contains("max-input-bytes"));
+    let executed = replies.iter().position(is_refused).expect("a refused command");
+    assert!(replies[executed..].iter().all(is_refused));
+    let mut connection = cluster.connect(0);
+    assert_eq!(connection.ask("GET rounds"), text(&executed.div_ceil(2).to_string()));
+    assert_eq!(info(&mut connection, "buffered_input_bytes"), 0);
+}
+
+#[test]
+fn oversized_command_keeps_the_connection_open() {
+    let cluster = Cluster::start(1);
+    cluster.leader();
+    let mut connection = cluster.connect(0);
+    let set = encode(&format!("SET k {}", "v".repeat(5_000_000)));
+    connection.send(&[encode("INCR n"), set.clone(), encode("INCR n")].concat());
+    let error = Value::Error("ERR the command is over the limit of 4194304 bytes".into());
+    for expected in [Value::Integer(1), error.clone(), Value::Integer(2)] {
+        assert_eq!(connection.receive(), Some(expected));
+    }
+    // A transaction must not run without one of its commands.
+    assert_eq!(connection.ask("MULTI"), Value::OK);
+    connection.send(&set);
+    assert_eq!(connection.receive(), Some(error));
+    connection.ask("INCR n");
+    assert!(
+        matches!(connection.ask("EXEC"), Value::Error(error) if error.starts_with("EXECABORT"))
+    );
+    assert_eq!(connection.ask("GET n"), text("2"));
+}
+
+#[test]
+fn http_request_closes_the_connection_without_effect() {
+    let cluster = Cluster::start(1);
+    cluster.leader();
+    for head in ["POST / HTTP/1.1\r\nHost: a", "PUT / HTTP/1.0", "OTHER / HTTP/1.1\r\nHost: a"] {
+        let mut connection = cluster.connect(0);
+        connection.send(format!("{head}\r\n\r\nSET web written\r\n").as_bytes());
+        let replies = std::iter::from_fn(|| connection.receive()).count();
+        assert_eq!(replies, usize::from(head.starts_with("OTHER")), "{head}");
+        assert_eq!(cluster.connect(0).ask("GET web"), Value::Null, "{head}");
+    }
 }

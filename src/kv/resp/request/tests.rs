@@ -93,6 +93,59 @@ fn errors_are_repeated() {
 }
 
 #[test]
+fn oversized_commands_can_be_skipped() {
+    let limits = Limits { bulk: 20, arguments: 4, inline: 32, request: 50 };
+    let (long, longer) = ("x".repeat(20), "*1\r\n$4\r\nQUIT\r\n".repeat(1000));
+    let oversized = [&["SET", "k", &longer, "NX"][..], &["MGET", &long, &long], &["DEL"; 5]];
+    let pair = |words| [encode(&command(words)), encode(&command(&["PING"]))].concat();
+    let bytes = oversized.map(pair).concat();
+    for size in [1, 2, 7, 100, bytes.len()] {
+        let (mut requests, mut names) = (Requests::new(limits), Vec::new());
+        for piece in bytes.chunks(size) {
+            requests.feed(piece);
+            loop {
+                let (found, error) = take_all(&mut requests);
+                names.extend(found.concat());
+                let Some(error) = error else { break };
+                assert!(requests.skip_oversized(), "{error}");
+                names.push(b"skipped".to_vec());
+            }
+            assert!(requests.capacity() < 1000 + 2 * size, "the skipped bytes are kept");
+        }
+        assert_eq!(names, command(&["skipped", "PING"].repeat(3)), "pieces of {size} bytes");
+    }
+}
+
+#[test]
+fn invalid_commands_cannot_be_skipped() {
+    let cases = [
+        "*x\r\n",
+        "*2147483648\r\n",
+        "*1\r\n$536870913\r\n",
+        "*1\r\n:1\r\n",
+        "'1\r\n",
+        "*9\r\n$x\r\n",
+    ];
+    for case in cases {
+        let mut requests = Requests::new(Limits { arguments: 4, ..Limits::default() });
+        requests.feed(case.as_bytes());
+        let mut errors = (0..3).map(|_| (take_all(&mut requests).1, requests.skip_oversized()));
+        assert!(errors.any(|(error, is_skipped)| error.is_some() && !is_skipped), "{case}");
+    }
+}
+
+#[test]
+fn lines_of_http_are_recognised() {
+    let http = ["POST / HTTP/1.1", "post", "GET /a HTTP/1.1", "PUT / HTTP/1.0", "host: a"];
+    for line in http.into_iter().chain(["SET / HTTP/1.1", "GET HTTP/1.1", "ECHO Host:"]) {
+        let mut requests = Requests::new(Limits::default());
+        requests.feed(format!("{line}\r\n").as_bytes());
+        let request = requests.next_request().expect("valid").expect("complete");
+        assert_eq!(request.is_http(), http.contains(&line), "{line}");
+    }
+}
+
+#[test]
 fn claimed_lengths_reserve_no_memory() {
     let mut requests = Requests::new(Limits::default());
     requests.feed(b"*1048576\r\n$4000000\r\nx");
