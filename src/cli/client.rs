@@ -1,4 +1,4 @@
-//! A RESP client for the operator commands `INFO`, `MEMBER` and `TRANSFER`.
+//! A RESP client for the operator commands `INFO`, `MEMBER`, `TRANSFER` and `RESETTIME`.
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::operator::OperatorCredentials;

@@ -2,7 +2,7 @@
 //! log.
 
 use crate::cli::exit::{Exit, Failure};
-use quorate_kv::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry};
+use quorate_kv::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension};
 use quorate_peers::forwarding::{RequestId, SessionCommand};
 use quorate_server::LogCommand;
 use quorate_wal::{RealFiles, Verdict, inspect};
@@ -47,6 +47,7 @@ pub(crate) fn run(arguments: &LogArguments) -> Result<Exit, Failure> {
 /// Formats a command and its sequence number within a session, in client syntax.
 fn numbered(entry: &LogCommand) -> String {
     match &**entry {
+        entry if entry.is_secret() => "secret of the sessions".into(),
         SessionCommand::Register | SessionCommand::RegisterClient => "SESSION".into(),
         SessionCommand::Always(command) => text_of(command),
         SessionCommand::Once(RequestId { session, number, received }, command) => {
@@ -57,6 +58,9 @@ fn numbered(entry: &LogCommand) -> String {
 
 /// Formats a command in client syntax.
 fn text_of(command: &Command) -> String {
+    if let Some(extension) = command.extension() {
+        return extension_text(&extension);
+    }
     match command {
         Command::Set { key, value, condition, get } => set(key, value, condition, *get),
         Command::SetIfAbsent { key, value } => format!("SETNX {} {}", text(key), text(value)),
@@ -68,6 +72,7 @@ fn text_of(command: &Command) -> String {
             format!("DEL{}", keys.iter().map(|key| format!(" {}", text(key))).collect::<String>())
         }
         Command::Add { key, amount } => format!("INCRBY {} {amount}", text(key)),
+        Command::Append { .. } if command.is_envelope() => "refused at version 1".into(),
         Command::Append { key, value, .. } => format!("APPEND {} {}", text(key), text(value)),
         Command::SetExpiring { key, value, condition, get, deadline } => {
             let option = deadline.map_or_else(|| "KEEPTTL".into(), expiry_option);
@@ -85,6 +90,21 @@ fn text_of(command: &Command) -> String {
         Command::DeleteIfEqual { key, value } => {
             format!("DELEX {} IFEQ {}", text(key), text(value))
         }
+    }
+}
+
+/// Formats a command of version 2. A transaction shows its writes.
+fn extension_text(extension: &Extension) -> String {
+    match extension {
+        Extension::Transaction(transaction) => {
+            let writes = transaction.commands().map(|command| format!("{}; ", text_of(command)));
+            let flush = if transaction.flushes() { " with FLUSHDB" } else { "" };
+            format!("MULTI; {}EXEC{flush}", writes.collect::<String>())
+        }
+        Extension::Flush => "FLUSHDB".into(),
+        Extension::ResetTime => "RESETTIME".into(),
+        Extension::TrackChanges => "first WATCH".into(),
+        other => format!("{other:?}"),
     }
 }
 

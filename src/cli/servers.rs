@@ -12,6 +12,7 @@ pub(crate) mod member;
 pub(crate) mod members;
 pub(crate) mod operation;
 pub(crate) mod operator;
+pub(crate) mod reset_time;
 pub(crate) mod restore;
 pub(crate) mod serve;
 pub(crate) mod simulate_servers;
@@ -33,6 +34,7 @@ pub(crate) enum ServerCommand {
     Status(status::StatusArguments),
     Member(member::MemberArguments),
     Transfer(transfer::TransferArguments),
+    ResetTime(reset_time::ResetTimeArguments),
     Log(log::LogArguments),
     Snapshot(snapshot::SnapshotArguments),
     Backup(backup::BackupArguments),
@@ -50,6 +52,7 @@ impl ServerCommand {
             ServerCommand::Status(arguments) => status::run(&arguments),
             ServerCommand::Member(arguments) => member::run(&arguments, line),
             ServerCommand::Transfer(arguments) => transfer::run(&arguments, line),
+            ServerCommand::ResetTime(arguments) => reset_time::run(&arguments),
             ServerCommand::Log(arguments) => log::run(&arguments),
             ServerCommand::Snapshot(arguments) => snapshot::run(&arguments),
             ServerCommand::Backup(arguments) => backup::run(&arguments),

@@ -8,13 +8,14 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use std::error::Error as _;
 
 /// The subcommands that a build without the feature `servers` lacks.
-pub(crate) const SERVER_COMMANDS: [&str; 11] = [
+pub(crate) const SERVER_COMMANDS: [&str; 12] = [
     "cluster",
     "simulate-servers",
     "serve",
     "status",
     "member",
     "transfer",
+    "reset-time",
     "log",
     "snapshot",
     "backup",

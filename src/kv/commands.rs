@@ -8,8 +8,11 @@ use crate::parse::{self, Parsed, Problem, argument, shown};
 use crate::resp::{Request, Value};
 use crate::session_commands as session;
 use crate::set_command;
-use crate::transactions;
-use crate::{Command, Limits, Query, client_command, info, member_commands, subcommands};
+use crate::transactions::{self, NOT_ALLOWED, TransactionState};
+use crate::{
+    Command, Extension, Limits, Query, client_command, info, member_commands, subcommands,
+};
+use std::mem;
 
 mod description;
 
@@ -31,6 +34,8 @@ enum Parser {
     Timed(fn(&Request<'_>, &Limits, u64) -> Result<Parsed, Problem>),
     /// For ONCE, whose last arguments are another command.
     Once,
+    /// For EXEC, whose content the connection has queued.
+    Exec,
     /// For commands about the connection or the server.
     Local(fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Parsed, Problem>),
 }
@@ -98,6 +103,16 @@ pub static COMMANDS: &[ClientCommand] = &[
     timed("getex", -2, expiry::getex),
     ClientCommand { name: "once", arity: -5, parser: Parser::Once },
     local("session", 1, session::register),
+    local("multi", 1, transactions::multi),
+    ClientCommand { name: "exec", arity: 1, parser: Parser::Exec },
+    local("watch", -2, transactions::watch),
+    local("unwatch", 1, transactions::unwatch),
+    local("discard", 1, transactions::discard),
+    write("unlink", -2, parse::del),
+    timed("getdel", 2, expiry::getdel),
+    read("type", 2, parse::key_type),
+    timed("flushdb", -1, parse::flushdb),
+    timed("resettime", 1, expiry::resettime),
     read("dbsize", 1, parse::dbsize),
     read("keys", 2, parse::keys_command),
     read("scan", -2, parse::scan),
@@ -129,6 +144,13 @@ impl ClientCommand {
 /// The commands that need no login.
 const FOR_LOGIN: [&str; 4] = ["hello", "quit", "reset", "auth"];
 
+/// The commands that run at once after MULTI.
+const NOT_QUEUED: [&str; 5] = ["multi", "discard", "watch", "quit", "reset"];
+
+/// The commands for the connection or the server that a transaction cannot contain, whatever their
+/// arguments are.
+const NOT_IN_TRANSACTION: [&str; 6] = ["hello", "auth", "readonly", "readwrite", "member", "once"];
+
 const NO_LOGIN: Problem = Problem::Borrowed("NOAUTH Authentication required.");
 const READ_ONLY: Problem =
     Problem::Borrowed("NOPERM this user may only read; log in as a user who may write");
@@ -142,11 +164,11 @@ pub fn parse(
     now: u64,
 ) -> Parsed {
     state.update_access(host);
-    let parsed = if state.needs_login() {
-        parse_login(request, state, host)
-    } else {
-        let refused = transactions::refuse(state, request);
-        refused.unwrap_or_else(|| parse_command(request, state, host, now))
+    state.transaction.has_executed = false;
+    let parsed = match state.transaction.queued() {
+        _ if state.needs_login() => parse_login(request, state, host),
+        Some(_) => parse_in_transaction(request, state, host, now),
+        None => parse_command(request, state, host, now),
     };
     let permitted = parsed.and_then(|parsed| match is_permitted(&parsed, state.access.right) {
         true => Ok(parsed),
@@ -172,7 +194,7 @@ fn parse_login(
     host: &dyn Host,
 ) -> Result<Parsed, Problem> {
     // A transaction ends with the login in which it began.
-    state.is_in_transaction = false;
+    state.transaction = TransactionState::default();
     match find(request) {
         Ok(ClientCommand { name, parser: Parser::Local(run), .. }) if FOR_LOGIN.contains(name) => {
             run(state, request, host)
@@ -181,30 +203,87 @@ fn parse_login(
     }
 }
 
+/// Parses a request after MULTI.
+fn parse_in_transaction(
+    request: &Request<'_>,
+    state: &mut ConnectionState,
+    host: &dyn Host,
+    now: u64,
+) -> Result<Parsed, Problem> {
+    let is = |place, name| parse::is(argument(request, place), name);
+    if is(0, "exec") || (is(0, "once") && is(session::INNER, "exec")) {
+        // An invalid EXEC ends the transaction, too.
+        let parsed = parse_command(request, state, host, now);
+        return parsed.inspect_err(|_| state.transaction = TransactionState::default());
+    }
+    let queued = match find(request) {
+        Ok(command) if NOT_QUEUED.contains(&command.name) => {
+            return parse_command(request, state, host, now);
+        }
+        Ok(command) if NOT_IN_TRANSACTION.contains(&command.name) => Err(NOT_ALLOWED),
+        Ok(_) => queue(request, state, host, now),
+        Err(problem) => Err(problem),
+    };
+    queued.inspect_err(|_| state.transaction.fail())
+}
+
+/// Queues a command. One that does not need the store is answered now, on a copy of the connection.
+fn queue(
+    request: &Request<'_>,
+    state: &mut ConnectionState,
+    host: &dyn Host,
+    now: u64,
+) -> Result<Parsed, Problem> {
+    let transaction = mem::take(&mut state.transaction);
+    let mut copy = state.clone();
+    let parsed = parse_command(request, &mut copy, host, now);
+    let changes_connection = copy != *state;
+    state.transaction = transaction;
+    if changes_connection {
+        return Err(NOT_ALLOWED);
+    }
+    if parsed.as_ref().is_ok_and(|parsed| !is_permitted(parsed, state.access.right)) {
+        return Err(READ_ONLY);
+    }
+    state.transaction.push(parsed, state.protocol, state.limits.command)
+}
+
 fn parse_command(
     request: &Request<'_>,
     state: &mut ConnectionState,
     host: &dyn Host,
     now: u64,
 ) -> Result<Parsed, Problem> {
-    match find(request)?.parser {
+    let command = find(request).map_err(|problem| abort_exec(request, problem))?;
+    match command.parser {
         Parser::Read(parse) => parse(request, &state.limits).map(Parsed::Read),
         Parser::Write(parse) => parse(request, &state.limits).map(Parsed::Write),
         Parser::Timed(parse) => parse(request, &state.limits, now),
         Parser::Once => session::once(request, |request| parse_write(request, state, now)),
+        Parser::Exec => transactions::exec(state, now),
         Parser::Local(run) => run(state, request, host),
     }
+}
+
+/// Words the refusal of an EXEC as Redis does. Leaves that of another command as it is.
+fn abort_exec(request: &Request<'_>, problem: Problem) -> Problem {
+    if !parse::is(argument(request, 0), "exec") {
+        return problem;
+    }
+    let why = problem.trim_start_matches("ERR ");
+    format!("EXECABORT Transaction discarded because of: {why}").into()
 }
 
 /// Parses a command that writes.
 fn parse_write(
     request: &Request<'_>,
-    state: &ConnectionState,
+    state: &mut ConnectionState,
     now: u64,
 ) -> Result<Command, Problem> {
     let parsed = match find(request)?.parser {
         Parser::Write(parse) => return parse(request, &state.limits),
         Parser::Timed(parse) => parse(request, &state.limits, now)?,
+        Parser::Exec => return Ok(Extension::Transaction(transactions::take(state)?).at(now)),
         Parser::Read(_) | Parser::Once | Parser::Local(_) => return Err(session::NOT_A_WRITE),
     };
     match parsed {

@@ -43,7 +43,7 @@ pub(crate) fn quit(_: &mut ConnectionState, _: &Request<'_>, _: &dyn Host) -> Re
 pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Host) -> Result {
     state.protocol = Protocol::Resp2;
     state.is_readonly = false;
-    state.is_in_transaction = false;
+    state.transaction = Default::default();
     state.name.clear();
     state.user = None;
     state.access = Access::default();

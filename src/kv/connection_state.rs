@@ -3,6 +3,7 @@
 use crate::Limits;
 use crate::access::{Access, Right};
 use crate::resp::Protocol;
+use crate::transactions::TransactionState;
 use crate::usage::{ClientTimes, Usage};
 
 /// The state of one connection.
@@ -17,8 +18,7 @@ pub struct ConnectionState {
     pub(crate) library_version: Vec<u8>,
     pub(crate) protocol: Protocol,
     pub(crate) is_readonly: bool,
-    /// Whether the client has sent MULTI, and neither EXEC nor DISCARD since.
-    pub(crate) is_in_transaction: bool,
+    pub(crate) transaction: TransactionState,
     pub(crate) access: Access,
     pub(crate) limits: Limits,
 }
@@ -134,7 +134,7 @@ impl ConnectionState {
             library_version: Vec::new(),
             protocol: Protocol::Resp2,
             is_readonly: false,
-            is_in_transaction: false,
+            transaction: TransactionState::default(),
             access: Access::default(),
             limits,
         }
@@ -150,9 +150,10 @@ impl ConnectionState {
         self.protocol
     }
 
-    /// Returns whether reads may be answered from the state of this server, after READONLY.
+    /// Returns whether reads may be answered from the state of this server, after READONLY. That
+    /// excludes transactions, and reads while keys are watched.
     pub fn is_readonly(&self) -> bool {
-        self.is_readonly
+        self.is_readonly && !self.transaction.needs_leader()
     }
 
     /// Updates the client's right after the users have changed.
@@ -165,8 +166,10 @@ impl ConnectionState {
         self.access.right == Right::Login
     }
 
-    /// Records that the server has refused a command without parsing it.
-    pub fn on_refused_command(&mut self) {}
+    /// Records that the server has refused a command without parsing it. A transaction then fails.
+    pub fn on_refused_command(&mut self) {
+        self.transaction.fail();
+    }
 
     /// Returns the line of CLIENT LIST for this connection.
     pub fn describe(&self) -> String {

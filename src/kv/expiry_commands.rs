@@ -5,7 +5,7 @@
 
 use crate::parse::{Parsed, Problem, SYNTAX, argument, integer, is, key, shown, value};
 use crate::resp::Request;
-use crate::{Command, Condition, Deadline, DeadlineCondition, Expiry, Limits, Query};
+use crate::{Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Limits, Query};
 
 type Result<T = Parsed> = std::result::Result<T, Problem>;
 
@@ -81,14 +81,33 @@ fn set_until(request: &Request<'_>, limits: &Limits, deadline: Deadline) -> Resu
 pub(crate) fn getex(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
     let key = key(request, limits)?;
     let option = argument(request, 2);
-    let deadline = match (request.len(), unit(option)) {
-        (2, _) => return Ok(Parsed::Read(Query::Get(key))),
-        (3, None) if is(option, "persist") => None,
-        (4, Some(unit)) => Some(deadline(argument(request, 3), unit, now, "getex")?),
+    // Like Redis, accept the same option twice. Its last number counts.
+    let is_repeated = |step| {
+        request.len().is_multiple_of(step)
+            && request.iter().skip(2).step_by(step).all(|other| other.eq_ignore_ascii_case(option))
+    };
+    let deadline = match unit(option) {
+        _ if request.len() == 2 => return Ok(Parsed::Read(Query::Get(key))),
+        None if is(option, "persist") && is_repeated(1) => None,
+        Some(unit) if is_repeated(2) => {
+            Some(deadline(argument(request, request.len() - 1), unit, now, "getex")?)
+        }
         _ => return Err(SYNTAX),
     };
     let condition = DeadlineCondition::Always;
     Ok(Parsed::Write(Command::SetDeadline { key, deadline, get: true, condition }))
+}
+
+/// `GETDEL key`, which is GETEX with a deadline in the past.
+pub(crate) fn getdel(request: &Request<'_>, limits: &Limits, now: u64) -> Result {
+    let (key, condition) = (key(request, limits)?, DeadlineCondition::Always);
+    let deadline = Some(Deadline { now, expiry: Expiry::At(0) });
+    Ok(Parsed::Write(Command::SetDeadline { key, deadline, get: true, condition }))
+}
+
+/// `RESETTIME`.
+pub(crate) fn resettime(_: &Request<'_>, _: &Limits, now: u64) -> Result {
+    Ok(Parsed::Write(Extension::ResetTime.at(now)))
 }
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`. If the time has passed, the key expires at once.

@@ -5,13 +5,14 @@
 //!
 //! # Reading order
 //! 1. [`Command`], [`Query`] and [`Reply`]: the requests to the store and its replies.
+//!    [`Extension`]: transactions and other newer commands, which travel inside them.
 //! 2. [`Store`]: their effects.
 //! 3. [`resp`]: the Redis wire protocol.
 //! 4. [`commands`]: the client commands. [`member_commands`]: membership changes and leadership
 //!    transfers. [`ConnectionState`]: the state of one connection. [`Access`]: its rights.
 //!
 //! # Limitations
-//! - All values are strings. There are no scripts and no transactions.
+//! - All values are strings. There are no scripts.
 
 mod access;
 mod bytes;
@@ -21,6 +22,7 @@ pub mod commands;
 mod connection_commands;
 mod connection_state;
 mod expiry_commands;
+mod extension;
 mod info;
 mod limits;
 pub mod member_commands;
@@ -40,6 +42,7 @@ pub use access::{Access, Right};
 pub use bytes::Bytes;
 pub use command::{Command, Condition, Deadline, DeadlineCondition, Expiry, MemberCommand, Query};
 pub use connection_state::{ConnectionState, Connections, Follower, Host, Info};
+pub use extension::{Extension, Transaction};
 pub use limits::Limits;
 pub use parse::Parsed;
 pub use reply::{Failure, Reply};

@@ -33,6 +33,13 @@ pub(crate) struct TooLarge {
     pub(crate) limit: usize,
 }
 
+impl TooLarge {
+    /// Returns whether an error is the text of this type.
+    pub(crate) fn describes(error: &str) -> bool {
+        error.starts_with("ERR a ") && error.contains(" bytes is over the limit of ")
+    }
+}
+
 impl fmt::Display for TooLarge {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let TooLarge { what, length, limit } = self;

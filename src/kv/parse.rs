@@ -2,10 +2,11 @@
 //!
 //! Each parser is called with a valid number of arguments, and words its errors as Redis does.
 
+use crate::extension::Question;
 use crate::limits::TooLarge;
 use crate::pattern::MAX_PATTERN;
 use crate::resp::{Request, Value, parse_integer};
-use crate::{Bytes, Command, Condition, Limits, MemberCommand, Query};
+use crate::{Bytes, Command, Condition, Extension, Limits, MemberCommand, Query};
 use std::borrow::Cow;
 
 /// A parsed request.
@@ -81,7 +82,7 @@ pub(crate) fn value(bytes: &[u8], limits: &Limits) -> Result<Bytes, Problem> {
 }
 
 /// Returns all arguments after the name as keys.
-fn keys(request: &Request<'_>, limits: &Limits) -> Result<Vec<Bytes>, Problem> {
+pub(crate) fn keys(request: &Request<'_>, limits: &Limits) -> Result<Vec<Bytes>, Problem> {
     fits(request, limits)?;
     request.iter().skip(1).map(|bytes| checked(bytes, "key", limits.key)).collect()
 }
@@ -115,6 +116,19 @@ pub(crate) fn exists(request: &Request<'_>, limits: &Limits) -> Result<Query, Pr
 
 pub(crate) fn strlen(request: &Request<'_>, limits: &Limits) -> Result<Query, Problem> {
     key(request, limits).map(Query::Length)
+}
+
+pub(crate) fn key_type(request: &Request<'_>, limits: &Limits) -> Result<Query, Problem> {
+    Ok(Question::Type(key(request, limits)?).into())
+}
+
+/// `FLUSHDB [ASYNC | SYNC]`.
+pub(crate) fn flushdb(request: &Request<'_>, _: &Limits, now: u64) -> Result<Parsed, Problem> {
+    let is_mode = |option: &[u8]| is(option, "async") || is(option, "sync");
+    match request.len() <= 2 && request.iter().skip(1).all(is_mode) {
+        true => Ok(Parsed::Write(Extension::Flush.at(now))),
+        false => Err(SYNTAX),
+    }
 }
 
 pub(crate) fn dbsize(_: &Request<'_>, _: &Limits) -> Result<Query, Problem> {

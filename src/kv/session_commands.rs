@@ -9,6 +9,9 @@ use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{NOT_AN_INTEGER, Parsed, Problem, argument};
 use crate::resp::{Request, parse_integer};
 
+/// The position of the command inside ONCE.
+pub(crate) const INNER: usize = 4;
+
 pub(crate) const NOT_A_WRITE: Problem =
     Problem::Borrowed("ERR ONCE expects a command that writes; send others without ONCE");
 const NO_NUMBER: Problem =
@@ -35,6 +38,6 @@ pub(crate) fn once(
     if number <= received {
         return Err(NO_NUMBER);
     }
-    let command = parse(&request.inner(4).ok_or(NOT_A_WRITE)?)?;
+    let command = parse(&request.inner(INNER).ok_or(NOT_A_WRITE)?)?;
     Ok(Parsed::Once { session, number, received, command })
 }

@@ -1,26 +1,21 @@
 //! The key-value store, and the effect of each command.
 //!
 //! Keys are ordered by their SipHash, which is the same on all servers. So the position of a key is
-//! a number, and SCAN can use it as its cursor. An iteration survives a leader change, and returns
+//! a number, from which SCAN takes its cursor. An iteration survives a leader change, and returns
 //! each key that exists throughout exactly once.
 //!
 //! An expired key becomes invisible immediately. Its memory is freed later, incrementally.
 
-use crate::command::{MAX_LISTED, MAX_SCANNED};
-use crate::pattern::matches_in;
 use crate::resp::parse_integer;
 use crate::{
-    Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Query, Reply,
-    Thresholds,
+    Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Reply, Thresholds,
 };
+use changes::{Changes, bucket};
 use deadlines::Deadlines;
 use imbl::OrdMap;
+use queries::View;
 use siphasher::sip::SipHasher13;
 
-/// The size of keys at which a SCAN ends early, in bytes.
-const MAX_RETURNED: usize = 1024 * 1024;
-/// The number of compared bytes at which a SCAN ends early and KEYS fails: about 20 ms of work.
-const MAX_COMPARED: usize = 10_000_000;
 /// The maximum number of expired keys that a command other than [`Command::Expire`] frees. Each
 /// adds at most one key with a deadline, so expired keys cannot accumulate.
 const FREED_BY_OTHERS: usize = 2;
@@ -30,6 +25,8 @@ const FREED_BY_OTHERS: usize = 2;
 pub struct Store {
     values: OrdMap<Place, Bytes>,
     deadlines: Deadlines,
+    /// `None` until the first WATCH.
+    changes: Option<Changes>,
     /// The size of all keys and values in bytes.
     size: u64,
     /// The total size of the commands since a snapshot was last due, in bytes.
@@ -97,9 +94,25 @@ impl Store {
         self.deadlines.first().is_some_and(|(deadline, _)| *deadline <= now)
     }
 
+    /// Returns whether a key that has not expired at the time of the store has expired at this
+    /// time, in milliseconds since 1970.
+    pub fn has_due_keys(&self, now: u64) -> bool {
+        self.deadlines.due(now).next().is_some()
+    }
+
+    /// Returns this store for a new cluster, in which no client watches a key. Every release can
+    /// read its snapshot.
+    #[must_use]
+    pub fn for_new_cluster(self) -> Store {
+        Store { changes: None, ..self }
+    }
+
     /// Executes a command. A command that fails changes no key.
     pub fn apply(&mut self, command: &Command) -> Reply {
-        let reply = self.execute(command);
+        let reply = match command.open() {
+            Some((extension, now)) => self.extend(&extension, now),
+            None => self.execute(command),
+        };
         self.count_command(command.size());
         reply
     }
@@ -148,86 +161,14 @@ impl Store {
         }
     }
 
-    /// Executes a query.
-    pub fn query(&self, query: &Query) -> Reply {
-        match query {
-            Query::Get(key) => value(self.get(key)),
-            Query::GetMany(keys) => {
-                Reply::Values(keys.iter().map(|key| self.get(key).cloned()).collect())
-            }
-            Query::Exists(keys) => count(keys.iter().filter(|key| self.get(key).is_some()).count()),
-            Query::Length(key) => count(self.get(key).map_or(0, |value| value.len())),
-            Query::Size => count(self.values.len()),
-            Query::Keys(pattern) => self.keys(pattern),
-            Query::Scan { cursor, pattern, count } => self.scan(*cursor, pattern.as_ref(), *count),
-            Query::TimeToLive { key, now, in_seconds } => {
-                let now = self.time().max(*now);
-                // 0 means that the leader has not removed the key yet.
-                self.expiry(key, *in_seconds, |deadline| deadline.saturating_sub(now))
-            }
-            Query::ExpiryTime { key, in_seconds } => self.expiry(key, *in_seconds, |time| time),
-        }
-    }
-
     /// Returns the value of a key that has not expired.
     fn get(&self, key: &Bytes) -> Option<&Bytes> {
-        let place = Place::of(key);
-        self.values.get(&place).filter(|_| !self.deadlines.has_passed(&place))
+        View::of(self, 0).get(key)
     }
 
     /// Returns the deadline of a key that has not expired.
     fn deadline(&self, key: &Bytes) -> Option<u64> {
         self.deadlines.get(&Place::of(key)).filter(|deadline| *deadline > self.deadlines.now())
-    }
-
-    /// Returns the time that follows from the deadline of a key, -1 if the key never expires, or -2
-    /// if there is no such key.
-    fn expiry(&self, key: &Bytes, in_seconds: bool, time: impl FnOnce(u64) -> u64) -> Reply {
-        if self.get(key).is_none() {
-            return Reply::Integer(-2);
-        }
-        let Some(time) = self.deadline(key).map(time) else { return Reply::Integer(-1) };
-        let time = if in_seconds { time.saturating_add(500) / 1000 } else { time };
-        Reply::Integer(i64::try_from(time).unwrap_or(i64::MAX))
-    }
-
-    fn keys(&self, pattern: &Bytes) -> Reply {
-        if self.len() > MAX_LISTED {
-            return Reply::Failed(Failure::TooManyKeys(MAX_LISTED as u64));
-        }
-        let (mut keys, mut work) = (Vec::new(), 0);
-        for place in self.values.keys() {
-            let key = &place.key;
-            if matches_in(pattern, key, &mut work) && !self.deadlines.has_passed(place) {
-                keys.push(Some(key.clone()));
-            }
-            if work >= MAX_COMPARED {
-                return Reply::Failed(Failure::TooMuchToCompare);
-            }
-        }
-        Reply::Values(keys)
-    }
-
-    /// Visits keys from the cursor on. The returned cursor is the hash of the next key.
-    fn scan(&self, cursor: u64, pattern: Option<&Bytes>, count: u64) -> Reply {
-        let count = usize::try_from(count).unwrap_or(usize::MAX).clamp(1, MAX_SCANNED);
-        let first = Place { hash: cursor, key: Bytes::from("") };
-        let (mut keys, mut size, mut work, mut last) = (Vec::new(), 0, 0, None);
-        for (seen, (place, _)) in self.values.range(first..).enumerate() {
-            let Place { hash, key } = place;
-            // Keys with the same hash have the same cursor, so they are returned together.
-            let is_enough = seen >= count || size >= MAX_RETURNED || work >= MAX_COMPARED;
-            if is_enough && last != Some(hash) {
-                return Reply::Scanned { cursor: *hash, keys };
-            }
-            last = Some(hash);
-            let is_match = pattern.is_some_and(|pattern| matches_in(pattern, key, &mut work));
-            if is_match && !self.deadlines.has_passed(place) {
-                size += key.len();
-                keys.push(key.clone());
-            }
-        }
-        Reply::Scanned { cursor: 0, keys }
     }
 
     fn set(
@@ -297,6 +238,9 @@ impl Store {
             }
             None => self.deadlines.remove(&place),
         };
+        if is_changed {
+            self.record_change(&place);
+        }
         if get { value(before.as_ref()) } else { Reply::Integer(i64::from(is_changed)) }
     }
 
@@ -312,6 +256,9 @@ impl Store {
 
     /// Advances the time, and frees some of the expired keys in the order of their deadlines.
     fn advance(&mut self, now: u64, most: usize) {
+        if let Some(changes) = &mut self.changes {
+            self.deadlines.due(now).for_each(|place| changes.record(bucket(place.hash)));
+        }
         self.deadlines.advance(now);
         for _ in 0..most {
             let first = self.deadlines.first().filter(|(at, _)| *at <= self.deadlines.now());
@@ -324,6 +271,7 @@ impl Store {
     /// log entry.
     fn put(&mut self, key: &Bytes, value: Bytes, deadline: Option<u64>) {
         let place = Place::of(key);
+        self.record_change(&place);
         self.size += value.len() as u64;
         match self.values.get_mut(&place) {
             Some(before) => {
@@ -357,7 +305,16 @@ impl Store {
         self.size -= (place.key.len() + value.len()) as u64;
         let has_expired = self.deadlines.has_passed(place);
         self.deadlines.remove(place);
+        if !has_expired {
+            self.record_change(place);
+        }
         !has_expired
+    }
+
+    fn record_change(&mut self, place: &Place) {
+        if let Some(changes) = &mut self.changes {
+            changes.record(bucket(place.hash));
+        }
     }
 }
 
@@ -369,7 +326,10 @@ fn count(count: usize) -> Reply {
     Reply::Integer(i64::try_from(count).unwrap_or(i64::MAX))
 }
 
+mod changes;
 mod deadlines;
+mod extensions;
+mod queries;
 mod snapshot;
 #[cfg(test)]
 mod tests;

@@ -202,6 +202,7 @@ impl<S: Stream> Accepted<S> {
                     self.sign_of_life.note(packet.kind(), payload);
                     received.packets.push((origin, packet));
                 }
+                Ok(Content::Clock(time)) => context.peers.clocks().arrived.push((peer, time)),
                 Err(why) => break Err(why),
             }
         };

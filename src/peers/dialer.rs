@@ -7,6 +7,7 @@
 
 use crate::addresses::Answer;
 use crate::backoff::Backoff;
+use crate::clocks::CLOCKS_VERSION;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
 use crate::network::Event;
@@ -32,6 +33,8 @@ pub(crate) struct Dialer {
     deadline: Option<Instant>,
     answers: Decoder,
     backoff: Backoff,
+    /// Whether both sides of the connection know the frame with a clock.
+    sends_clock: bool,
     /// The address of the current attempt or connection.
     address: String,
     /// The time at which the current attempt began.
@@ -112,6 +115,7 @@ impl Dialer {
             deadline: Some(now),
             answers: Decoder::new(LIMIT),
             backoff: Backoff::new(timings.min_backoff, timings.max_backoff, seed),
+            sends_clock: false,
             address: String::new(),
             begun: now,
             failed: Vec::new(),
@@ -172,8 +176,8 @@ impl Dialer {
         candidates.into_iter().find(|address| !self.failed.contains(address))
     }
 
-    /// Sends a keepalive if the connection is idle. Returns the time of the last progress, or the
-    /// reason to end the connection.
+    /// Sends the clock, or else a keepalive if the connection is idle. Returns the time of the last
+    /// progress, or the reason to end the connection.
     fn check<D: Dial>(
         &mut self,
         peer: &Peer<D::Stream>,
@@ -193,14 +197,18 @@ impl Dialer {
             }
         }
         let Some(socket) = &mut output.socket else { return Ok(now) };
-        if socket.take_progress() {
+        let clock = context.local.unix_time.filter(|_| self.sends_clock && socket.unwritten() == 0);
+        if socket.take_progress() && clock.is_none() {
             return Ok(now);
         }
         if socket.unwritten() > 0 {
             let is_stalled = now - last_progress >= timings.stalled;
             return if is_stalled { Err(End::Stalled) } else { Ok(last_progress) };
         }
-        output.add_keepalive();
+        match clock {
+            Some(time) => output.add_clock(time),
+            None => output.add_keepalive(),
+        }
         output.write().map_err(End::of_socket)?;
         // The next check should send another one.
         output.socket.as_mut().map(Socket::take_progress);
@@ -322,6 +330,10 @@ impl Dialer {
         self.phase = Phase::Open { since: now, last_progress: now };
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));
         self.reported.clear();
+        self.sends_clock = who.version.min(context.local.me.version) >= CLOCKS_VERSION;
+        if let Some(time) = context.local.unix_time.filter(|_| self.sends_clock) {
+            output.begin_with_clock(time);
+        }
         output.open();
         peer.counters.is_connected.store(true, Ordering::Relaxed);
         context.events.push(Event::Dialed { peer: peer.id, incarnation: who.incarnation });

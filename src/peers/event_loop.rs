@@ -158,8 +158,37 @@ impl<D: Dial> EventLoop<D> {
         self.dialers.next_deadline().into_iter().chain(accepted).min()
     }
 
+    /// Sets the system clock for the next turn, in milliseconds since 1970. Without it, the peers do
+    /// not learn the clock of this server.
+    pub fn set_unix_time(&mut self, unix_time: u64) {
+        self.local.unix_time = Some(unix_time);
+    }
+
     /// Handles messages and events, and drains `messages`. Adds packets and events to `received`.
     pub fn turn<P: PeerMessage>(
+        &mut self,
+        now: Instant,
+        messages: &mut Messages<D::Stream>,
+        ready: impl IntoIterator<Item = (usize, Readiness)>,
+        received: &mut Received<P>,
+    ) {
+        self.begin_turn(now, messages, ready, received);
+        self.peers.clocks().end_turn(|| now);
+    }
+
+    /// Takes a turn that lasts some time, as on a thread.
+    pub(crate) fn real_turn<P: PeerMessage>(
+        &mut self,
+        now: Instant,
+        messages: &mut Messages<D::Stream>,
+        ready: impl IntoIterator<Item = (usize, Readiness)>,
+        received: &mut Received<P>,
+    ) {
+        self.begin_turn(now, messages, ready, received);
+        self.peers.clocks().end_turn(Instant::now);
+    }
+
+    fn begin_turn<P: PeerMessage>(
         &mut self,
         now: Instant,
         messages: &mut Messages<D::Stream>,

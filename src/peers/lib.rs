@@ -13,6 +13,7 @@
 //! 4. [`event_loop`]: the connections between all servers, without threads. `dialer` and `accepted`
 //!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
 //!    each peer at one of its [`addresses`]. `sign_of_life` prevents elections on slow links.
+//!    `clocks` agrees on the time.
 //! 5. [`mesh`]: the event loop on a thread, with the sockets of the operating system. [`network`]:
 //!    its interface.
 //! 6. [`snapshots`]: snapshot transfers, on dedicated connections.
@@ -28,6 +29,7 @@ mod accepted;
 pub mod addresses;
 mod backoff;
 pub mod certificates;
+mod clocks;
 mod connect;
 mod dialer;
 mod dialers;

@@ -18,6 +18,8 @@ pub(crate) struct Local {
     pub(crate) conflict: Option<Conflict>,
     /// The members of the cluster, once the protocol core knows them.
     pub(crate) cluster: Option<Arc<ClusterStatus>>,
+    /// The system clock in this turn, in milliseconds since 1970.
+    pub(crate) unix_time: Option<u64>,
     /// The index of a committed configuration without this server, if a peer has named one.
     removed_at: Option<Index>,
     /// For each peer, the incarnation that has connected last, and its connection.
@@ -38,6 +40,7 @@ impl Local {
             founding,
             conflict: None,
             cluster: None,
+            unix_time: None,
             removed_at: None,
             newest: BTreeMap::new(),
             superseded: VecDeque::new(),

@@ -34,7 +34,7 @@ use std::io::{self, ErrorKind, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The longest sleep during the bootstrap, which bounds how long cancelling it takes.
 const FOUNDING_POLL: Duration = Duration::from_millis(100);
@@ -254,6 +254,8 @@ impl MeshThread {
             false => deadlines.into_iter().flatten().min(),
         };
         events.wait(&mut event_loop.sockets.poll, deadline);
+        let unix_time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        event_loop.set_unix_time(u64::try_from(unix_time.as_millis()).unwrap_or(u64::MAX));
         let now = Instant::now();
         inbox.take_now(messages);
         let (accepted, certificates) = (&mut messages.accepted, &event_loop.sockets.certificates);
@@ -266,7 +268,7 @@ impl MeshThread {
                 received.events.push(Event::CannotAccept { why: error.to_string() });
             }
         }
-        event_loop.turn(now, messages, events.streams(), received);
+        event_loop.real_turn(now, messages, events.streams(), received);
     }
 }
 
@@ -351,6 +353,10 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
 
     fn certificates(&self) -> &Certificates {
         self.sender.certificates()
+    }
+
+    fn cluster_time(&self, now: Instant, unix_time: u64) -> u64 {
+        self.sender.cluster_time(now, unix_time)
     }
 
     fn snapshots(&self) -> Arc<dyn SnapshotSource> {

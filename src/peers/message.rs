@@ -12,6 +12,8 @@ use std::fmt;
 const PACKET: u8 = 3;
 /// The whole payload of a keepalive.
 pub(crate) const KEEPALIVE: u8 = 4;
+/// The first byte of a frame with the sender's clock.
+pub(crate) const CLOCK: u8 = 7;
 
 /// A message from one server to another.
 pub trait PeerMessage: Serialize + DeserializeOwned + Send + 'static {
@@ -159,6 +161,8 @@ pub(crate) enum Content<P> {
     Packet(P),
     /// A keepalive.
     KeepAlive,
+    /// The sender's clock, in milliseconds since 1970.
+    Clock(u64),
     /// The sender ends the connection for this reason.
     Refusal(String),
 }
@@ -172,6 +176,10 @@ pub(crate) fn decode<P: PeerMessage>(payload: &[u8]) -> Result<Content<P>, Strin
             Err(error) => Err(format!("a message cannot be decoded: {error}")),
         },
         Some((&KEEPALIVE, [])) => Ok(Content::KeepAlive),
+        Some((&CLOCK, time)) => match time.try_into() {
+            Ok(time) => Ok(Content::Clock(u64::from_le_bytes(time))),
+            Err(_) => Err(format!("a clock of {} bytes", time.len())),
+        },
         other => match crate::handshake::reason(payload) {
             Some(reason) => Ok(Content::Refusal(reason)),
             None => Err(format!("a frame of unknown kind {:?}", other.map(|(kind, _)| kind))),

@@ -11,6 +11,7 @@ use std::fmt;
 use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Instant;
 
 /// Connections to the other servers of a cluster.
 pub trait Network<P>: Send + Sync {
@@ -44,6 +45,12 @@ pub trait Network<P>: Send + Sync {
     /// Returns whether a long packet from this peer has begun to arrive.
     fn is_receiving(&self, _peer: ServerId) -> bool {
         false
+    }
+
+    /// Returns the time that a majority of the voters has reached, given the system clock of this
+    /// server. Both are in milliseconds since 1970.
+    fn cluster_time(&self, _now: Instant, unix_time: u64) -> u64 {
+        unix_time
     }
 }
 

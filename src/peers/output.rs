@@ -5,7 +5,7 @@
 //! Packets for a peer without a connection wait for the end of the current attempt to connect.
 
 use crate::frame::{self, FrameError};
-use crate::message::{self, KEEPALIVE, MessageKind, PeerMessage, Unsendable};
+use crate::message::{self, CLOCK, KEEPALIVE, MessageKind, PeerMessage, Unsendable};
 use crate::socket::{Socket, Stream};
 use std::collections::VecDeque;
 use std::io;
@@ -81,6 +81,14 @@ impl<S: Stream> Output<S> {
         self.socket = Some(socket);
     }
 
+    /// Puts this server's clock before the packets of a connection that is about to open.
+    pub(crate) fn begin_with_clock(&mut self, time: u64) {
+        let before = self.added;
+        self.add_clock(time);
+        let ends = self.packets.iter_mut().chain(self.long_batch.as_mut().map(|(_, end)| end));
+        ends.for_each(|end| *end += self.added - before);
+    }
+
     /// Opens the connection for packets.
     pub(crate) fn open(&mut self) {
         if let Some(socket) = &mut self.socket {
@@ -146,11 +154,21 @@ impl<S: Stream> Output<S> {
 
     /// Adds a keepalive.
     pub(crate) fn add_keepalive(&mut self) {
+        self.add_frame(KEEPALIVE, &[]);
+    }
+
+    /// Adds this server's clock, in milliseconds since 1970. It also serves as a keepalive.
+    pub(crate) fn add_clock(&mut self, time: u64) {
+        self.add_frame(CLOCK, &time.to_le_bytes());
+    }
+
+    fn add_frame(&mut self, kind: u8, content: &[u8]) {
         let Some(socket) = &mut self.socket else { return };
         let before = socket.out.len();
-        // One byte is within any limit.
+        // A few bytes are within any limit.
         let _: Result<(), FrameError> = frame::append(&mut socket.out, usize::MAX, |out| {
-            out.push(KEEPALIVE);
+            out.push(kind);
+            out.extend_from_slice(content);
             Ok(())
         });
         self.added += socket.out.len() - before;

@@ -2,6 +2,7 @@
 
 use crate::addresses::Announcement;
 use crate::certificates::Certificates;
+use crate::clocks::Clocks;
 use crate::handshake::Identity;
 use crate::message::PeerMessage;
 use crate::network::{Event, Handlers, Network, PeerStatus};
@@ -11,7 +12,8 @@ use crate::socket::Stream;
 use quorate_core::ServerId;
 use quorate_runtime::{ClusterStatus, SnapshotSource};
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::time::Instant;
 
 /// The peers of a server, shared by its event loop and the sending threads.
 pub struct Peers<S> {
@@ -22,12 +24,17 @@ pub struct Peers<S> {
     all: RwLock<Arc<[Arc<Peer<S>>]>>,
     /// The members of the cluster, if the event loop has not seen them.
     new_cluster: Mutex<Option<Arc<ClusterStatus>>>,
+    clocks: Mutex<Clocks>,
 }
 
 impl<S> Peers<S> {
     pub(crate) fn new(config: Config, is_advertised: bool) -> Peers<S> {
         let (all, new_cluster) = (RwLock::new(Arc::default()), Mutex::default());
-        Peers { config, is_advertised, all, new_cluster }
+        Peers { config, is_advertised, all, new_cluster, clocks: Mutex::default() }
+    }
+
+    pub(crate) fn clocks(&self) -> MutexGuard<'_, Clocks> {
+        self.clocks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the current peers. No code panics while it holds the lock.
@@ -122,8 +129,13 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
 
     /// The event loop acts in its next turn.
     fn follow(&self, cluster: &Arc<ClusterStatus>) {
+        self.peers.clocks().voters = Some(cluster.membership.configuration.all_voters());
         let mut new_cluster = self.peers.new_cluster.lock().unwrap_or_else(PoisonError::into_inner);
         *new_cluster = Some(Arc::clone(cluster));
+    }
+
+    fn cluster_time(&self, now: Instant, unix_time: u64) -> u64 {
+        self.peers.clocks().time(self.me().id(), unix_time, now)
     }
 
     fn snapshots(&self) -> Arc<dyn SnapshotSource> {

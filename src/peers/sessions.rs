@@ -10,12 +10,19 @@
 //!   copy of a command could begin a forgotten session anew, and take effect again.
 //! - The number of sessions is limited. A new session evicts the least recently used one. Eviction
 //!   depends only on the log, so all servers agree on it.
+//! - Once the log has a [secret](SessionCommand::with_secret), the ids of clients cannot be guessed.
+
+mod eviction;
+mod ids;
 
 use crate::replicated::Replicated;
+use eviction::EvictionQueue;
+use ids::Secret;
 use imbl::OrdMap;
 use postcard::ser_flavors::Size;
 use quorate_core::Index;
 use quorate_runtime::{Frozen, StateMachine};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::io::{self, ErrorKind, Read, Write};
 use std::sync::Arc;
@@ -58,6 +65,25 @@ pub enum SessionCommand<C> {
     RegisterClient,
 }
 
+/// The bit of [`RequestId::received`] that marks a secret, together with the number 0.
+const SECRET: u64 = 1 << 63;
+
+impl<C> SessionCommand<C> {
+    /// Returns the command that sets the secret from which the ids of clients' sessions derive, unless
+    /// there is one. `random` must be unpredictable, and `unused` is never executed.
+    ///
+    /// It needs version 2 of the cluster: an older server ignores it, and then gives out other ids.
+    pub fn with_secret(random: [u64; 2], unused: C) -> SessionCommand<C> {
+        let id = RequestId { session: random[0], number: 0, received: random[1] | SECRET };
+        SessionCommand::Once(id, unused)
+    }
+
+    /// Returns whether this command comes from [`SessionCommand::with_secret`].
+    pub fn is_secret(&self) -> bool {
+        matches!(self, SessionCommand::Once(id, _) if id.number == 0 && id.received >= SECRET)
+    }
+}
+
 /// The reply to a [`SessionCommand`] or to a query.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SessionReply<R> {
@@ -68,7 +94,8 @@ pub enum SessionReply<R> {
     /// This copy of the command had no effect, because there is no such session. It is not known
     /// whether an earlier copy had one.
     UnknownSession,
-    /// This copy of the command had no effect, because the client has received the reply before.
+    /// This copy of the command had no effect, because its reply is no longer kept: the client has
+    /// confirmed it, or it was over a limit. An earlier copy may have had an effect.
     Outdated,
 }
 
@@ -99,12 +126,17 @@ struct Table<R> {
     sessions: OrdMap<u64, Session<R>>,
     /// The maximum number of sessions.
     limit: usize,
-    /// The greatest id so far.
+    /// The greatest id so far, before encryption.
     last_id: u64,
     /// The number of uses of all sessions. It serves as a clock.
     uses: u64,
     /// The size of all replies in bytes.
     size: u64,
+    /// In a snapshot it follows the other fields, if there is one.
+    #[serde(skip)]
+    secret: Option<Secret>,
+    #[serde(skip)]
+    queue: EvictionQueue,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -120,23 +152,36 @@ struct Session<R> {
 
 impl<R: Clone> Table<R> {
     fn new(limit: usize) -> Table<R> {
-        Table { sessions: OrdMap::new(), limit, last_id: 0, uses: 0, size: 0 }
+        let (sessions, queue) = (OrdMap::new(), EvictionQueue::default());
+        Table { sessions, limit, last_id: 0, uses: 0, size: 0, secret: None, queue }
     }
 
     /// Begins a session, and returns its id.
     fn register(&mut self, is_client: bool) -> u64 {
         if self.sessions.len() >= self.limit {
-            let unused = self.sessions.iter().min_by_key(|(_, session)| session.last_use);
-            let unused = unused.map(|(id, _)| *id);
+            let unused = self.queue.pop(|id| Some(self.sessions.get(&id)?.last_use));
             let removed = unused.and_then(|id| self.sessions.remove(&id));
             self.size -= removed.map_or(0, |session| session.size());
         }
-        let next = self.last_id + 1;
-        self.last_id = if next % 2 == u64::from(is_client) { next } else { next + 1 };
+        let id = self.next_id(is_client);
         self.uses += 1;
         let session = Session { replies: OrdMap::new(), received: 0, last_use: self.uses };
-        self.sessions.insert(self.last_id, session);
-        self.last_id
+        self.sessions.insert(id, session);
+        self.queue.push(id, self.uses);
+        id
+    }
+
+    fn next_id(&mut self, is_client: bool) -> u64 {
+        loop {
+            let next = self.last_id + 1;
+            self.last_id = if next % 2 == u64::from(is_client) { next } else { next + 1 };
+            let secret = self.secret.filter(|_| is_client);
+            let id = secret.map_or(self.last_id, |secret| secret.encrypt(self.last_id / 2));
+            // A restored snapshot has sessions whose ids derive from another secret.
+            if !self.sessions.contains_key(&id) {
+                return id;
+            }
+        }
     }
 
     /// Returns the reply to a command that must not be executed now.
@@ -217,6 +262,17 @@ impl<M: Replicated> Sessions<M> {
         &self.machine
     }
 
+    /// Returns whether the ids of clients' sessions derive from a secret.
+    pub fn has_secret(&self) -> bool {
+        self.table.secret.is_some()
+    }
+
+    /// Returns these sessions for a new cluster, which chooses its own secret, around another state.
+    #[must_use]
+    pub fn for_new_cluster(&self, machine: M) -> Sessions<M> {
+        Sessions { table: Table { secret: None, ..self.table.clone() }, ..Sessions::new(machine) }
+    }
+
     /// Writes the snapshot of a state machine without sessions, for a new cluster. Their ids begin
     /// after `last_id`. If it is random, no session of another cluster is valid in the new one.
     ///
@@ -244,6 +300,10 @@ impl<M: Replicated> StateMachine for Sessions<M> {
             }
             SessionCommand::RegisterClient => {
                 return SessionReply::Registered(self.table.register(true));
+            }
+            SessionCommand::Once(id, _) if command.is_secret() => {
+                self.table.secret.get_or_insert(Secret(id.session, id.received));
+                return SessionReply::Registered(0);
             }
             SessionCommand::Always(command) => (None, command),
             SessionCommand::Once(id, command) => (Some(id), command),
@@ -280,7 +340,7 @@ impl<M: Replicated> StateMachine for Sessions<M> {
         if length > MAX_SIZE || data.take(length).read_to_end(&mut table)? as u64 != length {
             return Err(ErrorKind::UnexpectedEof.into());
         }
-        let table = postcard::from_bytes(&table).map_err(io::Error::other)?;
+        let table = decode(&table).map_err(io::Error::other)?;
         Ok(Sessions { table, ..Sessions::new(M::read(data)?) })
     }
 
@@ -301,14 +361,26 @@ fn size_of_reply<R: Serialize>(reply: &R) -> u64 {
     postcard::serialize_with_flavor(reply, Size::default()).map_or(0, |size| size as u64)
 }
 
-/// Writes a snapshot: the length of the sessions (8 bytes, little-endian), the sessions in
-/// `postcard`, and the data of the state machine.
+/// Decodes the sessions of a snapshot.
+fn decode<R: Clone + DeserializeOwned>(bytes: &[u8]) -> postcard::Result<Table<R>> {
+    let (mut table, rest): (Table<R>, _) = postcard::take_from_bytes(bytes)?;
+    table.secret = (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?;
+    table.sessions.iter().for_each(|(id, session)| table.queue.push(*id, session.last_use));
+    Ok(table)
+}
+
+/// Writes a snapshot: the length of the sessions (8 bytes, little-endian), the sessions and their
+/// secret in `postcard`, and the data of the state machine.
 fn write<R: Serialize>(
     table: &Table<R>,
     machine: &mut Frozen,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let table = postcard::to_allocvec(table).map_err(io::Error::other)?;
+    let table = match table.secret {
+        Some(secret) => postcard::to_allocvec(&(table, secret)),
+        None => postcard::to_allocvec(table),
+    };
+    let table = table.map_err(io::Error::other)?;
     out.write_all(&(table.len() as u64).to_le_bytes())?;
     out.write_all(&table)?;
     machine(out)
@@ -318,7 +390,9 @@ fn write<R: Serialize>(
 mod tests {
     use super::{RequestId, SessionCommand, SessionReply, Sessions};
     use quorate_core::Index;
-    use quorate_runtime::StateMachine;
+    use quorate_runtime::{Frozen, StateMachine};
+    use std::collections::BTreeSet;
+    use std::io::{self, Read};
     use std::sync::Arc;
 
     /// Replies with 4 MiB to each command.
@@ -335,6 +409,85 @@ mod tests {
 
         fn query(&self, (): &()) -> Arc<[u8]> {
             Arc::clone(&self.0)
+        }
+    }
+
+    /// A state machine without a state.
+    #[derive(Clone, PartialEq, Debug)]
+    struct Empty;
+
+    impl StateMachine for Empty {
+        type Command = ();
+        type Query = ();
+        type Reply = ();
+
+        fn apply(&mut self, _: Index, (): &()) {}
+
+        fn query(&self, (): &()) {}
+
+        fn freeze(&self) -> Option<Frozen> {
+            Some(Box::new(|_| Ok(())))
+        }
+
+        fn read(_: &mut dyn Read) -> io::Result<Empty> {
+            Ok(Empty)
+        }
+    }
+
+    fn register(sessions: &mut Sessions<Empty>) -> u64 {
+        match sessions.apply(Index(1), &Arc::new(SessionCommand::RegisterClient)) {
+            SessionReply::Registered(id) => id,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn is_known(sessions: &mut Sessions<Empty>, session: u64) -> bool {
+        let command = SessionCommand::Once(RequestId { session, number: 1, received: 0 }, ());
+        sessions.apply(Index(1), &Arc::new(command)) != SessionReply::UnknownSession
+    }
+
+    fn through_snapshot(sessions: &Sessions<Empty>) -> Sessions<Empty> {
+        let mut data = Vec::new();
+        sessions.freeze().expect("a snapshot")(&mut data).expect("memory does not fail");
+        Sessions::read(&mut &data[..]).expect("whole")
+    }
+
+    #[test]
+    fn ids_derive_from_the_first_secret_and_never_repeat() {
+        let secret = |random| Arc::new(SessionCommand::with_secret([random, 0], ()));
+        let mut first = Sessions::new(Empty);
+        assert_eq!(register(&mut first), 1);
+        first.apply(Index(1), &secret(1));
+        let mut second = first.for_new_cluster(Empty);
+        let mut copy = through_snapshot(&first);
+        second.apply(Index(1), &secret(2));
+        copy.apply(Index(1), &secret(2));
+        let mut ids = BTreeSet::new();
+        for _ in 0..2000 {
+            let id = register(&mut first);
+            assert_eq!((id, id % 2, id >> 52), (register(&mut copy), 1, 1));
+            assert!(ids.insert(id) && ids.insert(register(&mut second)));
+        }
+        assert!(ids.iter().all(|id| !ids.contains(&(id + 2))), "an id reveals no other");
+        assert!(is_known(&mut first, 1), "earlier sessions stay valid");
+    }
+
+    #[test]
+    fn the_least_recently_used_session_is_evicted_also_after_a_snapshot() {
+        let (mut sessions, mut by_use) = (Sessions::with_limit(Empty, 8), Vec::new());
+        let mut random = fastrand::Rng::with_seed(1);
+        for step in 0..2000 {
+            if by_use.is_empty() || random.u8(..4) == 0 {
+                by_use.push(register(&mut sessions));
+                assert!(by_use.len() <= 8 || !is_known(&mut sessions, by_use.remove(0)));
+            } else {
+                let used = by_use.remove(random.usize(..by_use.len()));
+                assert!(is_known(&mut sessions, used));
+                by_use.push(used);
+            }
+            if step % 100 == 0 {
+                sessions = through_snapshot(&sessions);
+            }
         }
     }
 

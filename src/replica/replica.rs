@@ -13,8 +13,8 @@ use quorate_peers::forwarding::{
 use quorate_peers::mesh::MeshThread;
 use quorate_peers::network::Connect;
 use quorate_runtime::{
-    ChangeResult, Client, Clock, Error, Recorder, Recovered, Server, StartError, StateMachine,
-    Storage, SystemClock,
+    ChangeResult, Client, Clock, Error, Proposer, Recorder, Recovered, Server, StartError,
+    StateMachine, Storage, SystemClock,
 };
 use std::net::TcpListener;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
@@ -77,6 +77,8 @@ impl<M: Replicated> Replica<M> {
             startup.connect(listener, addresses, |_| {}, || false)?;
         let mut runtime = quorate_runtime::Config::new(config.id, founders);
         (runtime.timing, runtime.limits) = (config.timing, config.limits);
+        // Without a proposer no entry needs a newer version, which would only prevent a downgrade.
+        runtime.hold_version = true;
         let parts = Parts {
             machine,
             storage: wal,
@@ -100,13 +102,29 @@ impl<M: Replicated> Replica<M> {
         S: Storage<Command = CommandOf<M>>,
         K: Clock,
     {
+        Replica::start_with(config, parts, None)
+    }
+
+    /// Starts a replica that may have a proposer.
+    ///
+    /// # Errors
+    /// As for [`Replica::start`].
+    pub fn start_with<S, K>(
+        config: quorate_runtime::Config,
+        parts: Parts<M, S, K>,
+        proposer: Option<Box<dyn Proposer<Sessions<M>>>>,
+    ) -> Result<Replica<M>, StartError>
+    where
+        S: Storage<Command = CommandOf<M>>,
+        K: Clock,
+    {
         let Parts { machine, storage, recovered, links: (links, transport), clock, recorder } =
             parts;
         let timeout = config.timing.request_timeout;
         let machine = Sessions::new(machine);
         let parts =
             quorate_runtime::Parts { machine, storage, recovered, transport, clock, recorder };
-        let server = Server::start(config, parts)?;
+        let server = Server::start_with(config, parts, proposer)?;
         links.serve(server.client());
         let _addresses = AddressKeeper::start(server.client(), Arc::clone(&links))?;
         Ok(Replica { server, links, timeout, callers: Mutex::default(), _addresses })

@@ -68,6 +68,21 @@ impl<M: StateMachine> Applier<M> {
         &self.pending
     }
 
+    pub(crate) fn machine(&self) -> &M {
+        &self.machine
+    }
+
+    /// Returns the id for a command that no client waits for.
+    pub(crate) fn unused_id(&mut self) -> RequestId {
+        self.pending.unused_id()
+    }
+
+    /// Returns the query of a pending read, and the address of its sink.
+    pub(crate) fn read_mut(&mut self, id: RequestId) -> Option<(&mut M::Query, usize)> {
+        let PendingRequest { query, sink, .. } = self.pending.get_mut(id)?;
+        Some((query.as_mut()?, Arc::as_ptr(sink).addr()))
+    }
+
     /// Accepts a request.
     pub(crate) fn add(&mut self, request: PendingRequest<M>) -> RequestId {
         self.pending.add(request)

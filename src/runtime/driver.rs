@@ -27,6 +27,7 @@ use crate::mailbox::Mailbox;
 use crate::metrics::Metrics;
 use crate::operator::{OperatorState, outcome};
 use crate::pending_requests::PendingRequest;
+use crate::proposer::{Leadership, Proposals};
 use crate::recorder::Recorder;
 use crate::request::{Operation, Request};
 use crate::snapshots::{Attempt, Snapshots};
@@ -34,8 +35,8 @@ use crate::status::{LogState, StatusWatch};
 use crate::timers::TimerSet;
 use crate::transport::{Delivery, Transport};
 use quorate_core::{
-    Applied, ChangeRefusal, Effects, Event, Input, LogPosition, Message, Parameters, Proposal,
-    Role, ServerId, Snapshot, State, StepDown, Term, step_into,
+    Applied, ChangeRefusal, Effects, Event, Input, LogPosition, Message, Outcome, Parameters,
+    Proposal, Role, ServerId, Snapshot, State, StepDown, Term, step_into,
 };
 use std::mem;
 use std::sync::Arc;
@@ -49,6 +50,9 @@ pub(crate) struct Driver<M: StateMachine, T: Transport<Command = M::Command>, K:
     pub(crate) transport: T,
     pub(crate) timers: TimerSet<K>,
     pub(crate) applier: Applier<M>,
+    pub(crate) proposals: Option<Proposals<M>>,
+    /// Whether reads wait for a barrier that the core has not seen yet.
+    pub(crate) has_new_barrier: bool,
     pub(crate) snapshots: Snapshots<M>,
     pub(crate) log: Arc<Mailbox<WriteQueue<M::Command>>>,
     pub(crate) log_bytes: u64,
@@ -83,15 +87,18 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
         inbox.operator.drain(..).for_each(|(request, answer)| self.operate(request, answer));
         self.operator.removed = self.operator.removed.or(inbox.removed.take());
         self.step_timers(&mut inbox.timers);
-        if let Some(recorder) = &mut self.recorder {
-            recorder.observe(&self.state);
-            recorder.end_batch();
-        }
+        self.end_recording();
         if let Some(reason) = self.operator.unknown_version(&self.state) {
             // The batch has no effect, as after a crash.
             return Some(reason.into());
         }
         self.perform();
+        while mem::take(&mut self.has_new_barrier) {
+            self.step_requests();
+            self.timers.restart(mem::take(&mut self.batch.timers), &self.state);
+            self.end_recording();
+            self.perform();
+        }
         self.report_leader();
         self.publish_status();
         self.applier.deliver();
@@ -207,8 +214,79 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     /// Steps the core with the accepted requests.
     fn step_requests(&mut self) {
         let mut inputs = mem::take(&mut self.batch.inputs);
-        inputs.drain(..).for_each(|input| self.step(input));
+        if self.proposals.as_ref().is_some_and(Proposals::has_waiting) {
+            inputs.insert(0, Input::Propose(Vec::new()));
+        }
+        if !inputs.is_empty() {
+            self.begin_proposals();
+        }
+        for mut input in inputs.drain(..) {
+            if let (Input::Propose(commands), Some(proposals)) = (&mut input, &mut self.proposals) {
+                *commands = proposals.take(mem::take(commands));
+                if self.state.role.is_leader() {
+                    proposals.prepare(commands, &mut self.applier);
+                }
+                if commands.is_empty() {
+                    continue;
+                }
+            }
+            self.step(input);
+        }
         self.batch.inputs = inputs;
+    }
+
+    /// Begins a batch of commands. A version that can rise does so first, so that the commands of a
+    /// new cluster need not wait for a heartbeat.
+    fn begin_proposals(&mut self) {
+        if self.leadership_now().is_some_and(|leadership| leadership.is_version_rising)
+            && let Some(input) = self.operator.raise_version(&self.state)
+        {
+            self.step(input);
+        }
+        if let (Some(leadership), Some(proposals)) = (self.leadership_now(), &mut self.proposals) {
+            proposals.begin(&leadership);
+        }
+    }
+
+    /// Returns the state of this server for its proposer, if it leads and has one.
+    fn leadership_now(&self) -> Option<Leadership> {
+        let leader = self.state.role.leader().filter(|_| self.proposals.is_some())?;
+        let (version, is_version_rising) = self.operator.usable_version(&self.state);
+        // The state machine applies the entries of this batch only at its end.
+        let unapplied = self.batch.applied.as_ref().map(|applied| applied.first);
+        Some(Leadership {
+            version,
+            is_version_rising,
+            first_index: leader.first_index,
+            last_index: self.state.log.last_index(),
+            last_applied: unapplied.map_or(self.state.last_applied, |first| first.previous()),
+        })
+    }
+
+    /// Lets the proposer delay reads, after the entries of the batch were applied.
+    fn delay_reads(&mut self) {
+        let leadership = self.leadership_now();
+        let Some(proposals) = &mut self.proposals else { return };
+        let replies = &mut self.batch.replies;
+        match leadership {
+            _ if replies.is_empty() => return,
+            Some(leadership) => proposals.begin(&leadership),
+            // This server has just stepped down, and could commit no barrier.
+            None => replies.iter_mut().for_each(|reply| {
+                if let Outcome::Readable(_) = reply.outcome {
+                    reply.outcome = Outcome::ReadFailed(self.state.leader_hint());
+                }
+            }),
+        }
+        self.has_new_barrier |= proposals.delay_reads(replies, &mut self.applier);
+    }
+
+    /// Ends a batch of the recording, before its messages are sent.
+    fn end_recording(&mut self) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.observe(&self.state);
+            recorder.end_batch();
+        }
     }
 
     /// Takes the step that an operator requests.
@@ -315,7 +393,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         self.snapshots.drop_unused(self.state.last_applied);
         let now = if batch.replies.is_empty() { Duration::ZERO } else { self.timers.now() };
         self.applier.apply(&self.state.log, batch.applied.take(), &batch.replies, now);
-        self.applier.answer(&mut batch.replies, now);
+        self.delay_reads();
+        self.applier.answer(&mut self.batch.replies, now);
         self.timers.start_requests(self.applier.pending().next_deadline());
         self.save_snapshot();
     }

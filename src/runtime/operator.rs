@@ -16,6 +16,9 @@ use quorate_core::{
 use std::mem;
 use std::sync::Arc;
 
+/// The number of heartbeats for which a new leader expects a silent server to announce its version.
+const VERSION_PATIENCE: u32 = 20;
+
 /// The driver's state for membership changes, leadership transfers and version upgrades.
 pub(crate) struct OperatorState {
     /// The membership in force while the log holds none.
@@ -32,6 +35,8 @@ pub(crate) struct OperatorState {
     pub(crate) removed: Option<Index>,
     /// The commit indices at the last two heartbeats, the older one first.
     commits: [Index; 2],
+    /// The last term in which this server has led, and the number of its heartbeats.
+    heartbeats: (Term, u32),
     answers: Vec<(Answer, ChangeResult)>,
 }
 
@@ -45,6 +50,7 @@ impl OperatorState {
             published: None,
             removed: None,
             commits: [Index::ZERO; 2],
+            heartbeats: (Term::ZERO, 0),
             answers: Vec::new(),
         }
     }
@@ -58,8 +64,8 @@ impl OperatorState {
     /// listed may know a newer membership.
     pub(crate) fn admits<C>(&mut self, state: &State<C>, delivery: &Delivery<C>) -> bool {
         let (from, Origin { log, version }) = (delivery.message.from, delivery.origin);
-        let Some(member) = self.membership(state).member(from) else { return true };
-        let is_listed = member.log == log;
+        let member = self.membership(state).member(from);
+        let is_listed = member.is_none_or(|member| member.log == log);
         if is_listed && !self.announced.contains(&(from, version)) {
             let is_member = |id| state.configuration().has_member(id);
             self.announced.retain(|(known, _)| *known != from && is_member(*known));
@@ -91,6 +97,11 @@ impl OperatorState {
     /// Notes the commit index at a heartbeat, against which a successor is measured.
     pub(crate) fn note_heartbeat<C>(&mut self, state: &State<C>) {
         self.commits = [self.commits[1], state.commit_index];
+        self.heartbeats = (state.current_term, self.heartbeats_of(state).saturating_add(1));
+    }
+
+    fn heartbeats_of<C>(&self, state: &State<C>) -> u32 {
+        if self.heartbeats.0 == state.current_term { self.heartbeats.1 } else { 0 }
     }
 
     /// Returns the input of the core for the next step that an operator requests, or the answer if
@@ -143,11 +154,29 @@ impl OperatorState {
         if !may_rise || !state.role.is_leader() {
             return None;
         }
-        let others = now.configuration.members().iter().filter(|id| *id != state.id);
-        let known = |id| self.announced.iter().find(|(known, _)| *known == id);
-        let versions = others.map(|id| known(id).map_or(0, |(_, version)| *version));
-        let common = versions.min().unwrap_or(self.version).min(self.version);
+        let common = self.common_version(state, 0);
         (common > now.version).then(|| Input::Change(Membership { version: common, ..now.clone() }))
+    }
+
+    /// Returns the newest version that all members know, if the silent ones know `assumed`.
+    fn common_version<C>(&self, state: &State<C>, assumed: u16) -> u16 {
+        let members = self.membership(state).configuration.members();
+        let known = |id| self.announced.iter().find(|(known, _)| *known == id);
+        let others = members.iter().filter(|id| *id != state.id);
+        let versions = others.map(|id| known(id).map_or(assumed, |(_, version)| *version));
+        versions.fold(self.version, u16::min)
+    }
+
+    /// Returns the version that the next entries of a leader may use, and whether it is expected to
+    /// rise in a moment.
+    pub(crate) fn usable_version<C>(&self, state: &State<C>) -> (u16, bool) {
+        let version = match self.membership(state).version {
+            version if version >= self.version || self.hold_version => return (version, false),
+            0 => self.common_version(state, 0),
+            version => version,
+        };
+        let is_new_leader = self.heartbeats_of(state) < VERSION_PATIENCE;
+        (version, is_new_leader && self.common_version(state, self.version) > version)
     }
 
     /// Holds back the result of a request until the status is published.

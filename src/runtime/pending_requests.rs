@@ -81,6 +81,22 @@ impl<M: StateMachine> PendingRequests<M> {
         id
     }
 
+    /// Returns an id that no request will have.
+    pub(crate) fn unused_id(&mut self) -> RequestId {
+        let id = RequestId(self.first + self.queue.len() as u64);
+        self.queue.push_back(None);
+        self.drop_gaps();
+        id
+    }
+
+    /// Returns a pending request.
+    pub(crate) fn get_mut(&mut self, id: RequestId) -> Option<&mut PendingRequest<M>> {
+        match self.position(id) {
+            Some(position) => self.queue.get_mut(position)?.as_mut(),
+            None => self.overtaken.get_mut(&id.0),
+        }
+    }
+
     /// Removes a request, unless it has been removed already.
     pub(crate) fn remove(&mut self, id: RequestId) -> Option<PendingRequest<M>> {
         let Some(position) = self.position(id) else { return self.overtaken.remove(&id.0) };

@@ -14,6 +14,7 @@ use crate::log_writer::LogWriter;
 use crate::machine::StateMachine;
 use crate::mailbox::Mailbox;
 use crate::operator::OperatorState;
+use crate::proposer::{Proposals, Proposer};
 use crate::recorder::Recorder;
 use crate::snapshot_store::{Part, SnapshotStore};
 use crate::snapshots::{Access, Priority, RunJob, Snapshots};
@@ -107,6 +108,7 @@ pub(crate) struct Assembly<M: StateMachine, S> {
 pub(crate) fn assemble<M, S, T, K>(
     config: Config,
     parts: Parts<M, S, T, K>,
+    proposer: Option<Box<dyn Proposer<M>>>,
     run_job: RunJob,
 ) -> Result<Assembly<M, S>, StartError>
 where
@@ -153,6 +155,8 @@ where
         transport,
         timers: TimerSet::new(clock, timing, parameters.pre_vote, seed),
         applier: Applier::new(machine, timing.request_timeout),
+        proposals: proposer.map(Proposals::new),
+        has_new_barrier: false,
         snapshots: Snapshots::new(access, run_job, combiner.job_sink(), recorded),
         log: Arc::clone(&queue),
         log_bytes,
@@ -223,10 +227,28 @@ impl<M: StateMachine> Server<M> {
         T: Transport<Command = M::Command>,
         K: Clock,
     {
+        Server::start_with(config, parts, None)
+    }
+
+    /// Starts a server that may have a proposer.
+    ///
+    /// # Errors
+    /// As for [`Server::start`].
+    pub fn start_with<S, T, K>(
+        config: Config,
+        parts: Parts<M, S, T, K>,
+        proposer: Option<Box<dyn Proposer<M>>>,
+    ) -> Result<Server<M>, StartError>
+    where
+        S: Storage<Command = M::Command>,
+        T: Transport<Command = M::Command>,
+        K: Clock,
+    {
         let id = config.id.get();
         let jobs = Arc::new(Mutex::new(Vec::new()));
         let run_job = job_threads(id, Arc::clone(&jobs));
-        let Assembly { client, combiner, status, log_writer } = assemble(config, parts, run_job)?;
+        let Assembly { client, combiner, status, log_writer } =
+            assemble(config, parts, proposer, run_job)?;
         // If one thread cannot be spawned, dropping this value stops the other.
         let mut server = Server { client, combiner, driver: None, log_writer: None, jobs };
         let combiner = Arc::clone(&server.combiner);

@@ -26,6 +26,7 @@ use crate::combiner::Combiner;
 use crate::config::Config;
 use crate::log_writer::LogWriter;
 use crate::machine::StateMachine;
+use crate::proposer::Proposer;
 use crate::server::{Assembly, Parts, StartError, assemble};
 use crate::snapshots::{Job, RunJob};
 use crate::status::StatusWatch;
@@ -62,13 +63,30 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> ManualServer<M, S> {
         T: Transport<Command = M::Command>,
         K: Clock,
     {
+        ManualServer::start_with(config, parts, None)
+    }
+
+    /// Starts a server that may have a proposer.
+    ///
+    /// # Errors
+    /// As for [`ManualServer::start`].
+    pub fn start_with<T, K>(
+        config: Config,
+        parts: Parts<M, S, T, K>,
+        proposer: Option<Box<dyn Proposer<M>>>,
+    ) -> Result<(ManualServer<M, S>, Client<M>), StartError>
+    where
+        T: Transport<Command = M::Command>,
+        K: Clock,
+    {
         let jobs = Arc::new(Mutex::new(VecDeque::new()));
         let waiting = Arc::clone(&jobs);
         let run_job: RunJob = Box::new(move |job, _| {
             waiting.lock().push_back(job);
             Ok(())
         });
-        let Assembly { client, combiner, status, log_writer } = assemble(config, parts, run_job)?;
+        let Assembly { client, combiner, status, log_writer } =
+            assemble(config, parts, proposer, run_job)?;
         Ok((ManualServer { combiner, status, log_writer, jobs }, client))
     }
 

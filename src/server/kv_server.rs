@@ -1,12 +1,15 @@
 //! A key-value server: a replica, and the threads that serve its clients.
 
 use crate::clients::{ClientRegistry, ClientSettings, PollThread, Server};
+use crate::cluster_clock::ClusterClock;
 use crate::latest_state::LatestState;
 use crate::metrics::Watcher;
+use crate::proposer::StoreProposer;
+use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_peers::forwarding::{PacketOf, PeerLinks};
 use quorate_peers::network::{Connect, Event, PeerStatus};
-use quorate_replica::{Parts, Replica};
+use quorate_replica::{Parts, Replica, random_id};
 use quorate_runtime::{Client, Clock, Config, Error, Limits, Recorder, Recovered, Storage};
 use std::fmt;
 use std::io;
@@ -88,11 +91,15 @@ impl KvServer {
         let store = SharedStore::default();
         let latest = LatestState::new(store.clone());
         let links = PeerLinks::new(id, incarnation, latest.share(connect), observer);
+        let time = ClusterClock { links: Arc::clone(&links.0), manual: None };
+        let proposer = StoreProposer::new(store.clone(), time.clone(), [random_id(), random_id()]);
+        let stale = StaleReads::new(store.clone(), time.clone(), recovered.log.last_position());
         let parts = Parts { machine: store.clone(), storage, recovered, links, clock, recorder };
-        let replica = Replica::start(config, parts).map_err(StartError::Replica)?;
+        let replica = Replica::start_with(config, parts, Some(Box::new(proposer)));
+        let replica = replica.map_err(StartError::Replica)?;
         let (client, links) = (replica.client().clone(), Arc::clone(replica.links()));
         latest.set_client(client.clone());
-        let server = Server { id, client, links, store, address };
+        let server = Server { id, client, links, store, clock: time, stale, address };
         let registry = Arc::new(ClientRegistry::new(server, settings, Instant::now()));
         let threads = ClientThreads::start(&replica, &registry, listener, timeout)
             .map_err(StartError::Clients)?;

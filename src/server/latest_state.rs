@@ -36,7 +36,7 @@ impl LatestState {
         let client = self.client.get().ok_or(ErrorKind::NotConnected)?;
         // Only a leader with the latest state answers a read.
         client.read(Query::Size).map_err(io::Error::other)?;
-        let mut store = self.store.freeze().ok_or(ErrorKind::Unsupported)?;
+        let mut store = self.store.for_new_cluster().freeze().ok_or(ErrorKind::Unsupported)?;
         Machine::write_without_sessions(random_id() >> SESSION_BITS, &mut store, out)
     }
 

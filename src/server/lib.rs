@@ -5,7 +5,8 @@
 //!
 //! # Reading order
 //! 1. [`KvServer`]: starts and stops a server.
-//! 2. `state_machine`: the store, as the runtime sees it.
+//! 2. `state_machine`: the store, as the runtime sees it. `proposer` brings it the time of the
+//!    `cluster_clock`. `stale_reads` reads it without the leader.
 //! 3. `clients`: the connections of clients, and the threads that serve them.
 //! 4. `operator`, `member_list`: membership changes and leadership transfers.
 //! 5. `latest_state`: the data of a backup.
@@ -15,14 +16,17 @@
 //! 8. [`simulation`]: a server without threads.
 
 mod clients;
+mod cluster_clock;
 pub mod http;
 mod kv_server;
 mod latest_state;
 mod member_list;
 mod metrics;
 mod operator;
+mod proposer;
 mod rate_limit;
 pub mod simulation;
+mod stale_reads;
 mod state_machine;
 mod strangers;
 mod users;

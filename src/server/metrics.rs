@@ -1,6 +1,7 @@
 //! Collects a server's metrics from all of its components.
 
-use crate::clients::{ClientRegistry, unix_time};
+use crate::clients::ClientRegistry;
+use crate::cluster_clock::unix_time;
 use crate::strangers::Port;
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{Limits, Problem, QueueLengths, Status};

@@ -4,8 +4,11 @@
 //! calls them in an order of its choice, and provides sockets, log, clock and network.
 
 use crate::clients::{ClientRegistry, ClientSettings, EventLoop, ExpiryTimer, Messages, Server};
+use crate::cluster_clock::{ClusterClock, ManualTime};
 use crate::kv_server::Environment;
 use crate::metrics::Watcher;
+use crate::proposer::StoreProposer;
+use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_kv::Store;
 use quorate_peers::forwarding::{PeerLinks, Router};
@@ -15,7 +18,7 @@ use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::simulation::ManualServer;
 use quorate_runtime::{Client, Clock, Config, Limits, Parts, StartError, Storage};
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 /// A server whose components run only when the caller drives them. Dropping it simulates a crash.
@@ -27,6 +30,7 @@ pub struct ManualKvServer<S: Storage<Command = LogCommand>, N: Sockets> {
     inbox: Arc<Mailbox<Messages<N::Stream>>>,
     messages: Messages<N::Stream>,
     limits: Limits,
+    time: ManualTime,
 }
 
 impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
@@ -64,11 +68,23 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let (id, limits, timeout) = (config.id, config.limits, config.timing.request_timeout);
         let store = machine.machine().clone();
         let (links, transport) = PeerLinks::new(id, incarnation, connect, observer);
+        let time = Arc::new(Mutex::new((now, 0)));
+        let cluster = ClusterClock { links: Arc::clone(&links), manual: Some(Arc::clone(&time)) };
+        // A run must repeat, so the secret of its sessions follows from the seed.
+        let proposer = StoreProposer::new(store.clone(), cluster.clone(), [incarnation; 2]);
+        let stale = StaleReads::new(store.clone(), cluster.clone(), recovered.log.last_position());
         let parts = Parts { machine, storage, recovered, transport, clock, recorder };
-        let (runtime, client) = ManualServer::start(config, parts)?;
+        let (runtime, client) = ManualServer::start_with(config, parts, Some(Box::new(proposer)))?;
         links.serve(client.clone());
-        let server =
-            Server { id, client: client.clone(), links: Arc::clone(&links), store, address };
+        let server = Server {
+            id,
+            client: client.clone(),
+            links: Arc::clone(&links),
+            store,
+            clock: cluster,
+            stale,
+            address,
+        };
         let registry = Arc::new(ClientRegistry::new(server, settings, now));
         // No wake-up is needed, because the owner polls for work.
         let inbox = Arc::new(Mailbox::with_waker(|| {}));
@@ -79,7 +95,13 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let (shared, expiry) = (Arc::clone(&registry), Some(ExpiryTimer::new(now)));
         let clients = EventLoop::new(sockets, router, shared, timeout, now, expiry);
         let messages = Messages::default();
-        Ok(ManualKvServer { runtime, registry, clients, inbox, messages, limits })
+        Ok(ManualKvServer { runtime, registry, clients, inbox, messages, limits, time })
+    }
+
+    /// Sets the clocks of the machine for all components. `unix_time` is in milliseconds since 1970.
+    /// Without this call, they keep the time at which clients were last served.
+    pub fn set_time(&mut self, now: Instant, unix_time: u64) {
+        *self.time.lock().unwrap_or_else(PoisonError::into_inner) = (now, unix_time);
     }
 
     /// Accepts the connection of a client.
@@ -104,6 +126,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         (now, unix_time): (Instant, u64),
         events: impl IntoIterator<Item = (usize, Readiness)>,
     ) {
+        self.set_time(now, unix_time);
         let connections = std::mem::take(&mut self.messages.connections);
         self.inbox.take_now(&mut self.messages);
         self.messages.connections = connections;

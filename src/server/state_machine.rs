@@ -6,7 +6,11 @@ use quorate_peers::forwarding::{SessionCommand, Sessions};
 use quorate_runtime::{Frozen, StateMachine};
 use std::io::{self, Read};
 use std::mem;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::thread;
+
+/// The number of keys whose memory a command may free on the thread of the driver.
+const MAX_FREED: usize = 100_000;
 
 /// The state machine of a server: the store, and the sessions of its writers.
 pub type Machine = Sessions<SharedStore>;
@@ -30,30 +34,36 @@ impl SharedStore {
         shared
     }
 
-    /// Answers a query from the locally applied state. Successive reads are monotonic.
-    pub(crate) fn read_stale(&self, query: &Query) -> Reply {
-        self.store.read().unwrap_or_else(PoisonError::into_inner).query(query)
+    /// Locks the store for reading. The driver waits meanwhile.
+    pub(crate) fn lock(&self) -> RwLockReadGuard<'_, Store> {
+        self.store.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns a copy of the store for a new cluster, as in a backup.
+    #[must_use]
+    pub fn for_new_cluster(&self) -> SharedStore {
+        SharedStore { store: Arc::new(RwLock::new(self.copy().for_new_cluster())) }
     }
 
     /// Returns a copy of the store.
     pub(crate) fn copy(&self) -> Store {
-        self.store.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.lock().clone()
     }
 
     /// Returns the number of keys, and the number of those with a deadline.
     pub fn keys(&self) -> (usize, usize) {
-        let store = self.store.read().unwrap_or_else(PoisonError::into_inner);
+        let store = self.lock();
         (store.len(), store.expiring())
     }
 
     /// Returns the latest timestamp that any command has carried, in milliseconds since 1970.
     pub(crate) fn time(&self) -> u64 {
-        self.store.read().unwrap_or_else(PoisonError::into_inner).time()
+        self.lock().time()
     }
 
     /// Returns whether keys have expired at this time, in milliseconds since 1970.
     pub(crate) fn has_expired_keys(&self, now: u64) -> bool {
-        self.store.read().unwrap_or_else(PoisonError::into_inner).has_expired_keys(now)
+        self.lock().has_expired_keys(now)
     }
 }
 
@@ -63,15 +73,22 @@ impl StateMachine for SharedStore {
     type Reply = Reply;
 
     fn apply(&mut self, _: Index, command: &Command) -> Reply {
-        self.store.write().unwrap_or_else(PoisonError::into_inner).apply(command)
+        let mut store = self.store.write().unwrap_or_else(PoisonError::into_inner);
+        let before = (command.is_envelope() && store.len() > MAX_FREED).then(|| store.clone());
+        let reply = store.apply(command);
+        // Freeing the keys of FLUSHDB could take longer than an election timeout.
+        if let Some(before) = before.filter(|before| before.len() > store.len() + MAX_FREED) {
+            drop(thread::Builder::new().name("flush".into()).spawn(move || drop(before)));
+        }
+        reply
     }
 
     fn query(&self, query: &Query) -> Reply {
-        self.read_stale(query)
+        self.lock().query(query)
     }
 
     fn wants_snapshot(&self) -> bool {
-        self.store.read().unwrap_or_else(PoisonError::into_inner).wants_snapshot()
+        self.lock().wants_snapshot()
     }
 
     fn freeze(&self) -> Option<Frozen> {

@@ -90,7 +90,8 @@ fn is_within(path: &Path, directory: &Path) -> bool {
 /// Restores a backup, and describes it.
 fn restore_file(file: &Path, arguments: &RestoreArguments) -> Result<String, Failure> {
     let content = read(file).map_err(|why| Failure::new(Exit::BadData, why))?;
-    create_log(arguments, |out| write(&content.state, out))?;
+    let state = content.state.for_new_cluster(content.state.machine().for_new_cluster());
+    create_log(arguments, |out| write(&state, out))?;
     Ok(describe(file, &content))
 }
 

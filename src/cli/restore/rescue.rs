@@ -138,7 +138,8 @@ impl Rescue {
         // The new ids follow from the input, because all initial members need the same data.
         let last_id = self.best().cluster.origin.0 as u64 >> (u64::BITS - SESSION_BITS);
         Ok(move |out: &mut dyn Write| {
-            let mut store = state.machine().freeze().ok_or(ErrorKind::Unsupported)?;
+            let mut store =
+                state.machine().for_new_cluster().freeze().ok_or(ErrorKind::Unsupported)?;
             Machine::write_without_sessions(last_id, &mut store, out)
         })
     }

@@ -246,8 +246,8 @@ impl Clock {
             return false;
         }
         tracing::warn!(
-            "the clock is {:.1} s behind a time that a command has carried, so keys expire at the \
-             wrong time; run NTP on all servers",
+            "the clock is {:.1} s behind a time that a command has carried; run NTP on all \
+             servers; if this clock is right, keys do not expire until you run quorate reset-time",
             behind.as_secs_f64()
         );
         true

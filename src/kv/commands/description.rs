@@ -4,6 +4,7 @@ use super::{COMMANDS, ClientCommand};
 use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{Parsed, Problem, SYNTAX, argument, is};
 use crate::resp::{Request, Value};
+use crate::session_commands::INNER;
 use crate::subcommands::{self, Subcommand};
 use crate::{client_command, connection_commands};
 
@@ -20,9 +21,6 @@ enum Keys {
     /// The keys are those of the command inside ONCE.
     Inner,
 }
-
-/// The position of the command inside ONCE.
-const INNER: usize = 4;
 
 /// The maximum number of names in a request, which bounds the size of the reply.
 const MAX_NAMES: usize = 1000;
@@ -44,6 +42,7 @@ static ROWS: &[Row] = &[
     Row("decrby", WRITE, Keys::First, "string", "Subtracts from an integer."),
     Row("delex", WRITE, Keys::First, "string", "Deletes a key if it has a certain value."),
     Row("get", READ, Keys::First, "string", "Returns a value."),
+    Row("getdel", WRITE, Keys::First, "string", "Returns a value, and deletes its key."),
     Row("getex", WRITE, Keys::First, "string", "Returns a value, and changes its deadline."),
     Row("getset", WRITE, Keys::First, "string", "Sets a value, and returns the old one."),
     Row("incr", WRITE, Keys::First, "string", "Increments an integer."),
@@ -70,6 +69,13 @@ static ROWS: &[Row] = &[
     Row("scan", READ, Keys::None, "generic", "Iterates over the keys."),
     Row("session", WRITE, Keys::None, "generic", "Creates a session for ONCE."),
     Row("ttl", READ, Keys::First, "generic", "Returns the lifetime in seconds."),
+    Row("type", READ, Keys::First, "generic", "Returns the type of a value."),
+    Row("unlink", WRITE, Keys::All, "generic", "Deletes keys."),
+    Row("discard", LOCAL, Keys::None, "transactions", "Discards a transaction."),
+    Row("exec", &[], Keys::None, "transactions", "Executes a transaction."),
+    Row("multi", LOCAL, Keys::None, "transactions", "Begins a transaction."),
+    Row("unwatch", LOCAL, Keys::None, "transactions", "Forgets the watched keys."),
+    Row("watch", &[], Keys::All, "transactions", "Makes the next EXEC depend on keys."),
     Row("auth", LOGIN, Keys::None, "connection", "Logs in."),
     Row("client", LOCAL, Keys::None, "connection", "Names and lists connections."),
     Row("echo", LOCAL, Keys::None, "connection", "Returns its argument."),
@@ -85,7 +91,9 @@ static ROWS: &[Row] = &[
     Row("command", LOCAL, Keys::None, "server", "Describes the commands."),
     Row("config", LOCAL, Keys::None, "server", "Returns settings."),
     Row("dbsize", READ, Keys::None, "server", "Returns the number of keys."),
+    Row("flushdb", WRITE, Keys::None, "server", "Deletes all keys."),
     Row("info", LOCAL, Keys::None, "server", "Returns the state of the server."),
+    Row("resettime", WRITE, Keys::None, "server", "Sets the time of the store back."),
     Row("role", LOCAL, Keys::None, "server", "Returns the role of the server."),
 ];
 

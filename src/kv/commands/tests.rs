@@ -345,36 +345,6 @@ fn connections_can_ask_about_themselves() {
 }
 
 #[test]
-fn transactions_are_refused_as_a_whole() {
-    let mut state = state();
-    let mut ask = |line: &str| match parse_words(&mut state, &words(line)) {
-        Parsed::Reply(value) => written(&value),
-        other => panic!("{line} reached the store: {other:?}"),
-    };
-    assert!(ask("watch k").starts_with("-ERR transactions are not supported, nor is WATCH"));
-    assert_eq!(ask("exec"), "-ERR EXEC without MULTI\r\n");
-    assert_eq!(ask("discard"), "-ERR DISCARD without MULTI\r\n");
-    for end in ["exec", "discard", "reset"] {
-        assert_eq!(ask("multi"), "+OK\r\n");
-        for inside in ["set k v", "get k", "ping", "nosuch", "get"] {
-            let refused = ask(inside);
-            assert!(refused.starts_with("-ERR transactions are not supported; "), "{refused}");
-        }
-        assert_eq!(ask("multi"), "-ERR MULTI calls can not be nested\r\n");
-        assert!(ask("set k v").starts_with("-ERR transactions"));
-        let expected = match end {
-            "exec" => "-EXECABORT Transaction discarded because ",
-            "discard" => "+OK\r\n",
-            _ => "+RESET\r\n",
-        };
-        assert!(ask(end).starts_with(expected), "{end}");
-        assert_eq!(ask("ping"), "+PONG\r\n");
-    }
-    assert_eq!(ask("multi"), "+OK\r\n");
-    assert_eq!(parse_words(&mut state, &["quit"]), Parsed::Quit(Value::OK));
-}
-
-#[test]
 fn client_list_has_filters() {
     let ids = |line| {
         let list = answer(&words(line));

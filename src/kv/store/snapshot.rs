@@ -3,6 +3,7 @@
 //! Equal stores write equal bytes. `src/guide/reference_formats.md` specifies them.
 
 use super::Store;
+use super::changes::Changes;
 use crate::{Bytes, Thresholds};
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -14,6 +15,9 @@ const DEADLINE: u64 = 8;
 
 /// The longest key or value that a snapshot can hold, in bytes. Commands are shorter.
 const LONGEST: u64 = 1 << 32;
+
+/// The version of the data that have a table of changes after their keys.
+const WITH_CHANGES: u8 = 2;
 
 impl Store {
     /// Counts an executed command. A snapshot is due when the commands since the last one are as
@@ -51,7 +55,7 @@ impl Store {
             let deadline = self.deadlines.get(place).unwrap_or(0);
             out.write_all(&deadline.to_le_bytes())?;
         }
-        Ok(())
+        self.changes.as_ref().map_or(Ok(()), |changes| write_changes(changes, out))
     }
 
     /// Reads the data of a snapshot.
@@ -70,11 +74,43 @@ impl Store {
         }
         // Advance the time only now, so that the loop keeps the expired keys.
         store.deadlines.advance(now);
-        match data.read(&mut [0])? {
-            0 => Ok(store),
-            _ => Err(io::Error::new(ErrorKind::InvalidData, "more data than keys")),
+        let mut next = read_byte(data)?;
+        if next == Some(WITH_CHANGES) {
+            store.changes = Some(read_changes(data)?);
+            next = read_byte(data)?;
+        }
+        match next {
+            None => Ok(store),
+            Some(_) => Err(io::Error::new(ErrorKind::InvalidData, "more data than keys")),
         }
     }
+}
+
+fn write_changes(changes: &Changes, out: &mut dyn Write) -> io::Result<()> {
+    out.write_all(&[WITH_CHANGES])?;
+    out.write_all(&changes.count.to_le_bytes())?;
+    out.write_all(&(changes.iter().count() as u64).to_le_bytes())?;
+    changes.iter().try_for_each(|(bucket, change)| {
+        out.write_all(&bucket.to_le_bytes())?;
+        out.write_all(&change.to_le_bytes())
+    })
+}
+
+fn read_changes(data: &mut dyn Read) -> io::Result<Changes> {
+    let mut changes = Changes::new();
+    changes.count = read_number(data)?;
+    for _ in 0..read_number(data)? {
+        let mut bucket = [0; 2];
+        data.read_exact(&mut bucket)?;
+        changes.set(u16::from_le_bytes(bucket), read_number(data)?);
+    }
+    Ok(changes)
+}
+
+/// Reads a byte, or returns `None` at the end of the data.
+fn read_byte(data: &mut dyn Read) -> io::Result<Option<u8>> {
+    let mut byte = [0];
+    Ok((data.read(&mut byte)? > 0).then_some(byte[0]))
 }
 
 fn read_number(data: &mut dyn Read) -> io::Result<u64> {

@@ -17,6 +17,7 @@ use quorate_runtime::{
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, Weak};
+use std::time::Instant;
 
 /// The largest reply that a leader returns to another server, in bytes. It fits into a frame.
 const MAX_REPLY: usize = 6 * 1024 * 1024;
@@ -116,6 +117,12 @@ impl<M: Replicated> PeerLinks<M> {
     /// Returns the addresses that this server and its connected peers announce.
     pub fn announcements(&self) -> Vec<Announcement> {
         self.network().as_ref().map(|network| network.announcements()).unwrap_or_default()
+    }
+
+    /// Returns the time that a majority of the voters has reached, given the system clock of this
+    /// server. Both are in milliseconds since 1970.
+    pub fn cluster_time(&self, now: Instant, unix_time: u64) -> u64 {
+        self.network().as_ref().map_or(unix_time, |network| network.cluster_time(now, unix_time))
     }
 
     /// Returns the metrics of each peer.

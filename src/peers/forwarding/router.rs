@@ -153,6 +153,11 @@ impl<M: Replicated> PendingBatch<M> {
         batch
     }
 
+    /// Returns the requests.
+    pub fn requests(&self) -> &RequestsOf<M> {
+        &self.requests
+    }
+
     /// Returns whether these are writes.
     pub fn are_writes(&self) -> bool {
         self.requests.are_writes()

@@ -45,7 +45,8 @@ impl Cluster {
     }
 
     fn try_start(&mut self, number: u8, settings: fn(Config) -> Config) -> Result<(), StartError> {
-        let config = settings(Config::new(id(number), self.founders.clone()));
+        let config =
+            settings(Config { version: 1, ..Config::new(id(number), self.founders.clone()) });
         let disk = self.disks.entry(number).or_default();
         let transport = self.network.transport(id(number)).with_version(config.version);
         let journal = Journal::default();

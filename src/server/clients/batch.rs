@@ -3,10 +3,15 @@
 //! Consecutive writes form a batch, and so do consecutive reads. A batch starts when the one before
 //! it has all its results. A client therefore reads its own writes, and its writes follow its
 //! earlier reads.
+//!
+//! The writes of a batch belong to one session. If the cluster has evicted it, they all fail, so none
+//! is executed behind a failed one.
 
 use quorate_kv::resp::Protocol;
-use quorate_kv::{Command, Parsed, Query};
-use quorate_peers::forwarding::{Requests, SessionCommand};
+use quorate_kv::{Command, ConnectionState, Parsed, Query, Reply};
+use quorate_peers::forwarding::{RequestResult, Requests, SessionCommand, SessionReply};
+use std::mem;
+use std::sync::{Mutex, PoisonError};
 
 /// The size in bytes at which a batch is full. With one more command, it still fits into a frame.
 const FULL: usize = 1024 * 1024;
@@ -35,7 +40,7 @@ impl BatchBuilder {
     pub(crate) fn accepts(&self, command: &ParsedCommand) -> bool {
         match &command.request {
             Parsed::Write(_) | Parsed::Once { .. } | Parsed::Register => {
-                self.reads.is_empty() && self.size <= FULL
+                self.reads.is_empty() && self.size <= FULL && self.has_session_of(&command.request)
             }
             Parsed::Read(_) if !command.is_stale_read => {
                 self.writes.is_empty() && self.size <= FULL
@@ -46,8 +51,25 @@ impl BatchBuilder {
         }
     }
 
+    /// Returns whether a write belongs to the same session as those before it.
+    fn has_session_of(&self, write: &Parsed) -> bool {
+        match (self.writes.last(), write) {
+            (Some(SessionCommand::Once(id, _)), Parsed::Once { session, .. }) => {
+                id.session == *session
+            }
+            (None, _)
+            | (Some(SessionCommand::Always(_)), Parsed::Write(_))
+            | (Some(SessionCommand::RegisterClient), Parsed::Register) => true,
+            _ => false,
+        }
+    }
+
     /// Adds a write, whose keys and values have this size in bytes.
-    pub(crate) fn add_write(&mut self, command: SessionCommand<Command>, size: usize) {
+    pub(crate) fn add_write(&mut self, mut command: SessionCommand<Command>, size: usize) {
+        if let SessionCommand::Once(_, command) | SessionCommand::Always(command) = &mut command {
+            // A leader of the previous release would append the stamp as it is.
+            command.remove_stamp();
+        }
         self.size += size;
         self.writes.push(command);
     }
@@ -59,10 +81,41 @@ impl BatchBuilder {
 
     /// Takes the batch, if it has any requests.
     pub(crate) fn take(&mut self) -> Option<Requests<SessionCommand<Command>, Query>> {
-        let BatchBuilder { writes, reads, .. } = std::mem::take(self);
+        let BatchBuilder { writes, reads, .. } = mem::take(self);
         let requests =
             if reads.is_empty() { Requests::Writes(writes) } else { Requests::Reads(reads) };
         (!requests.is_empty()).then_some(requests)
+    }
+}
+
+/// Returns whether a write was not executed, or may not have been.
+pub(crate) fn has_failed(result: &RequestResult<SessionReply<Reply>>) -> bool {
+    !matches!(result, Ok(SessionReply::Reply(_) | SessionReply::Registered(_)))
+}
+
+/// Shows the replies to envelopes to the connection, and explains those of an old cluster.
+pub(crate) fn settle(
+    requests: &Requests<SessionCommand<Command>, Query>,
+    results: &mut [RequestResult<SessionReply<Reply>>],
+    state: &Mutex<ConnectionState>,
+) {
+    for (place, result) in results.iter_mut().enumerate() {
+        let Ok(SessionReply::Reply(reply)) = result else { continue };
+        match requests {
+            Requests::Reads(queries) => {
+                if let Some(query) = queries.get(place).filter(|query| query.is_envelope()) {
+                    let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
+                    *reply = state.on_reply(query, mem::replace(reply, Reply::Done));
+                }
+            }
+            Requests::Writes(writes) => {
+                if let Some(SessionCommand::Once(_, command) | SessionCommand::Always(command)) =
+                    writes.get(place)
+                {
+                    *reply = command.explain(mem::replace(reply, Reply::Done));
+                }
+            }
+        }
     }
 }
 

@@ -16,11 +16,12 @@ mod read_ahead;
 
 use crate::clients::admission::{Activity, RESERVE_TIMEOUT, is_operator_command};
 use crate::clients::backlog::Backlog;
-use crate::clients::batch::{BatchBuilder, ParsedCommand};
+use crate::clients::batch::{self, BatchBuilder, ParsedCommand};
 use crate::clients::inbox::NewConnection;
 use crate::clients::registry::{ClientRegistry, FULL};
 use crate::clients::replies::{write_reply, write_result};
 use crate::operator::PendingCommand;
+use crate::stale_reads::NOT_REBUILT;
 use crate::state_machine::SharedStore;
 use bytes::BytesMut;
 use quorate_kv::resp::{self, Protocol, ProtocolError, Requests, Value};
@@ -304,8 +305,11 @@ impl<S: Stream> Connection<S> {
             self.operator = None;
         }
         let Some(pending) = &mut self.pending else { return true };
-        let Some(results) = pending.poll(context.now, &mut context.router) else { return false };
-        if pending.are_writes() && results.iter().any(Result::is_err) {
+        let Some(mut results) = pending.poll(context.now, &mut context.router) else {
+            return false;
+        };
+        batch::settle(pending.requests(), &mut results, &self.state);
+        if pending.are_writes() && results.iter().any(batch::has_failed) {
             self.has_failed = true;
             // Unread bytes have arrived behind the write, too.
             self.socket.can_read = true;
@@ -459,7 +463,10 @@ impl<S: Stream> Connection<S> {
                 resp::write_error(out, AFTER_FAILURE);
             }
             Parsed::Read(query) if command.is_stale_read => {
-                write_reply(&context.registry.read_stale(&query), command.before, out);
+                match context.registry.read_stale(&query) {
+                    Some(reply) => write_reply(&reply, command.before, out),
+                    None => resp::write_error(out, NOT_REBUILT),
+                }
             }
             Parsed::Read(query) => self.batch.add_read(query),
             Parsed::Member(_) if self.has_failed => resp::write_error(out, AFTER_FAILURE),

@@ -131,7 +131,7 @@ impl<P: Sockets> EventLoop<P> {
         let commands = std::mem::take(&mut self.context.commands);
         self.context.registry.counters.commands.fetch_add(commands, Ordering::Relaxed);
         if let Some(expiry) = &mut self.expiry {
-            expiry.turn(&self.context.registry.server, now, unix_time);
+            expiry.turn(&self.context.registry.server, now);
         }
     }
 

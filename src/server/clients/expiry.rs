@@ -1,7 +1,7 @@
 //! Proposes the removal of expired keys.
 //!
-//! Only commands advance the store's time. If clients send no timestamped commands, the leader must
-//! propose one, so it looks for expired keys ten times a second. An idle cluster writes nothing.
+//! No command finds a key after its deadline, but only log entries free its memory. So the leader
+//! looks for expired keys ten times a second. An idle cluster writes nothing.
 
 use crate::clients::registry::Server;
 use quorate_kv::Command;
@@ -9,7 +9,7 @@ use quorate_peers::forwarding::SessionCommand;
 use quorate_runtime::{Operation, RoleName};
 use std::time::{Duration, Instant};
 
-/// The interval between checks. A key can outlive its deadline by this much.
+/// The interval between checks.
 const INTERVAL: Duration = Duration::from_millis(100);
 
 /// The timer by which a server looks for expired keys.
@@ -27,13 +27,14 @@ impl ExpiryTimer {
         self.next_check
     }
 
-    /// Proposes to remove expired keys, if a check is due and this server leads. `unix_time` is the
-    /// clock in milliseconds since 1970.
-    pub(crate) fn turn(&mut self, server: &Server, now: Instant, unix_time: u64) {
+    /// Proposes to remove expired keys, if a check is due and this server leads.
+    pub(crate) fn turn(&mut self, server: &Server, now: Instant) {
         if now < self.next_check {
             return;
         }
         self.next_check = now + INTERVAL;
+        // Followers read the clock too, so that they know the time when a voter falls silent.
+        let unix_time = server.clock.now();
         let is_due = server.store.has_expired_keys(unix_time);
         if is_due && server.client.status().role == RoleName::Leader {
             // If the command fails, the next check proposes it again.

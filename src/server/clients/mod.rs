@@ -28,6 +28,6 @@ mod settings;
 pub(crate) use event_loop::EventLoop;
 pub(crate) use expiry::ExpiryTimer;
 pub(crate) use inbox::Messages;
-pub(crate) use poll::{Inbox, PollThread, unix_time};
+pub(crate) use poll::{Inbox, PollThread};
 pub(crate) use registry::{ClientRegistry, Server};
 pub use settings::ClientSettings;

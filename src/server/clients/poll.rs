@@ -4,6 +4,7 @@ use crate::clients::event_loop::EventLoop;
 use crate::clients::expiry::ExpiryTimer;
 use crate::clients::inbox::Messages;
 use crate::clients::registry::ClientRegistry;
+use crate::cluster_clock::unix_time;
 use crate::state_machine::SharedStore;
 use mio::Poll;
 use quorate_peers::forwarding::Router;
@@ -13,7 +14,7 @@ use quorate_runtime::mailbox::Mailbox;
 use std::io;
 use std::net::TcpListener;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 /// The inbox of a thread.
 pub(crate) type Inbox = Mailbox<Messages<MaybeTlsStream>>;
@@ -77,10 +78,4 @@ impl PollThread {
         }
         event_loop.close_all();
     }
-}
-
-/// Returns the system clock in milliseconds since 1970.
-pub(crate) fn unix_time() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

@@ -4,8 +4,10 @@ use crate::clients::admission::Admission;
 use crate::clients::backlog::InputBudget;
 use crate::clients::inbox::NewConnection;
 use crate::clients::settings::ClientSettings;
+use crate::cluster_clock::ClusterClock;
 use crate::member_list::MemberList;
 use crate::rate_limit::RateLimit;
+use crate::stale_reads::StaleReads;
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
 use quorate_core::ServerId;
@@ -35,6 +37,8 @@ pub(crate) struct Server {
     pub(crate) client: Client<Machine>,
     pub(crate) links: Arc<PeerLinks<Machine>>,
     pub(crate) store: SharedStore,
+    pub(crate) clock: ClusterClock,
+    pub(crate) stale: StaleReads,
     /// The client address.
     pub(crate) address: SocketAddr,
 }
@@ -199,9 +203,10 @@ impl ClientRegistry {
         }
     }
 
-    /// Answers a query from the state of this server, which may lag behind.
-    pub(crate) fn read_stale(&self, query: &Query) -> Reply {
-        self.server.store.read_stale(query)
+    /// Answers a query from the state of this server, which may lag behind. Returns `None` if that
+    /// is not rebuilt yet.
+    pub(crate) fn read_stale(&self, query: &Query) -> Option<Reply> {
+        self.server.stale.read(query, || self.server.client.status())
     }
 
     /// Returns the number of connected clients.

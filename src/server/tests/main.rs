@@ -6,4 +6,6 @@ mod common;
 mod expiry;
 mod forwarding;
 mod health;
+mod time;
+mod transactions;
 mod users;

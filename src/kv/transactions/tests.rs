@@ -1,0 +1,279 @@
+//! Tests transactions and the other extensions, from the bytes of a request to those of its reply.
+
+use crate::commands::parse;
+use crate::resp::{self, Requests};
+use crate::{Command, ConnectionState, Failure, Host, Info, Limits, Parsed, Reply, Right, Store};
+
+const NOW: u64 = 1 << 40;
+const YEAR: u64 = 365 * 86_400_000;
+
+/// A store with two connections, driven as a leader does it.
+struct Server {
+    store: Store,
+    now: u64,
+    states: [ConnectionState; 2],
+}
+
+struct NoHost;
+
+impl Host for NoHost {
+    fn info(&self) -> Info {
+        Info::default()
+    }
+
+    fn other_clients(&self, _: u64) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn members(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn settings(&self) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
+}
+
+impl Server {
+    fn new() -> Server {
+        let states = [1, 2].map(|id| ConnectionState::new(id, String::new(), Limits::default()));
+        Server { store: Store::new(), now: NOW, states }
+    }
+
+    fn parse(&mut self, client: usize, line: &str) -> Parsed {
+        let mut bytes = Vec::new();
+        resp::write_array(&mut bytes, line.split(' ').count());
+        line.split(' ').for_each(|word| resp::write_bulk(&mut bytes, word.as_bytes()));
+        let mut requests = Requests::new(resp::Limits::default());
+        requests.feed(&bytes);
+        let request = requests.next_request().expect("valid").expect("complete");
+        parse(&request, &mut self.states[client], &NoHost, self.now)
+    }
+
+    /// Sends commands that `; ` separates. Returns the last reply, with spaces for line breaks.
+    fn ask_on(&mut self, client: usize, lines: &str) -> String {
+        let mut out = Vec::new();
+        for line in lines.split("; ") {
+            out.clear();
+            let (parsed, state) = (self.parse(client, line), &mut self.states[client]);
+            match parsed {
+                Parsed::Reply(value) => value.write(state.protocol(), &mut out),
+                Parsed::Read(query) => {
+                    self.store.prerequisite(&query, self.now).map(|first| self.store.apply(&first));
+                    let reply = state.on_reply(&query, self.store.query(&query));
+                    reply.write(state.protocol(), &mut out);
+                }
+                Parsed::Write(command) | Parsed::Once { command, .. } => {
+                    self.store.apply(&command).write(state.protocol(), &mut out);
+                }
+                other => panic!("{line}: {other:?}"),
+            }
+        }
+        String::from_utf8_lossy(&out).replace("\r\n", " ").trim_end().to_owned()
+    }
+
+    fn ask(&mut self, lines: &str) -> String {
+        self.ask_on(0, lines)
+    }
+
+    fn snapshot(&self) -> Vec<u8> {
+        let mut data = Vec::new();
+        self.store.write(&mut data).expect("memory does not fail");
+        data
+    }
+}
+
+#[test]
+fn queued_commands_take_effect_together_at_exec() {
+    let mut server = Server::new();
+    assert_eq!(server.ask("MULTI; SET a 1 PX 50; INCR a; GET a; PTTL a; TYPE a; PING"), "+QUEUED");
+    assert_eq!(server.ask_on(1, "GET a"), "$-1");
+    server.now += 1000;
+    assert_eq!(server.ask("EXEC"), "*6 +OK :2 $1 2 :50 +string +PONG");
+    assert_eq!(server.ask("MULTI; DEL a; DISCARD; MULTI; GETDEL a; TYPE a; EXEC"), "*2 $1 2 +none");
+    assert_eq!(server.ask("MULTI; SET a 1; FLUSHDB; SET b 1; DBSIZE; EXEC"), "*4 +OK +OK +OK :1");
+    assert_eq!(server.ask("MULTI; UNLINK a b; ONCE 1 1 0 EXEC"), "*1 :1");
+    assert_eq!(server.ask("MULTI; EXEC"), "*0");
+    assert_eq!(server.ask("MULTI; SET a 1; RESET; EXEC"), "-ERR EXEC without MULTI");
+    assert_eq!(server.ask("DISCARD"), "-ERR DISCARD without MULTI");
+}
+
+#[test]
+fn an_error_while_queueing_aborts_all_and_one_while_executing_nothing() {
+    let (mut server, large) = (Server::new(), format!("SET b {}", "x".repeat((1 << 20) + 1)));
+    let refused = ["NOSUCH", "GET", "MULTI x", "CLIENT NOSUCH", "KEYS *", "SCAN 0", "SESSION"];
+    let local = ["HELLO", "AUTH p", "READONLY", "CLIENT SETNAME n", "MEMBER LIST", "TRANSFER"];
+    for line in refused.iter().chain(&local).chain(&["ONCE 1 1 0 DEL a", "RESETTIME", &large]) {
+        assert!(server.ask(&format!("MULTI; SET a 1; {line}")).starts_with("-ERR"), "{line:.20}");
+        assert!(server.ask("SET c 1; EXEC").starts_with("-EXECABORT"), "{line:.20}");
+    }
+    assert!(server.ask("MULTI; SET a 1; EXEC x").starts_with("-EXECABORT"));
+    server.ask("MULTI; SET a 1");
+    server.states[0].on_refused_command();
+    assert!(server.ask("EXEC").starts_with("-EXECABORT"));
+    assert_eq!(server.ask("DBSIZE"), ":0");
+    assert_eq!(
+        server.ask("MULTI; SET a x; MULTI; WATCH a; INCR a; SET a 1 BAD; APPEND a y; EXEC"),
+        "*4 +OK -ERR value is not an integer or out of range -ERR syntax error :2"
+    );
+}
+
+#[test]
+fn a_user_who_may_only_read_has_transactions_without_writes() {
+    let mut server = Server::new();
+    server.states[0].access.right = Right::Read;
+    assert_eq!(server.ask("WATCH a; MULTI; GET a; TTL a; EXEC"), "*2 $-1 :-2");
+    assert!(server.ask("MULTI; SET a 1").starts_with("-NOPERM"));
+    assert!(server.ask("EXEC").starts_with("-EXECABORT"));
+}
+
+#[test]
+fn transactions_and_their_replies_are_bounded() {
+    let (mut server, set) = (Server::new(), format!("SET large {}", "x".repeat(1 << 20)));
+    let full = server.ask(&format!("MULTI; {set}; {set}; {set}; {set}"));
+    assert!(full.starts_with("-ERR a transaction of"), "{full}");
+    assert!(server.ask("EXEC").starts_with("-EXECABORT"));
+    server.ask(&set);
+    let reply = server.ask("MULTI; INCR n; MGET large large; MGET large large; EXEC");
+    assert!(reply.starts_with("-EXECABORT Transaction discarded because its reply"), "{reply:.99}");
+    assert_eq!(server.ask("EXISTS n"), ":0");
+}
+
+#[test]
+fn watch_sees_every_change_of_its_keys_and_no_other() {
+    let changes = ["SET a 1", "SET a 2; SET a 1", "DEL a", "PERSIST a", "EXPIRE a 9", "FLUSHDB"];
+    let changes = changes.into_iter().chain(["SET none 1; DEL none", "MULTI; INCR a; EXEC"]);
+    let others = ["SET b 1", "GET a", "SET a 2 NX", "DEL none", "MULTI; INCR a; DISCARD"];
+    let all = changes.map(|line| (line, "*-1")).chain(others.map(|line| (line, "*1 +OK")));
+    for (line, expected) in all {
+        let mut server = Server::new();
+        assert_eq!(server.ask("SET a 1 PX 50; WATCH a none"), "+OK");
+        server.ask_on(1, line);
+        // A second WATCH does not forget the first one, and neither does a snapshot.
+        server.ask("WATCH a");
+        let restored = Store::read(&mut &server.snapshot()[..]).expect("whole");
+        assert_eq!(restored, server.store);
+        server.store = restored;
+        assert_eq!(server.ask("MULTI; SET c 1; EXEC"), expected, "{line}");
+        assert_eq!(server.ask("SET a 3; MULTI; SET c 1; EXEC"), "*1 +OK", "EXEC ends the WATCH");
+    }
+    let mut server = Server::new();
+    assert_eq!(server.ask("WATCH a; SET a 1; UNWATCH; MULTI; EXEC"), "*0");
+    assert_eq!(server.ask("WATCH a; SET a 1; MULTI; DISCARD; MULTI; EXEC"), "*0");
+    assert_eq!(server.ask("HELLO 3; WATCH a; SET a 1; MULTI; UNWATCH; EXEC"), "_");
+}
+
+#[test]
+fn expiry_is_a_change_but_freeing_the_memory_is_none() {
+    for step in ["GET b", "SET b 1"] {
+        let mut server = Server::new();
+        server.store = Store::new()
+            .with_thresholds(crate::Thresholds { freed_keys: 0, ..crate::Thresholds::default() });
+        server.ask("SET a 1 PX 50; WATCH a");
+        server.now += 50;
+        assert_eq!(server.ask_on(1, "WATCH a; DBSIZE"), ":0");
+        assert_eq!(server.ask(&format!("MULTI; {step}; EXEC")), "*-1");
+        assert_eq!(server.ask_on(1, "MULTI; SET c 1; EXEC"), "*1 +OK");
+    }
+}
+
+#[test]
+fn exec_aborts_after_a_watch_without_a_reply() {
+    let mut server = Server::new();
+    server.parse(0, "WATCH a");
+    assert_eq!(server.ask("WATCH b; MULTI; SET a 1; EXEC"), "*-1");
+}
+
+#[test]
+fn readonly_applies_neither_to_watched_reads_nor_to_exec() {
+    let mut server = Server::new();
+    let lines = ["READONLY", "WATCH a", "GET a", "MULTI; GET a; EXEC", "GET a"];
+    let is_stale = lines.map(|line| {
+        server.ask(line);
+        server.states[0].is_readonly()
+    });
+    assert_eq!(is_stale, [true, false, false, false, true]);
+}
+
+#[test]
+fn no_query_finds_a_key_at_its_deadline() {
+    let queries = ["GET a", "MGET b a", "EXISTS a", "STRLEN a", "TYPE a", "PTTL a", "EXPIRETIME a"];
+    for line in queries.into_iter().chain(["DBSIZE", "KEYS *", "SCAN 0", "MULTI; GET a; EXEC"]) {
+        let (mut server, missing) = (Server::new(), Server::new().ask(line));
+        server.ask("SET a 1 PX 50");
+        server.now += 49;
+        assert_ne!(server.ask(line), missing, "{line}");
+        assert_eq!(server.store.time(), NOW, "{line} needs no entry before the deadline");
+        server.now += 1;
+        assert_eq!(server.ask(line), missing, "{line}");
+    }
+}
+
+#[test]
+fn a_reset_of_the_time_frees_expired_keys_and_keeps_lifetimes() {
+    let mut server = Server::new();
+    (0..2000).for_each(|number| _ = server.ask(&format!("SET expired{number} 1 EX 60")));
+    server.now += YEAR;
+    server.ask("SET lock 1 PX 500; SET lasting 1");
+    server.now = NOW + 7;
+    assert_eq!(server.ask("RESETTIME"), format!(":{}", YEAR - 7));
+    assert_eq!((server.store.len(), server.store.time()), (2, NOW + 7));
+    assert_eq!([server.ask("PTTL lock"), server.ask("PTTL lasting")], [":500", ":-1"]);
+    server.now += 500;
+    assert_eq!(server.ask("RESETTIME; GET lock"), "$-1");
+    assert_eq!(server.ask("RESETTIME"), ":0");
+}
+
+#[test]
+fn an_envelope_without_a_stamp_fails_as_on_an_old_server() {
+    let mut server = Server::new();
+    server.ask("SET a 1");
+    let Parsed::Write(mut flush) = server.parse(0, "FLUSHDB") else { panic!("no write") };
+    flush.remove_stamp();
+    let reply = server.store.apply(&flush);
+    assert_eq!((&reply, server.store.len()), (&Reply::Failed(Failure::TooLong(0)), 1));
+    assert_ne!(flush.explain(reply.clone()), reply);
+    // No client can send an envelope, whatever the limits are.
+    server.states[0].limits.value = 0;
+    assert!(matches!(server.parse(0, "APPEND 12345678 x"), Parsed::Reply(_)));
+    let Parsed::Write(append) = server.parse(0, "APPEND 12345678 ") else { panic!("no write") };
+    assert!(!append.is_envelope());
+}
+
+#[test]
+fn only_watch_changes_the_format_of_a_snapshot() {
+    let mut server = Server::new();
+    server.ask("MULTI; SET a 1; EXEC");
+    let length = server.snapshot().len();
+    assert_eq!(length, 4 * 8 + 3 * 8 + 2);
+    server.ask("WATCH a; SET a 2");
+    let data = server.snapshot();
+    assert_eq!(data.len(), length + 1 + 2 * 8 + 10);
+    (length + 1..data.len()).for_each(|end| _ = Store::read(&mut &data[..end]).expect_err("cut"));
+    server.store = server.store.for_new_cluster();
+    assert_eq!(server.snapshot().len(), length);
+}
+
+#[test]
+fn the_encoding_of_a_transaction_is_stable() {
+    let mut server = Server::new();
+    server.ask("MULTI; DEL a; GET b; TYPE c; FLUSHDB; SELECT 0");
+    let key = NOW.to_le_bytes()[..].into();
+    let value = b"\0\0\x05\0\x03\x01\x01a\x01\0\x01b\x02\x01c\x03\x04\x05+OK\r\n"[..].into();
+    let expected = Command::Append { key, value, max_length: 0 };
+    assert_eq!(server.parse(0, "EXEC"), Parsed::Write(expected));
+}
+
+#[test]
+fn cursors_fit_into_a_double() {
+    let mut server = Server::new();
+    (0..100).for_each(|number| _ = server.ask(&format!("SET {number} 1")));
+    let (mut cursor, mut pages) = (0, 0);
+    while pages == 0 || cursor > 0 {
+        let page = server.ask(&format!("SCAN {cursor} COUNT 1"));
+        cursor = page.split(' ').nth(2).and_then(|text| text.parse().ok()).expect("a cursor");
+        assert!(cursor < 1_u64 << 53, "{cursor}");
+        pages += 1;
+    }
+    assert_eq!(pages, 100);
+}

@@ -1,0 +1,171 @@
+//! The cluster clock: a time that no minority of wrong system clocks can move.
+//!
+//! Each server sends its clock at the beginning of a connection, and then with each check. So a
+//! leader knows the clocks of the majority that has elected it. A sample ages by the monotonic clock
+//! of its receiver. The cluster clock is the time that a majority of the voters has reached: with an
+//! odd number of them, the median.
+//!
+//! A silent voter counts with the last result. Two servers of three can therefore still tell which
+//! of them is wrong.
+
+use quorate_core::{ServerId, ServerSet};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+/// The first version of connections that carries clocks.
+pub(crate) const CLOCKS_VERSION: u16 = 2;
+
+/// The age at which a sample no longer counts.
+const MAX_AGE: Duration = Duration::from_secs(3);
+
+/// The longest delay of a sample that is not mistaken for a clock that was set back.
+const MAX_DELAY: Duration = Duration::from_secs(2);
+
+/// The distance by which a server's own clock may be ahead of the others. Samples are late by the
+/// latency of the network, so within this distance the own clock is the more exact one.
+const TOLERANCE: Duration = Duration::from_millis(50);
+
+/// The reading of a clock.
+#[derive(Clone, Copy)]
+struct Sample {
+    taken: Instant,
+    /// The time since 1970.
+    time: Duration,
+}
+
+impl Sample {
+    fn age(self, now: Instant) -> Duration {
+        now.saturating_duration_since(self.taken)
+    }
+
+    /// Returns what the clock shows now. Another thread may have taken the sample after `now`.
+    fn at(self, now: Instant) -> Duration {
+        let lead = self.taken.saturating_duration_since(now);
+        self.time.saturating_add(self.age(now)).saturating_sub(lead)
+    }
+}
+
+/// The clocks of a cluster, as one server knows them.
+#[derive(Default)]
+pub(crate) struct Clocks {
+    pub(crate) voters: Option<ServerSet>,
+    /// The clocks that have arrived in this turn of the event loop.
+    pub(crate) arrived: Vec<(ServerId, u64)>,
+    samples: BTreeMap<ServerId, Sample>,
+    /// The last result for which a majority of the clocks was known.
+    agreed: Option<Sample>,
+}
+
+impl Clocks {
+    /// Dates the clocks that have arrived by the end of their turn. By its beginning, they would be
+    /// ahead if the thread has paused in between.
+    pub(crate) fn end_turn(&mut self, now: impl Fn() -> Instant) {
+        for (peer, time) in std::mem::take(&mut self.arrived) {
+            self.note(peer, time, now());
+        }
+    }
+
+    /// Notes the clock of a peer, in milliseconds since 1970.
+    fn note(&mut self, peer: ServerId, time: u64, now: Instant) {
+        self.samples.retain(|_, sample| sample.age(now) < MAX_AGE);
+        let time = Duration::from_millis(time);
+        // Of the recent samples, the one with the least delay is the best.
+        let is_better = |known: &Sample| {
+            let delay = known.at(now).checked_sub(time);
+            known.age(now) < MAX_DELAY && delay.is_some_and(|delay| delay < MAX_DELAY)
+        };
+        if !self.samples.get(&peer).is_some_and(is_better) {
+            self.samples.insert(peer, Sample { taken: now, time });
+        }
+    }
+
+    /// Returns the cluster clock, given that of the server `me`. Both are in milliseconds since 1970.
+    pub(crate) fn time(&mut self, me: ServerId, own: u64, now: Instant) -> u64 {
+        let Some(voters) = self.voters else { return own };
+        let own = Duration::from_millis(own);
+        let clock_of = |voter| {
+            let sample = self.samples.get(&voter).filter(|sample| sample.age(now) < MAX_AGE);
+            let sample = sample.copied().or(self.agreed);
+            if voter == me { Some(own) } else { sample.map(|sample| sample.at(now)) }
+        };
+        let mut known: Vec<Duration> = voters.iter().filter_map(clock_of).collect();
+        known.sort_unstable_by(|one, other| other.cmp(one));
+        let time = match known.get(voters.len() / 2) {
+            Some(&time) => self.agreed.insert(Sample { taken: now, time }).time,
+            // A late time only delays expiry, and an early one cannot be taken back.
+            None => known.last().map_or(own, |lowest| own.min(*lowest)),
+        };
+        let is_own_better = own.checked_sub(time).is_some_and(|lead| lead <= TOLERANCE);
+        u64::try_from(if is_own_better { own } else { time }.as_millis()).unwrap_or(u64::MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: u64 = 1 << 40;
+    const YEAR: u64 = 365 * 86_400_000;
+
+    fn id(number: usize) -> ServerId {
+        ServerId::new(number as u32 + 1).unwrap()
+    }
+
+    /// Returns the clocks that the first server knows.
+    fn clocks(times: &[u64], now: Instant) -> Clocks {
+        let voters = Some((0..times.len()).map(id).collect());
+        let mut clocks = Clocks { voters, ..Clocks::default() };
+        (1..times.len()).for_each(|peer| clocks.note(id(peer), times[peer], now));
+        clocks
+    }
+
+    #[test]
+    fn no_minority_of_wrong_clocks_has_an_effect() {
+        let now = Instant::now();
+        for servers in 1..=7 {
+            for choice in 0..3_usize.pow(servers) {
+                let time = |place| [NOW, NOW + YEAR, NOW - YEAR][choice / 3_usize.pow(place) % 3];
+                let times: Vec<u64> = (0..servers).map(time).collect();
+                if 2 * times.iter().filter(|time| **time == NOW).count() > times.len() {
+                    assert_eq!(clocks(&times, now).time(id(0), times[0], now), NOW, "{times:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_silent_voter_counts_with_the_last_result() {
+        let start = Instant::now();
+        for wrong in [NOW + YEAR, NOW - YEAR] {
+            let mut clocks = clocks(&[NOW; 3], start);
+            clocks.time(id(0), NOW, start);
+            for step in 1..100_000 {
+                let (now, passed) = (start + Duration::from_micros(100 * step), step / 10);
+                clocks.note(id(1), NOW + passed, now);
+                let time = clocks.time(id(0), wrong + passed, now);
+                assert!(time.abs_diff(NOW + passed) <= 1, "{time} after {passed} ms");
+            }
+        }
+    }
+
+    #[test]
+    fn a_learner_has_no_say() {
+        let now = Instant::now();
+        let mut clocks = clocks(&[NOW, NOW, NOW + YEAR], now);
+        clocks.note(id(3), NOW + YEAR, now);
+        clocks.note(id(4), NOW + YEAR, now);
+        assert_eq!(clocks.time(id(0), NOW, now), NOW);
+    }
+
+    #[test]
+    fn delays_do_not_hold_the_clock_back_but_a_correction_does() {
+        let start = Instant::now();
+        let mut clocks = clocks(&[NOW, NOW - 3, NOW - 5], start);
+        assert_eq!(clocks.time(id(0), NOW, start), NOW);
+        let now = start + Duration::from_secs(1);
+        [1, 2].map(id).into_iter().for_each(|peer| clocks.note(peer, NOW + 500, now));
+        assert_eq!(clocks.time(id(0), NOW + 1000, now), NOW + 1000);
+        [1, 2].map(id).into_iter().for_each(|peer| clocks.note(peer, NOW - YEAR, now));
+        assert_eq!(clocks.time(id(0), NOW + 1000, now), NOW - YEAR);
+    }
+}

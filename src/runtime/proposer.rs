@@ -1,0 +1,170 @@
+//! Lets a leader add its clock or random numbers to the log of a deterministic state machine.
+//!
+//! A state machine must not read a clock, so the time reaches it in commands. The leader is the
+//! place to add it: it knows the order of all commands, and the version of the cluster at the end of
+//! its log. A [`Proposer`] sees each command before it enters the log, and each query before it is
+//! answered.
+//!
+//! A query whose answer depends on the time waits for a *barrier*: a command that brings the state
+//! up to date. Later queries with the same sink wait too, so a pipeline never reads an older state
+//! after a newer one.
+
+use crate::applier::Applier;
+use crate::machine::StateMachine;
+use quorate_core::{Index, Outcome, Proposal, Reply, RequestId};
+use std::collections::BTreeSet;
+use std::mem;
+
+/// Prepares the commands and queries of a state machine on the leader. Unlike the state machine, it
+/// may read clocks. The driver calls it, so it must not block.
+pub trait Proposer<M: StateMachine>: Send {
+    /// Begins a batch of commands or queries, all of which have arrived before this call.
+    fn begin(&mut self, leadership: &Leadership);
+
+    /// Prepares a command for the log. `machine` lacks the entries that are not applied yet.
+    fn prepare(&mut self, machine: &M, command: &mut M::Command) -> Preparation<M::Command>;
+
+    /// Returns whether a query must wait for the barrier of this batch. Otherwise, the state machine
+    /// answers it at once.
+    fn needs_barrier(&mut self, query: &mut M::Query) -> bool;
+
+    /// Returns the command after which the waiting queries of this batch are answered. It is
+    /// prepared like any other, and is appended even to a full log.
+    fn barrier(&mut self) -> M::Command;
+}
+
+/// The state of a leader at the beginning of a batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Leadership {
+    /// The version of the cluster at the end of the log. A closed system records none, so there it
+    /// is the newest one that all servers have announced.
+    pub version: u16,
+    /// Whether the version is expected to rise in a moment, as in a new cluster.
+    pub is_version_rising: bool,
+    /// The index of the first entry of this leader.
+    pub first_index: Index,
+    /// The last index of the log.
+    pub last_index: Index,
+    /// The last index that the state machine has applied.
+    pub last_applied: Index,
+}
+
+/// The way of a command into the log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Preparation<C> {
+    /// The command is appended.
+    Ready,
+    /// The command is appended after this one, whose reply is discarded.
+    After(C),
+    /// The command and all later ones are prepared again in the next batch.
+    Wait,
+}
+
+/// The proposer of a driver, and the requests that wait because of it.
+pub(crate) struct Proposals<M: StateMachine> {
+    proposer: Box<dyn Proposer<M>>,
+    /// The commands that are not in the log yet, in order.
+    waiting: Vec<Proposal<M::Command>>,
+    barriers: Vec<Barrier>,
+}
+
+/// The reads that wait for one command.
+struct Barrier {
+    request: RequestId,
+    reads: Vec<RequestId>,
+    /// The addresses of their sinks.
+    sinks: BTreeSet<usize>,
+}
+
+impl<M: StateMachine> Proposals<M> {
+    pub(crate) fn new(proposer: Box<dyn Proposer<M>>) -> Proposals<M> {
+        Proposals { proposer, waiting: Vec::new(), barriers: Vec::new() }
+    }
+
+    pub(crate) fn begin(&mut self, leadership: &Leadership) {
+        self.proposer.begin(leadership);
+    }
+
+    /// Returns whether commands wait for the next batch.
+    pub(crate) fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty()
+    }
+
+    /// Returns the waiting commands, followed by new ones.
+    pub(crate) fn take(&mut self, mut new: Vec<Proposal<M::Command>>) -> Vec<Proposal<M::Command>> {
+        if self.waiting.is_empty() {
+            return new;
+        }
+        self.waiting.append(&mut new);
+        mem::take(&mut self.waiting)
+    }
+
+    /// Prepares commands, and keeps those that must wait.
+    pub(crate) fn prepare(
+        &mut self,
+        proposals: &mut Vec<Proposal<M::Command>>,
+        applier: &mut Applier<M>,
+    ) {
+        let mut place = 0;
+        while let Some(proposal) = proposals.get_mut(place) {
+            match self.proposer.prepare(applier.machine(), &mut proposal.command) {
+                Preparation::Ready => place += 1,
+                Preparation::After(command) => {
+                    proposals.insert(place, Proposal { request: applier.unused_id(), command });
+                    place += 2;
+                }
+                Preparation::Wait => self.waiting = proposals.split_off(place),
+            }
+        }
+    }
+
+    /// Takes the reads that must wait out of the replies of the core, and adds those whose barrier
+    /// has an outcome. Returns whether there is a new barrier to propose.
+    pub(crate) fn delay_reads(
+        &mut self,
+        replies: &mut Vec<Reply>,
+        applier: &mut Applier<M>,
+    ) -> bool {
+        let released = self.release(replies);
+        let (mut reads, mut sinks) = (Vec::new(), BTreeSet::new());
+        replies.retain(|reply| {
+            let Outcome::Readable(_) = reply.outcome else { return true };
+            let Some((query, sink)) = applier.read_mut(reply.request) else { return true };
+            let must_wait = self.proposer.needs_barrier(query)
+                || sinks.contains(&sink)
+                || self.barriers.iter().any(|barrier| barrier.sinks.contains(&sink));
+            if must_wait {
+                reads.push(reply.request);
+                sinks.insert(sink);
+            }
+            !must_wait
+        });
+        replies.splice(..0, released);
+        if reads.is_empty() {
+            return false;
+        }
+        let request = applier.unused_id();
+        self.waiting.push(Proposal { request, command: self.proposer.barrier() });
+        self.barriers.push(Barrier { request, reads, sinks });
+        true
+    }
+
+    /// Ends the barriers with an outcome among these replies. Returns the outcomes of their reads.
+    fn release(&mut self, replies: &[Reply]) -> Vec<Reply> {
+        let mut released = Vec::new();
+        self.barriers.retain(|barrier| {
+            let reply = replies.iter().find(|reply| reply.request == barrier.request);
+            let outcome = match reply.map(|reply| reply.outcome) {
+                None => return true,
+                Some(Outcome::Written(index)) => Outcome::Readable(index),
+                Some(Outcome::Unknown) => Outcome::ReadFailed(None),
+                Some(refusal) => refusal,
+            };
+            released.extend(barrier.reads.iter().map(|&request| Reply { request, outcome }));
+            false
+        });
+        released
+    }
+}

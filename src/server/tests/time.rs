@@ -1,0 +1,204 @@
+//! Tests expiry and the version of the cluster on one server, whose clock the test controls.
+//!
+//! Its monotonic clock stands still, so its timer never removes a key.
+
+use crate::common::{Connection, encode, server, wait_until};
+use mio::Poll;
+use quorate_kv::resp::Value;
+use quorate_kv::{Command, Condition, Deadline, Expiry};
+use quorate_peers::forwarding::SessionCommand;
+use quorate_peers::mesh::MeshThread;
+use quorate_peers::socket::Readiness;
+use quorate_peers::testing::identity;
+use quorate_peers::tls_stream::MaybeTlsStream;
+use quorate_runtime::memory::{Disk, MemoryStorage};
+use quorate_runtime::{Config, Operation, SystemClock};
+use quorate_server::simulation::ManualKvServer;
+use quorate_server::{ClientSettings, Environment, LogCommand, Machine};
+use std::net::{TcpListener, TcpStream};
+use std::time::{Duration, Instant};
+
+const NOW: u64 = 1 << 40;
+const YEAR: u64 = 365 * 86_400_000;
+
+/// A server with one client.
+struct Single {
+    server: ManualKvServer<MemoryStorage<LogCommand>, Poll>,
+    client: Connection,
+    started: Instant,
+    unix_time: u64,
+}
+
+impl Single {
+    fn start(disk: &Disk<LogCommand>, change: impl FnOnce(&mut Config)) -> Single {
+        let listen = || TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let (id, listener, started) = (server(0), listen(), Instant::now());
+        let me = identity(&[id], id, 1);
+        let mut config = Config::new(id, me.first_membership().expect("one server"));
+        config.timing.heartbeat = Duration::from_millis(1);
+        config.timing.election_min = Duration::from_millis(2);
+        config.timing.election_max = Duration::from_millis(3);
+        change(&mut config);
+        let mesh = MeshThread::new(quorate_peers::Config::new(me, Vec::new()), listen());
+        let environment = Environment {
+            storage: disk.storage(),
+            recovered: disk.recovered(),
+            clock: SystemClock::new(),
+            connect: quorate_replica::connect::<Machine>(mesh.expect("valid")),
+            incarnation: 1,
+            recorder: None,
+        };
+        let address = listener.local_addr().expect("it is bound");
+        let (settings, sockets) =
+            (ClientSettings::default(), (Poll::new().expect("a poll"), address));
+        let server = ManualKvServer::start(config, settings, environment, sockets, started, |_| {});
+        let mut server = server.expect("it starts");
+        let client = Connection::new(TcpStream::connect(address).expect("it listens"));
+        let (tcp, address) = listener.accept().expect("a connection");
+        tcp.set_nonblocking(true).expect("a socket");
+        server.accept(MaybeTlsStream::plain(mio::net::TcpStream::from_std(tcp)), address, started);
+        Single { server, client, started, unix_time: NOW }
+    }
+
+    /// Sends commands that `; ` separates as one pipeline, and returns the last reply.
+    fn ask(&mut self, lines: &str) -> Value {
+        self.client
+            .send(&lines.split("; ").chain(["ECHO end"]).flat_map(encode).collect::<Vec<_>>());
+        self.client.stream.set_nonblocking(true).expect("a socket");
+        wait_until("all replies have arrived", || {
+            self.turn();
+            let mut arrived = [0; 4096];
+            let length = self.client.stream.peek(&mut arrived).unwrap_or(0);
+            arrived[..length].ends_with(b"end\r\n")
+        });
+        self.client.stream.set_nonblocking(false).expect("a socket");
+        let replies = std::iter::from_fn(|| self.client.receive());
+        replies.take_while(|reply| *reply != Value::bulk("end")).last().expect("a reply")
+    }
+
+    fn turn(&mut self) {
+        let readiness = Readiness { is_readable: true, is_writable: true, is_ended: false };
+        self.server.serve_clients((self.started, self.unix_time), [(0, readiness)]);
+        let runtime = &mut self.server.runtime;
+        while runtime.driver_is_ready() {
+            assert_eq!(runtime.run_driver(), None);
+        }
+        if runtime.log_is_ready() {
+            runtime.take_writes();
+            assert!(runtime.finish_writes(Duration::ZERO));
+        }
+    }
+
+    fn last_index(&self) -> u64 {
+        self.server.client().status().last_index.0
+    }
+}
+
+fn is_error(reply: &Value, part: &str) -> bool {
+    matches!(reply, Value::Error(text) if text.contains(part))
+}
+
+#[test]
+fn no_command_finds_or_revives_a_key_at_its_deadline_at_any_version() {
+    let commands = "GET k; MGET k; EXISTS k; TYPE k; PTTL k; DBSIZE; KEYS *; INCR k; APPEND k 1; \
+                    SETNX k 1; SET k 1 NX; SET k 1 XX; SET k 1 IFEQ 7; GETSET k 1; GETDEL k; DEL k; \
+                    DELEX k IFEQ 7; PERSIST k; EXPIRE k 9; GETEX k PERSIST";
+    for hold_version in [false, true] {
+        let mut single = Single::start(&Disk::new(), |config| config.hold_version = hold_version);
+        for command in commands.split("; ") {
+            let missing = single.ask(&format!("DEL k; {command}"));
+            single.ask("SET k 7 PX 50");
+            single.unix_time += 50;
+            assert_eq!(single.ask(command), missing, "{command}");
+        }
+        single.ask("SET k 7 PX 50");
+        single.unix_time += 50;
+        assert_eq!(single.ask("READONLY; GET k"), Value::Null);
+        assert_eq!(single.ask("READWRITE; SET k 1 KEEPTTL; PTTL k"), Value::Integer(-1));
+    }
+}
+
+#[test]
+fn only_a_due_key_costs_an_entry() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.ask("SET a 1 PX 50; SET b 1 PX 50; MULTI; INCR n; EXEC");
+    let before = single.last_index();
+    single.unix_time += 49;
+    single.ask("INCR n; GET a; MULTI; INCR n; INCR n; EXEC; MULTI; GET n; EXEC");
+    single.unix_time += 1;
+    single.ask("GET n");
+    assert_eq!(single.last_index(), before + 2);
+    single.ask("GET a; GET n; GET b");
+    assert_eq!(single.last_index(), before + 3);
+}
+
+#[test]
+fn the_first_command_after_a_restart_finds_no_expired_key() {
+    for (command, expected) in [("GET k", Value::Null), ("INCR k", Value::Integer(1))] {
+        let disk = Disk::new();
+        Single::start(&disk, |_| {}).ask("SET k 7 PX 50");
+        let mut single = Single::start(&disk, |_| {});
+        single.unix_time += 50;
+        assert_eq!(single.ask(command), expected);
+    }
+}
+
+#[test]
+fn keys_expire_while_the_log_is_full() {
+    let mut single = Single::start(&Disk::new(), |config| config.limits.max_log_bytes = 500);
+    assert_eq!(single.ask("SET k 7 PX 50"), Value::OK);
+    wait_until("the log is full", || is_error(&single.ask("SET other 1"), "OOM"));
+    assert_eq!(single.ask("GET k"), Value::bulk("7"));
+    single.unix_time += 50;
+    assert_eq!(single.ask("GET k"), Value::Null);
+    single.unix_time -= 50;
+    assert_eq!(single.ask("GET k"), Value::Null, "the log has recorded the expiry");
+}
+
+#[test]
+fn the_clock_of_a_forwarded_command_does_not_count() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.ask("SET lock 1 PX 500");
+    let deadline = Some(Deadline { now: NOW + YEAR, expiry: Expiry::After(10) });
+    let (key, value, condition) = ("k".into(), "v".into(), Condition::Always);
+    let command = Command::SetExpiring { key, value, condition, get: false, deadline };
+    let write = Operation::Write(SessionCommand::Always(command).into());
+    single.server.client().request(write).expect("there is room");
+    assert_eq!(single.ask("SET other 1; PTTL k"), Value::Integer(10));
+    assert_eq!(single.ask("PTTL lock"), Value::Integer(500));
+}
+
+#[test]
+fn keys_expire_again_after_a_reset_of_the_time() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.unix_time += YEAR;
+    single.ask("SET lock 1 PX 500");
+    single.unix_time = NOW;
+    assert_eq!(single.ask("RESETTIME"), Value::Integer(YEAR as i64));
+    assert_eq!(single.ask("PTTL lock"), Value::Integer(500));
+    single.unix_time += 500;
+    assert_eq!(single.ask("SETNX lock 2"), Value::Integer(1));
+}
+
+#[test]
+fn a_new_cluster_has_transactions_and_secret_sessions_at_once() {
+    let first = |lines| Single::start(&Disk::new(), |_| {}).ask(lines);
+    assert_eq!(first("MULTI; INCR n; EXEC"), Value::Array(vec![Value::Integer(1)]));
+    assert_eq!(first("WATCH n"), Value::OK);
+    assert!(matches!(first("SESSION"), Value::Integer(id) if id >> 52 == 1));
+}
+
+#[test]
+fn a_held_version_refuses_what_an_old_server_could_not_apply() {
+    let disk = Disk::new();
+    let mut single = Single::start(&disk, |config| config.hold_version = true);
+    single.ask("SET k 1");
+    for lines in ["MULTI; DEL k; EXEC", "FLUSHDB", "RESETTIME", "WATCH k"] {
+        assert!(is_error(&single.ask(lines), "without --hold-version"), "{lines}");
+    }
+    let Value::Integer(session @ ..100) = single.ask("SESSION") else { panic!("no plain id") };
+    drop(single);
+    let mut single = Single::start(&disk, |_| {});
+    let reply = single.ask(&format!("SESSION; MULTI; INCR k; ONCE {session} 1 0 EXEC"));
+    assert_eq!(reply, Value::Array(vec![Value::Integer(2)]));
+}
