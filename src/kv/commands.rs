@@ -8,7 +8,8 @@ use crate::parse::{self, Parsed, Problem, argument, shown};
 use crate::resp::{Request, Value};
 use crate::session_commands as session;
 use crate::set_command;
-use crate::transactions::{self, NOT_ALLOWED, TransactionState};
+use crate::transaction_state::{NOT_ALLOWED, TransactionState};
+use crate::transactions;
 use crate::{
     Command, Extension, Limits, Query, client_command, info, member_commands, subcommands,
 };

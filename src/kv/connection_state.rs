@@ -3,7 +3,7 @@
 use crate::Limits;
 use crate::access::{Access, Right};
 use crate::resp::Protocol;
-use crate::transactions::TransactionState;
+use crate::transaction_state::TransactionState;
 use crate::usage::{ClientTimes, Usage};
 
 /// The state of one connection.

@@ -15,6 +15,7 @@
 
 use crate::resp::{self, Protocol};
 use crate::{Bytes, Command, Failure, Query, Reply};
+use postcard::ser_flavors::Size;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -22,7 +23,7 @@ use serde::{Deserialize, Serialize};
 const ENVELOPE: u64 = u64::MAX;
 
 /// The maximum size of the reply to a transaction, in bytes.
-pub(crate) const MAX_REPLY: usize = 4 * 1024 * 1024;
+const MAX_REPLY: usize = 4 * 1024 * 1024;
 
 const OLD_VERSION: &str = "ERR this command needs cluster version 2, and had no effect; upgrade and \
                            start all servers, and run them without --hold-version";
@@ -219,6 +220,18 @@ impl Reply {
 }
 
 impl Answer {
+    /// Collects the replies to the steps of a transaction, until they are too large.
+    pub(crate) fn of_steps(replies: impl Iterator<Item = StepReply>) -> Answer {
+        // The kind of the answer and the number of its replies need a few bytes.
+        let mut room = MAX_REPLY - 8;
+        let fits = |reply: StepReply| {
+            let size = postcard::serialize_with_flavor(&reply, Size::default()).ok()?;
+            room = room.checked_sub(size)?;
+            Some(reply)
+        };
+        replies.map(fits).collect::<Option<_>>().map_or(Answer::TooLarge, Answer::Executed)
+    }
+
     pub(crate) fn write(&self, protocol: Protocol, out: &mut Vec<u8>) {
         match self {
             Answer::Single(reply) => reply.write(protocol, out),

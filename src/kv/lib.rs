@@ -35,6 +35,7 @@ mod set_command;
 mod store;
 mod subcommands;
 mod thresholds;
+mod transaction_state;
 mod transactions;
 mod usage;
 

@@ -6,7 +6,7 @@
 //! odd number of them, the median.
 //!
 //! A silent voter counts with the last result. Two servers of three can therefore still tell which
-//! of them is wrong.
+//! of them is wrong. Without such a result, the lower clock counts, unless the cluster has been past it.
 
 use quorate_core::{ServerId, ServerSet};
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ pub(crate) struct Clocks {
     /// The clocks that have arrived in this turn of the event loop.
     pub(crate) arrived: Vec<(ServerId, u64)>,
     samples: BTreeMap<ServerId, Sample>,
-    /// The last result for which a majority of the clocks was known.
+    /// The last result that no unknown clock could have changed much.
     agreed: Option<Sample>,
 }
 
@@ -79,8 +79,9 @@ impl Clocks {
         }
     }
 
-    /// Returns the cluster clock, given that of the server `me`. Both are in milliseconds since 1970.
-    pub(crate) fn time(&mut self, me: ServerId, own: u64, now: Instant) -> u64 {
+    /// Returns the cluster clock, given that of the server `me`, and a time that the cluster has
+    /// `reached` before. All are in milliseconds since 1970.
+    pub(crate) fn time(&mut self, me: ServerId, own: u64, reached: u64, now: Instant) -> u64 {
         let Some(voters) = self.voters else { return own };
         let own = Duration::from_millis(own);
         let clock_of = |voter| {
@@ -90,9 +91,17 @@ impl Clocks {
         };
         let mut known: Vec<Duration> = voters.iter().filter_map(clock_of).collect();
         known.sort_unstable_by(|one, other| other.cmp(one));
-        let time = match known.get(voters.len() / 2) {
-            Some(&time) => self.agreed.insert(Sample { taken: now, time }).time,
-            // A late time only delays expiry, and an early one cannot be taken back.
+        // The unknown clocks could move the result between these two.
+        let (middle, unknown) = (voters.len() / 2, voters.len() - known.len());
+        let bounds =
+            known.get(middle).zip(middle.checked_sub(unknown).and_then(|at| known.get(at)));
+        let time = match bounds {
+            Some((&time, &high)) if high - time < MAX_DELAY => {
+                self.agreed.insert(Sample { taken: now, time }).time
+            }
+            Some((&low, &high)) if low + MAX_DELAY < Duration::from_millis(reached) => high,
+            // A time that lags only delays expiry, and one that is ahead cannot be taken back.
+            Some((&low, _)) => low,
             None => known.last().map_or(own, |lowest| own.min(*lowest)),
         };
         let is_own_better = own.checked_sub(time).is_some_and(|lead| lead <= TOLERANCE);
@@ -127,7 +136,7 @@ mod tests {
                 let time = |place| [NOW, NOW + YEAR, NOW - YEAR][choice / 3_usize.pow(place) % 3];
                 let times: Vec<u64> = (0..servers).map(time).collect();
                 if 2 * times.iter().filter(|time| **time == NOW).count() > times.len() {
-                    assert_eq!(clocks(&times, now).time(id(0), times[0], now), NOW, "{times:?}");
+                    assert_eq!(clocks(&times, now).time(id(0), times[0], 0, now), NOW, "{times:?}");
                 }
             }
         }
@@ -138,12 +147,25 @@ mod tests {
         let start = Instant::now();
         for wrong in [NOW + YEAR, NOW - YEAR] {
             let mut clocks = clocks(&[NOW; 3], start);
-            clocks.time(id(0), NOW, start);
+            clocks.time(id(0), NOW, 0, start);
             for step in 1..100_000 {
                 let (now, passed) = (start + Duration::from_micros(100 * step), step / 10);
                 clocks.note(id(1), NOW + passed, now);
-                let time = clocks.time(id(0), wrong + passed, now);
+                let time = clocks.time(id(0), wrong + passed, 0, now);
                 assert!(time.abs_diff(NOW + passed) <= 1, "{time} after {passed} ms");
+            }
+        }
+    }
+
+    #[test]
+    fn the_past_decides_between_two_clocks_if_the_third_is_unknown() {
+        let now = Instant::now();
+        for wrong in [NOW + YEAR, NOW - YEAR] {
+            for [own, other] in [[wrong, NOW], [NOW, wrong]] {
+                let mut clocks = clocks(&[own, other], now);
+                clocks.voters = Some((0..3).map(id).collect());
+                assert_eq!(clocks.time(id(0), own, 0, now), own.min(other));
+                assert_eq!(clocks.time(id(0), own, NOW - 60_000, now), NOW);
             }
         }
     }
@@ -154,18 +176,18 @@ mod tests {
         let mut clocks = clocks(&[NOW, NOW, NOW + YEAR], now);
         clocks.note(id(3), NOW + YEAR, now);
         clocks.note(id(4), NOW + YEAR, now);
-        assert_eq!(clocks.time(id(0), NOW, now), NOW);
+        assert_eq!(clocks.time(id(0), NOW, 0, now), NOW);
     }
 
     #[test]
     fn delays_do_not_hold_the_clock_back_but_a_correction_does() {
         let start = Instant::now();
         let mut clocks = clocks(&[NOW, NOW - 3, NOW - 5], start);
-        assert_eq!(clocks.time(id(0), NOW, start), NOW);
+        assert_eq!(clocks.time(id(0), NOW, 0, start), NOW);
         let now = start + Duration::from_secs(1);
         [1, 2].map(id).into_iter().for_each(|peer| clocks.note(peer, NOW + 500, now));
-        assert_eq!(clocks.time(id(0), NOW + 1000, now), NOW + 1000);
+        assert_eq!(clocks.time(id(0), NOW + 1000, 0, now), NOW + 1000);
         [1, 2].map(id).into_iter().for_each(|peer| clocks.note(peer, NOW - YEAR, now));
-        assert_eq!(clocks.time(id(0), NOW + 1000, now), NOW - YEAR);
+        assert_eq!(clocks.time(id(0), NOW + 1000, 0, now), NOW - YEAR);
     }
 }

@@ -355,8 +355,8 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
         self.sender.certificates()
     }
 
-    fn cluster_time(&self, now: Instant, unix_time: u64) -> u64 {
-        self.sender.cluster_time(now, unix_time)
+    fn cluster_time(&self, now: Instant, unix_time: u64, reached: u64) -> u64 {
+        self.sender.cluster_time(now, unix_time, reached)
     }
 
     fn snapshots(&self) -> Arc<dyn SnapshotSource> {

@@ -134,8 +134,8 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
         *new_cluster = Some(Arc::clone(cluster));
     }
 
-    fn cluster_time(&self, now: Instant, unix_time: u64) -> u64 {
-        self.peers.clocks().time(self.me().id(), unix_time, now)
+    fn cluster_time(&self, now: Instant, unix_time: u64, reached: u64) -> u64 {
+        self.peers.clocks().time(self.me().id(), unix_time, reached, now)
     }
 
     fn snapshots(&self) -> Arc<dyn SnapshotSource> {

@@ -17,8 +17,8 @@ pub(crate) struct ClusterClock {
 }
 
 impl ClusterClock {
-    /// Returns the time in milliseconds since 1970.
-    pub(crate) fn now(&self) -> u64 {
+    /// Returns the time in milliseconds since 1970. That of the store can expose a slow clock.
+    pub(crate) fn now(&self, store_time: u64) -> u64 {
         let (now, own) = match &self.manual {
             Some(time) => *time.lock().unwrap_or_else(PoisonError::into_inner),
             None => {
@@ -27,7 +27,7 @@ impl ClusterClock {
                 (Instant::now(), own)
             }
         };
-        self.links.cluster_time(now, own)
+        self.links.cluster_time(now, own, store_time)
     }
 }
 

@@ -82,14 +82,15 @@ impl StoreProposer {
     }
 
     fn now(&mut self) -> u64 {
-        *self.batch.now.get_or_insert_with(|| self.clock.now())
+        *self.batch.now.get_or_insert_with(|| self.clock.now(self.store.time()))
     }
 
     fn has_due_keys(&mut self) -> bool {
         let Batch { has_due_keys, now, .. } = &mut self.batch;
         *has_due_keys.get_or_insert_with(|| {
             let store = self.store.lock();
-            store.expiring() > 0 && store.has_due_keys(*now.get_or_insert_with(|| self.clock.now()))
+            let read_clock = || self.clock.now(store.time());
+            store.expiring() > 0 && store.has_due_keys(*now.get_or_insert_with(read_clock))
         })
     }
 

@@ -38,7 +38,7 @@ impl StaleReads {
         if store.expiring() == 0 {
             return Some(store.query(query));
         }
-        let (mut query, now) = (query.clone(), self.clock.now());
+        let (mut query, now) = (query.clone(), self.clock.now(store.time()));
         query.set_clock(now);
         Some(store.query_at(&query, now))
     }

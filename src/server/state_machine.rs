@@ -42,7 +42,10 @@ impl SharedStore {
     /// Returns a copy of the store for a new cluster, as in a backup.
     #[must_use]
     pub fn for_new_cluster(&self) -> SharedStore {
-        SharedStore { store: Arc::new(RwLock::new(self.copy().for_new_cluster())) }
+        let shared = SharedStore::default();
+        *shared.store.write().unwrap_or_else(PoisonError::into_inner) =
+            self.copy().for_new_cluster();
+        shared
     }
 
     /// Returns a copy of the store.

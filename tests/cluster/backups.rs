@@ -2,8 +2,14 @@
 
 use crate::harness::{HARNESS, run};
 use crate::membership::complete;
+use quorate_core::Index;
 use quorate_kv::resp::Value;
+use quorate_kv::{Command, Condition, Deadline, Expiry};
+use quorate_peers::forwarding::SessionCommand;
+use quorate_runtime::StateMachine;
+use quorate_server::{Machine, SharedStore};
 use quorate_support::{Cluster, wait_for, wait_until};
+use quorate_wal::{RealFiles, save_snapshot};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -123,6 +129,37 @@ fn backup_of_a_cluster_starts_a_new_one() {
     new.kill(0);
     assert_eq!(request(&new, joined, &["GET", "key 0"]), Value::bulk("sent"));
     assert_eq!(request(&new, joined, &["DBSIZE"]), Value::Integer(100));
+}
+
+#[test]
+fn each_restore_has_its_own_session_ids_and_can_reset_its_time() {
+    // A snapshot of a store whose clocks were thousands of years ahead.
+    let deadline = Some(Deadline { now: 1 << 50, expiry: Expiry::After(60_000) });
+    let (key, value, condition) = ("lock".into(), "mine".into(), Condition::Always);
+    let set = Command::SetExpiring { key, value, condition, get: false, deadline };
+    let mut state = Machine::new(SharedStore::default());
+    state.apply(Index(1), &SessionCommand::with_secret([1, 2], set.clone()).into());
+    state.apply(Index(2), &SessionCommand::Always(set).into());
+    let file = HARNESS.directory("ahead_file").join("snapshot");
+    save_snapshot(&RealFiles, &file, &mut state.freeze().expect("a snapshot")).expect("saved");
+
+    let sessions = ["ahead_first", "ahead_second"].map(|name| {
+        let mut cluster = HARNESS.prepare(name, 1, &[]);
+        restore(&cluster, 0, &file);
+        cluster.start_server(0, &[]);
+        cluster.leader();
+        let session = request(&cluster, 0, &["SESSION"]);
+        assert_eq!(request(&cluster, 0, &["PTTL", "lock"]), Value::Integer(60_000));
+        for expected in ["went back by 1,12", "is not ahead"] {
+            let (code, stdout, stderr) =
+                run(&["reset-time", &cluster.ports[0].clients.to_string()]);
+            assert!(code == Some(0) && stdout.contains(expected), "{stdout}{stderr}");
+        }
+        let left = || request(&cluster, 0, &["PTTL", "lock"]);
+        wait_until("the lock ages", || matches!(left(), Value::Integer(1..60_000)));
+        session
+    });
+    assert_ne!(sessions[0], sessions[1]);
 }
 
 #[test]

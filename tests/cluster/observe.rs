@@ -206,8 +206,8 @@ fn the_status_page_agrees_with_info() {
     let cluster = HARNESS.start("status_page", 3);
     let leader = cluster.leader();
     for index in 0..3 {
-        wait_until("the first entry is durable everywhere", || {
-            cluster.info(index).is_some_and(|info| info["durable_index"] == "1")
+        wait_until("the first entry and the version are durable everywhere", || {
+            cluster.info(index).is_some_and(|info| info["durable_index"] == "2")
         });
     }
     for index in 0..3 {

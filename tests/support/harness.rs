@@ -59,6 +59,11 @@ impl Harness {
     pub fn start_with(self, name: &str, count: usize, options: &[&str]) -> Cluster {
         let mut cluster = self.prepare(name, count, options);
         cluster.start_all();
+        // The second entry raises the version of the cluster. After it, an idle log stays as it is.
+        if !options.contains(&"--hold-version") {
+            let is_raised = || (0..count).all(|server| cluster.has_applied(server, 2));
+            crate::wait_until("the cluster has raised its version", is_raised);
+        }
         cluster
     }
 

@@ -3,9 +3,8 @@
 use super::changes::{Changes, bucket};
 use super::queries::View;
 use super::{FREED_BY_OTHERS, Store};
-use crate::extension::{Answer, MAX_REPLY, Step, StepReply};
+use crate::extension::{Answer, Step, StepReply};
 use crate::{Extension, Reply, Transaction};
-use postcard::ser_flavors::Size;
 
 /// The number of keys above which FLUSHDB changes every bucket instead of looking at every key.
 const MAX_VISITED: usize = 100_000;
@@ -32,7 +31,7 @@ impl Store {
         }
         // The steps change a copy, because a reply that is too large must undo them.
         let mut next = self.clone();
-        let answer = collect(transaction.steps.iter().map(|step| match step {
+        let answer = Answer::of_steps(transaction.steps.iter().map(|step| match step {
             Step::Write(command) => StepReply::Plain(next.execute(command)),
             Step::Flush => StepReply::Plain(next.flush()),
             step => View::of(&next, 0).step(step),
@@ -77,16 +76,4 @@ impl Store {
         }
         Reply::Integer(i64::try_from(lead).unwrap_or(i64::MAX))
     }
-}
-
-/// Collects the replies to the steps of a transaction, until they are too large.
-pub(super) fn collect(replies: impl Iterator<Item = StepReply>) -> Answer {
-    // The kind of the answer and the number of its replies need a few bytes.
-    let mut room = MAX_REPLY - 8;
-    let fits = |reply: StepReply| {
-        let size = postcard::serialize_with_flavor(&reply, Size::default()).ok()?;
-        room = room.checked_sub(size)?;
-        Some(reply)
-    };
-    replies.map(fits).collect::<Option<_>>().map_or(Answer::TooLarge, Answer::Executed)
 }

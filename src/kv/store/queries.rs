@@ -1,7 +1,6 @@
 //! Answers queries, and tells when an answer depends on the time.
 
 use super::changes::bucket;
-use super::extensions::collect;
 use super::{Place, Store, count, value};
 use crate::command::{MAX_LISTED, MAX_SCANNED};
 use crate::extension::{Answer, Question, Step, StepReply};
@@ -91,7 +90,7 @@ impl<'a> View<'a> {
             }
             (Question::Watch(_), None) => Answer::OldVersion,
             (Question::Transaction(transaction), _) if self.store.is_unchanged(transaction) => {
-                collect(transaction.steps.iter().map(|step| self.step(step)))
+                Answer::of_steps(transaction.steps.iter().map(|step| self.step(step)))
             }
             (Question::Transaction(_), _) => Answer::Aborted,
         }

@@ -34,7 +34,7 @@ impl ExpiryTimer {
         }
         self.next_check = now + INTERVAL;
         // Followers read the clock too, so that they know the time when a voter falls silent.
-        let unix_time = server.clock.now();
+        let unix_time = server.clock.now(server.store.time());
         let is_due = server.store.has_expired_keys(unix_time);
         if is_due && server.client.status().role == RoleName::Leader {
             // If the command fails, the next check proposes it again.

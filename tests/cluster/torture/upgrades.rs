@@ -9,9 +9,13 @@ use crate::addresses::commands_check_who_answers;
 use crate::backups::assert_equal_data;
 use crate::membership::complete;
 use crate::observe::status;
+use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
 use quorate_support::wait_until;
 use std::path::Path;
+
+/// The errors after which a request is repeated.
+const AGAIN: [&str; 2] = ["TRYAGAIN", "INDOUBT"];
 
 #[test]
 #[ignore = "needs the program of the previous release: cargo xtask upgrade"]
@@ -29,6 +33,8 @@ impl Torture {
     pub(super) fn upgrade(&mut self, previous: &Path) {
         let before = self.version(0);
         let previous = Some(previous);
+        let session = self.cluster.connect(0).request_until_done(&["SESSION"], &AGAIN);
+        let Value::Integer(session) = session else { panic!("{session:?}") };
         self.restart_all("upgrade", None, &["--hold-version"]);
         self.restart_all("downgrade", previous, &[]);
         assert!((0..3).all(|index| self.version(index) == before), "the version has changed");
@@ -36,9 +42,24 @@ impl Torture {
         self.restart_all("upgrade for good", None, &[]);
         let is_newest = |index| self.version(index) == u64::from(NEWEST_VERSION);
         wait_until("all servers use the newest version", || (0..3).all(is_newest));
+        let once = ["ONCE", &session.to_string(), "1", "0", "EXEC"];
+        assert_eq!(self.transaction(0, &once), Value::Array(vec![Value::OK]), "an old session");
         println!("the version of the cluster was {before}, and is {NEWEST_VERSION}");
         // On a busy machine, a server may stop before it knows the result of a write.
         self.in_doubt = self.load().in_doubt();
+    }
+
+    /// Sends a transaction with one write, and returns the reply to its last command.
+    fn transaction(&self, index: usize, exec: &[&str]) -> Value {
+        let mut client = self.cluster.connect(index);
+        let mut reply = Value::Null;
+        wait_until("a leader answers the transaction", || {
+            for words in [&["MULTI"], &["SET", "transaction", "1"][..], exec] {
+                reply = client.request(words).expect("a reply");
+            }
+            !matches!(&reply, Value::Error(why) if AGAIN.iter().any(|word| why.starts_with(word)))
+        });
+        reply
     }
 
     /// Returns the version of records and commands that a server uses.
@@ -59,6 +80,11 @@ impl Torture {
             self.recover();
             complete(&self.cluster, &format!("TRANSFER {}", index + 1));
             self.load().wait_for(30);
+            // Whichever release leads, a transaction takes effect on all servers or on none.
+            for through in 0..3 {
+                let is_refused = matches!(self.transaction(through, &["EXEC"]), Value::Error(_));
+                assert!(is_refused || self.version(index) > 1, "a transaction at version 1");
+            }
             self.load().pause(true);
             assert_equal_data(&self.cluster, &self.members);
             self.load().pause(false);
