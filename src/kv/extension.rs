@@ -10,8 +10,9 @@
 //! | `Question` | a SCAN of 0 keys from the last cursor | finds no keys |
 //! | `Answer` | a page of SCAN with the last cursor | never gets one |
 //!
-//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. Without a stamp the command
-//! fails on new servers too. Only a leader at version 2 stamps it, so all replicas decide alike.
+//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. Without a stamp the
+//! command fails on new servers too. Only a leader at version 2 stamps it, so all replicas decide
+//! alike.
 
 use crate::resp::{self, Protocol};
 use crate::{Bytes, Command, Failure, Query, Reply};
@@ -25,8 +26,8 @@ const ENVELOPE: u64 = u64::MAX;
 /// The maximum size of the reply to a transaction, in bytes.
 const MAX_REPLY: usize = 4 * 1024 * 1024;
 
-const OLD_VERSION: &str = "ERR this command needs cluster version 2, and had no effect; upgrade and \
-                           start all servers, and run them without --hold-version";
+const OLD_VERSION: &str = "ERR this command needs cluster version 2, and had no effect; upgrade \
+                           and start all servers, and run them without --hold-version";
 
 /// A command that needs cluster version 2. Its encoding is part of the log format.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

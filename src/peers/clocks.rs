@@ -1,12 +1,13 @@
 //! The cluster clock: a time that no minority of wrong system clocks can move.
 //!
 //! Each server sends its clock at the beginning of a connection, and then with each check. So a
-//! leader knows the clocks of the majority that has elected it. A sample ages by the monotonic clock
-//! of its receiver. The cluster clock is the time that a majority of the voters has reached: with an
-//! odd number of them, the median.
+//! leader knows the clocks of the majority that has elected it. A sample ages by the monotonic
+//! clock of its receiver. The cluster clock is the time that a majority of the voters has reached:
+//! with an odd number of them, the median.
 //!
 //! A silent voter counts with the last result. Two servers of three can therefore still tell which
-//! of them is wrong. Without such a result, the lower clock counts, unless the cluster has been past it.
+//! of them is wrong. Without such a result, the lower clock counts, unless the cluster has been
+//! past it.
 
 use quorate_core::{ServerId, ServerSet};
 use std::collections::BTreeMap;

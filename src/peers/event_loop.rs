@@ -158,8 +158,8 @@ impl<D: Dial> EventLoop<D> {
         self.dialers.next_deadline().into_iter().chain(accepted).min()
     }
 
-    /// Sets the system clock for the next turn, in milliseconds since 1970. Without it, the peers do
-    /// not learn the clock of this server.
+    /// Sets the system clock for the next turn, in milliseconds since 1970. Without it, the peers
+    /// do not learn the clock of this server.
     pub fn set_unix_time(&mut self, unix_time: u64) {
         self.local.unix_time = Some(unix_time);
     }

@@ -48,8 +48,8 @@ pub trait Network<P>: Send + Sync {
     }
 
     /// Returns the time that a majority of the voters has reached, given the system clock of this
-    /// server, and a time that the cluster has `reached` before, or 0. All are in milliseconds since
-    /// 1970.
+    /// server, and a time that the cluster has `reached` before, or 0. All are in milliseconds
+    /// since 1970.
     fn cluster_time(&self, _now: Instant, unix_time: u64, _reached: u64) -> u64 {
         unix_time
     }

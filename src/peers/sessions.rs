@@ -10,7 +10,8 @@
 //!   copy of a command could begin a forgotten session anew, and take effect again.
 //! - The number of sessions is limited. A new session evicts the least recently used one. Eviction
 //!   depends only on the log, so all servers agree on it.
-//! - Once the log has a [secret](SessionCommand::with_secret), the ids of clients cannot be guessed.
+//! - Once the log has a [secret](SessionCommand::with_secret), the ids of clients cannot be
+//!   guessed.
 
 mod eviction;
 mod ids;
@@ -69,8 +70,8 @@ pub enum SessionCommand<C> {
 const SECRET: u64 = 1 << 63;
 
 impl<C> SessionCommand<C> {
-    /// Returns the command that sets the secret from which the ids of clients' sessions derive, unless
-    /// there is one. `random` must be unpredictable, and `unused` is never executed.
+    /// Returns the command that sets the secret from which the ids of clients' sessions derive,
+    /// unless there is one. `random` must be unpredictable, and `unused` is never executed.
     ///
     /// It needs version 2 of the cluster: an older server ignores it, and then gives out other ids.
     pub fn with_secret(random: [u64; 2], unused: C) -> SessionCommand<C> {
@@ -267,7 +268,8 @@ impl<M: Replicated> Sessions<M> {
         self.table.secret.is_some()
     }
 
-    /// Returns these sessions for a new cluster, which chooses its own secret, around another state.
+    /// Returns these sessions for a new cluster, which chooses its own secret, around another
+    /// state.
     #[must_use]
     pub fn for_new_cluster(&self, machine: M) -> Sessions<M> {
         Sessions { table: Table { secret: None, ..self.table.clone() }, ..Sessions::new(machine) }

@@ -1,9 +1,9 @@
 //! Lets a leader add its clock or random numbers to the log of a deterministic state machine.
 //!
 //! A state machine must not read a clock, so the time reaches it in commands. The leader is the
-//! place to add it: it knows the order of all commands, and the version of the cluster at the end of
-//! its log. A [`Proposer`] sees each command before it enters the log, and each query before it is
-//! answered.
+//! place to add it: it knows the order of all commands, and the version of the cluster at the end
+//! of its log. A [`Proposer`] sees each command before it enters the log, and each query before it
+//! is answered.
 //!
 //! A query whose answer depends on the time waits for a *barrier*: a command that brings the state
 //! up to date. Later queries with the same sink wait too, so a pipeline never reads an older state
@@ -24,8 +24,8 @@ pub trait Proposer<M: StateMachine>: Send {
     /// Prepares a command for the log. `machine` lacks the entries that are not applied yet.
     fn prepare(&mut self, machine: &M, command: &mut M::Command) -> Preparation<M::Command>;
 
-    /// Returns whether a query must wait for the barrier of this batch. Otherwise, the state machine
-    /// answers it at once.
+    /// Returns whether a query must wait for the barrier of this batch. Otherwise, the state
+    /// machine answers it at once.
     fn needs_barrier(&mut self, query: &mut M::Query) -> bool;
 
     /// Returns the command after which the waiting queries of this batch are answered. It is

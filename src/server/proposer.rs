@@ -1,8 +1,9 @@
 //! Adds the cluster clock and the secret of sessions to the log, on the leader.
 //!
-//! A key must be gone at its deadline, but only log entries move the time of the store. So the leader
-//! appends its time before a write that could find a due key, and a read that would find one waits for
-//! such an entry. A store without deadlines gets no extra entry, and its leader reads no clock.
+//! A key must be gone at its deadline, but only log entries move the time of the store. So the
+//! leader appends its time before a write that could find a due key, and a read that would find one
+//! waits for such an entry. A store without deadlines gets no extra entry, and its leader reads no
+//! clock.
 //!
 //! The clock of the server that has received a command never counts: the leader overwrites it.
 

@@ -98,8 +98,8 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         Ok(ManualKvServer { runtime, registry, clients, inbox, messages, limits, time })
     }
 
-    /// Sets the clocks of the machine for all components. `unix_time` is in milliseconds since 1970.
-    /// Without this call, they keep the time at which clients were last served.
+    /// Sets the clocks of the machine for all components. `unix_time` is in milliseconds since
+    /// 1970. Without this call, they keep the time at which clients were last served.
     pub fn set_time(&mut self, now: Instant, unix_time: u64) {
         *self.time.lock().unwrap_or_else(PoisonError::into_inner) = (now, unix_time);
     }

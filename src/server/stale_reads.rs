@@ -11,8 +11,8 @@ use quorate_runtime::Status;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The reply to a stale read before the store is rebuilt.
-pub(crate) const NOT_REBUILT: &str = "TRYAGAIN this server has not rebuilt its store yet, for which \
-                                      it needs a leader; use another server";
+pub(crate) const NOT_REBUILT: &str = "TRYAGAIN this server has not rebuilt its store yet; it \
+                                      needs a leader for that, so use another server";
 
 /// The access of READONLY connections to a store.
 pub(crate) struct StaleReads {
@@ -28,7 +28,8 @@ impl StaleReads {
         StaleReads { store, clock, start, is_rebuilt: AtomicBool::new(false) }
     }
 
-    /// Answers a query without the keys that are due, or returns `None` if the store is not rebuilt.
+    /// Answers a query without the keys that are due, or returns `None` if the store is not
+    /// rebuilt.
     pub(crate) fn read(&self, query: &Query, status: impl FnOnce() -> Status) -> Option<Reply> {
         if !self.is_rebuilt.load(Ordering::Acquire) {
             self.has_caught_up(&status()).then_some(())?;

@@ -1,9 +1,9 @@
 //! Records when keys have last changed, for WATCH.
 //!
 //! Comparing values would miss a key that changes and changes back, and watches in the replicated
-//! state would outlive their connections. So the store numbers its changes, and keeps the last number
-//! for each of 65,536 hash buckets. That also covers missing keys. A change of another key in the
-//! same bucket only costs a retry.
+//! state would outlive their connections. So the store numbers its changes, and keeps the last
+//! number for each of 65,536 hash buckets. That also covers missing keys. A change of another key
+//! in the same bucket only costs a retry.
 
 use std::fmt;
 use std::sync::Arc;

@@ -20,8 +20,8 @@ impl Store {
         self.query_at(query, 0)
     }
 
-    /// Executes a query without the keys that have expired at this time, in milliseconds since 1970.
-    /// A later query with an earlier time finds them again, so this is not linearizable.
+    /// Executes a query without the keys that have expired at this time, in milliseconds since
+    /// 1970. A later query with an earlier time finds them again, so this is not linearizable.
     pub fn query_at(&self, query: &Query, now: u64) -> Reply {
         let view = View::of(self, now);
         query.open().map_or_else(|| view.query(query), |question| view.answer(&question).into())

@@ -120,8 +120,8 @@ impl<M: Replicated> PeerLinks<M> {
     }
 
     /// Returns the time that a majority of the voters has reached, given the system clock of this
-    /// server, and a time that the cluster has `reached` before, or 0. All are in milliseconds since
-    /// 1970.
+    /// server, and a time that the cluster has `reached` before, or 0. All are in milliseconds
+    /// since 1970.
     pub fn cluster_time(&self, now: Instant, unix_time: u64, reached: u64) -> u64 {
         self.network()
             .as_ref()

@@ -4,8 +4,8 @@
 //! it has all its results. A client therefore reads its own writes, and its writes follow its
 //! earlier reads.
 //!
-//! The writes of a batch belong to one session. If the cluster has evicted it, they all fail, so none
-//! is executed behind a failed one.
+//! The writes of a batch belong to one session. If the cluster has evicted it, they all fail, so
+//! none is executed behind a failed one.
 
 use quorate_kv::resp::Protocol;
 use quorate_kv::{Command, ConnectionState, Parsed, Query, Reply};

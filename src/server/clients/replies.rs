@@ -9,8 +9,9 @@ const MAX_REPLY: usize = 4 * 1024 * 1024;
 
 const UNKNOWN_SESSION: &str = "NOSESSION there is no such session, so this copy of the command had no effect; an earlier \
                                copy may have had one; read, and begin a new session with SESSION";
-const OUTDATED: &str = "ERR the reply to this command was confirmed or is over a limit, so it is no longer kept; this \
-     copy had no effect; an earlier copy may have had one; read before sending it again";
+const OUTDATED: &str = "ERR the reply to this command was confirmed or is over a limit, so it is \
+                        no longer kept; this copy had no effect; an earlier copy may have had one; \
+                        read before sending it again";
 
 /// Writes the reply to a command, or the error that the client reads.
 pub(super) fn write_result(

@@ -101,8 +101,8 @@ fn is_error(reply: &Value, part: &str) -> bool {
 #[test]
 fn no_command_finds_or_revives_a_key_at_its_deadline_at_any_version() {
     let commands = "GET k; MGET k; EXISTS k; TYPE k; PTTL k; DBSIZE; KEYS *; INCR k; APPEND k 1; \
-                    SETNX k 1; SET k 1 NX; SET k 1 XX; SET k 1 IFEQ 7; GETSET k 1; GETDEL k; DEL k; \
-                    DELEX k IFEQ 7; PERSIST k; EXPIRE k 9; GETEX k PERSIST";
+                    SETNX k 1; SET k 1 NX; SET k 1 XX; SET k 1 IFEQ 7; GETSET k 1; GETDEL k; \
+                    DEL k; DELEX k IFEQ 7; PERSIST k; EXPIRE k 9; GETEX k PERSIST";
     for hold_version in [false, true] {
         let mut single = Single::start(&Disk::new(), |config| config.hold_version = hold_version);
         for command in commands.split("; ") {
