@@ -135,7 +135,7 @@ impl Request {
         }
     }
 
-    const fn is_read(&self) -> bool {
+    pub(crate) const fn is_read(&self) -> bool {
         matches!(self, Request::Get(_) | Request::GetAll(_))
     }
 }

@@ -10,6 +10,7 @@ mod partition;
 mod precedence;
 mod search;
 mod timeline;
+pub mod transactions;
 mod verdict;
 
 pub use history::{History, Operation, OperationId, RecordError};

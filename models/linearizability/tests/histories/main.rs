@@ -8,3 +8,4 @@ mod examples;
 mod generate;
 mod long;
 mod objects;
+mod transactions;
