@@ -244,6 +244,22 @@ impl Disk {
         synced.iter().for_each(|change| change.apply(&mut self.durable));
     }
 
+    /// Frees the content of the files whose removal is durable.
+    pub(super) fn free_removed_files(&mut self) {
+        let pending = self.pending.iter().filter_map(|change| match change {
+            Change::Link(_, node) | Change::Rename(.., node) => Some(node),
+            Change::Unlink(_) => None,
+        });
+        let mut is_named = vec![false; self.inodes.len()];
+        for node in self.names.values().chain(self.durable.values()).chain(pending) {
+            if let Node::File(inode) = node {
+                is_named[*inode] = true;
+            }
+        }
+        let removed = self.inodes.iter_mut().zip(is_named).filter(|(_, is_named)| !is_named);
+        removed.for_each(|(inode, _)| *inode = Inode::default());
+    }
+
     /// Simulates a power failure.
     pub(super) fn crash(&mut self, keep: &mut dyn FnMut() -> bool) {
         for change in mem::take(&mut self.pending) {

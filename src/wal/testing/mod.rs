@@ -120,7 +120,7 @@ impl SimulatedFiles {
         SimulatedFiles { machine: Arc::new(Mutex::new(machine)) }
     }
 
-    /// Creates a file system that does not remember its calls.
+    /// Creates a file system that remembers neither its calls nor its removed files.
     pub fn for_long_runs() -> SimulatedFiles {
         SimulatedFiles { machine: Arc::default() }
     }
@@ -304,6 +304,9 @@ impl Files for SimulatedFiles {
             Some(Fault::Fail(kind)) => return Err(kind.into()),
             Some(Fault::Lie) => {}
             _ => machine.disk.sync_directory(path),
+        }
+        if machine.calls.is_none() {
+            machine.disk.free_removed_files();
         }
         Ok(())
     }
