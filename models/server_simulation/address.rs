@@ -30,8 +30,8 @@ pub(crate) fn machine_at(address: &str) -> Option<usize> {
     Some(machine_of(ServerId::new(u32::from_be_bytes([0, high, middle, low]))?))
 }
 
-/// Returns a machine's peer address.
-pub(crate) fn address(machine: usize) -> String {
+/// Returns a machine's peer address after this number of moves.
+pub(crate) fn address(machine: usize, moves: u16) -> String {
     let [a, b, c, d] = ip(machine);
-    format!("{a}.{b}.{c}.{d}:7000")
+    format!("{a}.{b}.{c}.{d}:{}", moves.wrapping_add(7_000))
 }

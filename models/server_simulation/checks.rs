@@ -5,7 +5,7 @@
 
 use crate::address::machine_of;
 use crate::client::{Connection, UNREAD};
-use crate::clock::{Time, expiry_range};
+use crate::clock::Time;
 use crate::history::MAX_TIME_TO_LIVE;
 use crate::lifetimes::LEARNS;
 use crate::machine::Machine;
@@ -33,6 +33,9 @@ const ATTEMPTS: usize = 3;
 
 /// The number of keys that are compared with one request.
 const KEYS_PER_CHECK: usize = 50;
+
+/// The number of events after which a run looks whether it must stop.
+const EVENTS_PER_POLL: u64 = 64;
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,7 +65,22 @@ pub struct Outcome {
 /// Runs a plan.
 pub fn run(plan: Plan) -> Outcome {
     let mut world = World::new(plan);
-    let violation = world.run_to_the_end().err();
+    let violation = world.run_fault_phase(&|| false).and_then(|_| world.run_to_the_end()).err();
+    outcome(&world, violation)
+}
+
+/// Runs a plan. Returns nothing if `is_stopped` returns true in the fault phase, which may be long.
+pub(crate) fn run_unless_stopped(plan: Plan, is_stopped: &dyn Fn() -> bool) -> Option<Outcome> {
+    let mut world = World::new(plan);
+    let violation = match world.run_fault_phase(is_stopped) {
+        Ok(false) => return None,
+        Ok(true) => world.run_to_the_end().err(),
+        Err(violation) => Some(violation),
+    };
+    Some(outcome(&world, violation))
+}
+
+fn outcome(world: &World, violation: Option<Violation>) -> Outcome {
     if let Some(violation) = &violation {
         tracing::error!("{violation}");
     }
@@ -81,11 +99,23 @@ pub fn run(plan: Plan) -> Outcome {
 }
 
 impl World {
-    fn run_to_the_end(&mut self) -> Result<(), Violation> {
+    /// Starts the servers, and runs the first phase. Returns whether it is complete.
+    fn run_fault_phase(&mut self, is_stopped: &dyn Fn() -> bool) -> Result<bool, Violation> {
         self.start_all()?;
-        self.run(self.plan.duration.as_nanos() as Time, |_| false)?;
+        let mut was_stopped = false;
+        self.run(self.plan.duration.as_nanos() as Time, |world| {
+            was_stopped = world.events.is_multiple_of(EVENTS_PER_POLL) && is_stopped();
+            was_stopped
+        })?;
+        Ok(!was_stopped)
+    }
+
+    /// Runs the other two phases.
+    pub(crate) fn run_to_the_end(&mut self) -> Result<(), Violation> {
         // All faults end. From now on, every client must be served.
         (0..self.machines.len()).try_for_each(|machine| self.end_fault(machine))?;
+        self.end_slow_links()?;
+        self.end_wrong_clocks();
         self.snapshots.end_interruptions();
         let healed_at = self.now;
         for client in self.clients.iter_mut().filter(|client| client.silent_since.is_some()) {
@@ -108,20 +138,21 @@ impl World {
             world.clients.iter().all(|client| client.pending.is_empty())
         })?;
         self.compare_acknowledged_writes()?;
-        self.is_undecided = !self.recorder.check()?;
+        self.is_undecided = !self.recorder.check(&self.clock_errors())?;
         for client in &mut self.clients {
             client.leave(self.now, &mut self.recorder);
         }
-        let (_, expired_at) = expiry_range(self.now, MAX_TIME_TO_LIVE);
+        let expired_at = self.now + MAX_TIME_TO_LIVE;
         // The last messages can be lost, and are then resent.
         self.run(expired_at + 4 * SECOND + 20 * self.plan.sync.1, |_| false)?;
         self.check_resources()?;
+        self.check_version()?;
         self.check_final_stores()?;
         self.check_logs()
     }
 
     /// Returns the machines of the cluster that are not lost.
-    fn present(&self) -> impl Iterator<Item = &Machine> {
+    pub(crate) fn present(&self) -> impl Iterator<Item = &Machine> {
         let machines = self.places.iter().map(|machine| &self.machines[*machine]);
         machines.filter(|machine| !machine.is_gone)
     }

@@ -54,8 +54,6 @@ pub(crate) struct Client {
     pub(crate) served_at: Time,
     /// A write that the server has left in doubt too early, and the time at which it was sent.
     pub(crate) undecided: Option<(String, Time)>,
-    /// The keys that the client has set with a deadline, and their values.
-    pub(crate) expiring: Vec<(String, String)>,
 }
 
 /// The connection of a client.
@@ -91,7 +89,6 @@ impl Client {
             replied_at: 0,
             served_at: 0,
             undecided: None,
-            expiring: Vec::new(),
         }
     }
 
@@ -167,8 +164,13 @@ impl Client {
         }
     }
 
-    /// Leaves in the middle of a command.
+    /// Leaves in the middle of a command, and sometimes of a transaction.
     pub(crate) fn break_off(&mut self, now: Time, recorder: &mut Recorder) {
+        if self.random.bool() {
+            for (call, words) in recorder.unfinished_transaction(now) {
+                self.request(call, &words, now);
+            }
+        }
         let length = self.random.usize(..24);
         self.output.extend_from_slice(&b"*3\r\n$3\r\nSET\r\n$8\r\nunwritten"[..length]);
         self.flush();
@@ -189,11 +191,12 @@ impl Client {
                 self.undecided = Some((why, sent));
             }
             self.replied_at = now;
-            // A server answers ECHO alone, so that is no sign of a working cluster.
-            let is_alone = matches!(call, Call::Echo(_));
-            if recorder.complete(call, value, now)? && !is_alone {
+            // A server answers ECHO and MULTI alone, so that is no sign of a working cluster.
+            let (is_echo, is_status) =
+                (matches!(call, Call::Echo(_)), matches!(call, Call::Status(_)));
+            if recorder.complete(call, value, now)? && !is_echo && !is_status {
                 (self.waits_since, self.served_at) = (None, now);
-            } else {
+            } else if !is_status {
                 self.next_at = self.next_at.min(now + RETRY);
             }
         }
@@ -205,13 +208,9 @@ impl Client {
     pub(crate) fn send(&mut self, now: Time, recorder: &mut Recorder) {
         let count = if self.random.u8(..10) == 0 { self.random.usize(2..6) } else { 1 };
         for _ in 0..count {
-            let (call, words) = recorder.next_call(self.number, &mut self.random, now);
-            if let [_, key, value, option, _] = &words[..]
-                && option == "PX"
-            {
-                self.expiring.push((key.clone(), value.clone()));
+            for (call, words) in recorder.next_calls(self.number, &mut self.random, now) {
+                self.request(call, &words, now);
             }
-            self.request(call, &words, now);
         }
         self.flush();
         self.next_at = now + self.random.u64(self.pause / 2..=self.pause * 3 / 2) * count as Time;
@@ -244,6 +243,7 @@ impl Client {
             self.waits_since = None;
         }
         self.pending.drain(..).for_each(|(call, _)| recorder.give_up(call));
+        recorder.disconnect(self.number);
         self.input.clear();
         self.output.clear();
         self.next_at = now + RETRY;

@@ -1,7 +1,8 @@
 //! The clock of one simulated server.
 //!
-//! Real clocks do not agree, so each simulated clock runs at its own rate. The simulation sets the
-//! time before it runs the server, and fires the timers that are due.
+//! Real clocks do not agree, so each monotonic clock runs at its own rate, and each system clock
+//! has an offset. The simulation sets the time before it runs the server, and fires the timers that
+//! are due.
 
 use quorate_runtime::{Clock, Timer, TimerSink};
 use std::io;
@@ -33,13 +34,28 @@ pub(crate) fn set_simulated_time(now: Time) {
     TIME.with(|time| time.store(now, Ordering::Relaxed));
 }
 
-/// Returns the earliest and latest time at which a server can see a deadline as passed. A server
-/// with a different clock set the deadline at `now`, with this time to live.
-pub(crate) fn expiry_range(now: Time, time_to_live: Duration) -> (Time, Time) {
-    let (slow, fast) = (Speed(-MAX_DRIFT), Speed(MAX_DRIFT));
-    // Servers round their clocks down to milliseconds.
-    let earliest = (slow.shown(now) + time_to_live).saturating_sub(Duration::from_millis(1));
-    (fast.time(earliest), slow.time(fast.shown(now) + time_to_live))
+/// The maximum offset of a correct system clock, in milliseconds.
+pub(crate) const MAX_OFFSET: i64 = 2;
+
+/// Returns the true time in milliseconds since 1970. Each run begins in the year 2001.
+pub(crate) fn unix_time(now: Time) -> u64 {
+    1_000_000_000_000 + now / MILLISECOND
+}
+
+/// The system clock of a machine. Offsets are in milliseconds.
+#[derive(Clone, Copy)]
+pub(crate) struct SystemClock {
+    pub(crate) offset: i64,
+    /// The offset of a wrong clock, and the time at which it is corrected.
+    pub(crate) wrong: (i64, Time),
+}
+
+impl SystemClock {
+    /// Returns the time that the clock shows, in milliseconds since 1970.
+    pub(crate) fn shown(self, now: Time) -> u64 {
+        let (wrong, until) = self.wrong;
+        unix_time(now).saturating_add_signed(if now < until { wrong } else { self.offset })
+    }
 }
 
 /// The drift of a clock: how much faster than true time it runs, in parts per million.

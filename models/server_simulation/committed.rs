@@ -29,7 +29,7 @@ pub(crate) struct CommittedLog {
     /// The index of the last membership, committed or not, on the server that has run last.
     pub(crate) appended: Index,
     /// The last term with a leader.
-    term: Term,
+    pub(crate) term: Term,
     /// Whether a server has been elected since this was last reset.
     pub(crate) has_new_leader: bool,
     /// Whether a server has appended or removed a membership since this was last reset.

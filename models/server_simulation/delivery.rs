@@ -65,7 +65,10 @@ impl World {
         let is_lost = self.plan.loss > 0 && self.random.u32(..1_000_000) < self.plan.loss;
         let (least, most) = RETRANSMISSION;
         let again = if is_lost { self.now + self.random.u64(least..most) } else { 0 };
-        let sent = self.network.wires().hold(direction, self.now, again);
+        let mut sent = self.network.wires().hold(direction, self.now, again);
+        if self.slow_links.is_some() && !self.network.wires().hosts(direction).contains(&CLIENTS) {
+            sent = self.send_slowly(direction, position, sent);
+        }
         let mut at = sent + self.latency();
         if self.random.u8(..64) == 0 {
             let (arrived, _) = self.network.wires().on_its_way(direction);
@@ -83,7 +86,12 @@ impl World {
         let to = machine_at(address).filter(|to| *to < self.machines.len());
         let is_blocked =
             to.is_none_or(|to| self.is_blocked([from, to]) || self.is_blocked([to, from]));
-        let (at, to) = match is_blocked {
+        let is_old = to.is_some_and(|to| self.machines[to].address() != *address);
+        let (at, to) = match is_blocked || is_old {
+            // At an old address, either the port is closed or the host is gone.
+            true if !is_blocked && self.plan.seed.is_multiple_of(2) => {
+                (self.now + 2 * self.latency(), None)
+            }
             true => (self.now + limit.as_nanos() as Time, None),
             false => (self.now + 2 * self.latency(), to),
         };

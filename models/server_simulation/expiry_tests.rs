@@ -25,7 +25,7 @@ fn set_keys(world: &mut World) {
         value: number.to_string().as_str().into(),
         condition: Condition::Always,
         get: false,
-        deadline: Some(Deadline { now: 10_000, expiry: Expiry::After(number as u64) }),
+        deadline: Some(Deadline { now: 0, expiry: Expiry::After(number as u64) }),
     });
     submit(world, keys);
 }

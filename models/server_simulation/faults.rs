@@ -59,13 +59,31 @@ impl World {
     /// Records that a fault or a start disturbs a server now.
     fn disturb(&mut self, number: usize) {
         self.machines[number].disturbed_at = self.now;
+        self.note_change();
+    }
+
+    /// Records that the conditions of the cluster change now.
+    pub(crate) fn note_change(&mut self) {
         self.changed_at = self.now;
+        self.note_change_for_clocks();
+    }
+
+    /// Returns whether all servers work, and nothing has disturbed them for this time.
+    pub(crate) fn is_calm_for(&self, time: Time) -> bool {
+        let works = |number: &usize| {
+            self.machines[*number].is_serving && self.machines[*number].fault.is_none()
+        };
+        self.now > self.changed_at + time
+            && self.places.iter().all(works)
+            && self.operator.is_idle()
+            && self.slow_links.is_none()
     }
 
     /// Ends the process of a server, like `kill -9`.
     pub(crate) fn kill(&mut self, number: usize) {
         self.note_members();
         let machine = &mut self.machines[number];
+        self.snapshots.repair(machine.id);
         let process = machine.process.take();
         machine.was_sealed = process.is_some_and(|process| process.log_is_sealed());
         machine.is_serving = false;
@@ -82,6 +100,7 @@ impl World {
         self.note_members();
         self.network.wires().vanish(number);
         let machine = &mut self.machines[number];
+        self.snapshots.repair(machine.id);
         let random = &mut machine.random;
         if let Some(process) = &mut machine.process {
             // The power fails after some of the calls of the current sync.
@@ -95,43 +114,67 @@ impl World {
         self.kill(number);
     }
 
-    /// Begins a fault, unless the machine already has one.
-    pub(crate) fn begin_fault(&mut self, fault: Fault) -> Result<(), Violation> {
-        // The fault affects the server that now holds an initial member's place.
-        let fault = Fault { server: self.places[fault.server], ..fault };
-        let Fault { server, kind, length, .. } = fault;
+    /// Returns whether correct servers must cope with a fault now.
+    fn is_tolerable(&self, Fault { server, kind, .. }: Fault) -> bool {
         let is_misconfigured = |machine: &Machine| {
             machine.fault.is_some_and(|fault| fault.kind == FaultKind::OtherPeers)
         };
-        if kind == FaultKind::OtherPeers
-            && self.machines.iter().any(is_misconfigured)
-            && !self.machines.iter().any(|machine| machine.has_served)
-        {
-            // Two servers with the same misconfiguration would bootstrap a cluster without the
-            // others.
-            return Ok(());
-        }
         let is_empty = |machine: &Machine| {
             machine.fault.is_some_and(|fault| fault.kind == FaultKind::ReplacedDisk)
         };
-        let founders = &self.machines[..self.plan.servers];
-        if kind == FaultKind::ReplacedDisk
-            && founders.iter().filter(|machine| !is_empty(machine)).count() == 1
-        {
+        let (machine, founders) = (&self.machines[server], &self.machines[..self.plan.servers]);
+        let is_tolerable = match kind {
+            // Two servers with the same misconfiguration would bootstrap a cluster without the
+            // others.
+            FaultKind::OtherPeers => {
+                !self.machines.iter().any(is_misconfigured)
+                    || self.machines.iter().any(|machine| machine.has_served)
+            }
             // If no server remembers the cluster, the empty ones are right to bootstrap a new one.
-            return Ok(());
-        }
-        let machine = &mut self.machines[server];
-        if !self.has_load || machine.fault.is_some() || machine.process.is_none() {
+            FaultKind::ReplacedDisk => {
+                founders.iter().filter(|machine| !is_empty(machine)).count() != 1
+            }
+            FaultKind::RolledBackDisk => {
+                self.rollback.is_none() && machine.is_serving && self.places.len() > 1
+            }
+            // A new server would find old addresses in the log, because the thread that updates
+            // them is not simulated.
+            FaultKind::NewAddress => {
+                self.plan.changes.is_empty() && founders.iter().all(|machine| machine.has_served)
+            }
+            FaultKind::SlowLinks => return self.slow_links.is_none(),
+            FaultKind::WrongClock => return self.tolerates_wrong_clock(),
+            _ => true,
+        };
+        is_tolerable && machine.fault.is_none() && machine.process.is_some()
+    }
+
+    /// Begins a fault, unless the machine already has one, or the cluster need not cope with it.
+    pub(crate) fn begin_fault(&mut self, fault: Fault) -> Result<(), Violation> {
+        // The fault affects the server that now holds an initial member's place.
+        let fault = Fault { server: self.places[fault.server], ..fault };
+        if !self.has_load || !self.is_tolerable(fault) {
             return Ok(());
         }
         tracing::info!("{fault}");
+        self.faults += 1;
+        match fault.kind {
+            // These excuse no server, and other faults can come on top.
+            FaultKind::SlowLinks => self.begin_slow_links(fault),
+            FaultKind::WrongClock => self.begin_wrong_clock(fault),
+            _ => self.begin_fault_of_machine(fault)?,
+        }
+        Ok(())
+    }
+
+    fn begin_fault_of_machine(&mut self, fault: Fault) -> Result<(), Violation> {
+        let Fault { server, kind, length, .. } = fault;
+        let machine = &mut self.machines[server];
         machine.fault = Some(fault);
         machine.elections_before = machine.elections_started();
-        self.faults += 1;
         match kind {
             FaultKind::ReplacedDisk if !machine.has_served => self.kill(server),
-            FaultKind::Kill | FaultKind::DamagedDisk => self.kill(server),
+            FaultKind::Kill | FaultKind::DamagedDisk | FaultKind::NewAddress => self.kill(server),
             FaultKind::PowerFailure => self.lose_power(server),
             FaultKind::Hang => machine.is_hanging = true,
             FaultKind::SlowDisk => {
@@ -157,6 +200,8 @@ impl World {
                 self.kill(server);
                 self.start_wrongly(server, kind)?;
             }
+            FaultKind::RolledBackDisk => self.copy_disk(server),
+            FaultKind::SlowLinks | FaultKind::WrongClock => unreachable!("{fault} has no machine"),
         }
         self.disturb(server);
         self.add(self.now + length, Event::End { machine: server });
@@ -179,6 +224,8 @@ impl World {
         }
         match fault.kind {
             FaultKind::DamagedDisk => self.damage(number)?,
+            FaultKind::NewAddress => self.machines[number].moves += 1,
+            FaultKind::RolledBackDisk => self.end_rollback(number),
             kind if kind.is_misconfiguration() => {
                 self.wrong_at = Some(self.now);
                 self.kill(number);
@@ -239,7 +286,7 @@ impl World {
                 let least = usize::from(!machine.has_served);
                 settings.peers.truncate(machine.random.usize(least..count - 1));
             }
-            FaultKind::OtherPeers => settings.peers.push((server_id(count), address(count))),
+            FaultKind::OtherPeers => settings.peers.push((server_id(count), address(count, 0))),
             FaultKind::SwappedAddresses => {
                 let ids: Vec<_> = settings.peers.iter().map(|(id, _)| *id).rev().collect();
                 settings.peers.iter_mut().zip(ids).for_each(|(peer, id)| peer.0 = id);
@@ -346,7 +393,10 @@ impl World {
             tracing::info!("{}: {event}", server_id(number));
             self.check_event(number, &event)?;
         }
-        if let Some(finding) = self.audit.as_ref().and_then(quorate_audit::LiveAudit::finding) {
+        // The models have no disk that goes back in time, so the audit ends with the first one.
+        if let Some(finding) = self.audit.as_ref().and_then(quorate_audit::LiveAudit::finding)
+            && !self.machines.iter().any(|machine| machine.was_rolled_back)
+        {
             let why = finding.to_string();
             return Err(Violation::new(finding.violation.property, why));
         }

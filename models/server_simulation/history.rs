@@ -1,20 +1,21 @@
-//! Connects the [`workload`] to the clocks and the checks of the simulation.
+//! Connects the [`workload`] to the plan and the checks of the simulation.
 
 mod workload;
 
-use crate::clock::{Time, expiry_range};
+use crate::plan::Plan;
 use crate::violation::{
     ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, REPLIES_FIT_REQUESTS, Violation,
 };
 use workload::Anomaly;
 
-pub(crate) use workload::{Call, MAX_TIME_TO_LIVE, Recorder};
+pub(crate) use workload::{Call, ClockErrors, MAX_TIME_TO_LIVE, Recorder};
 
 impl Recorder {
-    /// Creates a recorder for servers with drifting clocks. `longest` limits the length of a value.
-    pub(crate) fn new(longest: usize, patience: Time) -> Recorder {
-        let mut recorder = Recorder::with_expiry(|now, ttl| expiry_range(now, ttl).0);
-        (recorder.longest, recorder.patience) = (longest, patience);
+    /// Creates the recorder of a run.
+    pub(crate) fn for_plan(plan: &Plan) -> Recorder {
+        let mut recorder = Recorder::default();
+        (recorder.longest, recorder.patience) = (plan.longest_value(), plan.patience());
+        recorder.transactions.is_enabled = true;
         recorder
     }
 }
@@ -31,13 +32,12 @@ impl From<Anomaly> for Violation {
 
 #[cfg(test)]
 mod tests {
-    use super::{Anomaly, Call, Recorder, Time};
-    use crate::plan::SECOND;
+    use super::{Anomaly, Call, ClockErrors, Recorder};
+    use crate::clock::MILLISECOND;
     use crate::violation::{
         ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, REPLIES_FIT_REQUESTS, Violation,
     };
     use quorate_kv::resp::Value;
-    use quorate_linearizability::key_value::{Request, bytes};
 
     /// Sends random requests until one begins with this word.
     fn call(recorder: &mut Recorder, word: &str) -> Call {
@@ -57,34 +57,51 @@ mod tests {
 
     #[test]
     fn impossible_values_are_found() {
-        let mut recorder = Recorder::new(0, 0);
+        let mut recorder = Recorder::default();
         let read = call(&mut recorder, "GET");
         let reply = Value::bulk("nobody has written this");
         assert_eq!(recorder.complete(read, reply, 1), Ok(true));
-        assert_eq!(check(recorder.check()), HISTORIES_ARE_LINEARIZABLE);
+        assert_eq!(check(recorder.check(&ClockErrors::default())), HISTORIES_ARE_LINEARIZABLE);
     }
 
-    /// Returns the verdict if a key has no value at this time, although it was set at 0.
-    fn expired_at(now: Time) -> Result<bool, Anomaly> {
-        let mut recorder = Recorder::new(0, 0);
+    /// Returns the verdict if a key that was set at time 0 is read at this distance from its
+    /// deadline, in milliseconds. The clocks agree within 10 ms.
+    fn read_near_deadline(distance: i64, is_found: bool) -> Result<bool, Anomaly> {
         let mut random = fastrand::Rng::with_seed(1);
-        let (set, _) = recorder.set_expiring(1, "k".into(), "v".into(), &mut random, 0);
-        let set = Call::Shared(recorder.history.invoke(1, set, 0));
-        recorder.complete(set, Value::Simple("OK".into()), 1)?;
-        let get = Call::Shared(recorder.history.invoke(2, Request::Get(bytes("k")), now));
-        recorder.complete(get, Value::Null, now)?;
-        recorder.check()
+        let (mut recorder, (set, words), time_to_live) = loop {
+            let mut recorder = Recorder::default();
+            recorder.transactions.is_enabled = true;
+            let (call, words) = recorder.next_calls(1, &mut random, 0).remove(0);
+            if let [_, key, _, _, time] = &words[..]
+                && let Ok(time @ 100..) = time.parse::<i64>()
+                && key.starts_with("lease")
+            {
+                break (recorder, (call, words), time);
+            }
+        };
+        recorder.complete(set, Value::OK, 0)?;
+        let now = (time_to_live + distance) as u64 * MILLISECOND;
+        let (get, _) = recorder.transactions.read(2, &words[1], now);
+        recorder.complete(
+            get,
+            if is_found { Value::bulk(&*words[2]) } else { Value::Null },
+            now,
+        )?;
+        recorder.check(&ClockErrors { most: 10 * MILLISECOND, unbounded: Vec::new() })
     }
 
     #[test]
-    fn keys_that_expire_too_early_are_found() {
-        assert_eq!(check(expired_at(2)), HISTORIES_ARE_LINEARIZABLE);
-        assert_eq!(expired_at(2 * SECOND), Ok(true));
+    fn keys_that_expire_too_early_or_too_late_are_found() {
+        assert_eq!(check(read_near_deadline(-11, false)), HISTORIES_ARE_LINEARIZABLE);
+        assert_eq!(check(read_near_deadline(11, true)), HISTORIES_ARE_LINEARIZABLE);
+        for (distance, is_found) in [(-11, true), (-9, false), (9, true), (11, false)] {
+            assert_eq!(read_near_deadline(distance, is_found), Ok(true), "{distance}");
+        }
     }
 
     #[test]
     fn replies_to_other_requests_are_found() {
-        let mut recorder = Recorder::new(0, 0);
+        let mut recorder = Recorder::default();
         let echo = call(&mut recorder, "ECHO");
         let number = recorder.complete(echo, Value::Integer(7), 1);
         assert_eq!(check(number), REPLIES_FIT_REQUESTS);
@@ -95,7 +112,7 @@ mod tests {
 
     #[test]
     fn lost_writes_are_found() {
-        let mut recorder = Recorder::new(0, 0);
+        let mut recorder = Recorder::default();
         let once = Call::Once { key: "once".into(), value: "kept".into() };
         recorder.complete(once, Value::Simple("OK".into()), 1).expect("written");
         let compared = |recorder: &mut Recorder, value| {

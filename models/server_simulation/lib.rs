@@ -25,7 +25,7 @@
 //! | on a real machine | here |
 //! |---|---|
 //! | threads | functions, called one at a time in a random order |
-//! | clock | the time of the current event; each clock is up to 2 % fast or slow |
+//! | clocks | the time of the current event; each monotonic clock is up to 2 % fast or slow |
 //! | network | connections in memory: delays, split and lost packets, full buffers, resets |
 //! | file system | files in memory; a power failure keeps any part of the unsynced writes |
 //! | random numbers | generators that begin with the seed |
@@ -36,8 +36,9 @@
 //!
 //! # A run
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and
-//! which faults happen. There are 15 kinds of faults, from a killed process to wrong settings. Some
-//! runs also lose packets, have short request timeouts, or limit the log to a small size.
+//! which faults happen. There are 19 kinds of faults, from a killed process to wrong settings. Some
+//! runs also lose packets, have short request timeouts, or limit the log to a small size. In a
+//! sixth of the runs, the version of the cluster rises only after a rolling restart.
 //!
 //! The seed also lowers some thresholds of the servers, so that rare paths are common: the snapshot
 //! interval and the number of sessions in half of the runs, and the size of each queue in a sixth.
@@ -66,7 +67,8 @@
 //! against this log.
 //!
 //! In about one of 16 runs, `quorate_audit` also checks every property of the protocol on every
-//! step. An audit covers at most seven servers, so runs with more new servers have none.
+//! step. An audit covers at most seven servers, so runs with more new servers have none. It ends
+//! when a disk goes back in time.
 //!
 //! # A failure
 //! A failing run can be long. [`minimise()`] leaves out faults and clients, and shortens the time,
@@ -79,7 +81,10 @@
 //!   function stays hidden. loom finds it in the runtime (`src/runtime/tests/threads`).
 //! - Functions take no simulated time. The simulation cannot measure throughput.
 //! - A server reads the snapshot of another one without a connection. In the first phase, half of
-//!   these transfers are interrupted.
+//!   these transfers are interrupted, and some find a damaged file.
+//! - The thread that updates the addresses in the log does not run, because it blocks. So servers
+//!   move only in runs without membership changes, and restart with the addresses of their peers.
+//! - A server on an old copy of its disk is killed before it writes, which could break safety.
 //! - Thresholds that depend on the size of a frame keep their defaults, and so do the constants of
 //!   timers and retries.
 //! - The system calls themselves, the HTTP port and the command line do not run. `tests/cluster`
@@ -92,11 +97,12 @@
 //!    the functions of its threads.
 //! 3. `clock` and `network`: the surroundings of a server. Its files come from
 //!    `quorate_wal`. `delivery`: the time at which bytes arrive.
-//! 4. `faults`: their beginning and their end.
+//! 4. `faults`: their beginning and their end. `rollbacks`, `slow_links`, `wrong_clocks` and
+//!    `snapshots`: faults with checks of their own. `upgrade`: the version of the cluster.
 //! 5. `changes` and `operator`: new servers take the places of others. `members`: the
 //!    configurations in force. `lifetimes`: machines that join, and that are gone.
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
-//!    other applications.
+//!    other applications. `bursts`: reads that fill the queues.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
 //!    of all checks.
 //! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores` and
@@ -104,6 +110,7 @@
 //! 9. `series` and `minimise`: many runs, and the shortest failure.
 
 mod address;
+mod bursts;
 mod changes;
 mod checks;
 mod client;
@@ -126,15 +133,19 @@ mod process;
 mod random;
 mod reference;
 mod reports;
+mod rollbacks;
 mod series;
 mod sessions;
+mod slow_links;
 mod snapshots;
 mod stores;
 #[cfg(test)]
 mod testing;
 mod thresholds;
+mod upgrade;
 mod violation;
 mod world;
+mod wrong_clocks;
 
 pub use changes::Change;
 pub use checks::{Outcome, run};

@@ -81,6 +81,7 @@ impl World {
 
     fn remove_machine(&mut self, number: usize) {
         self.kill(number);
+        self.end_rollback(number);
         let machine = &mut self.machines[number];
         machine.is_gone = true;
         self.members.forget(machine.id);

@@ -1,12 +1,13 @@
 //! A simulated machine: one server, and the faults that currently affect it.
 
-use crate::address::server_id;
-use crate::clock::{Instants, MAX_DRIFT, Speed, Time};
+use crate::address::{address, machine_of, server_id};
+use crate::clock::{Instants, MAX_DRIFT, MAX_OFFSET, Speed, SystemClock, Time};
 use crate::network::Network;
 use crate::plan::{Fault, Plan};
 use crate::process::{Process, Surroundings};
 use crate::snapshots::SharedSnapshots;
 use quorate_core::ServerId;
+use quorate_runtime::Status;
 use quorate_wal::testing::SimulatedFiles;
 
 /// A machine with one server.
@@ -45,6 +46,10 @@ pub(crate) struct Machine {
     pub(crate) disturbed_at: Time,
     /// The number of elections that the process had started before the current fault.
     pub(crate) elections_before: u64,
+    /// The number of times that the server has moved to a new address.
+    pub(crate) moves: u16,
+    /// Whether the server has ever run on an old copy of its disk.
+    pub(crate) was_rolled_back: bool,
 }
 
 impl Machine {
@@ -59,6 +64,7 @@ impl Machine {
         let mut random = fastrand::Rng::with_seed(plan.seed ^ ((number as u64 + 1) << 40));
         let drift = plan.drifts.get(number).copied();
         let drift = drift.unwrap_or_else(|| random.i32(-MAX_DRIFT..=MAX_DRIFT));
+        let offset = random.i64(-MAX_OFFSET..=MAX_OFFSET);
         let files = SimulatedFiles::for_long_runs();
         // Nothing fails before the first start.
         let _ = quorate_wal::Files::create_directory(&files, std::path::Path::new("/data"));
@@ -70,6 +76,7 @@ impl Machine {
                 network: network.clone(),
                 snapshots: snapshots.clone(),
                 speed: Speed(drift),
+                system_clock: SystemClock { offset, wrong: (0, 0) },
                 instants,
                 owners: [(); 2].map(|()| network.wires().add_owner()),
                 sync: plan.sync,
@@ -91,6 +98,18 @@ impl Machine {
             alarm_at: Time::MAX,
             disturbed_at: 0,
             elections_before: 0,
+            moves: 0,
+            was_rolled_back: false,
         }
+    }
+
+    /// Returns the status of the server, if it serves clients.
+    pub(crate) fn status(&mut self) -> Option<Status> {
+        Some(self.process.as_mut()?.server()?.client().status())
+    }
+
+    /// Returns the current peer address.
+    pub(crate) fn address(&self) -> String {
+        address(machine_of(self.id), self.moves)
     }
 }

@@ -4,7 +4,7 @@
 //! Dropping a fault changes later random choices. The new plan replaces the old one if the same
 //! check fails. As in delta debugging, the first attempts drop many faults at once \[Zeller02\].
 
-use crate::checks::{Outcome, run};
+use crate::checks::{Outcome, run_unless_stopped};
 use crate::plan::Plan;
 use crate::series::Failure;
 use std::time::Duration;
@@ -12,13 +12,13 @@ use std::time::Duration;
 /// Returns a failure of the same check with fewer faults and clients, and a shorter time. Tries
 /// until `is_stopped` returns true.
 pub fn minimise(failure: Failure, is_stopped: &dyn Fn() -> bool) -> Failure {
-    minimise_by(failure, is_stopped, &run)
+    minimise_by(failure, is_stopped, &|plan| run_unless_stopped(plan, is_stopped))
 }
 
 fn minimise_by(
     failure: Failure,
     is_stopped: &dyn Fn() -> bool,
-    run: &dyn Fn(Plan) -> Outcome,
+    run: &dyn Fn(Plan) -> Option<Outcome>,
 ) -> Failure {
     let mut best = failure;
     let check = best.outcome.violation.as_ref().map(|violation| violation.check);
@@ -26,7 +26,7 @@ fn minimise_by(
         if plan == best.plan || is_stopped() {
             return false;
         }
-        let outcome = run(plan.clone());
+        let Some(outcome) = run(plan.clone()) else { return false };
         let is_same = outcome.violation.as_ref().map(|violation| violation.check) == check;
         if is_same {
             *best = Failure { plan, outcome };
@@ -107,7 +107,7 @@ mod tests {
         let plans = (1..).map(|seed| Plan::new(seed, &Choices::default()));
         let plan = plans.into_iter().find(|plan| plan.faults.len() > 20).expect("many faults");
         let failure = Failure { outcome: run(&plan), plan };
-        let least = minimise_by(failure.clone(), &|| false, &|plan| run(&plan));
+        let least = minimise_by(failure.clone(), &|| false, &|plan| Some(run(&plan)));
         let numbers: Vec<usize> = least.plan.faults.iter().map(|fault| fault.number).collect();
         assert_eq!((numbers, least.plan.clients), (vec![3, 17], 2));
         // The command that reproduces the run takes milliseconds, and must include the last fault.
@@ -115,6 +115,6 @@ mod tests {
         assert!(
             least.plan.duration > last && least.plan.duration < last + Duration::from_millis(2)
         );
-        assert_eq!(minimise_by(failure.clone(), &|| true, &|plan| run(&plan)), failure);
+        assert_eq!(minimise_by(failure.clone(), &|| true, &|plan| Some(run(&plan))), failure);
     }
 }

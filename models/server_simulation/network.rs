@@ -81,8 +81,10 @@ struct Pipe {
     is_full: bool,
     /// Whether the simulation has not yet sent the last written bytes.
     is_changed: bool,
-    /// The time before which nothing can arrive, because a packet was lost.
+    /// The time before which nothing can arrive, because a packet was lost or the link is busy.
     held_until: Time,
+    /// The position up to which a slow link has taken the bytes.
+    queued: u64,
 }
 
 impl Pipe {
@@ -241,6 +243,15 @@ impl Wires {
             pipe.held_until = lost_until.max(now);
         }
         pipe.held_until
+    }
+
+    /// Queues the bytes up to a position on a slow link, which delays all later ones. Returns the
+    /// position of the first new byte.
+    pub(crate) fn queue(&mut self, direction: Direction, position: u64, per_byte: Time) -> u64 {
+        let pipe = &mut self.connections[direction.connection].pipes[direction.from];
+        let first = std::mem::replace(&mut pipe.queued, position).max(pipe.arrived).min(position);
+        pipe.held_until += (position - first) * per_byte;
+        first
     }
 
     /// Makes a connection fail at one side. Bytes that have arrived can still be read.

@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// The operator, and the change that is under way.
 pub(crate) struct SimulatedOperator {
     /// The number of planned changes that have begun.
-    begun: usize,
+    pub(crate) begun: usize,
     task: Option<Task>,
     /// The outcome of the last request, once it has arrived.
     answer: Arc<Mutex<Option<ChangeResult>>>,

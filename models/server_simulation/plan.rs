@@ -83,6 +83,8 @@ pub struct Plan {
     pub(crate) drifts: Vec<i32>,
     /// Whether the seed chooses the thresholds of the servers.
     pub(crate) has_low_thresholds: bool,
+    /// The time from which servers start without `--hold-version`, if they have it at first.
+    pub(crate) upgrade_at: Option<Time>,
 }
 
 /// The limit of a log that is never full during a run, in bytes.
@@ -140,6 +142,14 @@ pub(crate) enum FaultKind {
     SwappedAddresses,
     /// The process restarts with an empty disk, and with the command to create a log.
     ReplacedDisk,
+    /// The process restarts on an old copy of its disk.
+    RolledBackDisk,
+    /// The process restarts at a new address.
+    NewAddress,
+    /// The links between all servers are slow, and this server gets a large write.
+    SlowLinks,
+    /// The system clock is ahead or behind, by up to a year.
+    WrongClock,
 }
 
 impl FaultKind {
@@ -150,7 +160,7 @@ impl FaultKind {
     }
 }
 
-const KINDS: [FaultKind; 15] = [
+const KINDS: [FaultKind; 19] = [
     FaultKind::Kill,
     FaultKind::PowerFailure,
     FaultKind::Hang,
@@ -166,6 +176,10 @@ const KINDS: [FaultKind; 15] = [
     FaultKind::OtherPeers,
     FaultKind::SwappedAddresses,
     FaultKind::ReplacedDisk,
+    FaultKind::RolledBackDisk,
+    FaultKind::NewAddress,
+    FaultKind::SlowLinks,
+    FaultKind::WrongClock,
 ];
 
 impl fmt::Display for Fault {
@@ -186,6 +200,10 @@ impl fmt::Display for Fault {
             FaultKind::OtherPeers => "restarts with other peers in its settings",
             FaultKind::SwappedAddresses => "restarts with the addresses of its peers exchanged",
             FaultKind::ReplacedDisk => "restarts with an empty disk",
+            FaultKind::RolledBackDisk => "restarts on an old copy of its disk",
+            FaultKind::NewAddress => "is down, and moves to a new address",
+            FaultKind::SlowLinks => "gets a large write while all links are slow",
+            FaultKind::WrongClock => "has a wrong clock",
         };
         let Fault { number, length, server, .. } = self;
         let seconds = *length as f64 / SECOND as f64;
@@ -200,7 +218,7 @@ impl Plan {
         let mut one_in = |count: u32| random.u32(..count) == 0;
         let [is_small, is_large, is_far, is_slow, is_hanging, is_late, is_tight, is_lossy, is_full] =
             [12, 8, 6, 6, 3, 4, 6, 4, 12].map(&mut one_in);
-        let is_audited = one_in(16);
+        let may_be_audited = one_in(12);
         let servers = match (is_small, is_large) {
             (true, _) => 1,
             (_, true) => 5,
@@ -233,7 +251,9 @@ impl Plan {
             _ => 5 * SECOND,
         };
         let duration = choices.duration.unwrap_or(Duration::from_nanos(duration));
-        let is_audited = choices.audit.unwrap_or(is_audited);
+        let upgrade_at = (random.u8(..6) == 0).then(|| random.u64(SECOND..8 * SECOND));
+        // An audit makes each request several times as expensive.
+        let is_audited = choices.audit.unwrap_or(may_be_audited && rate < 100.0);
         // The faults come last, because their random choices depend on the duration.
         let mut faults = faults(&mut random, servers, duration.as_nanos() as Time);
         if let Some(chosen) = &choices.faults {
@@ -264,6 +284,7 @@ impl Plan {
             request_timeout,
             drifts,
             has_low_thresholds: true,
+            upgrade_at,
         }
     }
 }
@@ -308,13 +329,17 @@ fn faults(random: &mut fastrand::Rng, servers: usize, end: Time) -> Vec<Fault> {
         }
         let kind = kinds[random.usize(..kinds.len())];
         let length = between(random, longest / 50.0, longest) as Time;
-        faults.push(Fault {
-            number: faults.len(),
-            at,
-            length,
-            kind,
-            server: random.usize(..servers),
-        });
+        let length = match kind {
+            // These take some time to show.
+            FaultKind::RolledBackDisk | FaultKind::WrongClock => length + 3 * SECOND,
+            FaultKind::SlowLinks => 2 * SECOND,
+            _ => length,
+        };
+        let server = random.usize(..servers);
+        let is_for_all = kind == FaultKind::NewAddress && random.u8(..4) == 0;
+        for server in if is_for_all { 0..servers } else { server..server + 1 } {
+            faults.push(Fault { number: faults.len(), at, length, kind, server });
+        }
     }
     faults
 }

@@ -5,7 +5,8 @@
 //! under a busy operating system.
 
 use crate::address::{ip, machine_of};
-use crate::clock::{Instants, SimulatedClock, Speed, Time};
+use crate::bursts::Unanswered;
+use crate::clock::{Instants, SimulatedClock, Speed, SystemClock, Time};
 use crate::network::{Network, SimulatedSockets, SimulatedStream};
 use crate::snapshots::SharedSnapshots;
 use crate::thresholds::Thresholds;
@@ -62,6 +63,8 @@ pub(crate) struct ServerSettings {
     pub(crate) segment_bytes: u64,
     pub(crate) thresholds: Thresholds,
     pub(crate) timing: Timing,
+    /// Whether the server, as a leader, keeps the version of the cluster.
+    pub(crate) hold_version: bool,
 }
 
 /// The environment of a process.
@@ -69,6 +72,7 @@ pub(crate) struct Surroundings {
     pub(crate) files: SimulatedFiles,
     pub(crate) network: Network,
     pub(crate) speed: Speed,
+    pub(crate) system_clock: SystemClock,
     pub(crate) instants: Instants,
     pub(crate) snapshots: SharedSnapshots,
     /// The numbers of the owners of sockets for peers and for clients.
@@ -108,6 +112,7 @@ pub(crate) struct Process {
     /// Whether the last sync had no writes, and so has sealed the log.
     is_sealed: bool,
     pub(crate) events: Events,
+    pub(crate) unanswered: Arc<Unanswered>,
     config: Config,
     thresholds: Thresholds,
     pub(crate) incarnation: u64,
@@ -137,6 +142,7 @@ impl Process {
     ) -> Result<Process, String> {
         let ServerSettings { cluster, addresses, peers, founders, .. } = settings;
         let ServerSettings { create, segment_bytes, thresholds, timing, .. } = settings;
+        let hold_version = settings.hold_version;
         let (directory, options) =
             (Path::new(DIRECTORY), Options { segment_bytes: *segment_bytes });
         let owner = Owner { cluster: cluster.clone(), server: id };
@@ -168,6 +174,7 @@ impl Process {
         let mut config = Config::new(id, configuration);
         (config.seed, config.timing) = (Some(random.u64(..)), *timing);
         (config.limits, config.parameters) = (thresholds.limits, thresholds.parameters);
+        config.hold_version = hold_version;
         Ok(Process {
             id,
             stage: Stage::Bootstrapping(Box::new((wal, held))),
@@ -185,6 +192,7 @@ impl Process {
             disk_has_failed: false,
             is_sealed: false,
             events: Events::default(),
+            unanswered: Arc::default(),
             config,
             thresholds: thresholds.clone(),
             incarnation,
@@ -194,6 +202,11 @@ impl Process {
     /// Returns the identity of the server.
     pub(crate) fn identity(&self) -> &Identity {
         self.peers.me()
+    }
+
+    /// Returns whether the server was started with `--hold-version`.
+    pub(crate) fn holds_version(&self) -> bool {
+        self.config.hold_version
     }
 
     /// Returns the server, once the cluster has started.
@@ -217,6 +230,7 @@ impl Process {
         let shown = around.speed.shown(now);
         let at = around.instants.at(shown);
         self.clock.advance(shown);
+        self.set_time(at, around.system_clock.shown(now));
         loop {
             let wires = around.network.wires();
             let have_events = around.owners.map(|owner| wires.has_events(owner));
@@ -241,6 +255,14 @@ impl Process {
                 continue;
             }
             self.turn(thread, now, at, around, recorder)?;
+        }
+    }
+
+    /// Tells the threads the time. `unix_time` is the system clock in milliseconds since 1970.
+    fn set_time(&mut self, at: Instant, unix_time: u64) {
+        self.peers.set_unix_time(unix_time);
+        if let Some(server) = self.server() {
+            server.set_time(at, unix_time);
         }
     }
 
@@ -292,7 +314,10 @@ impl Process {
                 self.peers.turn(at, &mut self.messages, self.ready.drain(..), &mut self.received);
                 match stage {
                     Stage::Serving(_, handlers) => self.received.hand_over(handlers),
-                    _ => self.bootstrap(at, around, recorder)?,
+                    _ => {
+                        self.bootstrap(at, around, recorder)?;
+                        self.set_time(at, around.system_clock.shown(now));
+                    }
                 }
             }
             (Thread::Driver, Stage::Serving(server, _)) => {
@@ -325,7 +350,7 @@ impl Process {
             },
             (Thread::Clients, Stage::Serving(server, _)) => {
                 around.network.wires().take_ready(around.owners[1], &mut self.ready);
-                let unix_time = around.instants.shown(at).as_millis() as u64;
+                let unix_time = around.system_clock.shown(now);
                 server.serve_clients((at, unix_time), self.ready.drain(..));
             }
             (_, Stage::Bootstrapping(_) | Stage::Stopped) => {}
@@ -360,10 +385,10 @@ impl Process {
         let (wal, held) = *opened;
         let (slot, peers) = (Slot::default(), self.peers.peers());
         let filled = Arc::clone(&slot);
-        let (id, shared) = (self.id, around.snapshots.clone());
+        let (id, shared, files) = (self.id, around.snapshots.clone(), around.files.clone());
         let connect: Connect<Packet> = Box::new(move |handlers| {
             let handlers = Arc::clone(filled.get_or_init(|| Arc::new(handlers)));
-            shared.add(id, handlers.snapshots.as_ref());
+            shared.add(id, handlers.snapshots.as_ref(), files);
             Ok(Box::new(Sender { peers, handlers, snapshots: Arc::new(shared) }))
         });
         let environment = Environment {

@@ -5,7 +5,7 @@ use crate::clock::Time;
 use crate::committed::CommittedLog;
 use crate::thresholds::Thresholds;
 use quorate_core::Index;
-use quorate_kv::{Bytes, Command, Query, Reply, Store};
+use quorate_kv::{Bytes, Command, Extension, Query, Reply, Store};
 use quorate_peers::forwarding::{SessionReply, Sessions};
 use quorate_runtime::StateMachine;
 use std::collections::BTreeMap;
@@ -33,18 +33,26 @@ struct ReferenceStore {
     written: Option<(Index, Bytes)>,
 }
 
+/// Returns a value that a command writes, unless a condition prevents it.
+fn written_value(command: &Command) -> Option<Bytes> {
+    match (command, command.extension()) {
+        (_, Some(Extension::Transaction(transaction))) => {
+            transaction.commands().find_map(written_value)
+        }
+        (_, Some(_)) => None,
+        (Command::Set { value, .. } | Command::SetExpiring { value, .. }, _) => Some(value.clone()),
+        (Command::SetMany(pairs), _) => pairs.first().map(|(_, value)| value.clone()),
+        _ => None,
+    }
+}
+
 impl StateMachine for ReferenceStore {
     type Command = Command;
     type Query = Query;
     type Reply = Reply;
 
     fn apply(&mut self, index: Index, command: &Command) -> Reply {
-        let value = match command {
-            Command::Set { value, .. } | Command::SetExpiring { value, .. } => Some(value),
-            Command::SetMany(pairs) => pairs.first().map(|(_, value)| value),
-            _ => None,
-        };
-        self.written = value.map(|value| (index, value.clone()));
+        self.written = written_value(command).map(|value| (index, value));
         self.store.apply(command)
     }
 

@@ -3,8 +3,9 @@
 //! A single run uses one thread, so a series runs several at once to use all CPUs. A long series
 //! can stop at any time, and resume later from its [`Total`].
 
-use crate::checks::{Outcome, run};
+use crate::checks::{Outcome, run_unless_stopped};
 use crate::plan::{Choices, Plan};
+use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -62,14 +63,14 @@ impl Goal {
 
 struct State {
     total: Total,
-    /// The seeds that are being run.
-    running: Vec<u64>,
+    /// The outcomes that wait for those of smaller seeds. A resumed series repeats their runs.
+    waiting: BTreeMap<u64, Outcome>,
     next: u64,
     failure: Option<Failure>,
 }
 
 /// Runs one seed after another until a goal is reached, a run fails, or `is_stopped` returns true.
-/// The sum begins with `total`. Calls `show` after each run.
+/// A stop abandons the current runs. The sum begins with `total`. Calls `show` after each run.
 ///
 /// Of several failures, the one with the smallest seed counts. So the result does not depend on the
 /// number of threads.
@@ -82,13 +83,13 @@ pub fn run_series(
     show: &(dyn Fn(&Total) + Sync),
 ) -> (Total, Option<Failure>) {
     let next = total.next_seed;
-    let state = Mutex::new(State { total, running: Vec::new(), next, failure: None });
+    let state = Mutex::new(State { total, waiting: BTreeMap::new(), next, failure: None });
     std::thread::scope(|scope| {
         for _ in 0..threads.max(1) {
             scope.spawn(|| {
                 while let Some(seed) = take_seed(&state, goal, is_stopped) {
                     let plan = Plan::new(seed, choices);
-                    let outcome = run(plan.clone());
+                    let Some(outcome) = run_unless_stopped(plan.clone(), is_stopped) else { break };
                     finish(&state, plan, outcome, show);
                 }
             });
@@ -112,26 +113,44 @@ fn take_seed(
     }
     let seed = state.next;
     state.next += 1;
-    state.running.push(seed);
     Some(seed)
 }
 
 fn finish(state: &Mutex<State>, plan: Plan, outcome: Outcome, show: &dyn Fn(&Total)) {
     let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-    state.running.retain(|seed| *seed != plan.seed);
-    let next_seed = state.running.iter().copied().min().unwrap_or(state.next);
-    let total = &mut state.total;
-    total.runs += 1;
-    total.simulated += outcome.simulated;
-    total.requests += outcome.requests;
-    total.faults += outcome.faults;
-    total.replacements += outcome.replacements;
-    total.dead += outcome.dead;
-    total.undecided += u64::from(outcome.is_undecided);
-    total.next_seed = next_seed;
+    let State { total, waiting, failure, .. } = &mut *state;
+    let seed = plan.seed;
+    if outcome.violation.is_some() && failure.as_ref().is_none_or(|other| seed < other.plan.seed) {
+        *failure = Some(Failure { plan, outcome: outcome.clone() });
+    }
+    waiting.insert(seed, outcome);
+    while let Some(outcome) = waiting.remove(&total.next_seed) {
+        total.runs += 1;
+        total.simulated += outcome.simulated;
+        total.requests += outcome.requests;
+        total.faults += outcome.faults;
+        total.replacements += outcome.replacements;
+        total.dead += outcome.dead;
+        total.undecided += u64::from(outcome.is_undecided);
+        total.next_seed += 1;
+    }
     show(total);
-    let is_first = state.failure.as_ref().is_none_or(|other| plan.seed < other.plan.seed);
-    if outcome.violation.is_some() && is_first {
-        state.failure = Some(Failure { plan, outcome });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Choices, Duration, Goal, Total, run_series};
+    use crate::clock::simulated_time;
+
+    #[test]
+    fn stop_abandons_a_long_run() {
+        let choices = Choices { duration: Some(Duration::from_secs(3_600)), ..Choices::default() };
+        let is_stopped = || {
+            assert!(simulated_time() < Duration::from_secs(2), "the run continues");
+            simulated_time() > Duration::from_millis(500)
+        };
+        let begin = Total { next_seed: 1, ..Total::default() };
+        let ended = run_series(&choices, begin, Goal::Seed(2), 1, &is_stopped, &|_| ());
+        assert_eq!(ended, (begin, None));
     }
 }

@@ -1,20 +1,33 @@
-//! Transfers snapshots between simulated servers.
+//! Transfers snapshots between simulated servers, and damages some of them.
+//!
+//! A running server reads its snapshot only for a peer, so the damage happens at that moment. A
+//! server would rightly refuse to start with it, so the file is repaired when the process ends.
 
-use crate::clock::{Time, simulated_time};
-use quorate_core::{ServerId, Snapshot};
+use crate::address::machine_of;
+use crate::clock::{SECOND, Time, simulated_time};
+use crate::process::DIRECTORY;
+use crate::violation::{SNAPSHOTS_ARE_REPLACED, Violation};
+use crate::world::World;
+use quorate_core::{LogPosition, ServerId, Snapshot};
 use quorate_runtime::{Part, SnapshotData, SnapshotSource, SnapshotStore};
+use quorate_wal::testing::SimulatedFiles;
 use std::collections::BTreeMap;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The snapshots of all servers. A server reads those of another one without a connection, because
 /// the time of a transfer changes nothing: the protocol waits for its end. Until the faults end,
-/// every second transfer is interrupted.
+/// every second transfer is interrupted, and every fourth finds a damaged file.
 #[derive(Clone)]
 pub(crate) struct SharedSnapshots(Arc<Mutex<Transfers>>);
 
 struct Transfers {
     stores: BTreeMap<ServerId, Arc<dyn SnapshotStore>>,
+    /// The disk of each running server.
+    disks: BTreeMap<ServerId, SimulatedFiles>,
+    /// The last damage to a snapshot of each running server.
+    damages: BTreeMap<ServerId, Damage>,
     random: fastrand::Rng,
     /// The number of transfers, and of the bytes that they have carried.
     carried: (u64, u64),
@@ -23,11 +36,69 @@ struct Transfers {
     interrupted_at: Time,
 }
 
+/// A changed bit in a snapshot.
+struct Damage {
+    path: PathBuf,
+    intact: Vec<u8>,
+    damaged: Vec<u8>,
+    /// The times at which peers have tried to fetch the damaged file.
+    attempts: Vec<Time>,
+}
+
+impl Damage {
+    fn is_on(&self, disk: &SimulatedFiles) -> bool {
+        disk.content(&self.path).is_some_and(|content| content == self.damaged)
+    }
+}
+
+impl Transfers {
+    /// May damage a snapshot that a peer fetches, unless the server has a damaged one. Returns
+    /// whether this snapshot is damaged.
+    fn damage(&mut self, server: ServerId, last: LogPosition) -> bool {
+        let Some(disk) = self.disks.get(&server) else { return false };
+        let path = Path::new(DIRECTORY).join(format!("snapshot-{}-{}.snap", last.index, last.term));
+        if !self.damages.get(&server).is_some_and(|damage| damage.is_on(disk)) {
+            let is_due = self.has_interruptions && self.random.u8(..4) == 0;
+            let Some(intact) = is_due.then(|| disk.content(&path)).flatten() else { return false };
+            let mut damaged = intact.clone();
+            damaged[self.random.usize(..intact.len())] ^= 1 << self.random.u8(..8);
+            disk.set_content(&path, &damaged);
+            tracing::info!("{server} has a damaged snapshot up to {last}");
+            let attempts = Vec::new();
+            self.damages.insert(server, Damage { path: path.clone(), intact, damaged, attempts });
+        }
+        let damage = self.damages.get_mut(&server).filter(|damage| damage.path == path);
+        damage.map(|damage| damage.attempts.push(simulated_time().as_nanos() as Time)).is_some()
+    }
+}
+
+impl World {
+    /// Checks that no undisturbed leader keeps naming a snapshot that is damaged.
+    pub(crate) fn check_damaged_snapshots(&self) -> Result<(), Violation> {
+        // A follower tries once a second, and a new snapshot takes a few syncs.
+        let limit = SECOND * 3 / 2 + 10 * self.plan.sync.1;
+        for (server, Damage { path, attempts, .. }) in &self.snapshots.transfers().damages {
+            let machine = &self.machines[machine_of(*server)];
+            let attempts = &attempts[attempts.partition_point(|at| *at <= machine.disturbed_at)..];
+            if let [first, _, .., last] = attempts
+                && *last > first + limit
+                && machine.fault.is_none()
+            {
+                let why = format!("{server} still offers the damaged {}", path.display());
+                return Err(Violation::new(SNAPSHOTS_ARE_REPLACED, why));
+            }
+        }
+        Ok(())
+    }
+}
+
 impl SharedSnapshots {
     pub(crate) fn new(seed: u64) -> SharedSnapshots {
         let (stores, random) = (BTreeMap::new(), fastrand::Rng::with_seed(seed));
         let transfers = Transfers {
             stores,
+            disks: BTreeMap::new(),
+            damages: BTreeMap::new(),
             random,
             carried: (0, 0),
             has_interruptions: true,
@@ -47,8 +118,24 @@ impl SharedSnapshots {
     }
 
     /// Adds the snapshots of a server that starts.
-    pub(crate) fn add(&self, id: ServerId, store: Option<&Arc<dyn SnapshotStore>>) {
-        self.transfers().stores.extend(store.map(|store| (id, Arc::clone(store))));
+    pub(crate) fn add(
+        &self,
+        id: ServerId,
+        store: Option<&Arc<dyn SnapshotStore>>,
+        disk: SimulatedFiles,
+    ) {
+        let mut transfers = self.transfers();
+        transfers.stores.extend(store.map(|store| (id, Arc::clone(store))));
+        transfers.disks.insert(id, disk);
+    }
+
+    /// Undoes the damage to the snapshot of a server whose process ends.
+    pub(crate) fn repair(&self, id: ServerId) {
+        let mut transfers = self.transfers();
+        let found = transfers.disks.remove(&id).zip(transfers.damages.remove(&id));
+        if let Some((disk, damage)) = found.filter(|(disk, damage)| damage.is_on(disk)) {
+            disk.set_content(&damage.path, &damage.intact);
+        }
     }
 
     fn transfers(&self) -> MutexGuard<'_, Transfers> {
@@ -59,9 +146,14 @@ impl SharedSnapshots {
 impl SnapshotSource for SharedSnapshots {
     fn fetch(&self, from: ServerId, snapshot: &Snapshot, known: Part) -> io::Result<SnapshotData> {
         let store = self.transfers().stores.get(&from).cloned();
-        let data = store.ok_or(io::ErrorKind::NotConnected)?.open(snapshot.last, known)?;
-        let left = data.length.unwrap_or_default() - data.offset;
+        let store = store.ok_or(io::ErrorKind::NotConnected)?;
         let mut transfers = self.transfers();
+        if transfers.damage(from, snapshot.last) {
+            transfers.interrupted_at = simulated_time().as_nanos() as Time;
+            return store.open(snapshot.last, known);
+        }
+        let data = store.open(snapshot.last, known)?;
+        let left = data.length.unwrap_or_default() - data.offset;
         let mut carried = left;
         if transfers.has_interruptions && transfers.random.bool() {
             carried = transfers.random.u64(..=left);
@@ -91,9 +183,9 @@ mod tests {
     }
 
     #[test]
-    fn transfer_that_breaks_off_continues() {
-        let mut transfers = 0;
-        for seed in 1..=4 {
+    fn follower_catches_up_despite_interruptions_and_damage() {
+        let (mut transfers, mut damaged) = (0, 0);
+        for seed in 1..=5 {
             let limits = Plan { max_log_bytes: 200_000, segment_bytes: 8_192, ..calm_plan() };
             let mut world = World::new(Plan { seed, ..limits });
             world.has_load = false;
@@ -109,7 +201,7 @@ mod tests {
                 run(&mut world, SECOND / 10);
             }
             world.start(0, false).expect("it starts");
-            run(&mut world, 5 * SECOND);
+            run(&mut world, 10 * SECOND);
             let stores = world.machines.iter_mut().map(|machine| {
                 let server = machine.process.as_mut().and_then(|process| process.server());
                 let server = server.expect("a server that serves clients");
@@ -117,6 +209,10 @@ mod tests {
             });
             let stores: Vec<_> = stores.collect();
             assert!(stores.iter().all(|(keys, _)| *keys == 200), "{stores:?}");
+            if !world.snapshots.transfers().damages.is_empty() {
+                damaged += 1;
+                continue;
+            }
             // Each byte has travelled once.
             let (count, bytes) = world.snapshots.transfers().carried;
             assert!(
@@ -125,6 +221,7 @@ mod tests {
             );
             transfers += count;
         }
-        assert!(transfers > 4, "no transfer has broken off");
+        assert!(damaged > 0, "no snapshot was damaged");
+        assert!(transfers > 5 - damaged, "no transfer has broken off");
     }
 }

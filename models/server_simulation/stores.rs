@@ -7,8 +7,9 @@
 use crate::clock::{SECOND, Time};
 use crate::violation::{KEYS_EXPIRE, STORES_AGREE, Violation, WRITES_TAKE_EFFECT_ONCE};
 use crate::world::World;
+use crate::wrong_clocks::check_time;
 use quorate_core::{Index, ServerId};
-use quorate_kv::{Query, Reply, Store};
+use quorate_kv::Store;
 
 /// The maximum number of comparisons in the fault phase. Each one reads all stores.
 const COMPARISONS: u64 = 60;
@@ -41,6 +42,7 @@ impl World {
         let stores = self.stores();
         let (reference, log) = (&mut self.reference, self.committed.lock());
         for (index, id, store) in stores {
+            check_time(id, &store, self.now)?;
             let why = match reference.store_at(&log, index) {
                 Some(expected) if expected == store => continue,
                 Some(expected) => format!(
@@ -82,7 +84,7 @@ impl World {
         self.check_expiry(store)
     }
 
-    /// Checks that no value is left that a client has set with a deadline.
+    /// Checks that no key with a deadline is left.
     fn check_expiry(&mut self, store: &Store) -> Result<(), Violation> {
         let mut servers =
             self.machines.iter_mut().filter_map(|machine| machine.process.as_mut()?.server());
@@ -90,16 +92,13 @@ impl World {
         if servers.any(|server| server.client().status().refuses_writes.is_some()) {
             return Ok(());
         }
-        let is_left = |(key, value): &&(String, String)| {
-            store.query(&Query::Get(key.as_str().into())) == Reply::Value(value.as_str().into())
-        };
-        let mut expiring = self.clients.iter().flat_map(|client| &client.expiring);
-        let why = match (expiring.find(is_left), store.expiring()) {
-            (Some((key, value)), _) => format!("{key} still has the value {value}"),
-            (None, 0) => return Ok(()),
-            (None, count) => format!("{count} expired keys were not freed"),
-        };
-        Err(Violation::new(KEYS_EXPIRE, why + ", seconds after the last deadline"))
+        match store.expiring() {
+            0 => Ok(()),
+            count => {
+                let why = format!("{count} keys are left, seconds after the last deadline");
+                Err(Violation::new(KEYS_EXPIRE, why))
+            }
+        }
     }
 }
 

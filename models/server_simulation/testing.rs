@@ -1,6 +1,7 @@
 //! A fault-free run for tests, which add the faults and changes that they need.
 
-use crate::plan::{Choices, ChosenChanges, Plan};
+use crate::address::machine_of;
+use crate::plan::{Choices, ChosenChanges, Fault, FaultKind, Plan, SECOND};
 use crate::world::World;
 use quorate_kv::Command;
 use quorate_peers::forwarding::SessionCommand;
@@ -19,8 +20,25 @@ pub(crate) fn calm_plan() -> Plan {
         audit: Some(false),
     };
     let (latency, sync) = ((50_000, 200_000), (50_000, 200_000));
-    let plan = Plan { has_low_thresholds: false, ..Plan::new(1, &choices) };
+    let plan = Plan { has_low_thresholds: false, upgrade_at: None, ..Plan::new(1, &choices) };
     Plan { latency, sync, loss: 0, lateness: (0, 1), ..plan }
+}
+
+/// Starts a cluster, and returns it when it has run for a few seconds, with its leader's machine.
+pub(crate) fn started(plan: Plan) -> (World, usize) {
+    let mut world = World::new(plan);
+    world.start_all().expect("all servers start");
+    world.run(3 * SECOND, |_| false).expect("no violation");
+    let leader = world.machines[0].status().and_then(|status| status.leader).expect("a leader");
+    (world, machine_of(leader))
+}
+
+/// Begins a fault of some seconds.
+pub(crate) fn begin(world: &mut World, kind: FaultKind, server: usize, seconds: u64) {
+    let (before, length) = (world.faults, seconds * SECOND);
+    let fault = Fault { number: 0, at: world.now, length, kind, server };
+    world.begin_fault(fault).expect("no violation");
+    assert_eq!(world.faults, before + 1, "{fault} is left out");
 }
 
 /// Submits commands to the leader, without a client.

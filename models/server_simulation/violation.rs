@@ -63,6 +63,14 @@ pub(crate) const SNAPSHOTS_ARE_COMMITTED: &str = "SnapshotsAreCommitted";
 pub(crate) const WRITES_TAKE_EFFECT_ONCE: &str = "WritesTakeEffectOnce";
 /// A key with a deadline disappears, and its memory is freed.
 pub(crate) const KEYS_EXPIRE: &str = "KeysExpire";
+/// A leader replaces a snapshot that it cannot read.
+pub(crate) const SNAPSHOTS_ARE_REPLACED: &str = "SnapshotsAreReplaced";
+/// A leader reports a disk that went back in time and no other, and keeps its match index.
+pub(crate) const ROLLBACKS_ARE_REPORTED: &str = "RollbacksAreReported";
+/// A large write on slow links causes no election.
+pub(crate) const LOAD_IS_NO_FAILURE: &str = "LoadIsNoFailure";
+/// A minority of wrong clocks does not advance the time of the store.
+pub(crate) const TIME_IS_NOT_AHEAD: &str = "TimeIsNotAhead";
 
 /// The names of all checks, with a sentence about each.
 pub const ALL_CHECKS: &[(&str, &str)] = &[
@@ -86,6 +94,10 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (SNAPSHOTS_ARE_COMMITTED, "a snapshot has a committed entry and the membership up to there"),
     (WRITES_TAKE_EFFECT_ONCE, "no write is executed twice, even if no client notices"),
     (KEYS_EXPIRE, "a key with a deadline disappears, and its memory is freed"),
+    (SNAPSHOTS_ARE_REPLACED, "a leader replaces a snapshot that it cannot read"),
+    (ROLLBACKS_ARE_REPORTED, "a leader reports a disk that went back in time, and no other"),
+    (LOAD_IS_NO_FAILURE, "a large write on slow links causes no election"),
+    (TIME_IS_NOT_AHEAD, "a minority of wrong clocks does not advance the time of the store"),
 ];
 
 /// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.

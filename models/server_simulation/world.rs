@@ -3,7 +3,7 @@
 //! The queue makes a run deterministic. Two events at the same time happen in the order in which
 //! they were added.
 
-use crate::address::{address, server_id};
+use crate::address::server_id;
 use crate::client::{Client, Connection};
 use crate::clock::{Instants, Time, set_simulated_time};
 use crate::committed::SharedLog;
@@ -12,12 +12,15 @@ use crate::machine::Machine;
 use crate::members::Members;
 use crate::network::{Direction, Network, SimulatedSockets};
 use crate::operator::SimulatedOperator;
-use crate::plan::{FaultKind, Plan, SECOND};
+use crate::plan::{Plan, SECOND};
 use crate::process::ServerSettings;
 use crate::reference::Reference;
+use crate::rollbacks::Rollback;
+use crate::slow_links::SlowLinks;
 use crate::snapshots::SharedSnapshots;
 use crate::thresholds::Thresholds;
 use crate::violation::Violation;
+use crate::wrong_clocks::WrongClock;
 use quorate_audit::LiveAudit;
 use quorate_core::{Addresses, Configuration};
 use quorate_runtime::Timing;
@@ -50,6 +53,12 @@ pub(crate) enum Event {
     Begin { fault: usize },
     /// The fault of a machine ends.
     End { machine: usize },
+    /// A server restarts on an old copy of its disk.
+    RollBack,
+    /// The links between servers are fast again.
+    EndSlowLinks,
+    /// A server restarts without `--hold-version`.
+    Upgrade,
     /// The operator acts.
     Operate,
     /// A machine is lost forever.
@@ -58,6 +67,8 @@ pub(crate) enum Event {
     TurnOff { machine: usize },
     /// Other applications open sessions.
     OpenSessions,
+    /// Each server gets many reads at once.
+    Burst,
     /// The simulation checks the stores, and how long clients wait.
     Check,
 }
@@ -99,6 +110,9 @@ pub(crate) struct World {
     pub(crate) changed_at: Time,
     /// The end of the last start with wrong settings.
     pub(crate) wrong_at: Option<Time>,
+    pub(crate) rollback: Option<Rollback>,
+    pub(crate) slow_links: Option<SlowLinks>,
+    pub(crate) wrong_clocks: Vec<WrongClock>,
     /// Whether clients send random requests.
     pub(crate) has_load: bool,
     /// A hash of the times and positions at which bytes have arrived.
@@ -147,11 +161,14 @@ impl World {
             reference: Reference::new(&thresholds),
             operator: SimulatedOperator::new(plan.seed),
             clients: (0..plan.clients).map(client).collect(),
-            recorder: Recorder::new(plan.longest_value(), plan.patience()),
+            recorder: Recorder::for_plan(&plan),
             audit,
             random: fastrand::Rng::with_seed(plan.seed).fork(),
             changed_at: 0,
             wrong_at: None,
+            rollback: None,
+            slow_links: None,
+            wrong_clocks: Vec::new(),
             has_load: true,
             checksum: 0,
             events: 0,
@@ -170,8 +187,12 @@ impl World {
         }
         (0..self.plan.clients).for_each(|client| self.plan_client(client));
         self.add(0, Event::Check);
+        self.add(SECOND, Event::Burst);
         if let Some(change) = self.plan.changes.first() {
             self.add(change.at, Event::Operate);
+        }
+        if let Some(at) = self.plan.upgrade_at {
+            self.add(at, Event::Upgrade);
         }
         if self.thresholds.sessions.is_some() {
             self.add(0, Event::OpenSessions);
@@ -180,12 +201,15 @@ impl World {
 
     /// Returns the correct settings of a server.
     pub(crate) fn settings(&self, machine: usize) -> ServerSettings {
-        let address = |other: usize| (server_id(other), address(other));
+        let address = |other: usize| (server_id(other), self.machines[other].address());
         let is_founder = machine < self.plan.servers;
         let others = (0..self.plan.servers).filter(|other| *other != machine && is_founder);
         ServerSettings {
             cluster: "simulated".into(),
-            addresses: Addresses { peers: self::address(machine), ..Addresses::default() },
+            addresses: Addresses {
+                peers: self.machines[machine].address(),
+                ..Addresses::default()
+            },
             peers: others.map(address).collect(),
             founders: self.operator.founders.clone().filter(|_| !is_founder),
             create: false,
@@ -195,6 +219,7 @@ impl World {
                 request_timeout: Duration::from_nanos(self.plan.request_timeout),
                 ..Timing::default()
             },
+            hold_version: self.plan.upgrade_at.is_some_and(|at| self.now < at),
         }
     }
 
@@ -253,12 +278,18 @@ impl World {
             Event::Client { client } => self.act(client),
             Event::Begin { fault } => self.begin_fault(self.plan.faults[fault])?,
             Event::End { machine } => self.end_fault(machine)?,
+            Event::RollBack => _ = self.roll_back(),
+            Event::EndSlowLinks => self.end_slow_links()?,
+            Event::Upgrade => self.upgrade()?,
             Event::Operate => self.operate()?,
             Event::Lose { machine } => drop(self.lose(machine)),
             Event::TurnOff { machine } => self.turn_off(machine)?,
             Event::OpenSessions => self.open_sessions_regularly(),
+            Event::Burst => self.burst()?,
             Event::Check => {
                 self.compare_stores_if_due()?;
+                self.check_damaged_snapshots()?;
+                self.check_rollback_reports()?;
                 self.check_silent_clients()?;
                 self.check_waiting_clients()?;
                 self.add(self.now + CHECK, Event::Check);
@@ -316,12 +347,12 @@ impl World {
     }
 
     /// Runs a machine until its server waits.
-    fn run_machine(&mut self, number: usize) -> Result<(), Violation> {
+    pub(crate) fn run_machine(&mut self, number: usize) -> Result<(), Violation> {
         let World { machines, audit, committed, now, .. } = self;
-        let Machine { process, around, is_hanging, alarm_at, fault, .. } = &mut machines[number];
-        // With a new disk, it is a different server, whose messages must have no effect.
-        let is_other = fault.is_some_and(|fault| fault.kind == FaultKind::ReplacedDisk);
-        let audit = audit.as_ref().filter(|_| !is_other);
+        let Machine { process, around, is_hanging, alarm_at, own_files, .. } =
+            &mut machines[number];
+        // With another disk, it is a different server, which the audit does not know.
+        let audit = audit.as_ref().filter(|_| own_files.is_none());
         let Some(process) = process.as_mut().filter(|_| !*is_hanging) else { return Ok(()) };
         let mut recorder = || committed.recorder(audit.map(LiveAudit::recorder));
         let ended = process.run(*now, around, &mut recorder);
@@ -331,6 +362,7 @@ impl World {
             self.add(next, Event::Alarm { machine: number });
         }
         self.observe(number, ended)?;
+        self.watch_rollback(number)?;
         self.follow_log()
     }
 

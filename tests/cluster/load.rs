@@ -1,8 +1,10 @@
 //! Client threads that send the workload of the simulation to random servers.
 
-use crate::workload::{Call, Recorder};
+use crate::workload::{Call, ClockErrors, Recorder};
 use quorate_kv::resp::Value;
+use quorate_linearizability::Object;
 use quorate_linearizability::key_value::{Request, bytes};
+use quorate_linearizability::transactions::Transactions;
 use quorate_support::{Client, wait_until};
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -19,8 +21,8 @@ const MIN_SHARED_WRITES: u64 = 600;
 /// The number of keys in one MGET of the final check. A run must write more than these once.
 const KEYS_PER_CHECK: usize = 100;
 
-/// Servers take deadlines from the wall clock, which may be adjusted, and round them down.
-const CLOCK_ERROR: Duration = Duration::from_millis(50);
+/// Servers compare their clocks twice a second, and a server that hangs reads old ones.
+const CLOCK_ERROR: Duration = Duration::from_millis(700);
 
 /// The client of the final reads.
 const READER: u64 = 999;
@@ -78,13 +80,11 @@ pub(crate) struct LoadResult(Arc<LoadState>);
 impl Load {
     /// Starts clients of the servers at these ports.
     pub(crate) fn start(options: LoadOptions, ports: Vec<u16>) -> Load {
-        let earliest_expiry =
-            |now, ttl: Duration| now + nanoseconds(ttl.saturating_sub(CLOCK_ERROR));
         let shared = Arc::new(LoadState {
             ports: Mutex::new(ports),
             options,
             start: Instant::now(),
-            recorder: Mutex::new(Recorder::with_expiry(earliest_expiry)),
+            recorder: Mutex::default(),
             is_over: AtomicBool::new(false),
             is_paused: AtomicBool::new(false),
             latencies: Mutex::default(),
@@ -97,6 +97,11 @@ impl Load {
         };
         let clients = (0..options.clients).map(client).collect();
         Load { shared, clients }
+    }
+
+    /// Lets clients send transactions, and demands exact expiry from now on.
+    pub(crate) fn use_transactions(&self) {
+        self.shared.recorder().transactions.is_enabled = true;
     }
 
     /// Lets clients connect to another server, too.
@@ -158,6 +163,8 @@ impl Load {
 fn write_history(recorder: &Recorder, file: &Path) -> io::Result<()> {
     let mut out = io::BufWriter::new(File::create(file)?);
     recorder.history.operations().try_for_each(|(_, operation)| writeln!(out, "{operation}"))?;
+    let mut transactions = recorder.transactions.history.operations();
+    transactions.try_for_each(|(_, operation)| writeln!(out, "{operation}"))?;
     out.flush()
 }
 
@@ -175,16 +182,22 @@ impl LoadResult {
             let read = recorder.history.invoke(READER, Request::Get(bytes(&key)), self.0.now());
             self.read(&mut recorder, client, Call::Shared(read), &["GET".into(), key]);
         }
-        let operations = || {
-            let all = recorder.history.operations().map(|(_, operation)| operation);
-            // No client sends these deletions. They model expiries.
-            all.filter(|operation| !matches!(operation.op, Request::DeleteIfEqual { .. }))
-        };
-        let count = operations().count();
-        let known = operations().filter(|operation| operation.completed.is_some()).count();
+        let transactions = recorder.transactions.history.operations();
+        let keys = transactions.flat_map(|(_, operation)| Transactions::keys(&operation.op));
+        for key in keys.collect::<BTreeSet<_>>() {
+            let key = String::from_utf8_lossy(&key.0);
+            let (call, words) = recorder.transactions.read(READER, &key, self.0.now());
+            self.read(&mut recorder, client, call, &words);
+        }
+        let basic = recorder.history.operations().map(|(_, op)| op.completed.is_some());
+        let others =
+            recorder.transactions.history.operations().map(|(_, op)| op.completed.is_some());
+        let are_known: Vec<bool> = basic.chain(others).collect();
+        let (count, known) = (are_known.len(), are_known.iter().filter(|known| **known).count());
+        let clocks = ClockErrors { most: nanoseconds(CLOCK_ERROR), unbounded: Vec::new() };
         println!("{count} operations, {} with an unknown outcome", count - known);
         assert!(known > 500, "{known} operations are too few");
-        let is_complete = recorder.check().unwrap_or_else(|anomaly| panic!("{anomaly:?}"));
+        let is_complete = recorder.check(&clocks).unwrap_or_else(|anomaly| panic!("{anomaly:?}"));
         assert!(is_complete, "INCOMPLETE: the search for a linearization is out of budget");
         (count, count - known)
     }
@@ -256,14 +269,31 @@ impl LoadClient {
     fn connect(&mut self) {
         let ports = self.shared.ports.lock().expect("not poisoned").clone();
         let port = self.random.choice(ports).expect("a server");
+        self.shared.recorder().disconnect(self.number);
         self.client = Client::connect(port, self.shared.options.timeout).ok();
     }
 
-    /// Sends a random request to the current server, and records its outcome.
+    /// Sends the commands of a random request to the current server, one after another. Sometimes
+    /// the client then leaves in the middle of a transaction.
     fn request(&mut self) {
-        let (Some(client), shared) = (&mut self.client, &self.shared) else { return };
-        let (call, words) =
-            shared.recorder().next_call(self.number, &mut self.random, shared.now());
+        if self.client.is_none() {
+            return;
+        }
+        let (mut recorder, now) = (self.shared.recorder(), self.shared.now());
+        let mut calls = recorder.next_calls(self.number, &mut self.random, now);
+        let leaves = recorder.transactions.is_enabled && self.random.u16(..400) == 0;
+        if leaves {
+            calls.extend(recorder.unfinished_transaction(now));
+        }
+        drop(recorder);
+        calls.into_iter().for_each(|(call, words)| self.send(call, &words));
+        self.client.take_if(|_| leaves);
+    }
+
+    /// Sends a command, and records its outcome.
+    fn send(&mut self, call: Call, words: &[String]) {
+        let shared = &self.shared;
+        let Some(client) = &mut self.client else { return shared.recorder().give_up(call) };
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let sent = Instant::now();
         let Ok(reply) = client.request(&words) else {
@@ -278,10 +308,10 @@ impl LoadClient {
             shared.in_doubt.fetch_add(u64::from(why.starts_with("INDOUBT ")), Ordering::Relaxed);
         }
         let is_write = matches!(call, Call::Shared(_)) && !matches!(words[0], "GET" | "MGET");
-        // A server answers ECHO alone, so its latency says nothing about the cluster.
-        let is_echo = matches!(call, Call::Echo(_));
+        // A server answers ECHO and MULTI alone, so their latency says nothing about the cluster.
+        let is_alone = matches!(call, Call::Echo(_) | Call::Status(_));
         let outcome = shared.recorder().complete(call, reply, now);
-        if outcome.unwrap_or_else(|anomaly| panic!("{anomaly:?}")) && !is_echo {
+        if outcome.unwrap_or_else(|anomaly| panic!("{anomaly:?}")) && !is_alone {
             shared.acknowledged.fetch_add(u64::from(is_write), Ordering::Relaxed);
             shared.latencies.lock().expect("not poisoned").push(latency);
         }

@@ -28,6 +28,6 @@ mod service;
 mod slow_links;
 mod snapshots;
 mod torture;
-#[path = "../../models/server_simulation/history/workload.rs"]
+#[path = "../../models/server_simulation/history/workload/mod.rs"]
 #[allow(dead_code, reason = "only the simulation reads some fields")]
 mod workload;

@@ -5,7 +5,8 @@
 //!
 //! After each round, all servers must run, follow one leader, catch up, and accept writes within
 //! [`quorate_support::TIMEOUT`]. At the end, all servers restart. Each must have all acknowledged
-//! writes on its disk, and the history of the clients must be linearizable.
+//! writes on its disk, and the history of the clients must be linearizable, with its
+//! transactions, watches and deadlines.
 //!
 //! `cargo xtask torture --minutes N --seed S` runs the test for any time. `upgrades` adds servers
 //! of the previous release, and `endurance` combines all of this with certificates, replaced
@@ -119,6 +120,9 @@ impl Torture {
             max_pause: Duration::from_millis(20),
         };
         let load = Load::start(options, cluster.client_ports());
+        if previous.is_none() {
+            load.use_transactions();
+        }
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);
         let (members, load, leader, in_doubt) = ([0, 1, 2], Some(load), 0, 0);

@@ -80,6 +80,7 @@ impl World {
         };
         let change = Change { kind, place, ..change };
         tracing::info!("{change}");
+        self.note_change_for_clocks();
         let id = self.machines[old].id;
         let mut task = Task {
             change,

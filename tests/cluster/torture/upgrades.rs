@@ -45,6 +45,7 @@ impl Torture {
         let once = ["ONCE", &session.to_string(), "1", "0", "EXEC"];
         assert_eq!(self.transaction(0, &once), Value::Array(vec![Value::OK]), "an old session");
         println!("the version of the cluster was {before}, and is {NEWEST_VERSION}");
+        self.load().use_transactions();
         // On a busy machine, a server may stop before it knows the result of a write.
         self.in_doubt = self.load().in_doubt();
     }

@@ -4,17 +4,20 @@
 //! change every few seconds, which keeps the search for a linearization short. Other requests write
 //! a key only once, and each acknowledged write must be found at the end.
 //!
-//! Some of the shared keys expire. The history models an expiry as a conditional deletion with an
-//! unknown outcome, invoked at the deadline.
+//! The keys for transactions and deadlines have a history of their own ([`transactions`]).
 //!
-//! `tests/cluster` includes this file to run the same workload on real processes, without making it
-//! public API. So it does no I/O, reads no clock, and imports nothing from its own crate.
+//! `tests/cluster` includes this module to run the same workload on real processes, without making
+//! it public API. So it does no I/O, reads no clock, and imports nothing from its own crate.
+
+mod transactions;
+
+pub(crate) use transactions::ClockErrors;
 
 use Anomaly::WrongReply;
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{Bytes, KeyValue, Request, Response, bytes};
-use quorate_linearizability::{BUDGET, History, OperationId, Verdict, check};
-use std::time::Duration;
+use quorate_linearizability::{BUDGET, History, Object, OperationId, Verdict, check};
+use transactions::{TransactionCall, TransactionRecorder};
 
 /// Nanoseconds since the start of the run.
 type Time = u64;
@@ -26,13 +29,20 @@ const KEYS: usize = 4;
 const EPOCH: Time = 2_000_000_000;
 
 /// The longest time after which a key expires.
-pub(crate) const MAX_TIME_TO_LIVE: Duration = Duration::from_secs(1);
+pub(crate) const MAX_TIME_TO_LIVE: Time = 1_000_000_000;
+
+/// Commands that a client sends together, each with its words.
+type Calls = Vec<(Call, Vec<String>)>;
 
 /// A request without a reply.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Call {
     /// An operation on shared keys.
     Shared(OperationId),
+    /// An operation on the keys for transactions and deadlines.
+    Transaction(TransactionCall),
+    /// A command that no history contains, and its reply.
+    Status(&'static str),
     /// The only write of a key.
     Once { key: String, value: String },
     /// A request that a server answers without the others.
@@ -53,11 +63,11 @@ pub(crate) enum Anomaly {
 }
 
 /// All requests of a run.
+#[derive(Default)]
 pub(crate) struct Recorder {
     /// The operations on shared keys.
     pub(crate) history: History<Request, Response>,
-    /// Returns the earliest expiry of a key that is set at this time, with this time to live.
-    earliest_expiry: fn(Time, Duration) -> Time,
+    pub(crate) transactions: TransactionRecorder,
     /// The keys that were written once, and their values.
     pub(crate) acknowledged: Vec<(String, String)>,
     next: u64,
@@ -74,23 +84,31 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// Creates an empty recorder. `earliest_expiry` accounts for the clocks of the servers.
-    pub(crate) fn with_expiry(earliest_expiry: fn(Time, Duration) -> Time) -> Recorder {
-        Recorder {
-            history: History::default(),
-            earliest_expiry,
-            acknowledged: Vec::new(),
-            next: 0,
-            longest: 0,
-            patience: 0,
-            last_read: None,
-            compared: 0,
-            completed: 0,
+    /// Returns the commands of a random request.
+    pub(crate) fn next_calls(
+        &mut self,
+        client: u64,
+        random: &mut fastrand::Rng,
+        now: Time,
+    ) -> Calls {
+        match random.u8(..3) {
+            0 => self.transactions.next_calls(client, random, now),
+            _ => vec![self.next_call(client, random, now)],
         }
     }
 
-    /// Returns a random request and its words.
-    pub(crate) fn next_call(
+    /// Returns the commands of a transaction without its EXEC. They must have no effect.
+    pub(crate) fn unfinished_transaction(&self, now: Time) -> Calls {
+        self.transactions.unfinished(now)
+    }
+
+    /// Records that the connection of a client has ended.
+    pub(crate) fn disconnect(&mut self, client: u64) {
+        self.transactions.unwatch(client);
+    }
+
+    /// Returns a random request for the basic keys, and its words.
+    pub(super) fn next_call(
         &mut self,
         client: u64,
         random: &mut fastrand::Rng,
@@ -102,8 +120,7 @@ impl Recorder {
         let value_key = format!("value{epoch}:{key}");
         let pair = [format!("left{epoch}"), format!("right{epoch}")];
         let (request, words) = match random.u8(..20) {
-            0 => self.set_expiring(client, value_key, value, random, now),
-            1..6 => (
+            0..6 => (
                 Request::Set(bytes(&value_key), bytes(&value)),
                 vec!["SET".into(), value_key, value],
             ),
@@ -149,23 +166,6 @@ impl Recorder {
         (Call::Shared(self.history.invoke(client, request, now)), words)
     }
 
-    /// Returns a SET of a value that expires, and its words. Records the deletion of the value.
-    pub(super) fn set_expiring(
-        &mut self,
-        client: u64,
-        key: String,
-        value: String,
-        random: &mut fastrand::Rng,
-        now: Time,
-    ) -> (Request, Vec<String>) {
-        let milliseconds = random.u64(1..=MAX_TIME_TO_LIVE.as_millis() as u64);
-        let earliest = (self.earliest_expiry)(now, Duration::from_millis(milliseconds));
-        let deletion = Request::DeleteIfEqual { key: bytes(&key), expected: bytes(&value) };
-        self.history.invoke(client, deletion, earliest);
-        let request = Request::Set(bytes(&key), bytes(&value));
-        (request, vec!["SET".into(), key, value, "PX".into(), milliseconds.to_string()])
-    }
-
     /// Returns a read of some keys that were written once, and its words.
     pub(crate) fn check_call(&self, from: usize, count: usize) -> (Call, Vec<String>) {
         let keys = self.acknowledged[from..].iter().take(count).map(|(key, _)| key.clone());
@@ -187,6 +187,12 @@ impl Recorder {
             Value::Error(why) if why.starts_with("TRYAGAIN ") || why.starts_with("OOM ") => {
                 Some(false)
             }
+            Value::Error(why)
+                if why.contains("needs cluster version")
+                    && matches!(call, Call::Transaction(_)) =>
+            {
+                Some(false)
+            }
             Value::Error(why) if why.starts_with("INDOUBT ") => Some(true),
             Value::Error(why) => {
                 return Err(WrongReply(format!("{call:?} was answered with {why:?}")));
@@ -202,7 +208,20 @@ impl Recorder {
                 }
                 return Ok(false);
             }
-            (Call::Once { .. } | Call::Check { .. } | Call::Echo(_), Some(_)) => return Ok(false),
+            (Call::Transaction(call), Some(may_have_effect)) => {
+                self.transactions.fail(call, may_have_effect);
+                return Ok(false);
+            }
+            (_, Some(_)) => return Ok(false),
+            (Call::Transaction(call), None) => {
+                self.transactions.complete(call, reply, now).map_err(WrongReply)?;
+            }
+            (Call::Status(expected), None) => {
+                return match reply {
+                    Value::Simple(status) if status == expected => Ok(true),
+                    other => Err(WrongReply(format!("{other:?}; expected {expected}"))),
+                };
+            }
             (Call::Echo(text), None) => {
                 if reply != Value::bulk(text.as_str()) {
                     return Err(WrongReply(format!("ECHO {text} was answered with {reply:?}")));
@@ -269,12 +288,17 @@ impl Recorder {
 
     /// Records that a request has no reply.
     pub(crate) fn give_up(&mut self, call: Call) {
-        if let Call::Shared(id) = call
-            && let Some(operation) = self.history.get(id)
-            && matches!(operation.op, Request::Get(_) | Request::GetAll(_))
-        {
-            // A read has no effect. It is pending, so it can be discarded.
-            let _ = self.history.discard(id);
+        match call {
+            Call::Shared(id)
+                if self.history.get(id).is_some_and(|operation| {
+                    matches!(operation.op, Request::Get(_) | Request::GetAll(_))
+                }) =>
+            {
+                // A read has no effect. It is pending, so it can be discarded.
+                let _ = self.history.discard(id);
+            }
+            Call::Transaction(call) => self.transactions.fail(call, true),
+            _ => {}
         }
     }
 
@@ -283,12 +307,18 @@ impl Recorder {
     ///
     /// # Errors
     /// There is no such order.
-    pub(crate) fn check(&self) -> Result<bool, Anomaly> {
-        match check::<KeyValue>(&self.history, BUDGET) {
-            Verdict::Linearizable { .. } => Ok(true),
-            Verdict::Incomplete { .. } => Ok(false),
-            verdict => Err(Anomaly::NotLinearizable(verdict.to_string())),
-        }
+    pub(crate) fn check(&self, clocks: &ClockErrors) -> Result<bool, Anomaly> {
+        let is_decided = search::<KeyValue>(&self.history)?;
+        Ok(self.transactions.check(clocks)? && is_decided)
+    }
+}
+
+/// Checks one history. Returns false if the search was too long.
+fn search<O: Object>(history: &History<O::Op, O::Response>) -> Result<bool, Anomaly> {
+    match check::<O>(history, BUDGET) {
+        Verdict::Linearizable { .. } => Ok(true),
+        Verdict::Incomplete { .. } => Ok(false),
+        verdict => Err(Anomaly::NotLinearizable(verdict.to_string())),
     }
 }
 

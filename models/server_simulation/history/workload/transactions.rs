@@ -1,0 +1,309 @@
+//! The workload for transactions, watches and deadlines.
+//!
+//! Transactions and single commands share two values and a counter. A client often watches the
+//! values, sends other requests for a while, and then executes a transaction.
+//!
+//! Other keys are *leases*: clients set them with a deadline, and then read, increment or persist
+//! them. No request that is sent after a deadline may see the key. A request that is under way may,
+//! so each lease is checked on its own.
+
+use super::{Anomaly, Call, Calls, EPOCH, MAX_TIME_TO_LIVE, Time, search, text};
+use quorate_kv::resp::Value;
+use quorate_linearizability::key_value::{self as basic, Bytes, bytes};
+use quorate_linearizability::transactions::{
+    Deadline, Request, Response, Step, Transactions, Watch,
+};
+use quorate_linearizability::{History, OperationId};
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+const MILLISECOND: Time = 1_000_000;
+
+/// The distance between two written numbers. Increments lead to none of the others.
+const STRIDE: u64 = 100_000;
+
+/// The amount by which the clocks of the servers may move a deadline.
+#[derive(Default)]
+pub(crate) struct ClockErrors {
+    /// The usual bound.
+    pub(crate) most: Time,
+    /// The periods without a bound.
+    pub(crate) unbounded: Vec<Range<Time>>,
+}
+
+/// An operation without a reply.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct TransactionCall {
+    id: OperationId,
+    kind: CallKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum CallKind {
+    Single,
+    Watch,
+    /// An EXEC. After a WATCH it may abort, also without a reason.
+    Exec {
+        may_abort: bool,
+    },
+}
+
+/// The last WATCH on a connection.
+struct OpenWatch {
+    id: OperationId,
+    epoch: u64,
+}
+
+/// A step that sets a deadline.
+struct Lease {
+    id: OperationId,
+    deadline: Deadline,
+    time_to_live: Time,
+    /// Whether the key must be gone after its deadline.
+    is_exact: bool,
+}
+
+/// The steps of an operation that is being drawn.
+struct Draft<'a> {
+    random: &'a mut fastrand::Rng,
+    /// The last number that a value or a deadline has used.
+    last: &'a mut u64,
+    steps: Vec<Step>,
+    words: Vec<Vec<String>>,
+    deadlines: Vec<(Deadline, Time)>,
+}
+
+impl Draft<'_> {
+    fn push(&mut self, step: Step, words: &[&str]) {
+        self.steps.push(step);
+        self.words.push(words.iter().map(|word| (*word).into()).collect());
+    }
+
+    fn new_value(&mut self) -> String {
+        *self.last += 1;
+        (*self.last * STRIDE).to_string()
+    }
+
+    fn get(&mut self, key: &str) {
+        self.push(Step::Basic(basic::Request::Get(bytes(key))), &["GET", key]);
+    }
+
+    fn increment(&mut self, key: &str) {
+        self.push(Step::Basic(basic::Request::Increment(bytes(key), 1)), &["INCR", key]);
+    }
+
+    fn set_expiring(&mut self, key: &str, is_lock: bool) {
+        let (value, time) = (self.new_value(), self.random.u64(1..=MAX_TIME_TO_LIVE / MILLISECOND));
+        let deadline = Deadline::new(bytes(key), *self.last);
+        self.deadlines.push((deadline.clone(), time * MILLISECOND));
+        let words = ["SET", key, &value, "PX", &time.to_string(), "NX"];
+        match is_lock {
+            true => self.push(Step::Lock(deadline, bytes(&value)), &words),
+            false => self.push(Step::SetExpiring(deadline, bytes(&value)), &words[..5]),
+        }
+    }
+
+    /// Adds a step on the keys that transactions share.
+    fn add_shared_step(&mut self, epoch: u64) {
+        let key = &shared_key(epoch, self.random.bool());
+        match self.random.u8(..16) {
+            0..7 => self.get(key),
+            7..10 => self.increment(&format!("total{epoch}")),
+            10..13 => {
+                let value = self.new_value();
+                let set = basic::Request::Set(bytes(key), bytes(&value));
+                self.push(Step::Basic(set), &["SET", key, &value]);
+            }
+            13 => self.set_expiring(key, false),
+            _ => self.push(Step::Basic(basic::Request::Delete(vec![bytes(key)])), &["DEL", key]),
+        }
+    }
+
+    fn add_lease_step(&mut self, key: &str) {
+        match self.random.u8(..32) {
+            0..20 => self.get(key),
+            20..26 => self.set_expiring(key, true),
+            26..29 => self.set_expiring(key, false),
+            29..31 => self.increment(key),
+            _ => self.push(Step::Persist(bytes(key)), &["PERSIST", key]),
+        }
+    }
+}
+
+fn shared_key(epoch: u64, is_first: bool) -> String {
+    format!("{}{epoch}", if is_first { "first" } else { "second" })
+}
+
+/// The operations on the keys for transactions and deadlines.
+#[derive(Default)]
+pub(crate) struct TransactionRecorder {
+    pub(crate) history: History<Request, Response>,
+    /// Whether all servers have transactions and exact expiry. Release 59e9f2e has neither.
+    pub(crate) is_enabled: bool,
+    watches: BTreeMap<u64, OpenWatch>,
+    leases: Vec<Lease>,
+    last: u64,
+}
+
+impl TransactionRecorder {
+    fn draft<'a>(&'a mut self, random: &'a mut fastrand::Rng) -> Draft<'a> {
+        let (steps, words, deadlines) = Default::default();
+        Draft { random, last: &mut self.last, steps, words, deadlines }
+    }
+
+    /// Returns the commands of a random request.
+    pub(super) fn next_calls(
+        &mut self,
+        client: u64,
+        random: &mut fastrand::Rng,
+        now: Time,
+    ) -> Calls {
+        let (watched, epoch) = (self.watches.get(&client).map(|watch| watch.epoch), now / EPOCH);
+        let kind = if self.is_enabled { random.u8(..16) } else { random.u8(..10) };
+        if kind >= 13 && watched.is_none() {
+            return vec![self.watch(client, random, now)];
+        }
+        // Each EXEC ends the watch, so a transaction on a lease would join it to the watched keys.
+        let is_lease = kind < 8 || kind == 10 && watched.is_none();
+        let (is_multi, lease) = (kind >= 10, format!("lease{epoch}:{}", random.u8(..2)));
+        let count = if is_multi { random.u8(1..=4) } else { 1 };
+        let mut draft = self.draft(random);
+        for _ in 0..count {
+            match is_lease {
+                true => draft.add_lease_step(&lease),
+                false => draft.add_shared_step(watched.filter(|_| is_multi).unwrap_or(epoch)),
+            }
+        }
+        let Draft { steps, words, deadlines, .. } = draft;
+        let open = if is_multi { self.watches.remove(&client) } else { None };
+        let watch = open.as_ref().and_then(|open| self.confirmed(open));
+        let id = self.history.invoke(client, Request::Execute(watch, steps), now);
+        let is_exact = is_lease && self.is_enabled;
+        for (deadline, time_to_live) in deadlines {
+            self.leases.push(Lease { id, deadline, time_to_live, is_exact });
+        }
+        let call = |kind| Call::Transaction(TransactionCall { id, kind });
+        if !is_multi {
+            return words.into_iter().map(|words| (call(CallKind::Single), words)).collect();
+        }
+        let mut calls = queued(words);
+        calls.push((call(CallKind::Exec { may_abort: open.is_some() }), vec!["EXEC".into()]));
+        calls
+    }
+
+    fn watch(&mut self, client: u64, random: &mut fastrand::Rng, now: Time) -> (Call, Vec<String>) {
+        let epoch = now / EPOCH;
+        let keys = [true, false].map(|is_first| shared_key(epoch, is_first));
+        let keys = &keys[..random.usize(1..=2)];
+        self.last += 1;
+        let watch = Watch::new(keys.iter().map(|key| bytes(key)).collect(), self.last);
+        let id = self.history.invoke(client, Request::Watch(watch), now);
+        self.watches.insert(client, OpenWatch { id, epoch });
+        let words = ["WATCH".into()].into_iter().chain(keys.iter().cloned()).collect();
+        (Call::Transaction(TransactionCall { id, kind: CallKind::Watch }), words)
+    }
+
+    /// Returns the keys of a watch, if the server has confirmed it.
+    fn confirmed(&self, open: &OpenWatch) -> Option<Watch> {
+        match self.history.get(open.id).filter(|watch| watch.completed.is_some())?.op {
+            Request::Watch(ref watch) => Some(watch.clone()),
+            _ => None,
+        }
+    }
+
+    pub(super) fn unwatch(&mut self, client: u64) {
+        self.watches.remove(&client);
+    }
+
+    /// Returns the beginning of a transaction that the history does not contain.
+    pub(super) fn unfinished(&self, now: Time) -> Calls {
+        queued(vec![vec!["SET".into(), shared_key(now / EPOCH, true), "unfinished".into()]])
+    }
+
+    /// Returns a read of one key, and its words.
+    #[cfg(test)]
+    pub(crate) fn read(&mut self, client: u64, key: &str, now: Time) -> (Call, Vec<String>) {
+        let get = Step::Basic(basic::Request::Get(bytes(key)));
+        let (id, kind) = (self.history.invoke(client, get.into(), now), CallKind::Single);
+        (Call::Transaction(TransactionCall { id, kind }), vec!["GET".into(), key.into()])
+    }
+
+    /// Records that an operation has no result.
+    pub(super) fn fail(
+        &mut self,
+        TransactionCall { id, kind }: TransactionCall,
+        may_have_effect: bool,
+    ) {
+        let is_read = self.history.get(id).is_some_and(|operation| operation.op.is_read());
+        if !may_have_effect || is_read || kind == CallKind::Watch {
+            // It is pending, so it can be discarded.
+            let _ = self.history.discard(id);
+        }
+    }
+
+    /// Records a reply that is no error.
+    pub(super) fn complete(
+        &mut self,
+        call: TransactionCall,
+        reply: Value,
+        now: Time,
+    ) -> Result<(), String> {
+        let operation = self.history.get(call.id).ok_or("a reply to a discarded request")?;
+        let response = match (call.kind, &operation.op, reply) {
+            (CallKind::Watch, _, Value::Simple(_)) => Response::Done,
+            (CallKind::Exec { may_abort: true }, _, Value::Null) => {
+                self.fail(call, false);
+                return Ok(());
+            }
+            (CallKind::Single, Request::Execute(_, steps), reply) => responses(steps, vec![reply])?,
+            (CallKind::Exec { .. }, Request::Execute(_, steps), Value::Array(replies))
+                if replies.len() == steps.len() =>
+            {
+                responses(steps, replies)?
+            }
+            (_, request, reply) => return Err(format!("{request} was answered with {reply:?}")),
+        };
+        self.history.complete(call.id, now, response).map_err(|error| error.to_string())
+    }
+
+    /// Adds the expiries to the history, and checks it. Returns false if the search was too long.
+    pub(super) fn check(&self, clocks: &ClockErrors) -> Result<bool, Anomaly> {
+        let mut history = self.history.clone();
+        for Lease { id, deadline, time_to_live, is_exact } in &self.leases {
+            let Some(set) = self.history.get(*id) else { continue };
+            let latest = set.completed.as_ref().map(|(at, _)| at + time_to_live + clocks.most);
+            let is_bounded = clocks.unbounded.iter().all(|period| {
+                period.end < set.invoked || latest.is_some_and(|latest| latest < period.start)
+            });
+            let lives = if is_bounded { time_to_live.saturating_sub(clocks.most) } else { 0 };
+            history.invoke(set.client, Request::Expire(deadline.clone()), set.invoked + lives);
+            if let Some(latest) = latest.filter(|_| is_bounded && *is_exact) {
+                let passed =
+                    history.invoke(set.client, Request::IsPending(deadline.clone()), latest);
+                // The operation is pending.
+                let _ = history.complete(passed, latest, Response::Pending(false));
+            }
+        }
+        search::<Transactions>(&history)
+    }
+}
+
+/// Returns MULTI, and the commands that it queues.
+fn queued(commands: Vec<Vec<String>>) -> Calls {
+    let queued = commands.into_iter().map(|words| (Call::Status("QUEUED"), words));
+    [(Call::Status("OK"), vec!["MULTI".into()])].into_iter().chain(queued).collect()
+}
+
+/// Converts the replies to some steps.
+fn responses(steps: &[Step], replies: Vec<Value>) -> Result<Response, String> {
+    let response = |(step, reply)| match (step, reply) {
+        (_, Value::Simple(_)) => Ok(basic::Response::Done),
+        (_, Value::Integer(number)) => Ok(basic::Response::Number(number)),
+        (&Step::Lock(..), Value::Null) => Ok(basic::Response::NotDone),
+        (_, value) => text(value).map(|text| {
+            let value: Option<Bytes> = text.as_deref().map(bytes);
+            basic::Response::Value(value)
+        }),
+    };
+    steps.iter().zip(replies).map(response).collect::<Result<_, _>>().map(Response::Committed)
+}
