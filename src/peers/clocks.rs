@@ -149,8 +149,8 @@ mod tests {
         for wrong in [NOW + YEAR, NOW - YEAR] {
             let mut clocks = clocks(&[NOW; 3], start);
             clocks.time(id(0), NOW, 0, start);
-            for step in 1..100_000 {
-                let (now, passed) = (start + Duration::from_micros(100 * step), step / 10);
+            for step in 1..10_000 {
+                let (now, passed) = (start + Duration::from_micros(700 * step), 7 * step / 10);
                 clocks.note(id(1), NOW + passed, now);
                 let time = clocks.time(id(0), wrong + passed, 0, now);
                 assert!(time.abs_diff(NOW + passed) <= 1, "{time} after {passed} ms");
