@@ -3,6 +3,8 @@
 use crate::Limits;
 use crate::access::{Access, Right};
 use crate::resp::Protocol;
+use crate::transaction_state::TransactionState;
+use crate::usage::{ClientTimes, Usage};
 
 /// The state of one connection.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -10,12 +12,13 @@ pub struct ConnectionState {
     pub(crate) id: u64,
     pub(crate) address: String,
     pub(crate) name: Vec<u8>,
+    /// The name with which the client has logged in.
+    pub(crate) user: Option<String>,
     pub(crate) library: Vec<u8>,
     pub(crate) library_version: Vec<u8>,
     pub(crate) protocol: Protocol,
     pub(crate) is_readonly: bool,
-    /// Whether the client has sent MULTI, and neither EXEC nor DISCARD since.
-    pub(crate) is_in_transaction: bool,
+    pub(crate) transaction: TransactionState,
     pub(crate) access: Access,
     pub(crate) limits: Limits,
 }
@@ -33,6 +36,16 @@ pub trait Host {
 
     /// Returns the settings for CONFIG GET.
     fn settings(&self) -> Vec<(&'static str, String)>;
+
+    /// Returns the resources that the server uses. By default, all are 0.
+    fn usage(&self) -> Usage {
+        Usage::default()
+    }
+
+    /// Returns the times of the connection with this id, if they are known.
+    fn client_times(&self, _id: u64) -> Option<ClientTimes> {
+        None
+    }
 
     /// Updates a client's access after the users have changed. By default, a host has no users.
     fn update_access(&self, _access: &mut Access) {}
@@ -116,11 +129,12 @@ impl ConnectionState {
             id,
             address,
             name: Vec::new(),
+            user: None,
             library: Vec::new(),
             library_version: Vec::new(),
             protocol: Protocol::Resp2,
             is_readonly: false,
-            is_in_transaction: false,
+            transaction: TransactionState::default(),
             access: Access::default(),
             limits,
         }
@@ -136,9 +150,10 @@ impl ConnectionState {
         self.protocol
     }
 
-    /// Returns whether reads may be answered from the state of this server, after READONLY.
+    /// Returns whether reads may be answered from the state of this server, after READONLY. That
+    /// excludes transactions, and reads while keys are watched.
     pub fn is_readonly(&self) -> bool {
-        self.is_readonly
+        self.is_readonly && !self.transaction.needs_leader()
     }
 
     /// Updates the client's right after the users have changed.
@@ -151,6 +166,11 @@ impl ConnectionState {
         self.access.right == Right::Login
     }
 
+    /// Records that the server has refused a command without parsing it. A transaction then fails.
+    pub fn on_refused_command(&mut self) {
+        self.transaction.fail();
+    }
+
     /// Returns the line of CLIENT LIST for this connection.
     pub fn describe(&self) -> String {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -159,13 +179,14 @@ impl ConnectionState {
             Protocol::Resp3 => 3,
         };
         format!(
-            "id={} addr={} name={} flags={} db=0 resp={protocol} lib-name={} lib-ver={}",
+            "id={} addr={} name={} flags={} db=0 resp={protocol} lib-name={} lib-ver={} user={}",
             self.id,
             self.address,
             text(&self.name),
             if self.is_readonly { "r" } else { "N" },
             text(&self.library),
             text(&self.library_version),
+            self.user.as_deref().unwrap_or("default"),
         )
     }
 }
