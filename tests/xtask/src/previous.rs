@@ -74,7 +74,24 @@ fn compile_examples() -> Result<Tally, String> {
 
 /// The step `api`: compares the Rust API of all published crates with that of the release.
 pub(crate) fn api() -> Tally {
-    unpack("api").map_or_else(|tally| tally, |_| run_line("api", API, &[]))
+    if let Err(tally) = unpack("api") {
+        return tally;
+    }
+    let lock = |folder: &str| fs::read_to_string(workspace_root().join(folder).join("Cargo.lock"));
+    match (lock("."), lock(SOURCE)) {
+        (Ok(today), Ok(release)) => {
+            let excluded = new_crates(&today, &release).flat_map(|name| ["--exclude", name]);
+            run_line("api", &API.iter().copied().chain(excluded).collect::<Vec<_>>(), &[])
+        }
+        (Err(error), _) | (_, Err(error)) => Tally::failure(&format!("Cargo.lock: {error}")),
+    }
+}
+
+/// Returns our crates that are in today's lock file, but not in that of the release.
+fn new_crates<'a>(today: &'a str, release: &'a str) -> impl Iterator<Item = &'a str> {
+    let ours = today.lines().filter(|line| line.starts_with("name = \"quorate"));
+    let new = ours.filter(|line| !release.lines().any(|old| old == *line));
+    new.filter_map(|line| line.split('"').nth(1))
 }
 
 /// The step `upgrade`: upgrades and downgrades servers under load.
@@ -134,7 +151,14 @@ fn has(commit: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{commit, has};
+    use super::{commit, has, new_crates};
+
+    #[test]
+    fn crates_that_the_release_lacks_are_found() {
+        let release = "name = \"quorate\"\nname = \"quorate-specification\"\n";
+        let today = format!("{release}name = \"quorate-spec\"\nname = \"serde\"\n");
+        assert!(new_crates(&today, release).eq(["quorate-spec"]));
+    }
 
     #[test]
     fn the_file_names_a_whole_commit() {
