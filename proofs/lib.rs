@@ -14,6 +14,7 @@
 
 pub mod ast;
 pub mod axioms;
+mod deprecated;
 pub mod evaluate;
 mod forms;
 pub mod mutation;

@@ -38,6 +38,11 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod deprecated;
+
+#[doc(hidden)]
+pub use deprecated::*;
+
 /// Declares the module `guide`, with one submodule for each page in `src/guide`.
 ///
 /// A page links to another with the label of its name, which it defines as `NAME.md` for GitHub.

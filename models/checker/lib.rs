@@ -10,6 +10,7 @@
 //! - [`without_leader`] shows what a leader adds to majority quorums.
 
 mod check;
+mod deprecated;
 pub mod fast;
 mod hashing;
 pub mod inductive;
@@ -18,6 +19,7 @@ pub mod simulation;
 pub mod without_leader;
 
 pub use check::*;
+pub use deprecated::*;
 pub use named::{NAMED, Named, count_line, covering_line, find, sets_line};
 pub use quorate_specification::ASSERTIONS;
 

@@ -3,6 +3,7 @@
 
 pub mod append_log;
 mod configuration;
+mod deprecated;
 mod history;
 pub mod key_value;
 mod object;

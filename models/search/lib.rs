@@ -85,6 +85,7 @@
 mod breadth_first;
 mod checkpoint;
 mod checkpoint_file;
+mod deprecated;
 mod depth_first;
 mod fingerprints;
 #[cfg(test)]
@@ -102,6 +103,7 @@ mod visitor;
 use breadth_first::Levels;
 pub use checkpoint::Checkpoint;
 pub use checkpoint_file::CheckpointError;
+pub use deprecated::*;
 use depth_first::Job;
 pub use fingerprints::Fingerprint;
 use fingerprints::Fingerprints;
@@ -251,7 +253,7 @@ impl<M: Searchable> Exploration<M> {
         let queue = Arc::new(JobQueue::new(search.threads, jobs));
         let jobs = Some(Arc::clone(&queue));
         let work = move |search| depth_first::Worker::new(search, Arc::clone(&queue)).run();
-        Exploration { jobs, ..Exploration::spawn(search, work) }
+        Exploration { jobs, ..Exploration::start(search, work) }
     }
 
     /// Starts a breadth-first search with this number of threads. It visits states in the order of
@@ -264,7 +266,7 @@ impl<M: Searchable> Exploration<M> {
         let (search, initial) = Search::new(model, threads, Fingerprints::new());
         let levels = Arc::new(Levels::new(threads, initial));
         let work = move |search| breadth_first::Worker::new(search, Arc::clone(&levels)).run();
-        Exploration::spawn(search, work)
+        Exploration::start(search, work)
     }
 
     /// Returns the bytes that the search is about to allocate at once, for more visited states.
@@ -273,7 +275,7 @@ impl<M: Searchable> Exploration<M> {
         self.search.visited.impending_growth()
     }
 
-    fn spawn(search: Search<M>, work: impl Fn(Arc<Search<M>>) + Send + Sync + 'static) -> Self {
+    fn start(search: Search<M>, work: impl Fn(Arc<Search<M>>) + Send + Sync + 'static) -> Self {
         assert!(search.threads > 0, "a search needs a thread");
         let (search, work) = (Arc::new(search), Arc::new(work));
         let spawn = |number| {

@@ -13,6 +13,7 @@ mod abstract_protocol;
 mod assertions;
 mod client_history;
 mod definition;
+mod deprecated;
 mod frames;
 pub mod properties;
 pub mod reachability;
@@ -28,6 +29,7 @@ pub use abstract_protocol::{
 pub use assertions::{ASSERTIONS, guarded};
 pub use client_history::{ClientHistory, LINEARIZABILITY};
 pub use definition::{Definition, definition, property_names};
+pub use deprecated::*;
 pub use frames::{
     ConfigurationFrame, EntryFrame, Frame, MessageFrame, PeerFrame, RequestFrame, ServerFrame,
     SnapshotFrame, WriteFrame, frames,

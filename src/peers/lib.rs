@@ -30,6 +30,7 @@ pub mod addresses;
 mod backoff;
 pub mod certificates;
 mod connect;
+mod deprecated;
 mod dialer;
 mod dialers;
 pub mod event_loop;
@@ -56,6 +57,7 @@ pub mod testing;
 pub mod tls_stream;
 pub mod turn;
 
+pub use deprecated::*;
 pub use message::{MessageKind, Overtaking, PeerMessage};
 pub use peer::{Config, Timings, validate_peers};
 

@@ -15,6 +15,7 @@
 //! 8. [`simulation`]: a server without threads.
 
 mod clients;
+mod deprecated;
 pub mod http;
 mod kv_server;
 mod latest_state;
@@ -28,6 +29,7 @@ mod strangers;
 mod users;
 
 pub use clients::ClientSettings;
+pub use deprecated::*;
 pub use kv_server::{Environment, KvServer, StartError};
 pub use metrics::{ClientMetrics, Report, Watcher};
 pub use rate_limit::RateLimit;

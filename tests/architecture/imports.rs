@@ -84,6 +84,9 @@ const TABLE: &[Row] = &[
             "quorate-server",
         ],
     ),
+    // These only re-export, under the names of release 833d06f.
+    row("quorate-net", &["quorate-peers", "quorate-kv"]),
+    row("quorate-spec", &["quorate-specification"]),
     // The root package joins all crates.
     row(
         "quorate",
@@ -106,6 +109,8 @@ const TABLE: &[Row] = &[
             "quorate-simulation",
             "quorate-text",
             "quorate-support",
+            "quorate-net",
+            "quorate-spec",
         ],
     ),
     row("quorate-support", &["quorate-peers", "quorate-kv"]),

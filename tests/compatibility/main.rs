@@ -9,6 +9,7 @@ mod list;
 mod logs;
 mod migration;
 mod observe;
+mod old_names;
 mod peer_protocol;
 mod release;
 mod stores;

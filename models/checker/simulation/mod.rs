@@ -18,6 +18,7 @@ mod plan;
 mod run;
 mod summary;
 
+pub use crate::deprecated::simulation::*;
 pub use episode::run_episode;
 pub use plan::{Checks, Faults, Plan};
 pub use run::{SimulationResult, simulate, simulate_episodes};

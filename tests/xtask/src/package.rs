@@ -63,8 +63,9 @@ fn install() -> Result<Tally, String> {
     let names: Vec<&str> = packages.iter().map(|package| package.name).collect();
     println!("== package: in the order of publishing: {}", names.join(" "));
 
-    // Each crate follows its dependencies, so the command is last.
-    let (command, libraries) = packages.split_last().ok_or("cargo has created none")?;
+    let (commands, libraries): (Vec<_>, Vec<_>) =
+        packages.iter().partition(|package| package.name == "quorate");
+    let command = commands.first().ok_or("cargo has not packaged the command")?;
     let source = command.unpack(&folder)?;
     let mut patches = String::from("[patch.crates-io]\n");
     for library in libraries {

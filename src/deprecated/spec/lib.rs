@@ -1,0 +1,3 @@
+//! Deprecated: use `quorate-specification` and `quorate-linearizability`.
+
+pub use quorate_specification::*;
