@@ -31,6 +31,7 @@ mod backoff;
 pub mod certificates;
 mod clocks;
 mod connect;
+mod deprecated;
 mod dialer;
 mod dialers;
 pub mod event_loop;
@@ -57,6 +58,7 @@ pub mod testing;
 pub mod tls_stream;
 pub mod turn;
 
+pub use deprecated::*;
 pub use message::{MessageKind, Overtaking, PeerMessage};
 pub use peer::{Config, Timings, validate_peers};
 

@@ -17,6 +17,7 @@
 
 mod clients;
 mod cluster_clock;
+mod deprecated;
 pub mod http;
 mod kv_server;
 mod latest_state;
@@ -32,6 +33,7 @@ mod strangers;
 mod users;
 
 pub use clients::ClientSettings;
+pub use deprecated::*;
 pub use kv_server::{Environment, KvServer, StartError};
 pub use metrics::{ClientMetrics, Report, Watcher};
 pub use rate_limit::RateLimit;
