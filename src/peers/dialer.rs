@@ -378,6 +378,9 @@ impl Dialer {
 
     /// Ends the connection or the attempt to connect, and sets the time of the next attempt.
     fn end<D: Dial>(&mut self, peer: &Peer<D::Stream>, context: &mut Context<'_, D>, why: End) {
+        // Whatever fails after a sender's write is only a consequence.
+        let cause = peer.output().error.take().filter(|_| matches!(why, End::Failed(_)));
+        let why = cause.map_or(why, End::of_socket);
         let (socket, lost) = peer.output().end();
         count(&peer.counters.lost, lost);
         if let Some(mut socket) = socket {

@@ -34,6 +34,8 @@ pub(crate) struct Output<S> {
     /// The bytes of large packets that a slow link may still hold. The system and proxies buffer
     /// megabytes, so this is an estimate.
     in_transit: usize,
+    /// The error of a sender's write. The system reports it only once.
+    pub(crate) error: Option<io::Error>,
 }
 
 /// The limits of [`Output::send`], in bytes.
@@ -66,6 +68,7 @@ impl<S> Default for Output<S> {
             packets: VecDeque::new(),
             long_batch: None,
             in_transit: 0,
+            error: None,
         }
     }
 }
@@ -162,8 +165,11 @@ impl<S: Stream> Output<S> {
             }
         }
         if self.is_open {
-            // An error reaches the event loop as a socket event, which closes the connection.
-            sent.written = self.write().unwrap_or(0);
+            // After an error, a socket event makes the event loop close the connection.
+            match self.write() {
+                Ok(written) => sent.written = written,
+                Err(error) => self.error = self.error.take().or(Some(error)),
+            }
         }
         sent
     }
