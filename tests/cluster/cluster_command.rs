@@ -8,7 +8,7 @@ use quorate_support::{
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::Child;
+use std::process::{Child, Command};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Instant;
@@ -22,7 +22,10 @@ struct ClusterCommand {
 
 impl ClusterCommand {
     fn start(arguments: &[&str], data: Option<&Path>) -> ClusterCommand {
-        let mut command = HARNESS.command();
+        ClusterCommand::start_with(HARNESS.command(), arguments, data)
+    }
+
+    fn start_with(mut command: Command, arguments: &[&str], data: Option<&Path>) -> ClusterCommand {
         command.arg("cluster").args(arguments).env("TMPDIR", env!("CARGO_TARGET_TMPDIR"));
         data.map(|data| command.arg("--data").arg(data));
         let mut process = Process(command.spawn().expect("started"));
@@ -152,6 +155,29 @@ fn servers_and_temporary_data_do_not_outlive_the_command() {
     signal(Signal::TERM, process.id());
     assert_eq!(process.wait().code(), Some(0));
     assert_eq!(entries(), 0);
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn a_cluster_runs_behind_the_loader_and_outlives_its_file() {
+    use quorate_support::piped;
+    let maps = std::fs::read_to_string("/proc/self/maps").expect("readable");
+    let loader = maps.split_whitespace().find(|word| word.contains("/ld-")).expect("a loader");
+    for has_loader in [true, false] {
+        let directory = HARNESS.directory("whole_loader");
+        let program = directory.join("quorate");
+        std::fs::hard_link(HARNESS.command().get_program(), &program).expect("one file system");
+        let mut command = piped(if has_loader { Path::new(loader) } else { &program });
+        command.args(has_loader.then_some(&program));
+        let data = directory.join("data");
+        let cluster = ClusterCommand::start_with(command, &["--servers", "1"], Some(&data));
+        cluster.line_with(" leads in term ");
+        std::fs::remove_file(&program).expect("it exists");
+        signal(Signal::KILL, cluster.pids()[0]);
+        let again = cluster.line_with("to start it again: ");
+        assert!(again.contains("/quorate serve --config "), "{again}");
+        assert_eq!(again.contains(loader), has_loader, "{again}");
+    }
 }
 
 #[test]

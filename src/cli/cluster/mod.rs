@@ -7,12 +7,14 @@ use crate::cli::client::Facts;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::explore::show_live;
 use crate::cli::interrupt::stop_signals;
+use crate::cli::program;
 use crate::cli::serve::settings::even_number;
 use crate::cli::terminal::{note, print};
 use crate::cli::text::{count, shell_word, shown};
 use crate::cli::values::number;
 use directory::{ClusterDirectory, free_ports, ports_from};
 use processes::{Process, Processes};
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
@@ -185,10 +187,22 @@ impl Cluster {
 /// Describes a server's exit, with the command that restarts it.
 fn end_of(server: &Process, status: ExitStatus) -> String {
     let Process { number, config, .. } = server;
-    let program = std::env::current_exe().unwrap_or_else(|_| "quorate".into());
     let word = |path: &Path| shell_word(&path.to_string_lossy());
-    let (last_line, program, config) = (server.last_line(), word(&program), word(config));
+    let (last_line, program, config) = (server.last_line(), program_words(), word(config));
     format!(
         "n{number} has ended: {status}; its last line: {last_line}\n  to start it again: {program} serve --config {config}\n"
     )
+}
+
+/// Returns the words with which a shell starts this program.
+fn program_words() -> String {
+    let word = |word: &OsStr| shell_word(&word.to_string_lossy());
+    match program::command() {
+        // A path in /proc stands for a replaced file, and means something else to another process.
+        Ok(command) if !Path::new(command.get_program()).starts_with("/proc") => {
+            let words = [command.get_program()].into_iter().chain(command.get_args());
+            words.map(word).collect::<Vec<_>>().join(" ")
+        }
+        _ => std::env::args_os().next().map_or_else(|| "quorate".into(), |name| word(&name)),
+    }
 }

@@ -5,11 +5,12 @@
 
 use crate::cli::client::{Facts, info};
 use crate::cli::cluster::directory::Ports;
+use crate::cli::program;
 use std::fs::{self, File};
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -41,7 +42,7 @@ impl Process {
         let config = directory.join(format!("n{number}.toml"));
         let log = directory.join(format!("n{number}.log"));
         let lines = File::options().create(true).append(true).open(&log)?;
-        let process = Command::new(std::env::current_exe()?)
+        let process = program::command()?
             .args(["serve", "--stop-on-eof", "--config"])
             .arg(&config)
             .stdin(Stdio::piped())
