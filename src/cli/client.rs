@@ -9,6 +9,9 @@ use std::fmt;
 use std::io::{self, Read, Write};
 use std::time::{Duration, Instant};
 
+/// The timeout for one reply. A leader spends up to two seconds trying to reach a new server.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
+
 /// The maximum size of a reply, in bytes.
 const MAX_LENGTH: usize = 1 << 20;
 

@@ -4,7 +4,7 @@
 //! date, or mean something else on this machine. So each connection first asks who answers, and
 //! only then carries a command.
 
-use crate::cli::client::{ClientError, Connection, Facts, no_answer};
+use crate::cli::client::{ClientError, Connection, Facts, TIMEOUT, no_answer};
 use crate::cli::cluster_id::{self, Port};
 use crate::cli::exit::Failure;
 use crate::cli::marker::Marker;
@@ -14,10 +14,6 @@ use quorate_kv::resp::Value;
 use quorate_peers::addresses::{is_loopback, is_wildcard, with_host_of};
 use quorate_peers::handshake::Identity;
 use std::fmt;
-use std::time::Duration;
-
-/// The timeout for one reply. A leader spends up to two seconds trying to reach a new server.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection to the client port of a server, with what the server says about itself.
 pub(crate) struct Contact {
@@ -208,7 +204,7 @@ impl KnownCluster {
             if !marker.as_ref().is_some_and(Marker::is_fresh) {
                 marker = Marker::write(&self.named).ok();
             }
-            marker.as_ref()?.is_at(contact)
+            marker.as_ref()?.is_at(&mut contact.connection)
         });
         self.marker = marker;
         connected

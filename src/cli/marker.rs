@@ -4,8 +4,7 @@
 //! same cluster have it, whatever their addresses are. Another cluster is only read. The command
 //! deletes the key afterwards, and the key expires if it cannot.
 
-use crate::cli::client::{ClientError, Connection};
-use crate::cli::known_cluster::{Contact, TIMEOUT};
+use crate::cli::client::{ClientError, Connection, TIMEOUT};
 use quorate_kv::resp::Value;
 use quorate_replica::random_id;
 use std::io::{self, Read};
@@ -40,8 +39,8 @@ impl Marker {
     }
 
     /// Returns whether the cluster of a server has the key, if the server can tell.
-    pub(crate) fn is_at(&self, contact: &mut Contact) -> Option<bool> {
-        match contact.request(&["EXISTS", &self.key]) {
+    pub(crate) fn is_at(&self, server: &mut Connection) -> Option<bool> {
+        match server.request(&["EXISTS", &self.key]) {
             Ok(Value::Integer(count)) => Some(count == 1),
             _ => None,
         }

@@ -2,9 +2,9 @@
 
 mod overview;
 
-use crate::cli::client::{Facts, info};
+use crate::cli::client::{Facts, TIMEOUT, info};
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::known_cluster::{Contact, TIMEOUT};
+use crate::cli::known_cluster::Contact;
 use crate::cli::terminal::print;
 use crate::cli::values::client_address;
 
