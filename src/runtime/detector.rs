@@ -76,9 +76,11 @@ impl Detector {
         envelope: &Envelope<C>,
         now: impl FnOnce() -> Duration,
     ) {
-        let hint = match envelope.message {
-            Message::AppendRejected { hint, .. } => Some(hint.index),
-            Message::AppendAccepted { .. } if !self.suspects.is_empty() => None,
+        let (held, rejects) = match envelope.message {
+            Message::AppendRejected { hint, .. } => (hint.index, true),
+            Message::AppendAccepted { match_index, .. } if !self.suspects.is_empty() => {
+                (match_index, false)
+            }
             _ => return,
         };
         let follower = envelope.from;
@@ -88,8 +90,12 @@ impl Detector {
         self.follow_role(state);
         // A leader asks only about later entries. So a follower that has the acknowledged ones
         // accepts, or hints at the last of them at least.
-        if hint.is_none_or(|hint| hint >= acknowledged) {
+        if held >= acknowledged {
             return self.keep_suspects(|suspect| suspect != follower);
+        }
+        // Every log accepts the heartbeat of an overtaking read.
+        if !rejects {
+            return;
         }
         let (now, patience) = (now(), self.patience());
         match self.suspects.iter_mut().find(|suspect| suspect.follower == follower) {
@@ -131,7 +137,10 @@ impl Detector {
         if state.role.is_leader() {
             return;
         }
+        let was_rejecting = self.rejects_since.is_some();
         let is_rejection = |envelope: &Envelope<C>| match envelope.message {
+            // Every log accepts the heartbeat of an overtaking read.
+            Message::AppendAccepted { match_index: Index::ZERO, .. } => Some(was_rejecting),
             Message::AppendAccepted { .. } => Some(false),
             Message::AppendRejected { .. } => Some(true),
             _ => None,

@@ -118,6 +118,10 @@ fn leader_reports_a_follower_whose_disk_went_back_in_time() {
     assert_eq!(simulation.request(Operation::Write(2)), Ok(2));
     simulation.send_heartbeats(1);
     assert!(simulation.has_no_problems(), "a late message could be the reason");
+    // The heartbeat of an overtaking read proves nothing.
+    let (previous, commit_index, round) = (LogPosition::default(), Index::ZERO, Round::ZERO);
+    let entries = Vec::new();
+    simulation.deliver(1, 3, Message::AppendEntries { previous, entries, commit_index, round });
     simulation.send_heartbeats(1);
 
     let problems = simulation.problems();
