@@ -58,13 +58,25 @@ pub(crate) struct Failure {
 
 impl Failure {
     pub(crate) fn new(exit: Exit, message: impl fmt::Display) -> Failure {
-        let message = message.to_string();
+        let message = without_logins(&message.to_string());
         Failure { exit, message: if exit == Exit::BadData { shortened(message) } else { message } }
     }
 
     pub(crate) fn usage(message: impl fmt::Display) -> Failure {
         Failure::new(Exit::Usage, message)
     }
+}
+
+/// Hides the user and the password of each URL, because a message may quote a refused value.
+fn without_logins(message: &str) -> String {
+    let hide = |word: &str| match word.split_once("://") {
+        Some((scheme, rest)) => match rest.rsplit_once('@') {
+            Some((_, host)) => format!("{scheme}://***@{host}"),
+            None => word.to_owned(),
+        },
+        None => word.to_owned(),
+    };
+    message.split_inclusive(char::is_whitespace).map(hide).collect()
 }
 
 /// The number of bytes that remain at each end of a message about a file. It may quote a huge line.
@@ -86,4 +98,10 @@ fn a_message_about_a_huge_line_keeps_its_ends() {
     let Failure { message, .. } = Failure::new(Exit::BadData, message);
     assert!(message.starts_with("line 13: é") && message.ends_with("é; expected end."));
     assert!(message.len() < 3100 && message.contains("é ... é"));
+}
+
+#[test]
+fn a_message_hides_the_password_of_a_url() {
+    let Failure { message, .. } = Failure::usage("\"redis://app:p@ss@db:1\"; try http://db a@b");
+    assert_eq!(message, "\"redis://***@db:1\"; try http://db a@b");
 }
