@@ -53,7 +53,8 @@ const SHORT_LINE: usize = 300;
 
 /// Returns the record of a run. It has whole logs only if the text may have long ones.
 fn record_like(text: &str, run: &Replay) -> String {
-    let has_long_logs = !text.contains("[..") && text.lines().any(|line| line.len() > SHORT_LINE);
+    let is_long_result = |line: &str| line.len() > SHORT_LINE && line.trim_start().starts_with('|');
+    let has_long_logs = !text.contains("[..") && text.lines().any(is_long_result);
     if has_long_logs { record(text, run) } else { abridged_record(text, run) }
 }
 

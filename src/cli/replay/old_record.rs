@@ -32,10 +32,12 @@ fn meanings(text: &str, is_old: bool) -> impl Iterator<Item = (usize, String)> {
     })
 }
 
-/// Returns a result without the marks of changes, and without the reason of a violation.
+/// Returns a result without the marks of changes, and with only the numbers of a violation's reason.
 fn meaning(result: &str) -> String {
     if result.starts_with("VIOLATED ") || result.starts_with("violates ") {
-        return result.split(':').next().unwrap_or(result).to_owned();
+        let (property, reason) = result.split_once(':').unwrap_or((result, ""));
+        let numbers = reason.split(|c: char| !c.is_ascii_digit()).filter(|part| !part.is_empty());
+        return [property].into_iter().chain(numbers).collect::<Vec<_>>().join(" ");
     }
     let unmarked = result.split(' ').map(|part| match part.strip_prefix('-') {
         // That release omits a removed part. It may be the last one within parentheses.
@@ -58,7 +60,7 @@ sync n1 1
   |   refuses what n3 sent: it would replace a committed entry
   |   steps down: a greater term exists
   |   n1 *leader term=1 *n2(next=2 *match=1)
-  | VIOLATED TermMonotonic: the term fell
+  | VIOLATED TermMonotonic: the term fell from 1 to 0
 ";
     const TODAY: &str = "\
 sync n1 1
@@ -68,7 +70,7 @@ sync n1 1
   |   refuses a message from n3: it replaces a committed entry
   |   steps down: it learned of a newer term
   |   n1 *leader term=1 n2(*next=2 *match=1 -in_flight) -writes -log=[1:c1]
-  | VIOLATED TermMonotonic: the term decreased
+  | VIOLATED TermMonotonic: the term decreased from 1 to 0
 ";
 
     #[test]
@@ -81,6 +83,7 @@ sync n1 1
             ("a greater term exists", "its disk hangs", 7),
             (" *match=1", "", 8),
             ("TermMonotonic", "VoteOnce", 9),
+            ("from 1", "from 7", 9),
         ] {
             assert_eq!(first_difference(&OLD.replace(part, other), TODAY), Some(line), "{part}");
         }
