@@ -87,6 +87,10 @@ pub struct Plan {
     pub(crate) upgrade_at: Option<Time>,
 }
 
+/// The number of requests at which a seed ends its fault phase. Otherwise, the few seeds with a high
+/// rate would take most of the time.
+const MAX_REQUESTS: f64 = 5_000.0;
+
 /// The limit of a log that is never full during a run, in bytes.
 const UNLIMITED: u64 = 2_000_000_000;
 
@@ -229,7 +233,7 @@ impl Plan {
             0 => between(&mut random, 100.0, 500.0),
             _ => between(&mut random, 5.0, 100.0),
         };
-        let duration = SECOND * random.u64(10..=60);
+        let duration = SECOND * random.u64(10..=60).min((MAX_REQUESTS / rate) as u64);
         let latency = between(&mut random, 30e3, if is_far { 20e6 } else { 1e6 }) as Time;
         let loss = if is_lossy { between(&mut random, 20.0, 1e3) as u32 } else { 0 };
         let (fastest, slowest) = match (is_slow, is_hanging) {
