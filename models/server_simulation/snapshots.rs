@@ -185,7 +185,8 @@ mod tests {
     #[test]
     fn follower_catches_up_despite_interruptions_and_damage() {
         let (mut transfers, mut damaged) = (0, 0);
-        for seed in 1..=5 {
+        // The first transfer of the last seed finds a damaged file.
+        for seed in [1, 2, 3, 4, 8] {
             let limits = Plan { max_log_bytes: 200_000, segment_bytes: 8_192, ..calm_plan() };
             let mut world = World::new(Plan { seed, ..limits });
             world.has_load = false;
