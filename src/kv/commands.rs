@@ -255,7 +255,7 @@ fn parse_command(
     host: &dyn Host,
     now: u64,
 ) -> Result<Parsed, Problem> {
-    let command = find(request).map_err(|problem| abort_exec(request, problem))?;
+    let command = find(request).map_err(|problem| abort_exec(request, state, problem))?;
     match command.parser {
         Parser::Read(parse) => parse(request, &state.limits).map(Parsed::Read),
         Parser::Write(parse) => parse(request, &state.limits).map(Parsed::Write),
@@ -266,11 +266,13 @@ fn parse_command(
     }
 }
 
-/// Words the refusal of an EXEC as Redis does. Leaves that of another command as it is.
-fn abort_exec(request: &Request<'_>, problem: Problem) -> Problem {
+/// Refuses an EXEC as Redis does, which also forgets the watched keys. Leaves the refusal of another
+/// command as it is.
+fn abort_exec(request: &Request<'_>, state: &mut ConnectionState, problem: Problem) -> Problem {
     if !parse::is(argument(request, 0), "exec") {
         return problem;
     }
+    state.transaction = TransactionState::default();
     let why = problem.trim_start_matches("ERR ");
     format!("EXECABORT Transaction discarded because of: {why}").into()
 }

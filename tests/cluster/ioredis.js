@@ -7,6 +7,7 @@
 // number of checks.
 
 const assert = require("node:assert");
+const fs = require("node:fs");
 const readline = require("node:readline");
 const Redis = require("ioredis");
 
@@ -30,10 +31,34 @@ async function write(client, written) {
   }
 }
 
+async function transactions(client, other) {
+  assert.deepEqual(await client.multi().incr("n").expire("n", 100).exec(), [[null, 1], [null, 1]]);
+  await client.watch("n");
+  await other.incr("n");
+  assert.equal(await client.multi().set("n", 0).exec(), null);
+  assert.equal(await client.get("n"), "2");
+}
+
+// Runs the recipe of the guide.
+async function locks(client) {
+  const page = fs.readFileSync(`${__dirname}/../../src/guide/lock_a_resource.md`, "utf8");
+  const recipe = page.split("```js")[1].split("```")[0];
+  const run = new (async () => {}).constructor("send", "writeReport", `${recipe}; return acquire;`);
+  const send = (...words) => client.call(...words);
+  const tokens = [];
+  const acquire = await run(send, async (token) => tokens.push(token));
+  const twice = (...words) => send(...words).then(() => send(...words));
+  const first = await acquire(twice, "report", 100_000);
+  assert.deepEqual([tokens, first.token, await first.extend()], [[1], 3, true]);
+  assert.equal(await acquire(send, "report", 100_000), null);
+  await client.pexpire("lock:report", 0);
+  const second = await acquire(send, "report", 100_000);
+  assert.deepEqual([second.token, await first.extend(), await first.release()], [4, false, false]);
+  assert.deepEqual([await second.release(), await client.exists("lock:report")], [true, 0]);
+}
+
 async function main(port) {
-  // Without a limit of attempts, a command waits until its server is back.
-  const options = { port, maxRetriesPerRequest: null, retryStrategy: () => 50 };
-  const clients = Array.from({ length: WRITERS }, () => new Redis(options));
+  const clients = Array.from({ length: WRITERS }, () => new Redis(port));
   // A lost connection is expected.
   clients.forEach((client) => client.on("error", () => {}));
   const written = new Map();
@@ -50,7 +75,9 @@ async function main(port) {
   assert.equal(await clients[0].set("k", "v"), "OK");
   assert.equal(await clients[0].get("k"), "v");
   await assert.rejects(clients[0].call("ONCE", 99999, 1, 0, "INCR", "counted"), /^ReplyError: NOSESSION /);
-  console.log("passed 4");
+  await transactions(clients[0], clients[1]);
+  await locks(clients[0]);
+  console.log("passed 11");
   process.exit();
 }
 

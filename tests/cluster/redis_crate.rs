@@ -86,22 +86,24 @@ fn every_command(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
 }
 
 fn refusals(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
-    let (text, counted) = (format!("{prefix}:text"), format!("{prefix}:counted"));
+    let text = format!("{prefix}:text");
     connection.set::<_, _, ()>(&text, "abc")?;
     let expected = "ERR value is not an integer or out of range";
     assert_eq!(refused(connection.incr::<_, _, i64>(&text, 1)), expected);
     let expected = "ERR unknown command 'NOSUCH', with args beginning with: 'a' ";
     assert_eq!(refused(cmd("NOSUCH").arg("a").exec(connection)).trim_end(), expected.trim_end());
-    // The crate sends a whole transaction at once. It must have no effect.
-    let transaction = pipe().atomic().set(&text, "changed").incr(&counted, 1).to_owned();
-    let error = transaction.query::<(String, i64)>(connection).expect_err("an error");
-    assert!(error.to_string().contains("transactions are not supported"), "{error}");
-    assert_eq!(connection.get::<_, String>(&text)?, "abc");
-    assert_eq!(connection.get::<_, Option<i64>>(&counted)?, None);
-    let watched = redis::transaction(connection, &[&text], |connection, pipe| {
-        pipe.set(&text, "changed").query::<Option<()>>(connection)
-    });
-    assert!(refused(watched).contains("nor is WATCH"));
+    Ok(())
+}
+
+fn transactions(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
+    let key = format!("{prefix}:doubled");
+    let replies: (String, i64) = pipe().atomic().set(&key, 1).incr(&key, 2).query(connection)?;
+    assert_eq!(replies, ("OK".into(), 3));
+    let (doubled,): (i64,) = redis::transaction(connection, &[&key], |connection, pipe| {
+        let before: i64 = connection.get(&key)?;
+        pipe.set(&key, 2 * before).ignore().get(&key).query(connection)
+    })?;
+    assert_eq!(doubled, 6);
     Ok(())
 }
 
@@ -134,6 +136,7 @@ fn all_servers_support_both_protocol_versions() {
             let mut connection = connect(port, version).expect("connected");
             every_command(&mut connection, &prefix).expect("a reply");
             refusals(&mut connection, &prefix).expect("a reply");
+            transactions(&mut connection, &prefix).expect("a reply");
             pipelines(&mut connection, &prefix).expect("a reply");
             match cmd("ROLE").query::<Role>(&mut connection).expect("a reply") {
                 Role::Primary { replicas, .. } => assert_eq!((index, replicas.len()), (0, 2)),

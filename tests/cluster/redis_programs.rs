@@ -78,14 +78,8 @@ fn redis_cli_works_with_all_servers() {
             BTreeSet::from_iter(run("redis-cli", &["-p", &port, "keys", "listed:?"], b"").lines())
         );
         assert_eq!(found.len(), 10, "{found:?}");
-        // A refused transaction has no effect.
-        let lines = b"set k before\nmulti\nset k after\nexec\nget k\n";
-        let replies = run("redis-cli", &["-p", &port], lines);
-        let replies: Vec<&str> = replies.lines().filter(|line| !line.is_empty()).collect();
-        assert_eq!(replies.len(), 5, "{replies:?}");
-        assert!(replies[2].starts_with("ERR transactions are not supported"), "{replies:?}");
-        assert!(replies[3].starts_with("EXECABORT Transaction discarded"), "{replies:?}");
-        assert_eq!(replies[4], "before");
+        let replies = run("redis-cli", &["-p", &port], b"multi\nset k 1\nincr k\nexec\n");
+        assert_eq!(replies, "OK\nQUEUED\nQUEUED\nOK\n2\n");
     }
 }
 
@@ -99,6 +93,30 @@ fn redis_cli_sends_long_pipelines() {
     assert!(output.contains("errors: 0, replies: 20000"), "{output}");
     let sum = run("redis-cli", &["-p", &port(&cluster, 0), "get", "piped"], b"");
     assert_eq!(sum.trim_end(), (0..20_000).sum::<u64>().to_string());
+}
+
+#[test]
+#[ignore = "needs the program redis-cli"]
+fn redis_cli_shows_statistics_and_big_keys() {
+    let cluster = HARNESS.start("redis_cli_statistics", 1);
+    let port = port(&cluster, 0);
+    run("redis-cli", &["-p", &port, "mset", "small", "1", "large", "12345"], b"");
+    let summary = run("redis-cli", &["-p", &port, "--bigkeys"], b"");
+    let biggest = summary.lines().rfind(|line| line.starts_with("Biggest string found"));
+    assert!(
+        biggest.is_some_and(|line| line.contains("large") && line.contains(" 5 ")),
+        "{summary}"
+    );
+    // The statistics never end, and redis-cli buffers them unless it writes to a terminal.
+    let mut command = Command::new("stdbuf");
+    command.args(["-oL", "redis-cli", "-p", &port, "--stat"]).stdout(Stdio::piped());
+    let mut process = Process(command.spawn().expect("installed"));
+    let mut lines = BufReader::new(process.0.stdout.take().expect("piped")).lines();
+    let row = lines.nth(2).expect("a row below the heading").expect("valid UTF-8");
+    let words: Vec<&str> = row.split_whitespace().collect();
+    let ["2", memory, _clients, "0", requests, ..] = words[..] else { panic!("{row}") };
+    let has_memory = memory.ends_with('M') || !cfg!(target_os = "linux");
+    assert!(has_memory && requests.parse::<u32>().is_ok_and(|count| count > 0), "{row}");
 }
 
 /// The speed does not matter here.
@@ -177,18 +195,23 @@ fn redis_py_works_with_both_protocol_versions() {
 
 #[test]
 #[ignore = "needs Node.js with the library ioredis"]
-fn ioredis_repeats_writes() {
+fn ioredis_works_with_its_defaults() {
     let libraries = std::env::var("QUORATE_IOREDIS").expect("QUORATE_IOREDIS is set");
     let libraries = std::path::absolute(libraries).expect("a path");
     let mut node = Command::new("node");
     node.env("NODE_PATH", libraries);
-    assert_eq!(run_script("ioredis", node, "ioredis.js"), 4);
+    assert_eq!(run_script("ioredis", node, "ioredis.js"), 11);
 }
 
 /// Runs a script as a client of a cluster. Returns the number of its checks.
 fn run_script(name: &str, mut command: Command, script: &str) -> u32 {
     let script = format!("{}/tests/cluster/{script}", env!("CARGO_MANIFEST_DIR"));
-    let cluster = HARNESS.start(name, 3);
+    let mut cluster = HARNESS.prepare(name, 3, &[]);
+    // The default timeout of a server must suit those of the libraries.
+    let timeout = cluster.options.iter().position(|option| option == "--request-timeout");
+    let timeout = timeout.expect("an option of the harness");
+    cluster.options.drain(timeout..timeout + 2);
+    cluster.start_all();
     let leader = cluster.leader();
     command.arg(script).args((0..3).map(|index| port(&cluster, (leader + index) % 3)));
     command.stdin(Stdio::piped()).stdout(Stdio::piped());

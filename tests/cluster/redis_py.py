@@ -7,13 +7,12 @@ standard output that begins with "request: ", answered by a line on standard inp
 checks.
 """
 
+import pathlib
 import sys
 import threading
 import time
 
 import redis
-from redis.backoff import ConstantBackoff, NoBackoff
-from redis.retry import Retry
 
 BINARY = bytes(range(256)) + b"\r\n$-1\r\n"
 UNICODE = "Grüße, 世界 🦀"
@@ -43,11 +42,8 @@ def request(action):
 
 
 def connect(port, protocol, **options):
-    """Connects without retries, because a repeated INCR may count twice."""
-    options.setdefault("retry", Retry(NoBackoff(), 0))
-    return redis.Redis(
-        port=port, protocol=protocol, socket_timeout=30, single_connection_client=True, **options
-    )
+    """Connects with the default timeouts and retries."""
+    return redis.Redis(port=port, protocol=protocol, single_connection_client=True, **options)
 
 
 def commands(client, prefix):
@@ -106,7 +102,9 @@ def about(client, leads):
     check(client.client_getname() in ("me", b"me"), True)
     check(client.client_id() > 0, True)
     check("me" in [one["name"] for one in client.client_list()], True)
-    check(client.command_count() == len(client.command()), True)
+    described = client.command()
+    check(client.command_count(), len(described))
+    check([described["mset"][field] for field in ("arity", "last_key_pos", "step_count")], [-3, -1, 2])
     check(client.readonly(), True)
     client.get("any")
     check(client.readwrite(), True)
@@ -121,14 +119,61 @@ def refusals(client, prefix):
     check(error(client.execute_command, "GET"), "wrong number of arguments for 'get' command")
     check(error(client.set, "k" * 70_000, "v"), "a key of 70000 bytes is over the limit of 65536 bytes")
     check(error(client.set, key, "v" * 1_100_000), "a value of 1100000 bytes is over the limit of 1048576 bytes")
-    # The library sends a whole transaction at once. It must have no effect.
-    transaction = client.pipeline(transaction=True)
-    transaction.set(key, "changed").incr(prefix + "counted")
-    check("transactions are not supported" in error(transaction.execute), True)
+    check(error(client.set, key, "v" * 5_000_000), "the command is over the limit of 4194304 bytes")
+    check("use SET or DELEX with IFEQ" in error(client.register_script("return 1")), True)
     check(client.get(key), b"abc")
-    check(client.get(prefix + "counted"), None)
-    check("nor is WATCH" in error(client.pipeline().watch, key), True)
-    check(client.ping(), True)
+
+
+def transactions(client, other, prefix):
+    """Runs a pipeline, which is a transaction by default, and retries one after a conflict."""
+    key = prefix + "doubled"
+    check(client.pipeline().incr(key).expire(key, 100).get(key).execute(), [1, True, b"1"])
+    seen = []
+
+    def double(pipeline):
+        seen.append(int(pipeline.get(key)))
+        if len(seen) == 1:
+            other.incr(key)
+        pipeline.multi()
+        pipeline.set(key, 2 * seen[-1])
+
+    check(client.transaction(double, key), [True])
+    check([seen[0], seen[-1], client.get(key)], [1, 2, b"4"])
+
+
+def locks(client):
+    """Runs the recipe of the guide."""
+    page = pathlib.Path(__file__).parents[2] / "src/guide/lock_a_resource.md"
+    recipe = page.read_text().split("```python")[1].split("```")[0]
+    tokens = []
+    names = {"client": client, "write_report": tokens.append}
+    for _ in range(2):
+        exec(recipe, names)
+    check(tokens[1] - tokens[0], 1)
+    first, second = (client.lock("lock:report", timeout=100, lock_class=names["Lock"]) for _ in range(2))
+    check([first.acquire(), second.acquire(blocking=False)], [True, False])
+    check(first.do_acquire(first.local.token), True)
+    check(first.extend(100) and client.ttl("lock:report") > 150, True)
+    check(first.reacquire() and client.ttl("lock:report") <= 100, True)
+    client.pexpire("lock:report", 1)
+    check(second.acquire(), True)
+    for late in (first.reacquire, lambda: first.extend(1), first.release):
+        try:
+            late()
+            raise AssertionError("a client has used an expired lock")
+        except redis.exceptions.LockNotOwnedError:
+            check(second.owned(), True)
+    second.release()
+    check(client.exists("lock:report"), 0)
+
+
+def long_pipeline(client):
+    """Sends more than the sockets hold before it reads. The library must not time out and resend."""
+    pipeline = client.pipeline(transaction=False).incr("pipelines")
+    for _ in range(200):
+        pipeline.set("large", b"v" * 100_000, get=True)
+    replies = pipeline.execute()
+    check([replies[0], len(replies)], [1, 201])
 
 
 def pipelines(client, prefix):
@@ -153,10 +198,13 @@ def failures(leader, protocol):
     request("stop the followers")
     raised = []
     for _ in range(2):
+        begun = time.monotonic()
         try:
             client.incr(f"doubt{protocol}")
         except redis.ResponseError as error:
             raised.append(error)
+        # The error must arrive in time even on a slow network.
+        check(time.monotonic() - begun < client.connection.socket_timeout - 0.5, True)
     request("continue the followers")
     # The leader accepted the first write. Later writes had no effect.
     check([str(error).split()[0] for error in raised[:1]], ["INDOUBT"])
@@ -168,12 +216,14 @@ def failures(leader, protocol):
 
 
 def retry(command, *arguments):
-    """Repeats a read until a leader answers."""
+    """Repeats a read, or a write in a session, until a leader answers."""
     until = time.monotonic() + 30
     while True:
         try:
             return command(*arguments)
-        except (redis.exceptions.TryAgainError, redis.ConnectionError):
+        except (redis.ResponseError, redis.ConnectionError) as raised:
+            if type(raised) is redis.ResponseError and not str(raised).startswith("INDOUBT"):
+                raise
             assert time.monotonic() < until, "no leader"
             time.sleep(0.05)
 
@@ -184,11 +234,6 @@ def reconnects(ports, protocol):
     key = f"kept{protocol}"
     check(clients[0].set(key, "kept"), True)
     request("kill the leader")
-    try:
-        clients[0].get(key)
-        raise AssertionError("a killed server answers")
-    except redis.ConnectionError:
-        pass
     for client in clients[1:]:
         check(retry(client.get, key), b"kept")
     request("restart the killed server")
@@ -203,10 +248,10 @@ def repeated_writes(port, protocol):
     key = f"once{protocol}"
 
     def write():
-        client = redis.Redis(port=port, protocol=protocol, retry=Retry(ConstantBackoff(0.05), 600))
+        client = redis.Redis(port=port, protocol=protocol)
         session = client.execute_command("SESSION")
         for number in range(1, writes + 1):
-            client.execute_command("ONCE", session, number, number - 1, "INCR", key)
+            retry(client.execute_command, "ONCE", session, number, number - 1, "INCR", key)
             written[session] = number
 
     written = {}
@@ -238,21 +283,20 @@ def main():
             about(client, place == 0)
             refusals(client, prefix)
             pipelines(client, prefix)
+            transactions(client, connect(ports[place - 1], protocol), prefix)
         # Strings instead of bytes.
         texts = connect(ports[1], protocol, decode_responses=True)
         texts.set("text", UNICODE)
         check(texts.get("text"), UNICODE)
-        # The default settings with retries.
-        usual = redis.Redis(port=ports[1], protocol=protocol)
-        check(usual.set("usual", "1"), True)
-        check(usual.incr("usual"), 2)
-        usual.close()
+        locks(texts)
+        locks(redis.Redis(port=ports[2], protocol=protocol))
         ports = [int(port) for port in leader_first(ports)]
         failures(ports[0], protocol)
         ports = [int(port) for port in leader_first(ports)]
         reconnects(ports, protocol)
         repeated_writes(ports[0], protocol)
         ports = [int(port) for port in leader_first(ports)]
+    long_pipeline(redis.Redis(port=ports[0]))
     print("passed", checks, flush=True)
 
 

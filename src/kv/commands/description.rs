@@ -97,6 +97,27 @@ static ROWS: &[Row] = &[
     Row("role", LOCAL, Keys::None, "server", "Returns the role of the server."),
 ];
 
+/// The versions of Redis that have introduced the commands.
+const SINCE: &[(&str, &str)] = &[
+    ("1.0.0", "auth dbsize decr decrby del echo exists expire flushdb get getset incr incrby"),
+    ("1.0.0", "info keys mget ping quit select set setnx ttl type"),
+    ("1.0.1", "mset"),
+    ("1.2.0", "exec expireat multi"),
+    ("2.0.0", "append config discard setex"),
+    ("2.2.0", "persist strlen unwatch watch"),
+    ("2.4.0", "client"),
+    ("2.6.0", "pexpire pexpireat psetex pttl"),
+    ("2.8.0", "scan"),
+    ("2.8.12", "role"),
+    ("2.8.13", "command"),
+    ("3.0.0", "readonly readwrite"),
+    ("4.0.0", "unlink"),
+    ("6.0.0", "hello"),
+    ("6.2.0", "getdel getex reset"),
+    ("7.0.0", "expiretime pexpiretime"),
+    ("8.4.0", "delex"),
+];
+
 static SUBCOMMANDS: &[Subcommand] = &[
     Subcommand {
         name: "count",
@@ -109,7 +130,7 @@ static SUBCOMMANDS: &[Subcommand] = &[
         name: "docs",
         arity: -2,
         arguments: "[<command> ...]",
-        summary: "Returns the summary and the group of commands.",
+        summary: "Returns the summary, the version of Redis and the group of commands.",
         run: docs,
     },
     Subcommand {
@@ -169,7 +190,10 @@ fn list(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result 
 
 fn docs(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
     let entry = |(_, Row(name, _, _, group, summary)): Described| {
-        let fields = [("summary", Value::bulk(*summary)), ("group", Value::bulk(*group))];
+        let since = SINCE.iter().find(|(_, names)| names.split(' ').any(|other| other == *name));
+        let since = since.map(|(version, _)| ("since", *version));
+        let fields = [Some(("summary", *summary)), since, Some(("group", *group))];
+        let fields = fields.into_iter().flatten().map(|(field, text)| (field, Value::bulk(text)));
         (Value::bulk(*name), map(fields))
     };
     Ok(Value::Map(named(request)?.into_iter().flatten().map(entry).collect()))
@@ -237,7 +261,7 @@ fn key_specification(is_write: bool, last: i64, step: i64) -> Value {
     ])
 }
 
-fn map<const N: usize>(fields: [(&str, Value); N]) -> Value {
+fn map(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
     Value::Map(fields.into_iter().map(|(name, value)| (Value::bulk(name), value)).collect())
 }
 

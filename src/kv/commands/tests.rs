@@ -361,7 +361,7 @@ fn commands_describe_themselves() {
     for line in ["command", "command info", "command list"] {
         assert!(answer(&words(line)).starts_with(&format!("*{}\r\n", COMMANDS.len())), "{line}");
     }
-    let docs = "*2 $3 get *4 $7 summary $16 Returns a value. $5 group $6 string ";
+    let docs = "*2 $3 get *6 $7 summary $16 Returns a value. $5 since $5 1.0.0 $5 group $6 string ";
     assert_eq!(answer(&words("command docs GET nosuch")).replace("\r\n", " "), docs);
     assert_eq!(answer(&words("command getkeys once 1 1 0 incr k")), "*1\r\n$1\r\nk\r\n");
     let many = [&["command", "info"][..], &["get"; 1001]].concat();

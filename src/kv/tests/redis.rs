@@ -3,7 +3,7 @@
 //! Ignored, because it needs the program `redis-server` (7.0 or later): run it with
 //! `cargo test -p quorate-kv --test redis -- --ignored`.
 
-use quorate_kv::resp::{self, Requests, decode};
+use quorate_kv::resp::{self, Requests, Value, decode};
 use quorate_kv::{ConnectionState, Host, Info, Limits, Parsed, Store, commands};
 use std::collections::BTreeSet;
 use std::io::{Read, Write};
@@ -68,16 +68,25 @@ impl Redis {
     }
 
     fn ask(&mut self, request: &[u8]) -> Vec<u8> {
-        self.stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");
-        self.stream.write_all(request).expect("it is open");
-        let (mut reply, mut piece) = (Vec::new(), [0; 4096]);
-        while decode(&reply).expect("it is a reply").is_none() {
-            let count = self.stream.read(&mut piece).expect("it answers");
-            assert!(count > 0, "closed after {}", String::from_utf8_lossy(&reply));
-            reply.extend_from_slice(&piece[..count]);
-        }
-        reply
+        exchange(&mut self.stream, request)
     }
+}
+
+/// Returns the reply of Redis on this connection.
+fn exchange(stream: &mut UnixStream, request: &[u8]) -> Vec<u8> {
+    stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");
+    stream.write_all(request).expect("it is open");
+    let (mut reply, mut piece) = (Vec::new(), [0; 4096]);
+    while decode(&reply).expect("it is a reply").is_none() {
+        let count = stream.read(&mut piece).expect("it answers");
+        assert!(count > 0, "closed after {}", String::from_utf8_lossy(&reply));
+        reply.extend_from_slice(&piece[..count]);
+    }
+    // Redis 8 words this error differently for a command without arguments.
+    if reply.starts_with(b"-ERR unknown command") && reply.ends_with(b"'\r\n") {
+        reply.splice(reply.len() - 2.., *b", with args beginning with: \r\n");
+    }
+    reply
 }
 
 impl Drop for Redis {
@@ -90,20 +99,32 @@ impl Drop for Redis {
 
 /// Returns the reply of this store.
 fn ask(state: &mut ConnectionState, store: &mut Store, request: &[u8]) -> Vec<u8> {
-    let mut out = Vec::new();
+    let (mut out, now) = (Vec::new(), unix_time());
     let mut requests = Requests::new(resp::Limits::default());
     requests.feed(request);
     match requests.next_request() {
-        Ok(Some(request)) => match commands::parse(&request, state, &Alone, unix_time()) {
+        Ok(Some(request)) => match commands::parse(&request, state, &Alone, now) {
             Parsed::Reply(value) | Parsed::Quit(value) => value.write(state.protocol(), &mut out),
-            Parsed::Read(query) => store.query(&query).write(state.protocol(), &mut out),
-            Parsed::Write(command) => store.apply(&command).write(state.protocol(), &mut out),
+            Parsed::Read(query) => {
+                if let Some(command) = store.prerequisite(&query, now) {
+                    store.apply(&command);
+                }
+                state.on_reply(&query, store.query(&query)).write(state.protocol(), &mut out);
+            }
+            Parsed::Write(command) => {
+                store.apply(&quorate_kv::Command::Expire { now });
+                store.apply(&command).write(state.protocol(), &mut out);
+            }
             other => panic!("Redis has no such command: {other:?}"),
         },
         Ok(None) => panic!("not whole: {}", String::from_utf8_lossy(request)),
         Err(error) => resp::write_error(&mut out, &format!("ERR {error}")),
     }
     out
+}
+
+fn new_state() -> ConnectionState {
+    ConnectionState::new(1, "127.0.0.1:1".into(), Limits::default())
 }
 
 fn unix_time() -> u64 {
@@ -223,6 +244,9 @@ const LINES: &[&str] = &[
     "getex t ex",
     "getex t keepttl",
     "getex t foo 1",
+    "getex t ex 100 ex 200",
+    "getex t ex 100 px 200",
+    "getex t persist persist",
     "getset t v",
     "setex t 100 v",
     "ttl t",
@@ -325,11 +349,23 @@ const LINES: &[&str] = &[
     "persist",
     "pexpire t -9223372036854775808",
     "exists t",
+    "type k",
+    "type zz",
+    "getdel created",
+    "getdel created",
+    "getdel",
+    "unlink b b zz",
+    "flushdb x",
+    "flushdb sync async",
+    "flushdb async",
+    "dbsize",
     "ping",
     "ping a",
     "ping a b",
     "echo a",
     "echo",
+    "echo \x0b",
+    "echo 'a'\x0b",
     "nosuch a b c",
     "nosuch",
     "\"no\\r\\nsuch\" \"a\\r\\nb\"",
@@ -345,6 +381,23 @@ const LINES: &[&str] = &[
     "client no-evict on",
     "client no-evict x",
     "client no-evict",
+    "client help x",
+    "client list id 99999",
+    "client list id x",
+    "client list type pubsub",
+    "client list type x",
+    "client list x",
+    "command nosuch",
+    "command count x",
+    "command list x",
+    "command info nosuch",
+    "command docs nosuch",
+    "command getkeys mset a 1 b 2",
+    "command getkeys del a b",
+    "command getkeys set a b nx",
+    "command getkeys get a b",
+    "command getkeys ping a",
+    "command getkeys nosuch a",
     "auth p",
     "auth u p",
     "auth u p q",
@@ -372,8 +425,7 @@ const LINES: &[&str] = &[
 #[ignore = "needs the program redis-server"]
 fn replies_are_the_same_as_in_redis() {
     let mut redis = Redis::start();
-    let (mut state, mut store) =
-        (ConnectionState::new(1, "127.0.0.1:1".into(), Limits::default()), Store::new());
+    let (mut state, mut store) = (new_state(), Store::new());
     let (mut differences, mut same) = (Vec::new(), 0);
     for line in LINES {
         let request = format!("{line}\r\n");
@@ -392,6 +444,103 @@ fn replies_are_the_same_as_in_redis() {
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
     assert_eq!(same, LINES.len());
+}
+
+/// Compares the arity and the key positions of each command that Redis has, and whether it writes.
+#[test]
+#[ignore = "needs the program redis-server"]
+fn commands_are_described_as_in_redis() {
+    let facts = |reply: Vec<u8>| {
+        let Ok(Some((Value::Array(found), _))) = decode(&reply) else { panic!("no array") };
+        let [Value::Array(fields)] = &found[..] else { return None };
+        let Value::Array(flags) = &fields[2] else { panic!("no flags") };
+        let has = ["write", "readonly"].map(|flag| flags.contains(&Value::Simple(flag.into())));
+        Some((fields.len(), fields[..2].to_vec(), has, fields[3..6].to_vec()))
+    };
+    let mut redis = Redis::start();
+    let (mut state, mut store, mut compared) = (new_state(), Store::new(), 0);
+    for command in commands::COMMANDS {
+        let request = format!("command info {}\r\n", command.name);
+        let Some(theirs) = facts(redis.ask(request.as_bytes())) else { continue };
+        assert_eq!(facts(ask(&mut state, &mut store, request.as_bytes())), Some(theirs));
+        let request = format!("command docs {}\r\n", command.name).into_bytes();
+        let replies = [redis.ask(&request), ask(&mut state, &mut store, &request)];
+        let [theirs, ours] = replies.map(|reply| {
+            let text = String::from_utf8(reply).expect("UTF-8");
+            text.lines().skip_while(|line| *line != "since").take(7).collect::<String>()
+        });
+        assert_eq!(ours, theirs, "the version and the group of {}", command.name);
+        compared += 1;
+    }
+    assert!(compared >= 50, "only {compared} commands");
+}
+
+/// The parts of transactions. `other` marks the commands of a second connection.
+const STEPS: &[&str] = &[
+    "multi",
+    "exec",
+    "discard",
+    "watch a",
+    "watch b a",
+    "unwatch",
+    "reset",
+    "incr a",
+    "get a",
+    "set b x",
+    "incr b",
+    "del a",
+    "flushdb",
+    "ping",
+    "set a 1 nx xx",
+    "get",
+    "nosuch",
+    "multi x",
+    "exec x",
+    "watch",
+    "other incr a",
+    "other set a 1",
+    "other set a 1 nx",
+    "other del a",
+    "other del b",
+    "other expire a 1000",
+    "other persist a",
+    "other set c 1",
+    "other flushdb",
+];
+
+/// Compares transactions with every pair of steps before MULTI, inside, and on both sides of it.
+#[test]
+#[ignore = "needs the program redis-server"]
+fn transactions_have_the_same_replies_as_in_redis() {
+    let mut redis = Redis::start();
+    let mut other = UnixStream::connect(&redis.socket).expect("it listens");
+    let (mut states, mut store) = ([new_state(), new_state()], Store::new());
+    let (mut differences, mut outcomes) = (Vec::new(), BTreeSet::new());
+    let pairs = STEPS.iter().flat_map(|one| STEPS.iter().map(move |two| (*one, *two)));
+    for (number, (one, two)) in pairs.enumerate() {
+        for steps in [[one, two, "multi"], [one, "multi", two], ["multi", one, two]] {
+            let first = ["set a 5", "set b 5", "set a 5 ex 500"][number % 3];
+            let begin = ["reset", "flushdb", first, "watch a"];
+            let lines = [&begin[..], &steps, &["incr n", "exec", "mget a b n"]].concat();
+            for line in &lines {
+                let request = format!("{}\r\n", line.trim_start_matches("other "));
+                let is_other = line.starts_with("other ");
+                let stream = if is_other { &mut other } else { &mut redis.stream };
+                let theirs = exchange(stream, request.as_bytes());
+                let ours = ask(&mut states[usize::from(is_other)], &mut store, request.as_bytes());
+                if ours != theirs {
+                    let (theirs, ours) = (theirs.escape_ascii(), ours.escape_ascii());
+                    differences
+                        .push(format!("{lines:?}: {line}\n  redis {theirs}\n  ours  {ours}"));
+                }
+                outcomes.extend((*line == "exec").then(|| theirs[..3].to_vec()));
+            }
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences[..differences.len().min(10)].join("\n"));
+    for outcome in ["*1\r", "*3\r", "*-1", "-EX", "-ER"] {
+        assert!(outcomes.contains(outcome.as_bytes()), "no EXEC has replied {outcome:?}");
+    }
 }
 
 /// Returns a reply in a form that can be compared. Keys may have another order.
@@ -426,8 +575,7 @@ fn patterns_match_the_same_keys_as_in_redis() {
         request
     };
     let mut redis = Redis::start();
-    let (mut state, mut store) =
-        (ConnectionState::new(1, "127.0.0.1:1".into(), Limits::default()), Store::new());
+    let (mut state, mut store) = (new_state(), Store::new());
     // In Redis, two stars do not match the empty key.
     for key in words(&["a", "b", "c", "-", "]", "*"], 2).iter().filter(|key| !key.is_empty()) {
         let request = encode(&["set", key, ""]);
@@ -466,8 +614,7 @@ fn protocol_errors_are_the_same_as_in_redis() {
     for case in cases {
         let mut redis = Redis::start();
         let theirs = redis.ask(case.as_bytes());
-        let (mut state, mut store) =
-            (ConnectionState::new(1, "127.0.0.1:1".into(), Limits::default()), Store::new());
+        let (mut state, mut store) = (new_state(), Store::new());
         let ours = ask(&mut state, &mut store, case.as_bytes());
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         assert_eq!(text(&ours), text(&theirs), "{}", &case[..case.len().min(40)]);

@@ -79,6 +79,11 @@ impl BatchBuilder {
         self.reads.push(query);
     }
 
+    /// Returns the number of reads.
+    pub(crate) fn reads(&self) -> usize {
+        self.reads.len()
+    }
+
     /// Takes the batch, if it has any requests.
     pub(crate) fn take(&mut self) -> Option<Requests<SessionCommand<Command>, Query>> {
         let BatchBuilder { writes, reads, .. } = mem::take(self);

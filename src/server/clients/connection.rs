@@ -18,8 +18,9 @@ use crate::clients::admission::{Activity, RESERVE_TIMEOUT, is_operator_command};
 use crate::clients::backlog::Backlog;
 use crate::clients::batch::{self, BatchBuilder, ParsedCommand};
 use crate::clients::inbox::NewConnection;
+use crate::clients::read_window::ReadWindow;
 use crate::clients::registry::{ClientRegistry, FULL};
-use crate::clients::replies::{write_reply, write_result};
+use crate::clients::replies::{reply_size, write_reply, write_result};
 use crate::operator::PendingCommand;
 use crate::stale_reads::NOT_REBUILT;
 use crate::state_machine::SharedStore;
@@ -94,6 +95,7 @@ pub(crate) struct Connection<S> {
     /// Shared with CLIENT LIST of other connections.
     state: Arc<Mutex<ConnectionState>>,
     batch: BatchBuilder,
+    window: ReadWindow,
     /// A command that waits for the batch before it.
     held: Option<ParsedCommand>,
     /// The batch that is being executed.
@@ -143,6 +145,7 @@ impl<S: Stream> Connection<S> {
             activity: admitted.activity,
             state,
             batch: BatchBuilder::default(),
+            window: ReadWindow::default(),
             held: None,
             pending: None,
             operator: None,
@@ -314,6 +317,9 @@ impl<S: Stream> Connection<S> {
             // Unread bytes have arrived behind the write, too.
             self.socket.can_read = true;
         }
+        if !pending.are_writes() {
+            self.window.on_replies(results.len(), results.iter().map(reply_size).sum());
+        }
         self.results = results.into_iter();
         self.pending = None;
         true
@@ -350,6 +356,9 @@ impl<S: Stream> Connection<S> {
         let state = Arc::clone(&self.state);
         let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
         for _ in 0..pipeline {
+            if self.window.is_full(self.batch.reads()) {
+                break;
+            }
             match self.parse(&mut state, context) {
                 Ok(Some(command)) => {
                     context.commands += 1;

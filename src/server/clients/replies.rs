@@ -36,6 +36,11 @@ pub(super) fn write_result(
     resp::write_error(out, &text);
 }
 
+/// Returns the size of the keys and values in a result, in bytes.
+pub(super) fn reply_size(result: &RequestResult<SessionReply<Reply>>) -> usize {
+    if let Ok(SessionReply::Reply(reply)) = result { reply.size() } else { 0 }
+}
+
 /// Writes a reply of the store, if it is not too large.
 pub(super) fn write_reply(reply: &Reply, protocol: Protocol, out: &mut Vec<u8>) {
     match reply.size() {
