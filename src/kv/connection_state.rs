@@ -167,7 +167,11 @@ impl ConnectionState {
     }
 
     /// Records that the server has refused a command without parsing it. A transaction then fails.
-    pub fn on_refused_command(&mut self) {
+    /// If the name is WATCH or unknown, so does one that has not begun yet.
+    pub fn on_refused_command(&mut self, name: Option<&[u8]>) {
+        if name.is_none_or(|name| name.eq_ignore_ascii_case(b"WATCH")) {
+            self.transaction.unanswered += 1;
+        }
         self.transaction.fail();
     }
 

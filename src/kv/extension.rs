@@ -26,6 +26,10 @@ const ENVELOPE: u64 = u64::MAX;
 /// The maximum size of the reply to a transaction, in bytes.
 const MAX_REPLY: usize = 4 * 1024 * 1024;
 
+/// The maximum sum of the lengths that the APPENDs of a transaction return. Each copies its value,
+/// so this bounds the time to apply one entry. It is part of the meaning of the log.
+pub(crate) const MAX_COPIED: i64 = 256 * 1024 * 1024;
+
 const OLD_VERSION: &str = "ERR this command needs cluster version 2, and had no effect; upgrade \
                            and start all servers, and run them without --hold-version";
 
@@ -84,6 +88,8 @@ pub(crate) enum Answer {
     TooLarge,
     /// The request had no effect, because the cluster has version 1.
     OldVersion,
+    /// The transaction had no effect, because it exceeds [`MAX_COPIED`].
+    TooCostly,
 }
 
 /// The reply to a [`Step`].
@@ -245,6 +251,10 @@ impl Answer {
             Answer::Aborted => resp::write_null(out, protocol),
             Answer::TooLarge => {
                 let why = format!("its reply is over the limit of {MAX_REPLY} bytes; read less");
+                resp::write_error(out, &format!("EXECABORT Transaction discarded because {why}"));
+            }
+            Answer::TooCostly => {
+                let why = format!("its APPENDs copy over {MAX_COPIED} bytes; send fewer");
                 resp::write_error(out, &format!("EXECABORT Transaction discarded because {why}"));
             }
             Answer::OldVersion => resp::write_error(out, OLD_VERSION),

@@ -7,7 +7,7 @@
 //!
 //! A silent voter counts with the last result. Two servers of three can therefore still tell which
 //! of them is wrong. Without such a result, the lower clock counts, unless the cluster has been
-//! past it.
+//! past it and is nearer to the higher one.
 
 use quorate_core::{ServerId, ServerSet};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 /// The first version of connections that carries clocks.
 pub(crate) const CLOCKS_VERSION: u16 = 2;
 
-/// The age at which a sample no longer counts.
+/// The age at which a sample no longer counts, except as a limit while no majority is known.
 const MAX_AGE: Duration = Duration::from_secs(3);
 
 /// The longest delay of a sample that is not mistaken for a clock that was set back.
@@ -68,7 +68,8 @@ impl Clocks {
 
     /// Notes the clock of a peer, in milliseconds since 1970.
     fn note(&mut self, peer: ServerId, time: u64, now: Instant) {
-        self.samples.retain(|_, sample| sample.age(now) < MAX_AGE);
+        let is_voter = |id| self.voters.is_some_and(|voters| voters.contains(id));
+        self.samples.retain(|&id, sample| is_voter(id) || sample.age(now) < MAX_AGE);
         let time = Duration::from_millis(time);
         // Of the recent samples, the one with the least delay is the best.
         let is_better = |known: &Sample| {
@@ -84,7 +85,9 @@ impl Clocks {
     /// `reached` before. All are in milliseconds since 1970.
     pub(crate) fn time(&mut self, me: ServerId, own: u64, reached: u64, now: Instant) -> u64 {
         let Some(voters) = self.voters else { return own };
-        let own = Duration::from_millis(own);
+        let [own, reached] = [own, reached].map(Duration::from_millis);
+        let last_of = |voter| self.samples.get(&voter).map(|sample| sample.at(now));
+        let lowest = voters.iter().filter_map(last_of).fold(own, Duration::min);
         let clock_of = |voter| {
             let sample = self.samples.get(&voter).filter(|sample| sample.age(now) < MAX_AGE);
             let sample = sample.copied().or(self.agreed);
@@ -100,10 +103,10 @@ impl Clocks {
             Some((&time, &high)) if high - time < MAX_DELAY => {
                 self.agreed.insert(Sample { taken: now, time }).time
             }
-            Some((&low, &high)) if low + MAX_DELAY < Duration::from_millis(reached) => high,
+            Some((&low, &high)) if low + MAX_DELAY.max((high - low) / 2) < reached => high,
             // A time that lags only delays expiry, and one that is ahead cannot be taken back.
             Some((&low, _)) => low,
-            None => known.last().map_or(own, |lowest| own.min(*lowest)),
+            None => lowest,
         };
         let is_own_better = own.checked_sub(time).is_some_and(|lead| lead <= TOLERANCE);
         u64::try_from(if is_own_better { own } else { time }.as_millis()).unwrap_or(u64::MAX)
@@ -167,8 +170,19 @@ mod tests {
                 clocks.voters = Some((0..3).map(id).collect());
                 assert_eq!(clocks.time(id(0), own, 0, now), own.min(other));
                 assert_eq!(clocks.time(id(0), own, NOW - 60_000, now), NOW);
+                assert_eq!(clocks.time(id(0), own, NOW + 3000, now), NOW, "the store is ahead");
             }
         }
+    }
+
+    #[test]
+    fn a_fast_clock_does_not_count_when_all_samples_are_old() {
+        let start = Instant::now();
+        let mut clocks = clocks(&[NOW + YEAR, NOW], start);
+        clocks.voters = Some((0..3).map(id).collect());
+        let now = start + Duration::from_secs(5);
+        clocks.note(id(3), NOW + YEAR, now);
+        assert_eq!(clocks.time(id(0), NOW + YEAR + 5000, NOW, now), NOW + 5000);
     }
 
     #[test]

@@ -2,8 +2,8 @@
 //!
 //! A key must be gone at its deadline, but only log entries move the time of the store. So the
 //! leader appends its time before a write that could find a due key, and a read that would find one
-//! waits for such an entry. A store without deadlines gets no extra entry, and its leader reads no
-//! clock.
+//! waits for such an entry. A command that carries a clock, such as EXEC, counts as setting a
+//! deadline until it is applied. Otherwise, a store without deadlines gets no extra entry.
 //!
 //! The clock of the server that has received a command never counts: the leader overwrites it.
 
@@ -107,7 +107,11 @@ impl StoreProposer {
 
     fn stamp(&mut self, command: &mut Command) -> Preparation<LogCommand> {
         match self.batch.version {
-            Version::Old if command.is_envelope() => command.remove_stamp(),
+            Version::Old if command.is_envelope() => {
+                // Without a stamp it moves no time, but it may be the barrier of reads.
+                command.remove_stamp();
+                return self.advance();
+            }
             Version::Rising if command.is_envelope() => return Preparation::Wait,
             _ => command.set_clock(self.now()),
         }

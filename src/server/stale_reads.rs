@@ -5,9 +5,9 @@
 
 use crate::cluster_clock::ClusterClock;
 use crate::state_machine::SharedStore;
-use quorate_core::{Index, LogPosition};
+use quorate_core::{Index, LogPosition, ServerId};
 use quorate_kv::{Query, Reply};
-use quorate_runtime::Status;
+use quorate_runtime::{ClusterStatus, Status};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The reply to a stale read before the store is rebuilt.
@@ -32,7 +32,9 @@ impl StaleReads {
     /// rebuilt.
     pub(crate) fn read(&self, query: &Query, status: impl FnOnce() -> Status) -> Option<Reply> {
         if !self.is_rebuilt.load(Ordering::Acquire) {
-            self.has_caught_up(&status()).then_some(())?;
+            let status = status();
+            has_joined(status.id, &status.cluster, status.last_applied).then_some(())?;
+            self.has_caught_up(&status).then_some(())?;
             self.is_rebuilt.store(true, Ordering::Release);
         }
         let store = self.store.lock();
@@ -51,5 +53,40 @@ impl StaleReads {
         let current = log_terms.last().filter(|last| last.term == *term && *term > self.start.term);
         (self.start.index > Index::ZERO && *last_applied >= self.start.index)
             || current.is_some_and(|current| *last_applied >= current.first_index)
+    }
+}
+
+/// Returns whether a server has applied a membership that knows it. A new server thus has all that
+/// was written before it was added, even if it restarts while it catches up.
+fn has_joined(id: ServerId, cluster: &ClusterStatus, last_applied: Index) -> bool {
+    let ClusterStatus { membership, index, .. } = cluster;
+    (membership.configuration.has_member(id) || membership.has_removed(id))
+        && last_applied >= *index
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_core::{Configuration, Membership, ServerSet};
+
+    #[test]
+    fn a_new_server_waits_for_the_entry_that_adds_it() {
+        let [founder, new] = [1, 2].map(|id| ServerId::new(id).unwrap());
+        let cluster = |ids: &[ServerId], index| ClusterStatus {
+            membership: Membership {
+                configuration: Configuration::new(ids.iter().copied().collect()).unwrap(),
+                members: Vec::new(),
+                greatest_id: ids.last().copied(),
+                version: 1,
+            },
+            index: Index(index),
+            is_committed: true,
+            leaving: ServerSet::default(),
+        };
+        assert!(has_joined(founder, &cluster(&[founder], 0), Index(1)));
+        assert!(!has_joined(new, &cluster(&[founder], 0), Index(50)));
+        assert!(!has_joined(new, &cluster(&[founder, new], 100), Index(99)));
+        assert!(has_joined(new, &cluster(&[founder, new], 100), Index(100)));
+        assert!(has_joined(founder, &cluster(&[new], 200), Index(200)), "it was removed");
     }
 }

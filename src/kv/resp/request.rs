@@ -285,6 +285,12 @@ impl Requests {
         is_valid
     }
 
+    /// Returns the name of the command that [`Requests::skip_oversized`] has just skipped, if it
+    /// was parsed. It is not if the command has too many arguments.
+    pub fn skipped_name(&self) -> Option<&[u8]> {
+        self.arguments.first().and_then(|&(from, to)| self.buffer.get(from as usize..to as usize))
+    }
+
     /// Drops the bytes of a skipped command. Returns `false` until all of them have arrived.
     fn skip(&mut self) -> Result<bool, ProtocolError> {
         while let Some(unwanted) = self.unwanted {

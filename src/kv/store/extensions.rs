@@ -3,8 +3,8 @@
 use super::changes::{Changes, bucket};
 use super::queries::View;
 use super::{FREED_BY_OTHERS, Store};
-use crate::extension::{Answer, Step, StepReply};
-use crate::{Extension, Reply, Transaction};
+use crate::extension::{Answer, MAX_COPIED, Step, StepReply};
+use crate::{Command, Extension, Reply, Transaction};
 
 /// The number of keys above which FLUSHDB changes every bucket instead of looking at every key.
 const MAX_VISITED: usize = 100_000;
@@ -30,12 +30,23 @@ impl Store {
             return Answer::Aborted;
         }
         // The steps change a copy, because a reply that is too large must undo them.
-        let mut next = self.clone();
-        let answer = Answer::of_steps(transaction.steps.iter().map(|step| match step {
-            Step::Write(command) => StepReply::Plain(next.execute(command)),
-            Step::Flush => StepReply::Plain(next.flush()),
-            step => View::of(&next, 0).step(step),
+        let (mut next, mut copied) = (self.clone(), 0);
+        let answer = Answer::of_steps(transaction.steps.iter().map_while(|step| {
+            let reply = match step {
+                Step::Write(command) => StepReply::Plain(next.execute(command)),
+                Step::Flush => StepReply::Plain(next.flush()),
+                step => View::of(&next, 0).step(step),
+            };
+            if let Step::Write(Command::Append { .. }) = step
+                && let StepReply::Plain(Reply::Integer(length)) = reply
+            {
+                copied += length;
+            }
+            (copied <= MAX_COPIED).then_some(reply)
         }));
+        if copied > MAX_COPIED {
+            return Answer::TooCostly;
+        }
         if answer != Answer::TooLarge {
             *self = next;
         }

@@ -109,7 +109,7 @@ fn an_error_while_queueing_aborts_all_and_one_while_executing_nothing() {
     }
     assert!(server.ask("MULTI; SET a 1; EXEC x").starts_with("-EXECABORT"));
     server.ask("MULTI; SET a 1");
-    server.states[0].on_refused_command();
+    server.states[0].on_refused_command(Some(b"SET"));
     assert!(server.ask("EXEC").starts_with("-EXECABORT"));
     assert_eq!(server.ask("DBSIZE"), ":0");
     assert_eq!(
@@ -137,6 +137,12 @@ fn transactions_and_their_replies_are_bounded() {
     let reply = server.ask("MULTI; INCR n; MGET large large; MGET large large; EXEC");
     assert!(reply.starts_with("-EXECABORT Transaction discarded because its reply"), "{reply:.99}");
     assert_eq!(server.ask("EXISTS n"), ":0");
+    let mut append = |count| {
+        let appends = "APPEND large ; ".repeat(count);
+        server.ask(&format!("MULTI; INCR n; {appends}EXEC"))
+    };
+    assert!(append(257).starts_with("-EXECABORT Transaction discarded because its APPENDs"));
+    assert!(append(256).starts_with("*257 :1 "), "the aborted transaction had no effect");
 }
 
 #[test]
@@ -182,6 +188,8 @@ fn exec_aborts_after_a_watch_without_a_reply() {
     let mut server = Server::new();
     server.parse(0, "WATCH a");
     assert_eq!(server.ask("WATCH b; MULTI; SET a 1; EXEC"), "*-1");
+    server.states[0].on_refused_command(None);
+    assert_eq!(server.ask("MULTI; SET a 1; EXEC"), "*-1");
 }
 
 #[test]

@@ -420,7 +420,7 @@ impl<S: Stream> Connection<S> {
                 if !self.requests.skip_oversized() {
                     return Err(error);
                 }
-                state.on_refused_command();
+                state.on_refused_command(self.requests.skipped_name());
                 let limit = context.registry.settings().requests.request;
                 let text = format!("ERR the command is over the limit of {limit} bytes");
                 return answer(Parsed::Reply(Value::Error(text.into())));

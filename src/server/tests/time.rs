@@ -189,6 +189,16 @@ fn a_new_cluster_has_transactions_and_secret_sessions_at_once() {
 }
 
 #[test]
+fn an_envelope_that_loses_its_stamp_still_expires_keys_as_a_barrier_must() {
+    let mut single = Single::start(&Disk::new(), |config| config.hold_version = true);
+    single.ask("SET k 7 PX 50");
+    single.unix_time += 50;
+    assert!(is_error(&single.ask("FLUSHDB"), "version 2"));
+    single.unix_time -= 50;
+    assert_eq!(single.ask("GET k"), Value::Null, "the log has recorded the expiry");
+}
+
+#[test]
 fn a_held_version_refuses_what_an_old_server_could_not_apply() {
     let disk = Disk::new();
     let mut single = Single::start(&disk, |config| config.hold_version = true);

@@ -38,6 +38,18 @@ fn a_transaction_takes_effect_once_and_its_watch_survives_a_failover() {
 }
 
 #[test]
+fn exec_aborts_after_an_oversized_watch_only() {
+    let cluster = Cluster::start(1);
+    let mut client = cluster.connect(cluster.leader());
+    let executed = Value::Array(vec![Value::Integer(1)]);
+    for (name, expected) in [("watch", Value::Null), ("GET", executed)] {
+        let reply = client.ask(&format!("{name} {}", "k".repeat(5_000_000)));
+        assert!(has_prefix(&reply, "ERR the command is over"), "{reply:?}");
+        assert_eq!(pipeline(&mut client, ["MULTI", "INCR n", "EXEC"])[2], expected, "{name}");
+    }
+}
+
+#[test]
 fn no_write_runs_behind_one_whose_session_is_gone() {
     let cluster = Cluster::start(1);
     let mut client = cluster.connect(cluster.leader());
