@@ -8,15 +8,18 @@
 
 use super::possibility::Possibility;
 use super::schedule::Schedule;
-use super::status::Status;
+use super::status::{Places, Status};
 use super::steps::{CoreSteps, Steps, Stimulus};
 use crate::assertions::guarded;
 use core::hash::{BuildHasher, Hash};
 use core::ops::Range;
 use quorate_cluster::{Envelope, State};
 use quorate_core::{Index, Parameters};
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
+
+/// The greatest number of remembered quorums for each state of a server.
+const RECOVERED_PER_STATE: usize = 8;
 
 /// The remembered steps of schedules. `H` hashes states, messages and steps.
 #[derive(Debug)]
@@ -92,6 +95,16 @@ struct RememberedSteps<H> {
     results: HashMap<(u32, Stimulus<u32>), Remembered, H>,
     /// The messages of all steps, each with the place of its receiver.
     sent: Vec<(usize, u32)>,
+    /// The servers that have recovered while the others were down.
+    recovered: HashSet<Running, H>,
+}
+
+/// The number of the server at each place, or `u32::MAX` if it is down.
+type Running = [u32; u8::BITS as usize];
+
+#[inline]
+fn running(servers: &[u32], up: Places) -> Running {
+    core::array::from_fn(|place| if up.contains(place) { servers[place] } else { u32::MAX })
 }
 
 impl<H: BuildHasher + Default> RememberedSteps<H> {
@@ -103,6 +116,7 @@ impl<H: BuildHasher + Default> RememberedSteps<H> {
             messages: Numbered::new(),
             results: HashMap::default(),
             sent: Vec::new(),
+            recovered: HashSet::default(),
         }
     }
 
@@ -170,5 +184,17 @@ impl<H: BuildHasher + Default> Steps for RememberedSteps<H> {
             sent.push_back(*message);
         }
         result.written
+    }
+
+    fn have_recovered(&self, servers: &[u32], up: Places) -> bool {
+        self.recovered.contains(&running(servers, up))
+    }
+
+    fn note_recovery(&mut self, servers: &[u32], up: Places) {
+        // Large clusters have many more quorums than servers.
+        if self.recovered.len() > RECOVERED_PER_STATE * self.statuses.len() {
+            self.recovered.clear();
+        }
+        self.recovered.insert(running(servers, up));
     }
 }

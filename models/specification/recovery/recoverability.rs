@@ -34,7 +34,7 @@ pub(super) fn check<S: Steps>(schedule: &mut Schedule<'_, S>) -> Result<u64, Str
     let servers = schedule.beginning();
     let rounds = play(schedule, &servers, Places::all(servers.len()))?;
     for up in smallest_sufficient_sets(&servers) {
-        play(schedule, &servers, up)?;
+        schedule.recover_once(up, |schedule| play(schedule, &servers, up))?;
     }
     Ok(rounds)
 }

@@ -47,6 +47,20 @@ impl<'a, S: Steps> Schedule<'a, S> {
         self.written = None;
     }
 
+    /// Plays a recovery that reads only the servers that are `up`, unless it has succeeded for the
+    /// same ones beside other servers.
+    pub(super) fn recover_once(
+        &mut self,
+        up: Places,
+        play: impl FnOnce(&mut Self) -> Result<u64, String>,
+    ) -> Result<(), String> {
+        if !self.steps.have_recovered(&self.beginning, up) {
+            play(self)?;
+            self.steps.note_recovery(&self.beginning, up);
+        }
+        Ok(())
+    }
+
     /// Returns the status of each server at the beginning.
     pub(super) fn beginning(&self) -> Vec<Status> {
         self.beginning.iter().map(|server| self.steps.status(server)).collect()

@@ -1,6 +1,6 @@
 //! The steps of a schedule. Each gives one server an input, and lets its disk finish at once.
 
-use super::status::{Status, place_of};
+use super::status::{Places, Status, place_of};
 use quorate_cluster::{Command, Effects, Envelope, State};
 use quorate_core::{
     Index, Input, Outcome, Parameters, Proposal, RequestId, Role, ServerId, ServerSet, Successor,
@@ -66,6 +66,14 @@ pub(super) trait Steps {
         stimulus: Stimulus<Self::Message>,
         sent: &mut VecDeque<(usize, Self::Message)>,
     ) -> Option<Index>;
+
+    /// Returns whether the servers that are up are known to recover without the others.
+    fn have_recovered(&self, _servers: &[Self::Server], _up: Places) -> bool {
+        false
+    }
+
+    /// Notes that they do.
+    fn note_recovery(&mut self, _servers: &[Self::Server], _up: Places) {}
 }
 
 /// Runs the core for each step.
