@@ -7,7 +7,8 @@
 //! |---|---|
 //! | of one server | remembered step |
 //! | of a server and the ghost state | ghost state, server and input |
-//! | of a state | combination of servers and ghost state |
+//! | of a state, as a clause | distinct input of the clause |
+//! | of a whole state | combination of servers and ghost state |
 //! | of whole clusters before and after an action | action; nothing is remembered |
 //!
 //! If a check reads messages, the model drops none. A violation marks the state after the step.

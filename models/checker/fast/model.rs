@@ -124,10 +124,10 @@ impl FastModel {
             PartTables::new(bounds.setup(), bounds.requested_changes, forgets_recently_heard);
         FastModel {
             checks_clusters: checks.reads_clusters(),
+            states: StateChecks::new(&checks.properties),
             steps: Steps::new(bounds, checks, status, parts),
             messages: MessageFilter::new(&bounds, reductions.drop_dead_messages),
             reductions,
-            states: StateChecks::default(),
             skipped: None,
         }
     }

@@ -13,6 +13,7 @@ use quorate_cluster::{
 };
 use quorate_core::{Configuration, RequestId, Role, ServerId, ServerSet, Successor};
 use quorate_search::Fingerprint;
+use quorate_specification::properties::Replica;
 use smallvec::SmallVec;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 
@@ -26,6 +27,8 @@ const SPARE_MESSAGES: usize = 1_024;
 pub(super) struct ServerPart {
     keys: Keys,
     pub(super) progress: u64,
+    /// The number of its [`Replica`], which many servers share.
+    pub(super) replica: u32,
     pub(super) summary: ServerSummary,
     /// The results of steps at this server.
     pub(super) steps: StepSlots,
@@ -44,9 +47,12 @@ pub(super) struct MessagePart {
 
 /// The entry of a ghost state.
 #[derive(Debug)]
+#[repr(C)]
 pub(super) struct GhostPart {
-    pub(super) ghost: Ghost,
     keys: Keys,
+    /// The number of its list of committed entries.
+    committed: u32,
+    pub(super) ghost: Ghost,
     hashes: RenamedHashes,
 }
 
@@ -67,6 +73,9 @@ pub(super) struct PartTables {
     /// The hash of each message, by its number.
     message_hashes: Box<[AtomicU64]>,
     ghosts: Interner<GhostPart>,
+    /// The numbers of replicas and of lists of committed entries.
+    replicas: Interner<()>,
+    committed: Interner<()>,
     is_nearly_full: AtomicBool,
 }
 
@@ -86,6 +95,8 @@ impl PartTables {
             endpoints: Endpoints::new(),
             message_hashes: (0..MAX_MESSAGES).map(|_| AtomicU64::new(0)).collect(),
             ghosts: Interner::default(),
+            replicas: Interner::default(),
+            committed: Interner::default(),
             is_nearly_full: AtomicBool::new(false),
         }
     }
@@ -107,6 +118,11 @@ impl PartTables {
         &self.ghosts.get(number).ghost
     }
 
+    /// Returns a number that ghost states share exactly if they have the same committed entries.
+    pub(super) fn committed(&self, ghost: u32) -> u32 {
+        self.ghosts.get(ghost).committed
+    }
+
     /// Returns the number of a server, without its dead fields.
     pub(super) fn add_server(&self, mut server: Server) -> u32 {
         self.forget_dead_fields(&mut server);
@@ -117,6 +133,7 @@ impl PartTables {
             Box::new(ServerPart {
                 summary: ServerSummary::of(&server),
                 progress: progress(&server),
+                replica: self.replicas.number(hash128(&Replica::of(&server)), || ()),
                 steps: StepSlots::new(),
                 keys: self.symmetry.keys(&server),
                 hashes: RenamedHashes::default(),
@@ -168,6 +185,7 @@ impl PartTables {
     pub(super) fn add_ghost(&self, ghost: Ghost) -> u32 {
         self.ghosts.number(hash128(&ghost), || GhostPart {
             keys: self.symmetry.keys(&ghost),
+            committed: self.committed.number(hash128(&ghost.history.committed), || ()),
             hashes: RenamedHashes::default(),
             ghost,
         })
@@ -200,9 +218,9 @@ impl PartTables {
         state
     }
 
-    /// Returns the sum of the progress of the servers of a state.
-    pub(super) fn progress(&self, state: &FastState) -> u64 {
-        state.servers().iter().map(|server| self.server(*server).progress).sum()
+    /// Returns the progress of each server of a state.
+    pub(super) fn progress(&self, state: &FastState) -> impl Iterator<Item = u64> {
+        state.servers().iter().map(|server| self.server(*server).progress)
     }
 
     /// Replaces the server at a place of a state.

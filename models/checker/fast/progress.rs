@@ -15,7 +15,7 @@ pub(super) fn progress(Server { state, disk }: &Server) -> u64 {
     let (role, within_role, least) = match &state.role {
         Role::Follower(follower) => {
             let asking = follower.pre_votes.map_or(0, |votes| 1 + votes.len() as u64);
-            (if follower.leader.is_some() { 3 } else { 0 }, follower.verified.0, asking)
+            (if follower.leader.is_some() { 2 } else { 0 }, follower.verified.0, asking)
         }
         Role::Candidate(candidate) => (1, candidate.votes.len() as u64, 0),
         Role::Leader(leader) => {
@@ -26,7 +26,7 @@ pub(super) fn progress(Server { state, disk }: &Server) -> u64 {
             });
             let hands_over = u64::from(leader.successor.is_some());
             let others = (leader.recently_heard.len() + leader.reads.len()) as u64;
-            (2, leader.round.0 + known.sum::<u64>() + hands_over, probes.sum::<u64>() + others)
+            (3, leader.round.0 + known.sum::<u64>() + hands_over, probes.sum::<u64>() + others)
         }
     };
     let last = state.log.last_position();

@@ -89,6 +89,7 @@ pub(super) enum Remembered {
 
 impl FastAction {
     /// Returns the slot of this action. The slots of messages begin at [`INPUTS`].
+    #[inline(always)]
     pub(super) fn slot(self) -> usize {
         let argument = self.argument as usize;
         match self.kind {
@@ -124,6 +125,7 @@ impl StepSlots {
         }
     }
 
+    #[inline(always)]
     fn at(&self, slot: usize) -> &AtomicU32 {
         if slot < INPUTS {
             return &self.inputs[slot];
@@ -135,6 +137,7 @@ impl StepSlots {
     }
 
     /// Returns the content of a slot.
+    #[inline(always)]
     pub(super) fn get(&self, slot: usize) -> Remembered {
         // Pairs with the release in `set`: a reader of the number sees the result.
         match self.at(slot).load(Ordering::Acquire) {

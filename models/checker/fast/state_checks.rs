@@ -1,15 +1,16 @@
 //! Checks the states of the fast model, once for each combination of parts that a check reads.
 
+use super::clauses::Clauses;
 use super::lossy_cache::{Key, RecentKeys};
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
 use crate::check::recoveries::RecoveryCheck;
 use dashmap::DashSet;
-use quorate_cluster::{ActionKind, Cluster, Setup};
+use quorate_cluster::{ActionKind, Setup};
 use quorate_search::Fingerprint;
-use quorate_specification::coupled_server;
 use quorate_specification::recovery::Possibility;
+use quorate_specification::{PropertyInfo, coupled_server};
 use rustc_hash::FxBuildHasher;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -18,6 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub(super) struct StateChecks {
     /// Recent combinations of servers and ghost state without a violation.
     recently_held: RecentKeys,
+    clauses: Clauses,
     /// The pairs of ghost state and server that are coupled.
     coupled: DashSet<(u32, u32), FxBuildHasher>,
     /// The recovery tests, if the search includes them.
@@ -25,18 +27,17 @@ pub(super) struct StateChecks {
     is_reported: AtomicBool,
 }
 
-impl Default for StateChecks {
-    fn default() -> StateChecks {
+impl StateChecks {
+    pub(super) fn new(properties: &[&PropertyInfo]) -> StateChecks {
         StateChecks {
             recently_held: RecentKeys::new(20),
+            clauses: Clauses::new(properties),
             coupled: DashSet::default(),
             recovery: None,
             is_reported: AtomicBool::new(false),
         }
     }
-}
 
-impl StateChecks {
     /// Returns whether every check of a state succeeds. Only the first violation is reported.
     pub(super) fn hold(&self, steps: &Steps, state: &FastState) -> bool {
         if !state.is_violated {
@@ -66,9 +67,7 @@ impl StateChecks {
     }
 
     fn are_safe(&self, steps: &Steps, state: &FastState) -> bool {
-        let violated =
-            |cluster: &Cluster| steps.checks.first_violation(|check| check.state(cluster));
-        steps.with_cluster(state, violated).is_none() && self.is_coupled(steps, state)
+        self.clauses.hold(steps, state) && self.is_coupled(steps, state)
     }
 
     /// Returns whether every server is coupled with the abstract protocol, if it belongs to the

@@ -75,6 +75,7 @@ impl Steps {
 
     /// Returns the result of an action at its server, with its number, unless the step leaves the
     /// bounds.
+    #[inline(always)]
     pub(super) fn result(
         &self,
         state: &FastState,
@@ -86,14 +87,13 @@ impl Steps {
             match slots.get(slot) {
                 Remembered::Result(number) => return Some((number, self.results.get(number))),
                 Remembered::OutOfBounds => return None,
-                Remembered::Nothing => {
-                    slots.set(slot, &self.results, self.compute_result(state, action));
-                }
+                Remembered::Nothing => self.learn(state, action),
             }
         }
     }
 
     /// Returns an action with its result, unless the step leaves the bounds.
+    #[inline(always)]
     pub(super) fn step(&self, state: &FastState, action: FastAction) -> Option<Step<'_>> {
         self.result(state, action).map(|(number, result)| Step { action, number, result })
     }
@@ -155,10 +155,13 @@ impl Steps {
         self.checks.asymmetry(rename, &self.parts.setup.parameters, refinement, step)
     }
 
-    /// Computes the result of an action at its server.
+    /// Computes and stores the result of an action at its server.
     #[cold]
-    fn compute_result(&self, state: &FastState, action: FastAction) -> Option<StepResult> {
-        self.perform(state, action, |step| self.result_of(state, action, step))
+    #[inline(never)]
+    fn learn(&self, state: &FastState, action: FastAction) {
+        let result = self.perform(state, action, |step| self.result_of(state, action, step));
+        let slots = &self.parts.server(state.servers[usize::from(action.place)]).steps;
+        slots.set(action.slot(), &self.results, result);
     }
 
     fn result_of(
@@ -230,10 +233,16 @@ impl Steps {
 
     /// Returns the ghost state after an action whose result has this number, and the property that
     /// the step violates.
+    #[inline(always)]
     pub(super) fn ghost_step(&self, state: &FastState, action: FastAction, step: u32) -> GhostStep {
-        if let Some(ghost) = self.recent_ghost_steps.get(state.ghost, step) {
-            return (ghost, None);
+        match self.recent_ghost_steps.get(state.ghost, step) {
+            Some(ghost) => (ghost, None),
+            None => self.older_ghost_step(state, action, step),
         }
+    }
+
+    #[inline(never)]
+    fn older_ghost_step(&self, state: &FastState, action: FastAction, step: u32) -> GhostStep {
         let server = state.servers[usize::from(action.place)];
         let key = (state.ghost, server, action.slot());
         let known = self.ghost_steps.get(&key).map(|known| *known);

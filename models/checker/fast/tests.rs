@@ -1,5 +1,6 @@
 //! The fast model reaches the same set of states as the plain model.
 
+mod clauses;
 mod goals;
 mod skipping;
 mod verdicts;

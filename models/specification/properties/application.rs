@@ -1,8 +1,8 @@
 //! Properties of applied entries.
 
-use super::text::{committed_prefix, common_prefix, entry, entry_at, equal_up_to};
-use super::{Check, ClusterState, Facts, Past, Property, ServerChange, Verdict};
-use quorate_cluster::{Server, State};
+use super::text::{committed_entry, committed_prefix, common_prefix, entry, entry_at, equal_up_to};
+use super::{Check, Clause, Facts, Past, Property, ServerChange, Verdict};
+use quorate_cluster::{Committed, Server, State};
 use quorate_core::{AbstractAction, Applied, Event, Index};
 
 const FILE: &str = "models/specification/properties/application.rs";
@@ -22,16 +22,15 @@ impl Property for StateMachineSafety {
         committed";
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
+    const CLAUSE: Option<Clause> = Some(Clause::Server(applied_is_committed));
     const CHECKS: &'static [Check] = &[
-        Check::State(applied_is_committed),
+        Check::clause::<Self>(),
         Check::ServerAndFacts { of: commits_or_applies, holds: commits_and_applies_the_same },
     ];
 }
 
-fn applied_is_committed(cluster: &ClusterState<'_>) -> Verdict {
-    cluster.servers.iter().try_for_each(|Server { state, .. }| {
-        applies_committed(cluster.history, state, state.last_applied)
-    })
+fn applied_is_committed(Server { state, .. }: &Server, committed: &[Committed]) -> Verdict {
+    applies_committed(committed, state, state.last_applied)
 }
 
 fn commits_or_applies(change: &ServerChange<'_>) -> bool {
@@ -46,7 +45,8 @@ fn commits_and_applies_the_same(
     let state = &change.after.state;
     newly_committed(change).try_for_each(|index| commits_the_same(before.history, state, index))?;
     let applied = change.applied;
-    applied.map_or(Ok(()), |applied| applies_committed(after.history, state, applied.last))
+    applied
+        .map_or(Ok(()), |applied| applies_committed(after.history.committed(), state, applied.last))
 }
 
 /// Returns the indices up to which a leader has committed in an action.
@@ -58,8 +58,8 @@ pub(super) fn newly_committed(change: &ServerChange<'_>) -> impl Iterator<Item =
 }
 
 /// Checks that all entries up to an applied index are committed.
-fn applies_committed(history: Past<'_>, state: &State, applied: Index) -> Verdict {
-    let agree = committed_prefix(&state.log, history.committed());
+fn applies_committed(committed: &[Committed], state: &State, applied: Index) -> Verdict {
+    let agree = committed_prefix(&state.log, committed);
     if agree >= applied {
         return Ok(());
     }
@@ -68,7 +68,7 @@ fn applies_committed(history: Past<'_>, state: &State, applied: Index) -> Verdic
         "{} applied {} at index {index}, where {} is committed",
         state.id,
         entry_at(&state.log, index),
-        entry(history.committed_at(index).map(|known| &known.entry)),
+        entry(committed_entry(committed, index)),
     ))
 }
 
@@ -144,12 +144,13 @@ impl Property for AppliedKept {
     const BROKEN_BY: &'static str =
         "applying an entry before it is durable, and by removing entries without a conflict";
     const FILE: &'static str = FILE;
+    const CLAUSE: Option<Clause> = Some(Clause::Server(applied_is_durable));
     const CHECKS: &'static [Check] =
-        &[Check::State(applied_is_durable), Check::Server(applied_stays_durable)];
+        &[Check::clause::<Self>(), Check::Server(applied_stays_durable)];
 }
 
-fn applied_is_durable(cluster: &ClusterState<'_>) -> Verdict {
-    cluster.servers.iter().try_for_each(|server| keeps_applied(server, server))
+fn applied_is_durable(server: &Server, _: &[Committed]) -> Verdict {
+    keeps_applied(server, server)
 }
 
 fn applied_stays_durable(change: &ServerChange<'_>) -> Verdict {

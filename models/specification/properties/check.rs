@@ -27,7 +27,8 @@ pub enum Check {
     /// Reads the change of one server by an action. Costs nothing, because it runs once for each
     /// remembered step.
     Server(fn(&ServerChange<'_>) -> Verdict),
-    /// Reads a state: all servers, the history and the waiting requests. The cost is small.
+    /// Reads a state: all servers, the history and the waiting requests. The cost is small, and
+    /// smaller for a [`Clause`](super::Clause).
     State(fn(&ClusterState<'_>) -> Verdict),
     /// Reads a state and all votes. The cost is small. Besides [`Check::Action`], no check of an
     /// action sees votes: a dropped request could have caused an old vote to be sent again, and
@@ -213,9 +214,16 @@ impl Check {
     }
 }
 
+impl<'a> Facts<'a> {
+    /// Returns the facts of a cluster with this history and these clients.
+    pub const fn new(history: &'a History, clients: &'a Clients) -> Facts<'a> {
+        Facts { history: Past(history), clients }
+    }
+}
+
 impl<'a> From<&'a Cluster> for Facts<'a> {
     fn from(cluster: &'a Cluster) -> Facts<'a> {
-        Facts { history: Past(&cluster.history), clients: &cluster.clients }
+        Facts::new(&cluster.history, &cluster.clients)
     }
 }
 

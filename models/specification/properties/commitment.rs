@@ -1,12 +1,13 @@
 //! Properties of committed entries.
 
 use super::text::{
-    committed_prefix, common_prefix, entry, entry_at, equal_up_to, names, snapshot_is_committed,
+    committed_entry, committed_prefix, common_prefix, entry, entry_at, equal_up_to, names,
+    snapshot_is_committed,
 };
-use super::{Check, ClusterState, Property, Verdict};
-use quorate_cluster::Server;
+use super::{Check, Clause, Property, Replica, Replicas, Verdict};
 use quorate_cluster::notation::Notation;
-use quorate_core::{Index, Progress, Role, ServerSet};
+use quorate_cluster::{Committed, Server};
+use quorate_core::{Index, ServerSet, Term};
 
 const FILE: &str = "models/specification/properties/commitment.rs";
 
@@ -25,30 +26,27 @@ impl Property for LeaderCompleteness {
         counting replicas of older terms (Figure 8), and by the loss of a committed entry";
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
-    const CHECKS: &'static [Check] = &[Check::State(leaders_hold_committed)];
+    const CLAUSE: Option<Clause> = Some(Clause::Server(leader_holds_committed));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn leaders_hold_committed(cluster: &ClusterState<'_>) -> Verdict {
-    for Server { state, .. } in cluster.servers {
-        if !matches!(state.role, Role::Leader(_)) {
-            continue;
-        }
-        // `SnapshotCommitted` covers the entries in the snapshot.
-        let snapshot = state.log.snapshot().last.index.0;
-        let committed = cluster.history.committed().iter().zip(1..);
-        for (committed, index) in committed.skip(snapshot as usize) {
-            let held = state.log.get(Index(index));
-            if committed.term < state.current_term && held != Some(&committed.entry) {
-                return Err(format!(
-                    "{}, leader of term {}, has {} at index {index}, where {} was committed in \
-                     term {}",
-                    state.id,
-                    state.current_term,
-                    entry(held),
-                    entry(Some(&committed.entry)),
-                    committed.term,
-                ));
-            }
+fn leader_holds_committed(Server { state, .. }: &Server, committed: &[Committed]) -> Verdict {
+    if !state.role.is_leader() {
+        return Ok(());
+    }
+    // `SnapshotCommitted` covers the entries in the snapshot.
+    let snapshot = state.log.snapshot().last.index.0;
+    for (committed, index) in committed.iter().zip(1..).skip(snapshot as usize) {
+        let held = state.log.get(Index(index));
+        if committed.term < state.current_term && held != Some(&committed.entry) {
+            return Err(format!(
+                "{}, leader of term {}, has {} at index {index}, where {} was committed in term {}",
+                state.id,
+                state.current_term,
+                entry(held),
+                entry(Some(&committed.entry)),
+                committed.term,
+            ));
         }
     }
     Ok(())
@@ -68,28 +66,26 @@ impl Property for SnapshotCommitted {
         a snapshot of entries that are not committed, by one with the position of another entry, \
         and by one without the last membership change";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] = &[Check::State(snapshots_are_committed)];
+    const CLAUSE: Option<Clause> = Some(Clause::Server(snapshots_are_committed));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn snapshots_are_committed(cluster: &ClusterState<'_>) -> Verdict {
-    for Server { state, disk } in cluster.servers {
-        for log in [&state.log, &disk.log] {
-            if !snapshot_is_committed(log, cluster.history.committed()) {
-                let (id, snapshot) = (state.id, log.snapshot());
-                let known = cluster.history.committed_at(snapshot.last.index);
-                let known = known.map(|known| &known.entry);
-                let is_known = known.is_some_and(|known| known.term == snapshot.last.term);
-                let notation = snapshot.to_notation();
-                return Err(match is_known {
-                    true => format!(
-                        "the snapshot {notation} of {id} does not have the last membership change"
-                    ),
-                    false => format!(
-                        "the snapshot {notation} of {id} ends where {} was committed",
-                        entry(known)
-                    ),
-                });
-            }
+fn snapshots_are_committed(Server { state, disk }: &Server, committed: &[Committed]) -> Verdict {
+    for log in [&state.log, &disk.log] {
+        if !snapshot_is_committed(log, committed) {
+            let (id, snapshot) = (state.id, log.snapshot());
+            let known = committed_entry(committed, snapshot.last.index);
+            let is_known = known.is_some_and(|known| known.term == snapshot.last.term);
+            let notation = snapshot.to_notation();
+            return Err(match is_known {
+                true => format!(
+                    "the snapshot {notation} of {id} does not have the last membership change"
+                ),
+                false => format!(
+                    "the snapshot {notation} of {id} ends where {} was committed",
+                    entry(known)
+                ),
+            });
         }
     }
     Ok(())
@@ -112,21 +108,21 @@ impl Property for CommittedDurable {
         an acknowledgement before the entry is durable, by a leader that counts its own disk too \
         early, by removing entries without a conflict, and by the loss of a disk";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] = &[Check::State(majority_holds_committed)];
+    const CLAUSE: Option<Clause> = Some(Clause::Replicas(majority_holds_committed));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn majority_holds_committed(cluster: &ClusterState<'_>) -> Verdict {
-    let committed = cluster.history.committed();
-    let Some(first) = cluster.servers.first() else { return Ok(()) };
+fn majority_holds_committed(servers: Replicas<'_>, committed: &[Committed]) -> Verdict {
+    let Some(first) = servers.iter().next() else { return Ok(()) };
     let memberships = committed.iter().rev().filter_map(|known| known.entry.payload.membership());
     let configuration = memberships.map(|membership| &membership.configuration).next();
-    let configuration = configuration.unwrap_or(&first.state.first_configuration);
-    let holds = |server: &&Server, index| committed_prefix(&server.disk.log, committed) >= index;
+    let configuration = configuration.unwrap_or(first.first_configuration);
+    let holds =
+        |server: &Replica<'_>, index| committed_prefix(server.durable_log, committed) >= index;
     let holders = |index| -> ServerSet {
-        let holders = cluster.servers.iter().filter(|server| holds(server, index));
-        holders.map(|server| server.state.id).collect()
+        servers.iter().filter(|server| holds(server, index)).map(|server| server.id).collect()
     };
-    if configuration.is_quorum(holders(cluster.history.commit_index())) {
+    if configuration.is_quorum(holders(Index(committed.len() as u64))) {
         return Ok(());
     }
     let mut lost = Index(1);
@@ -135,7 +131,7 @@ fn majority_holds_committed(cluster: &ClusterState<'_>) -> Verdict {
     }
     Err(format!(
         "{} at index {lost} is committed, but of {} it is durable on {}",
-        entry(cluster.history.committed_at(lost).map(|known| &known.entry)),
+        entry(committed_entry(committed, lost)),
         names(configuration.all_voters()),
         names(holders(lost)),
     ))
@@ -156,24 +152,23 @@ impl Property for CommitKnown {
         a commit index beyond the entries that the message verifies, and by a leader that counts \
         entries without an acknowledgement";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] = &[Check::State(commit_indices_are_true)];
+    const CLAUSE: Option<Clause> = Some(Clause::Server(commit_index_is_true));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn commit_indices_are_true(cluster: &ClusterState<'_>) -> Verdict {
-    for Server { state, .. } in cluster.servers {
-        let agree = committed_prefix(&state.log, cluster.history.committed());
-        if agree < state.commit_index {
-            let index = agree.next();
-            return Err(format!(
-                "{} has commit index {}, but {} at index {index}, where {} was committed",
-                state.id,
-                state.commit_index,
-                entry_at(&state.log, index),
-                entry(cluster.history.committed_at(index).map(|known| &known.entry)),
-            ));
-        }
+fn commit_index_is_true(Server { state, .. }: &Server, committed: &[Committed]) -> Verdict {
+    let agree = committed_prefix(&state.log, committed);
+    if agree >= state.commit_index {
+        return Ok(());
     }
-    Ok(())
+    let index = agree.next();
+    Err(format!(
+        "{} has commit index {}, but {} at index {index}, where {} was committed",
+        state.id,
+        state.commit_index,
+        entry_at(&state.log, index),
+        entry(committed_entry(committed, index)),
+    ))
 }
 
 /// A follower's disk has all entries up to the leader's match index, until the follower enters a
@@ -193,15 +188,16 @@ impl Property for MatchDurable {
         acknowledging entries that are not durable or not verified, and by taking another message \
         for an acknowledgement";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] = &[Check::State(match_indices_are_true)];
+    const CLAUSE: Option<Clause> = Some(Clause::Replicas(match_indices_are_true));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn match_indices_are_true(cluster: &ClusterState<'_>) -> Verdict {
-    for leader in cluster.servers {
-        let Role::Leader(leadership) = &leader.state.role else { continue };
-        for progress in &leadership.progress {
-            if let Some(follower) = cluster.server(progress.server) {
-                holds_match(leader, follower, progress)?;
+fn match_indices_are_true(servers: Replicas<'_>, _: &[Committed]) -> Verdict {
+    for leader in servers.iter() {
+        let Some((term, match_indices)) = leader.leadership else { continue };
+        for (peer, index) in match_indices.iter() {
+            if let Some(follower) = servers.get(peer) {
+                holds_match(&leader, term, &follower, index)?;
             }
         }
     }
@@ -209,28 +205,25 @@ fn match_indices_are_true(cluster: &ClusterState<'_>) -> Verdict {
 }
 
 /// Checks that a follower's disk has all entries up to the match index.
-fn holds_match(leader: &Server, follower: &Server, progress: &Progress) -> Verdict {
-    let (state, disk) = (&leader.state, &follower.disk);
-    let index = progress.match_index;
+fn holds_match(leader: &Replica<'_>, term: Term, follower: &Replica<'_>, index: Index) -> Verdict {
+    let Replica { id, durable_log, durable_term, .. } = *follower;
     // A later leader may have replaced these entries.
-    let is_over = disk.term > state.current_term;
+    let is_over = durable_term > term;
     if index == Index::ZERO || is_over {
         return Ok(());
     }
-    let counted = format_args!(
-        "{}, leader of term {}, has match index {index} for {}",
-        state.id, state.current_term, progress.server
-    );
-    if disk.term < state.current_term {
-        return Err(format!("{counted}, whose disk has term {}", disk.term));
+    let counted =
+        format_args!("{}, leader of term {term}, has match index {index} for {id}", leader.id);
+    if durable_term < term {
+        return Err(format!("{counted}, whose disk has term {durable_term}"));
     }
-    if equal_up_to(&state.log, &disk.log, index) {
+    if equal_up_to(leader.log, durable_log, index) {
         return Ok(());
     }
-    let missing = common_prefix(&state.log, &disk.log).next();
+    let missing = common_prefix(leader.log, durable_log).next();
     Err(format!(
         "{counted}, whose disk has {} at index {missing} instead of {}",
-        entry_at(&disk.log, missing),
-        entry_at(&state.log, missing),
+        entry_at(durable_log, missing),
+        entry_at(leader.log, missing),
     ))
 }

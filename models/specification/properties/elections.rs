@@ -1,8 +1,9 @@
 //! Properties of elections.
 
 use super::text::{name, names};
-use super::{Check, ClusterState, Property, ServerChange, Verdict, Votes};
-use quorate_core::{Role, ServerId, ServerSet, Term};
+use super::{Check, Clause, Facts, Property, ServerChange, Verdict, Votes};
+use quorate_cluster::Server;
+use quorate_core::{ServerId, Term};
 
 const FILE: &str = "models/specification/properties/elections.rs";
 
@@ -22,11 +23,12 @@ impl Property for ElectionSafety {
         and by a quorum that is not a majority";
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
-    const CHECKS: &'static [Check] = &[Check::State(terms_have_one_leader)];
+    const CLAUSE: Option<Clause> = Some(Clause::Facts(terms_have_one_leader));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn terms_have_one_leader(cluster: &ClusterState<'_>) -> Verdict {
-    for (term, leaders) in cluster.history.leaders() {
+fn terms_have_one_leader(_: &Server, facts: &Facts<'_>) -> Verdict {
+    for (term, leaders) in facts.history.leaders() {
         if leaders.len() > 1 {
             let (who, all) = (names(*leaders), if leaders.len() == 2 { "both" } else { "all" });
             return Err(format!("{who} {all} became leader of term {term}"));
@@ -50,11 +52,11 @@ impl Property for VoteOnce {
         a vote that is sent before it is durable, by a term that is durable without its vote, by \
         a vote that ignores `voted_for`, and by a restart with an empty disk";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] =
-        &[Check::Votes(votes_are_for_one), Check::Server(votes_are_kept)];
+    const CLAUSE: Option<Clause> = Some(Clause::Votes(votes_are_for_one));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>(), Check::Server(votes_are_kept)];
 }
 
-fn votes_are_for_one(_: &ClusterState<'_>, votes: &Votes) -> Verdict {
+fn votes_are_for_one(_: &Server, _: &Facts<'_>, votes: &Votes) -> Verdict {
     for ((term, voter), candidates) in votes {
         if candidates.len() > 1 {
             return Err(format!("{voter} voted for {} in term {term}", names(*candidates)));
@@ -100,38 +102,25 @@ impl Property for LeaderVotes {
         a leader that votes for another server, and by a candidate that counts its own vote \
         before it is durable";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] = &[Check::Votes(leaders_voted)];
+    const CLAUSE: Option<Clause> = Some(Clause::Votes(leader_voted));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn leaders_voted(cluster: &ClusterState<'_>, votes: &Votes) -> Verdict {
-    for server in cluster.servers {
-        let (state, disk) = (&server.state, &server.disk);
-        let (id, term) = (state.id, state.current_term);
-        if !matches!(state.role, Role::Leader(_)) {
-            continue;
-        }
-        if state.voted_for != Some(id) {
-            let voted_for = name(state.voted_for);
-            return Err(format!("{id} is the leader of term {term} but voted for {voted_for}"));
-        }
-        if (disk.term, disk.voted_for) != (term, Some(id)) {
-            let (durable, voted_for) = (disk.term, name(disk.voted_for));
-            return Err(format!(
-                "{id} is the leader of term {term} but its disk has term {durable} and a vote for {voted_for}"
-            ));
-        }
+fn leader_voted(Server { state, disk }: &Server, facts: &Facts<'_>, votes: &Votes) -> Verdict {
+    let (id, term) = (state.id, state.current_term);
+    if state.role.is_leader() && state.voted_for != Some(id) {
+        let voted_for = name(state.voted_for);
+        return Err(format!("{id} is the leader of term {term} but voted for {voted_for}"));
     }
-    for (term, leaders) in cluster.history.leaders() {
-        let voted = |leader| {
-            let cast = votes.get(&(*term, leader));
-            cast.is_some_and(|candidates| candidates.contains(leader))
-        };
-        let ids = cluster.servers.iter().map(|server| server.state.id);
-        let without_vote = ids.filter(|id| leaders.contains(*id) && !voted(*id));
-        let without_vote: ServerSet = without_vote.collect();
-        if !without_vote.is_empty() {
-            let who = names(without_vote);
-            return Err(format!("{who} became leader of term {term} without its own vote"));
+    if state.role.is_leader() && (disk.term, disk.voted_for) != (term, Some(id)) {
+        let (durable, voted_for) = (disk.term, name(disk.voted_for));
+        return Err(format!(
+            "{id} is the leader of term {term} but its disk has term {durable} and a vote for {voted_for}"
+        ));
+    }
+    for (term, _) in facts.history.leaders().iter().filter(|(_, leaders)| leaders.contains(id)) {
+        if !votes.get(&(*term, id)).is_some_and(|candidates| candidates.contains(id)) {
+            return Err(format!("{id} became leader of term {term} without its own vote"));
         }
     }
     Ok(())

@@ -1,8 +1,8 @@
 //! Properties of logs.
 
 use super::text::{common_prefix, entry_at, equal_up_to, last_same_term};
-use super::{Check, ClusterState, Property, ServerChange, Verdict};
-use quorate_cluster::{Log, Server};
+use super::{Check, Clause, Property, Replica, Replicas, ServerChange, Verdict};
+use quorate_cluster::{Committed, Log, Server};
 use quorate_core::{Index, Role, ServerId};
 
 const FILE: &str = "models/specification/properties/logs.rs";
@@ -58,14 +58,15 @@ impl Property for LogMatching {
         "taking entries without comparing the previous term, and by two leaders of one term";
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
-    const CHECKS: &'static [Check] = &[Check::State(logs_match)];
+    const CLAUSE: Option<Clause> = Some(Clause::Replicas(logs_match));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn logs_match(cluster: &ClusterState<'_>) -> Verdict {
-    for (place, server) in cluster.servers.iter().enumerate() {
+fn logs_match(servers: Replicas<'_>, _: &[Committed]) -> Verdict {
+    for (place, server) in servers.iter().enumerate() {
         for (own, log) in logs(server).enumerate() {
             logs(server).skip(own + 1).try_for_each(|other| match_logs(log, other))?;
-            for other in cluster.servers.iter().skip(place + 1) {
+            for other in servers.iter().skip(place + 1) {
                 logs(other).try_for_each(|other| match_logs(log, other))?;
             }
         }
@@ -76,17 +77,17 @@ fn logs_match(cluster: &ClusterState<'_>) -> Verdict {
 /// A log with its server and its kind.
 type Named<'a> = (ServerId, &'static str, &'a Log);
 
-fn volatile(server: &Server) -> Named<'_> {
-    (server.state.id, "volatile", &server.state.log)
+fn volatile(server: Replica<'_>) -> Named<'_> {
+    (server.id, "volatile", server.log)
 }
 
-fn durable(server: &Server) -> Named<'_> {
-    (server.state.id, "durable", &server.disk.log)
+fn durable(server: Replica<'_>) -> Named<'_> {
+    (server.id, "durable", server.durable_log)
 }
 
 /// Returns the volatile log of a server, and the durable one if it differs.
-fn logs(server: &Server) -> impl Iterator<Item = Named<'_>> {
-    let differs = server.state.log != server.disk.log;
+fn logs(server: Replica<'_>) -> impl Iterator<Item = Named<'_>> {
+    let differs = server.log != server.durable_log;
     [Some(volatile(server)), differs.then(|| durable(server))].into_iter().flatten()
 }
 
@@ -123,24 +124,23 @@ impl Property for LogTerms {
         entries from a leader of an older term, and by a disk that stores entries without their \
         term";
     const FILE: &'static str = FILE;
-    const CHECKS: &'static [Check] = &[Check::State(log_terms_are_ordered)];
+    const CLAUSE: Option<Clause> = Some(Clause::Server(log_terms_are_ordered));
+    const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
-fn log_terms_are_ordered(cluster: &ClusterState<'_>) -> Verdict {
-    for server in cluster.servers {
-        let logs =
-            [(volatile(server), server.state.current_term), (durable(server), server.disk.term)];
-        for ((id, kind, log), newest) in logs {
-            if !log.is_well_formed(newest) {
-                let snapshot = Some(log.snapshot().last.term.0).filter(|term| *term > 0);
-                let terms = snapshot
-                    .into_iter()
-                    .chain(log.indexed_entries().map(|(_, entry)| entry.term.0));
-                let terms: Vec<u64> = terms.collect();
-                return Err(format!(
-                    "the {kind} log of {id} in term {newest} has entries of the terms {terms:?}"
-                ));
-            }
+fn log_terms_are_ordered(server: &Server, _: &[Committed]) -> Verdict {
+    let replica = Replica::of(server);
+    let logs =
+        [(volatile(replica), server.state.current_term), (durable(replica), server.disk.term)];
+    for ((id, kind, log), newest) in logs {
+        if !log.is_well_formed(newest) {
+            let snapshot = Some(log.snapshot().last.term.0).filter(|term| *term > 0);
+            let terms =
+                snapshot.into_iter().chain(log.indexed_entries().map(|(_, entry)| entry.term.0));
+            let terms: Vec<u64> = terms.collect();
+            return Err(format!(
+                "the {kind} log of {id} in term {newest} has entries of the terms {terms:?}"
+            ));
         }
     }
     Ok(())

@@ -17,6 +17,7 @@
 
 mod application;
 mod check;
+mod clause;
 mod commitment;
 mod elections;
 mod logs;
@@ -28,6 +29,7 @@ mod text;
 
 pub use application::{AppliedKept, ApplyInOrder, StateMachineSafety};
 pub use check::{Check, ClusterState, Facts, Past, Requests, ServerChange, Verdict, Votes};
+pub use clause::{Clause, MatchIndices, Replica, Replicas};
 pub use commitment::{
     CommitKnown, CommittedDurable, LeaderCompleteness, MatchDurable, SnapshotCommitted,
 };
@@ -56,6 +58,9 @@ pub trait Property {
     const FILE: &'static str = "";
     /// Whether the property is an end-to-end guarantee, and not only a rule for servers.
     const END_TO_END: bool = false;
+    /// A check of states that costs a search less than [`Check::State`]. If there is one, the first
+    /// of the checks must be [`Check::clause`].
+    const CLAUSE: Option<Clause> = None;
     /// The checks that decide it. All of them must hold.
     const CHECKS: &'static [Check];
 }

@@ -3,8 +3,8 @@
 //! A crash ends an incarnation of a server. Values in memory can decrease then, durable ones
 //! cannot.
 
-use super::{Check, ClusterState, Property, ServerChange, Verdict};
-use quorate_cluster::State;
+use super::{Check, Clause, Property, ServerChange, Verdict};
+use quorate_cluster::{Committed, Server, State};
 use quorate_core::Role;
 
 const FILE: &str = "models/specification/properties/monotonic.rs";
@@ -130,12 +130,13 @@ impl Property for NextGtMatch {
     const BROKEN_BY: &'static str =
         "backing up after an old rejection, and by advancing only one of the two indices";
     const FILE: &'static str = FILE;
+    const CLAUSE: Option<Clause> = Some(Clause::Server(next_indices_are_greater));
     const CHECKS: &'static [Check] =
-        &[Check::State(next_indices_are_greater), Check::Server(next_indices_stay_greater)];
+        &[Check::clause::<Self>(), Check::Server(next_indices_stay_greater)];
 }
 
-fn next_indices_are_greater(cluster: &ClusterState<'_>) -> Verdict {
-    cluster.servers.iter().try_for_each(|server| next_gt_match(&server.state))
+fn next_indices_are_greater(server: &Server, _: &[Committed]) -> Verdict {
+    next_gt_match(&server.state)
 }
 
 fn next_indices_stay_greater(change: &ServerChange<'_>) -> Verdict {

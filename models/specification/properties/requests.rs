@@ -2,7 +2,7 @@
 
 use super::application::newly_committed;
 use super::text::entry;
-use super::{Check, ClusterState, Facts, Property, Requests, ServerChange, Verdict};
+use super::{Check, Clause, Facts, Property, Requests, ServerChange, Verdict};
 use crate::scenario::describe::outcome_in_words;
 use quorate_cluster::{Command, Entry, Server, Waiting, WaitingKind};
 use quorate_core::{Index, Outcome, Payload, Reply, RequestId, Role};
@@ -28,23 +28,21 @@ impl Property for OneOutcome {
         the end of a leadership, and by denying an effect that is still possible";
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
-    const CHECKS: &'static [Check] = &[
-        Check::State(waiting_requests_are_known),
-        Check::ServerAndFacts { of: answers, holds: answers_are_true },
-    ];
+    const CLAUSE: Option<Clause> = Some(Clause::Facts(waiting_requests_are_known));
+    const CHECKS: &'static [Check] =
+        &[Check::clause::<Self>(), Check::ServerAndFacts { of: answers, holds: answers_are_true }];
 }
 
-fn waiting_requests_are_known(cluster: &ClusterState<'_>) -> Verdict {
-    let waiting = &cluster.clients.waiting;
-    let known: usize = cluster.servers.iter().map(requests_known).sum();
-    for (request, wait) in waiting {
-        let server = cluster.server(wait.server);
-        if !server.is_some_and(|server| knows(server, *request, wait.kind)) {
-            return Err(format!("{request} is waiting, but {} does not know it", wait.server));
+fn waiting_requests_are_known(server: &Server, facts: &Facts<'_>) -> Verdict {
+    let (id, known, mut waiting) = (server.state.id, requests_known(server), 0);
+    for (request, wait) in facts.clients.waiting.iter().filter(|(_, wait)| wait.server == id) {
+        if !knows(server, *request, wait.kind) {
+            return Err(format!("{request} is waiting, but {id} does not know it"));
         }
+        waiting += 1;
     }
-    if known > waiting.len() {
-        return Err(format!("servers know {known} requests, but {} are waiting", waiting.len()));
+    if known > waiting {
+        return Err(format!("{id} knows {known} requests, but {waiting} are waiting there"));
     }
     Ok(())
 }

@@ -39,6 +39,11 @@ pub(super) fn entry_at(log: &Log, index: Index) -> String {
     if is_in_snapshot { "an entry in a snapshot".to_owned() } else { entry(log.get(index)) }
 }
 
+/// Returns the committed entry at an index.
+pub(super) fn committed_entry(committed: &[Committed], index: Index) -> Option<&Entry> {
+    committed.get(usize::try_from(index.0.checked_sub(1)?).ok()?).map(|known| &known.entry)
+}
+
 /// Returns whether a log begins with committed entries in a snapshot, or with none.
 pub(super) fn snapshot_is_committed(log: &Log, committed: &[Committed]) -> bool {
     let Snapshot { last, membership } = log.snapshot();

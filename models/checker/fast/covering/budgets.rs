@@ -138,9 +138,11 @@ impl Price {
 
     /// Appends to a list what the action leaves of each supply that allows it.
     pub(super) fn pay_all(&self, supplies: &Supplies, rests: &mut Supplies) {
-        for (supply, origin) in supplies.iter().filter(|(supply, _)| self.is_met_by(supply)) {
-            self.pay(rests.push(supply.iter().copied(), origin));
-        }
+        rests.extend_from(supplies, |supply| {
+            let is_met = self.is_met_by(supply);
+            self.pay(supply);
+            is_met
+        });
     }
 
     /// Removes from a supply what the action uses.

@@ -9,8 +9,6 @@ use crate::fast::remembered_steps::MAX_MESSAGES;
 use crate::fast::state::{FastState, MAX_SERVERS};
 use quorate_search::Fingerprint;
 use rustc_hash::FxHashMap;
-use smallvec::SmallVec;
-use std::hint::black_box;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaces the origin of a supply that has been explored.
@@ -222,10 +220,6 @@ fn differences(supply: &[u64], entry: &[u8]) -> (u64, u64) {
 /// The number of shards for each thread.
 const SHARDS_PER_THREAD: usize = 256;
 
-/// The bytes of a cache line, and how many lines of a core are fetched ahead.
-const LINE: usize = 64;
-const PREFETCHED_LINES: usize = 3;
-
 /// Some cores by their fingerprints.
 pub(super) type Shard = FxHashMap<Fingerprint, Core>;
 
@@ -249,20 +243,6 @@ impl Cores {
     /// Locks the shard of a core.
     pub(super) fn lock(&self, core: Fingerprint) -> MutexGuard<'_, Shard> {
         self.shard(core).lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Loads some cores into the cache of the CPU. Taking a lock waits for all earlier loads, so
-    /// only loads under locks that are held together overlap.
-    pub(super) fn prefetch(&self, cores: impl Iterator<Item = Fingerprint>) {
-        let mut locked: SmallVec<[(Fingerprint, MutexGuard<'_, Shard>); 32]> = SmallVec::new();
-        locked.extend(cores.filter_map(|core| Some((core, self.shard(core).try_lock().ok()?))));
-        let mut read = 0;
-        for Core { bytes, .. } in locked.iter().filter_map(|(core, shard)| shard.get(core)) {
-            let last = bytes.len() - 1;
-            (0..PREFETCHED_LINES).for_each(|line| read ^= bytes[last.min(line * LINE)]);
-            read ^= bytes[last];
-        }
-        black_box(read);
     }
 
     /// Calls `read` with every core.

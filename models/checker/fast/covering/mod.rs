@@ -214,7 +214,7 @@ impl<'a> Covering<'a> {
 
     fn work(&self, thread: usize) -> Trail {
         let mut worker = Worker::new(self, thread);
-        match worker.run(thread == 0) {
+        match worker.run(thread) {
             // The status shows a stop, which must not hide the violation of another thread.
             Ok(()) | Err(Halt::Stopped) => {}
             Err(halt) => _ = self.halt.set(halt),

@@ -1,42 +1,105 @@
 //! The cores that wait for a visit, in the order of their progress.
 //!
 //! A *sweep* visits cores by increasing progress, so that most supplies of a core arrive before its
-//! visit. Threads take the first cores without waiting for each other. A supply that arrives late
-//! only causes another visit.
+//! visit. A supply that arrives late only causes another visit.
+//!
+//! The progress of its foremost server puts a core into a *row*, and that of the others into a
+//! *column*. A step forward lowers neither. A sweep takes one row after the other, so successive
+//! visits share most of their servers, and find their steps and targets in the cache of the CPU.
+//! Each thread has a row of its own while it can stay behind the columns of all earlier rows.
 
 use crate::fast::progress::LAST_DIGIT;
 use quorate_search::Fingerprint;
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 /// The greatest number of cores that a thread takes at once.
 const BATCH: usize = 32;
 
-/// The place of a core in the order.
+/// The number of rows for each thread among which threads choose.
+const LOOKAHEAD: usize = 8;
+
+/// A row of a sweep.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Position {
-    pub(super) sweep: u32,
-    /// The sum of the progress of its servers.
+pub(super) struct Row {
+    sweep: u32,
+    /// The progress of the foremost server. Its last digit counts for the column, so that short
+    /// cycles stay within a row.
     pub(super) progress: u64,
 }
 
+/// The place of a core in the order.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Position {
+    pub(super) row: Row,
+    column: u64,
+}
+
 impl Position {
-    /// Returns the position after a step that changes the progress of a server. A core far behind,
-    /// as after a crash, waits for the next sweep. A small step back closes a short cycle, such as a
-    /// timeout and a heartbeat, which is finished first.
-    pub(super) fn after_step(self, before: u64, after: u64) -> Position {
-        let is_behind = after + LAST_DIGIT < before;
-        let sweep = self.sweep.saturating_add(u32::from(is_behind));
-        Position { sweep, progress: self.progress - before + after }
+    /// Returns the position in a sweep of a core whose servers have this progress.
+    pub(super) fn new(sweep: u32, servers: impl Iterator<Item = u64>) -> Position {
+        let (most, sum) = servers.fold((0, 0), |(most, sum), one| (one.max(most), sum + one));
+        let progress = most & !LAST_DIGIT;
+        Position { row: Row { sweep, progress }, column: sum - progress }
+    }
+
+    /// Returns the position after a step that gives the server at a place another progress. A core
+    /// far behind, as after a crash, waits for the next sweep. A small step back closes a short
+    /// cycle, such as a timeout and a heartbeat, which is finished first.
+    pub(super) fn after_step(self, servers: &[u64], place: usize, after: u64) -> Position {
+        let is_behind = after + LAST_DIGIT < servers[place];
+        let progress =
+            |(other, before): (usize, &u64)| if other == place { after } else { *before };
+        let sweep = self.row.sweep.saturating_add(u32::from(is_behind));
+        Position::new(sweep, servers.iter().enumerate().map(progress))
     }
 }
 
+/// The cores of a row with their columns. It is never empty.
+type Columns = BinaryHeap<(Reverse<u64>, Fingerprint)>;
+
 #[derive(Debug)]
 struct Waiting {
-    cores: BTreeMap<Position, Vec<Fingerprint>>,
+    rows: BTreeMap<Row, Columns>,
+    /// The position at which each thread works.
+    working: Vec<Option<Position>>,
     /// The number of threads that may still queue cores.
     busy: usize,
     is_closed: bool,
+}
+
+impl Waiting {
+    /// Returns the first position that no step forward can reach any more. If there is none nearby,
+    /// it returns the first of all, because another visit costs less than waiting.
+    fn next(&self) -> Option<Position> {
+        let mut firsts = self.rows.iter().filter_map(|(row, columns)| {
+            columns.peek().map(|(Reverse(column), _)| Position { row: *row, column: *column })
+        });
+        let mut earlier = u64::MAX;
+        let is_complete = |first: &Position| {
+            let precedes =
+                |other: &Position| other.row <= first.row && other.column <= first.column;
+            let is_ahead = first.column < earlier;
+            earlier = earlier.min(first.column);
+            is_ahead && !self.working.iter().flatten().any(precedes)
+        };
+        let nearby = LOOKAHEAD * self.working.len();
+        firsts.clone().take(nearby).find(is_complete).or_else(|| firsts.next())
+    }
+
+    /// Takes some cores of the next position, and returns it.
+    fn take(&mut self, taken: &mut Vec<Fingerprint>) -> Option<Position> {
+        let position = self.next()?;
+        let columns = self.rows.get_mut(&position.row)?;
+        while taken.len() < BATCH && columns.peek().is_some_and(|(at, _)| at.0 == position.column) {
+            taken.extend(columns.pop().map(|(_, core)| core));
+        }
+        if columns.is_empty() {
+            self.rows.remove(&position.row);
+        }
+        Some(position)
+    }
 }
 
 /// The queue that all threads share.
@@ -44,13 +107,13 @@ struct Waiting {
 pub(super) struct Queue {
     waiting: Mutex<Waiting>,
     changed: Condvar,
-    threads: usize,
 }
 
 impl Queue {
-    pub(super) const fn new(threads: usize) -> Queue {
-        let waiting = Waiting { cores: BTreeMap::new(), busy: threads, is_closed: false };
-        Queue { waiting: Mutex::new(waiting), changed: Condvar::new(), threads }
+    pub(super) fn new(threads: usize) -> Queue {
+        let (rows, working) = (BTreeMap::new(), vec![None; threads]);
+        let waiting = Waiting { rows, working, busy: threads, is_closed: false };
+        Queue { waiting: Mutex::new(waiting), changed: Condvar::new() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Waiting> {
@@ -61,24 +124,21 @@ impl Queue {
     /// ones. Returns their position, or nothing at the end of the search.
     pub(super) fn exchange(
         &self,
+        thread: usize,
         reached: &mut Vec<(Position, Fingerprint)>,
         taken: &mut Vec<Fingerprint>,
     ) -> Option<Position> {
         let mut waiting = self.lock();
-        for (position, core) in reached.drain(..) {
-            waiting.cores.entry(position).or_default().push(core);
+        for (Position { row, column }, core) in reached.drain(..) {
+            waiting.rows.entry(row).or_default().push((Reverse(column), core));
         }
+        waiting.working[thread] = None;
         waiting.busy -= 1;
         while !waiting.is_closed {
-            if let Some(mut first) = waiting.cores.first_entry() {
-                let (position, cores) = (*first.key(), first.get_mut());
-                let left = cores.len() - cores.len().div_ceil(self.threads).min(BATCH);
-                taken.extend(cores.drain(left..));
-                if left == 0 {
-                    first.remove();
-                }
+            if let Some(position) = waiting.take(taken) {
+                waiting.working[thread] = Some(position);
                 waiting.busy += 1;
-                if waiting.busy < self.threads && !waiting.cores.is_empty() {
+                if waiting.busy < waiting.working.len() && !waiting.rows.is_empty() {
                     self.changed.notify_one();
                 }
                 return Some(position);
@@ -95,5 +155,29 @@ impl Queue {
     pub(super) fn close(&self) {
         self.lock().is_closed = true;
         self.changed.notify_all();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Position, Queue};
+    use crate::fast::progress::LAST_DIGIT;
+    use quorate_search::Fingerprint;
+
+    #[test]
+    fn a_thread_overtakes_no_earlier_row_unless_it_would_have_to_wait() {
+        let core = |row: u64, column: u64| Fingerprint::new(row as u16, column);
+        let queued = |(row, column): (u64, u64)| {
+            let position = Position::new(0, [row * (LAST_DIGIT + 1), column].into_iter());
+            (position, core(row, column))
+        };
+        let queue = Queue::new(2);
+        let mut reached = [(3, 2), (2, 7), (2, 3), (1, 6), (1, 5), (3, 9)].map(queued).to_vec();
+        let turns = [(0, 1, 5), (1, 2, 3), (1, 3, 2), (1, 1, 6), (0, 2, 7), (1, 3, 9)];
+        for (thread, row, column) in turns {
+            let mut taken = Vec::new();
+            assert!(queue.exchange(thread, &mut reached, &mut taken).is_some());
+            assert_eq!(taken, [core(row, column)], "row {row}, column {column}");
+        }
     }
 }

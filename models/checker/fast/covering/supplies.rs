@@ -69,12 +69,32 @@ impl Supplies {
         self.origins.iter().enumerate().map(|(index, origin)| (self.get(index), *origin))
     }
 
-    /// Appends a supply, and returns it.
-    pub(super) fn push(&mut self, words: impl Iterator<Item = u64>, origin: u32) -> &mut [u64] {
-        let start = self.words.len();
+    /// Appends a supply.
+    pub(super) fn push(&mut self, words: impl Iterator<Item = u64>, origin: u32) {
         words.for_each(|word| self.words.push(word));
         self.origins.push(origin);
-        &mut self.words[start..]
+    }
+
+    /// Appends the supplies of a list of the same width after a change, if `change` returns `true`.
+    #[inline(always)]
+    pub(super) fn extend_from(&mut self, other: &Supplies, change: impl Fn(&mut [u64]) -> bool) {
+        if self.width == 1 {
+            for (&word, &origin) in other.words.iter().zip(&other.origins) {
+                let mut supply = [word];
+                if change(&mut supply) {
+                    self.push(supply.into_iter(), origin);
+                }
+            }
+            return;
+        }
+        for (supply, origin) in other.iter() {
+            let length = self.len();
+            self.push(supply.iter().copied(), origin);
+            if !change(&mut self.words[length * self.width..]) {
+                self.words.truncate(length * self.width);
+                self.origins.pop();
+            }
+        }
     }
 
     /// Returns whether some supply of the list covers this one.
@@ -114,9 +134,12 @@ impl Supplies {
     pub(super) fn span(&self, some: &mut Vec<u64>, all: &mut Vec<u64>) {
         some.clear();
         all.clear();
+        let add = |(some, all): (u64, u64), word: &u64| (some | word, all & word);
         for first in 0..self.width {
-            let column = (0..self.len()).map(|index| self.words[first + index * self.width]);
-            let span = column.fold((0, u64::MAX), |(some, all), word| (some | word, all & word));
+            let span = match self.width {
+                1 => self.words.iter().fold((0, u64::MAX), add),
+                width => self.words.iter().skip(first).step_by(width).fold((0, u64::MAX), add),
+            };
             some.push(span.0);
             all.push(span.1);
         }

@@ -8,7 +8,7 @@ use super::supplies::Supplies;
 use super::trail::{START, Trail};
 use super::translation::{Arrival, Translation};
 use super::{Covering, Halt, Tally};
-use crate::fast::state::FastState;
+use crate::fast::state::{FastState, MAX_SERVERS};
 use crate::fast::symmetry::Renamings;
 use quorate_search::Fingerprint;
 use smallvec::SmallVec;
@@ -61,9 +61,10 @@ impl<'a> Worker<'a> {
     }
 
     /// Works until the search ends. The first thread adds the initial state.
-    pub(super) fn run(&mut self, is_first: bool) -> Result<(), Halt> {
+    pub(super) fn run(&mut self, thread: usize) -> Result<(), Halt> {
         let search = self.table.search;
-        let result = if is_first { self.start() } else { Ok(()) }.and_then(|()| self.work());
+        let started = if thread == 0 { self.start() } else { Ok(()) };
+        let result = started.and_then(|()| self.work(thread));
         search.report(&mut self.table.tally);
         search.model.steps.status.count_actions(&self.moves.fired);
         result
@@ -77,14 +78,14 @@ impl<'a> Worker<'a> {
         self.successors.push([budgets.full].into_iter(), START);
         let (state, supplies) = (&state, &self.successors);
         let arrival = Arrival { state, renamings: &renamings, messages: &[], supplies, sends: &[] };
-        let progress = model.steps.parts.progress(state);
-        self.table.add(&arrival, Position { sweep: 0, progress }, false)
+        self.table.add(&arrival, Position::new(0, model.steps.parts.progress(state)), false)
     }
 
-    fn work(&mut self) -> Result<(), Halt> {
+    fn work(&mut self, thread: usize) -> Result<(), Halt> {
         let (search, mut taken) = (self.table.search, Vec::new());
-        while let Some(position) = search.queue.exchange(&mut self.table.reached, &mut taken) {
-            search.cores.prefetch(taken.iter().copied());
+        while let Some(position) =
+            search.queue.exchange(thread, &mut self.table.reached, &mut taken)
+        {
             taken.drain(..).try_for_each(|core| self.visit(core, position))?;
             search.report(&mut self.table.tally);
         }
@@ -112,7 +113,6 @@ impl<'a> Worker<'a> {
         self.trail.record(key, &mut self.batch.origins).ok_or(Halt::TooLarge)?;
         self.table.tally.explored += self.batch.len() as u64;
         self.find_targets(&state, position);
-        search.cores.prefetch(self.targets.iter().map(|target| target.state.fingerprint));
         (0..self.targets.len()).try_for_each(|index| self.leave(index))
     }
 
@@ -135,13 +135,13 @@ impl<'a> Worker<'a> {
     /// Computes the core to which each move leads.
     fn find_targets(&mut self, state: &FastState, from: Position) {
         let (model, parts) = (self.table.search.model, &self.table.search.model.steps.parts);
+        let servers: SmallVec<[u64; MAX_SERVERS]> = parts.progress(state).collect();
         self.targets.clear();
         for Move { action, effect, .. } in &self.moves.leaving {
             let mut state = FastState { messages: SmallVec::new(), ..*state };
             model.replace_core(&mut state, *action, effect);
-            let [before, after] = [effect.result.before, effect.result.server];
-            let position =
-                from.after_step(parts.server(before).progress, parts.server(after).progress);
+            let after = parts.server(effect.result.server).progress;
+            let position = from.after_step(&servers, usize::from(action.place), after);
             self.targets.push(Target { state, renamings: Renamings::new(), position });
         }
         for target in &mut self.targets {

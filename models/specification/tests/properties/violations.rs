@@ -305,7 +305,7 @@ fn requests(cases: &mut Vec<Case>) {
         let read = WaitingRead { request: RequestId(9), read_index: Index(3), round: Round(1) };
         past.leader(1).reads.push_back(read);
     };
-    add(cases, "OneOutcome", last(), invents, "servers know 3 requests, but 2 are waiting");
+    add(cases, "OneOutcome", last(), invents, "n1 knows 3 requests, but 2 are waiting there");
     // A follower answers at once, but to another request.
     let (mut writing, mut reading) = (settled(), settled());
     writing.propose(2, 1);

@@ -1,0 +1,98 @@
+//! Evaluates the checks of states, each [`Clause`] once for the parts that it reads.
+//!
+//! Most states have only parts that have already passed. Their checks cost four lookups, and need no
+//! cluster.
+
+use super::lossy_cache::{Key, RecentKeys};
+use super::parts::Ghost;
+use super::state::FastState;
+use super::steps::Steps;
+use quorate_cluster::{Cluster, Server};
+use quorate_specification::properties::{Check, Clause, Facts, PropertyInfo};
+use std::slice;
+
+/// The data that some clauses read. It begins their key.
+#[derive(Clone, Copy)]
+enum Reads {
+    ServerAndCommitted,
+    ServerAndGhost,
+    Replicas,
+}
+
+/// The checks of states of some properties.
+#[derive(Debug)]
+pub(super) struct Clauses {
+    /// The clauses by the data that they read.
+    clauses: [Vec<Clause>; 3],
+    /// The checks that read whole states.
+    others: Vec<Check>,
+    /// Recent data on which all clauses that read it have held.
+    held: RecentKeys,
+}
+
+impl Clauses {
+    pub(super) fn new(properties: &[&PropertyInfo]) -> Clauses {
+        let (mut clauses, mut others) = (<[Vec<Clause>; 3]>::default(), Vec::new());
+        for property in properties {
+            let sorted = property.clause().and_then(|clause| match clause {
+                Clause::Server(_) => Some((Reads::ServerAndCommitted, clause)),
+                Clause::Facts(_) | Clause::Votes(_) => Some((Reads::ServerAndGhost, clause)),
+                Clause::Replicas(_) => Some((Reads::Replicas, clause)),
+                _ => None,
+            });
+            sorted.into_iter().for_each(|(reads, clause)| clauses[reads as usize].push(clause));
+            let rest = property.checks.iter().skip(usize::from(sorted.is_some()));
+            others.extend(rest.filter(|check| matches!(check, Check::State(_) | Check::Votes(_))));
+        }
+        Clauses { clauses, others, held: RecentKeys::new(18) }
+    }
+
+    /// Returns whether all checks hold in a state.
+    pub(super) fn hold(&self, steps: &Steps, state: &FastState) -> bool {
+        let (parts, key) = (&steps.parts, |reads: Reads, ghost| Key::of(&[ghost], reads as u32));
+        let committed = parts.committed(state.ghost);
+        let server_passes = |number: &u32| {
+            let passes = |reads| {
+                let Ghost { history, clients, .. } = parts.ghost(state.ghost);
+                let server: &[Server] = slice::from_ref(&parts.server(*number).server);
+                let facts = Facts::new(history, clients);
+                self.all(reads, |clause| clause.holds(server, &facts, &history.votes).is_ok())
+            };
+            self.remember(key(Reads::ServerAndGhost, state.ghost).and(*number), || {
+                let key = key(Reads::ServerAndCommitted, committed).and(*number);
+                passes(Reads::ServerAndGhost)
+                    && self.remember(key, || passes(Reads::ServerAndCommitted))
+            })
+        };
+        let replicas_pass = |cluster: &Cluster| {
+            let (Cluster { servers, history, .. }, facts) = (cluster, cluster.into());
+            self.all(Reads::Replicas, |clause| {
+                clause.holds(servers, &facts, &history.votes).is_ok()
+            })
+        };
+        let others_pass =
+            |cluster: &Cluster| self.others.iter().all(|check| check.state(cluster).is_ok());
+        let replicas = state.servers().iter().map(|number| parts.server(*number).replica);
+        let replicas = replicas.fold(key(Reads::Replicas, committed), Key::and);
+        state.servers().iter().all(server_passes)
+            && self.remember(replicas, || steps.with_cluster(state, replicas_pass))
+            && (self.others.is_empty() || steps.with_cluster(state, others_pass))
+    }
+
+    fn all(&self, reads: Reads, holds: impl Fn(&Clause) -> bool) -> bool {
+        self.clauses[reads as usize].iter().all(holds)
+    }
+
+    /// Returns whether a test passes, unless it has recently passed on the same data.
+    #[inline(always)]
+    fn remember(&self, data: Key, test: impl FnOnce() -> bool) -> bool {
+        if self.held.contains(data) {
+            return true;
+        }
+        let passes = test();
+        if passes {
+            self.held.insert(data);
+        }
+        passes
+    }
+}
