@@ -60,5 +60,6 @@ pub use options::{Mode, Options, Search};
 pub use plain::{BudgetUse, PlainModel, PlainState};
 pub use report::{Counts, Progress, Report, Verdict};
 pub use search::{check, check_on_disk};
+pub use selection::SELECTION_IS_CHECKED;
 pub use status::SearchStatus;
 pub use symmetry::SYMMETRY;

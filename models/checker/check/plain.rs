@@ -6,7 +6,7 @@
 use crate::check::atomic_step::{AtomicStep, starts_election};
 use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::check::recoveries::{RecoveryCheck, TestedServers};
-use crate::check::selection::assert_is_known;
+use crate::check::selection::Additions;
 use crate::hashing::fingerprint;
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
@@ -91,6 +91,8 @@ fn changes_a_server(transition: &Transition<'_>) -> bool {
 pub struct PlainModel {
     bounds: Bounds,
     setup: Setup,
+    /// The name that selects the properties, unless all are checked.
+    selected: Option<String>,
     /// The properties that are checked.
     pub(crate) checked: Vec<&'static PropertyInfo>,
     /// The name of the goal that counts as a violation.
@@ -108,15 +110,15 @@ pub struct PlainModel {
 impl PlainModel {
     /// Creates a model that checks one property, the end-to-end properties, or all.
     ///
-    /// # Panics
-    /// Panics if no property has this name.
+    /// If the model cannot check a property of this name, it violates
+    /// [`SELECTION_IS_CHECKED`](crate::SELECTION_IS_CHECKED).
     pub fn new(bounds: Bounds, property: Option<&str>, status: SearchStatus) -> PlainModel {
-        assert_is_known(property);
         let names = crate::property_names().count() + 1;
         PlainModel {
             bounds,
             status,
             setup: bounds.setup(),
+            selected: property.map(str::to_owned),
             checked: properties::PROPERTIES.iter().filter(|p| p.is_selected(property)).collect(),
             goal: None,
             checks_refinement: bounds.compares(property),
@@ -326,6 +328,9 @@ impl Model for PlainModel {
         if self.recoveries.is_some() {
             all.push(Property::always(RECOVERABILITY, recovery_holds));
         }
+        let (recovery, extra_check) = (self.recoveries.is_some(), self.extra_check.is_some());
+        let additions = Additions { recovery, validation: false, extra_check };
+        all.extend(additions.refusal(self.selected.as_deref(), &self.bounds));
         all
     }
 }

@@ -1,4 +1,4 @@
-//! Decides whether a search checks the property or the goal that its options select.
+//! Decides whether a search checks the property or the goal that was selected for it.
 
 use crate::fast::Reductions;
 use crate::{Bounds, Counts, Mode, Options, Report, SYMMETRY, Verdict};
@@ -6,7 +6,16 @@ use quorate_cluster::ActionKind;
 use quorate_specification::properties::{self, END_TO_END};
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{ASSERTIONS, FORMULAS};
+use stateright::{Model, Property};
 use std::time::Duration;
+
+/// The name of a property that fails in the initial state of a model that does not check the
+/// property that was selected for it: the name is unknown, or the bounds or a missing addition
+/// exclude it. Such a model would otherwise pass every search.
+///
+/// Only a program that gives a model to an engine meets it. [`check`](crate::check()) begins no such
+/// search, and reports [`Verdict::Vacuous`].
+pub const SELECTION_IS_CHECKED: &str = "SelectionIsChecked";
 
 impl Options {
     /// Returns whether a complete search can miss a reachable goal. The goal may be that a server
@@ -39,23 +48,46 @@ impl Options {
 
     /// Returns whether a search for one property checks it.
     fn checks(&self, property: &str, bounds: &Bounds) -> bool {
-        match property {
-            ASSERTIONS => true,
-            _ if Possibility::named(property).is_some() => self.recovery,
-            SYMMETRY => self.validate && bounds.mode(self.mode) == Mode::Fast,
-            _ if self.goal.is_some() => false,
-            FORMULAS => bounds.refinement && self.extra_check.is_some(),
-            END_TO_END => true,
-            _ => properties::find(property).is_some() || bounds.compares(Some(property)),
-        }
+        let additions = Additions {
+            recovery: self.recovery,
+            validation: self.validate && bounds.mode(self.mode) == Mode::Fast,
+            extra_check: self.extra_check.is_some(),
+        };
+        // A search for a goal has none of the properties of the specification.
+        let is_added = [ASSERTIONS, SYMMETRY].contains(&property);
+        (self.goal.is_none() || is_added || Possibility::named(property).is_some())
+            && additions.check(property, bounds)
     }
 }
 
-/// Panics unless a name selects a property. A model without properties would pass every search.
-#[track_caller]
-pub(crate) fn assert_is_known(property: Option<&str>) {
-    let Some(property) = property else { return };
-    let known: Vec<&str> = crate::property_names().chain([END_TO_END, SYMMETRY]).collect();
-    let expected = known.join(", ");
-    assert!(known.contains(&property), "property: {property:?}; expected one of {expected}");
+/// The checks that were added to a model.
+#[derive(Clone, Copy)]
+pub(crate) struct Additions {
+    pub(crate) recovery: bool,
+    pub(crate) validation: bool,
+    pub(crate) extra_check: bool,
+}
+
+impl Additions {
+    /// Returns whether a model for one property checks it.
+    fn check(self, property: &str, bounds: &Bounds) -> bool {
+        match property {
+            ASSERTIONS | END_TO_END => true,
+            _ if Possibility::named(property).is_some() => self.recovery,
+            SYMMETRY => self.validation,
+            FORMULAS => bounds.refinement && self.extra_check,
+            _ => properties::find(property).is_some() || bounds.compares(Some(property)),
+        }
+    }
+
+    /// Returns the failing property [`SELECTION_IS_CHECKED`], if a model does not check the
+    /// property that was selected for it.
+    pub(crate) fn refusal<M: Model>(
+        self,
+        selected: Option<&str>,
+        bounds: &Bounds,
+    ) -> Option<Property<M>> {
+        let is_unchecked = selected.is_some_and(|property| !self.check(property, bounds));
+        is_unchecked.then(|| Property::always(SELECTION_IS_CHECKED, |_, _| false))
+    }
 }

@@ -11,6 +11,7 @@ use super::state::{FastAction, FastState, LastStep, PackedBudgetUse};
 use super::state_checks::{RecoveryTests, StateChecks};
 use super::steps::Steps;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
+use crate::check::selection::Additions;
 use crate::{ANY, Bounds, BudgetUse, SearchStatus};
 use quorate_cluster::{ActionKind, Cluster, NetworkKind, Permute, Snapshots};
 use quorate_specification::properties::{self, PropertyInfo};
@@ -31,6 +32,8 @@ pub struct FastModel {
     pub(super) skipped: Option<StepFilter>,
     /// Whether some check reads whole clusters before and after an action.
     checks_clusters: bool,
+    /// The name that selects the properties, unless all are checked.
+    selected: Option<String>,
 }
 
 /// The effect of an action in a state.
@@ -66,19 +69,22 @@ impl Effect<'_> {
 impl FastModel {
     /// Creates a model that checks one property, the end-to-end properties, or all.
     ///
+    /// If the model cannot check a property of this name, it violates
+    /// [`SELECTION_IS_CHECKED`](crate::SELECTION_IS_CHECKED).
+    ///
     /// # Panics
-    /// Panics if no property has this name, or if [`Bounds::why_plain`] returns a reason against
-    /// these bounds.
+    /// Panics if [`Bounds::why_plain`] returns a reason against these bounds.
     pub fn new(
         bounds: Bounds,
         reductions: Reductions,
         property: Option<&str>,
         status: SearchStatus,
     ) -> FastModel {
-        crate::check::selection::assert_is_known(property);
         let asked = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
         let refinement = bounds.compares(property);
-        FastModel::with_properties(bounds, reductions, asked.collect(), refinement, status)
+        let model =
+            FastModel::with_properties(bounds, reductions, asked.collect(), refinement, status);
+        FastModel { selected: property.map(str::to_owned), ..model }
     }
 
     /// Creates a model that checks these properties and, if `refinement`, compares steps with the
@@ -129,6 +135,7 @@ impl FastModel {
             messages: MessageFilter::new(&bounds, reductions.drop_dead_messages),
             reductions,
             skipped: None,
+            selected: None,
         }
     }
 
@@ -420,8 +427,15 @@ impl Model for FastModel {
 
     /// Returns one property for all violations. The path to a violation tells which property fails.
     fn properties(&self) -> Vec<Property<FastModel>> {
-        vec![Property::always("every property", |model: &FastModel, state| {
+        let Steps { bounds, checks, .. } = &self.steps;
+        let additions = Additions {
+            recovery: self.states.recovery.is_some(),
+            validation: checks.rename.is_some(),
+            extra_check: checks.extra.is_some(),
+        };
+        let every = Property::always("every property", |model: &FastModel, state| {
             model.states.hold(&model.steps, state)
-        })]
+        });
+        [every].into_iter().chain(additions.refusal(self.selected.as_deref(), bounds)).collect()
     }
 }

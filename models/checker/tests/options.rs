@@ -1,13 +1,16 @@
 //! A search checks what its options request, in every mode, or says that it has not.
 
+use quorate_models::fast::{FastModel, Reductions};
 use quorate_models::on_disk::{Storage, Workers};
 use quorate_models::{
-    ASSERTIONS, Bounds, Mode, Options, PlainModel, Report, SYMMETRY, Search, SearchStatus, Stopper,
-    Verdict, check, check_on_disk,
+    ASSERTIONS, Bounds, Mode, Options, PlainModel, Report, SELECTION_IS_CHECKED, SYMMETRY, Search,
+    SearchStatus, Stopper, Verdict, check, check_on_disk,
 };
 use quorate_specification::properties::END_TO_END;
 use quorate_specification::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use quorate_specification::{COUPLED, FORMULAS, LINEARIZABILITY, REFINEMENT, reachability};
+use stateright::{Checker, Model};
+use std::hash::Hash;
 use std::path::Path;
 use std::time::Duration;
 
@@ -65,10 +68,28 @@ fn every_other_property_is_searched() {
     }
 }
 
+/// Returns the properties that stateright's checker finds violated.
+fn discoveries<M>(model: M) -> Vec<&'static str>
+where
+    M: Model<State: Hash + Send + Sync + Clone + PartialEq, Action: Clone + PartialEq>,
+    M: Send + Sync + 'static,
+{
+    model.checker().spawn_dfs().join().discoveries().into_keys().collect()
+}
+
 #[test]
-#[should_panic(expected = "property: \"ElectionSafty\"; expected one of VoteOnce, ")]
-fn model_refuses_an_unknown_property() {
-    PlainModel::new(PAIR, Some("ElectionSafty"), SearchStatus::new(Stopper::default()));
+fn model_that_does_not_check_its_property_passes_no_search() {
+    let status = || SearchStatus::new(Stopper::default());
+    let unchecked = ["ElectionSafty", "", LINEARIZABILITY, REFINEMENT, FORMULAS, SYMMETRY];
+    let unchecked = unchecked.map(|name| (name, true)).into_iter().chain([(RECOVERABILITY, false)]);
+    let checked = ["VoteOnce", END_TO_END, ASSERTIONS, RECOVERABILITY].map(|name| (name, true));
+    let cases = unchecked.map(|case| (case, &[SELECTION_IS_CHECKED][..]));
+    for ((name, recovery), expected) in cases.chain(checked.map(|case| (case, &[][..]))) {
+        let plain = PlainModel::new(PAIR, Some(name), status());
+        let fast = FastModel::new(PAIR, Reductions::ALL, Some(name), status());
+        assert_eq!(discoveries(plain.with_recovery(recovery)), expected, "{name}");
+        assert_eq!(discoveries(fast.with_recovery(recovery)), expected, "{name}");
+    }
 }
 
 #[test]
