@@ -4,6 +4,7 @@
 //! Each check is a process, except those of the module `covering`.
 
 use crate::checker::{Checked, Checker, all_flags};
+use crate::covering;
 use crate::figure::{Figure, Goal, HEADER};
 use crate::stateright::{EXAMPLES, Examples};
 use crate::summary::Summary;
@@ -40,18 +41,44 @@ const BYTES: Goal = Goal::at_most(24.0);
 const REDUCTION: Goal = Goal::at_least(50.0);
 const EXAMPLE_RATIO: Goal = Goal::at_least(3.0).aiming_at(10.0);
 
-/// Measures and prints all figures. Returns the exit code: 3 if a measurement failed.
-pub(crate) fn run() -> u8 {
+/// The exit code for an unknown part.
+const USAGE_ERROR: u8 = 64;
+
+/// The name of a part of the benchmark, and the function that measures it.
+type Part = (&'static str, fn(&mut Summary));
+
+/// The largest model comes first, so that the process holds no memory of other searches.
+const PARTS: [Part; 4] = [
+    ("largest", |summary| summary.add("largest model", covering::largest_model())),
+    ("searches", |summary| summary.add("searches of standard", covering::standard())),
+    ("deep", |summary| summary.add("searches of deep", covering::deep())),
+    ("rates", measure_rates),
+];
+
+/// Measures and prints the figures of some parts, or of all. Returns the exit code: 3 if a
+/// measurement failed.
+pub(crate) fn run(wanted: &[String]) -> u8 {
+    let names = PARTS.map(|(name, _)| name);
+    if let Some(unknown) = wanted.iter().find(|name| !names.contains(&name.as_str())) {
+        eprintln!("part: {unknown:?}; expected one of {}", names.join(", "));
+        return USAGE_ERROR;
+    }
     let mut summary = Summary::default();
     println!("{HEADER}");
+    for (name, measure) in PARTS {
+        if wanted.is_empty() || wanted.iter().any(|wanted| wanted == name) {
+            measure(&mut summary);
+        }
+    }
+    summary.finish()
+}
+
+/// Measures the depth-first search of the command.
+fn measure_rates(summary: &mut Summary) {
     let checker = match Checker::build() {
         Ok(checker) => checker,
-        Err(error) => {
-            summary.add("quorate check", Err(error));
-            return summary.finish();
-        }
+        Err(error) => return summary.add("quorate check", Err(error)),
     };
-    crate::covering::measure(&mut summary);
     let mut rate = Err(format!("{} was not measured", MODELS[0]));
     for name in MODELS {
         let rounds = measure_model(&checker, name);
@@ -75,7 +102,6 @@ pub(crate) fn run() -> u8 {
         });
         summary.add(&name, figures);
     }
-    summary.finish()
 }
 
 /// Joins the arguments of a check.
@@ -251,6 +277,11 @@ mod tests {
         let unreported = Checked { cpu_seconds: None, ..checked(1, 1.0) };
         let ours = best_cpu_rate(&[unreported]);
         assert!(compare_example("raft", 1.0, ours.as_ref()).is_err());
+    }
+
+    #[test]
+    fn unknown_parts_are_usage_errors() {
+        assert_eq!(super::run(&["searches".to_owned(), "serches".to_owned()]), super::USAGE_ERROR);
     }
 
     #[test]

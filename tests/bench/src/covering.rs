@@ -4,7 +4,6 @@
 //! the ratios compare searches on the same machine within minutes.
 
 use crate::figure::{Figure, Goal};
-use crate::summary::Summary;
 use ::stateright::{Checker, Model};
 use quorate_models::fast::{FastModel, Reductions};
 use quorate_models::{
@@ -43,13 +42,14 @@ struct Cost {
     memory: Option<u64>,
 }
 
-/// Measures and prints all figures.
-pub(crate) fn measure(summary: &mut Summary) {
-    // The largest model comes first, so that the process holds no memory of other searches.
-    summary.add("covering: largest model", bounds("standard", &LARGEST).and_then(largest));
-    let standard = bounds("standard", &[]).and_then(|bounds| compare("standard", bounds, ROUNDS));
-    summary.add("covering: standard", standard);
-    summary.add("covering: deep", deep());
+/// Measures the covering search of the largest model.
+pub(crate) fn largest_model() -> Result<Vec<Figure>, String> {
+    largest(bounds("standard", &LARGEST)?)
+}
+
+/// Measures all three engines on the model `standard`.
+pub(crate) fn standard() -> Result<Vec<Figure>, String> {
+    compare("standard", bounds("standard", &[])?, ROUNDS)
 }
 
 /// Returns the bounds of a named model with some other values.
@@ -117,6 +117,8 @@ fn compare(name: &str, bounds: Bounds, rounds: usize) -> Result<Vec<Figure>, Str
     };
     Ok(vec![
         each("covering, CPU time", "s", None, |[covering, ..]| covering.cpu_seconds),
+        each("depth first, CPU time", "s", None, |[_, _, own, _]| own.cpu_seconds),
+        each("stateright's checker, CPU time", "s", None, |[.., other]| other.cpu_seconds),
         each("covering by depth first", "x", Some(BY_DEPTH_FIRST), |[covering, _, own, _]| {
             covering.cpu_seconds / own.cpu_seconds
         }),
@@ -130,7 +132,7 @@ fn compare(name: &str, bounds: Bounds, rounds: usize) -> Result<Vec<Figure>, Str
 }
 
 /// Compares the covering search of a stronger model with the depth-first search of `deep`.
-fn deep() -> Result<Vec<Figure>, String> {
+pub(crate) fn deep() -> Result<Vec<Figure>, String> {
     let covering = run(Engine::Covering, bounds("deep", &UNLIMITED)?, 2)?;
     let ratio =
         covering.cpu_seconds / run(Engine::DepthFirst, bounds("deep", &[])?, 2)?.cpu_seconds;
@@ -162,7 +164,7 @@ mod tests {
     fn all_engines_are_measured_and_a_violation_is_an_error() {
         assert!(bounds("standard", &LARGEST).is_ok() && bounds("deep", &UNLIMITED).is_ok());
         let figures = compare("least", Bounds::LEAST, 1).expect("all properties hold");
-        assert!(figures.len() == 4 && figures[3].rounds[0] > 0.0, "{figures:?}");
+        assert!(figures.len() == 6 && figures[5].rounds[0] > 0.0, "{figures:?}");
         let figures = largest(Bounds::LEAST).expect("all properties hold");
         assert!(figures.iter().all(|figure| figure.is_met() == Some(true)), "{figures:?}");
         let wiped = Bounds { elections: 2, wipes: 1, ..Bounds::LEAST };

@@ -57,7 +57,7 @@ const BENCHMARKS: &[Benchmark] = &[
 fn main() -> ExitCode {
     let wanted: Vec<String> = std::env::args().skip(1).collect();
     match wanted.split_first() {
-        Some((option, [])) if option == "--check" => return ExitCode::from(check::run()),
+        Some((option, parts)) if option == "--check" => return ExitCode::from(check::run(parts)),
         Some((option, parts)) if option == "--cluster" => {
             return ExitCode::from(cluster::run(parts));
         }

@@ -1,9 +1,9 @@
 //! `cargo xtask models`: checks the named models and writes `models/README.md`.
 //!
-//! A depth-first and a covering search with two threads measure CPU time and memory, each if the
-//! model has a recorded count for it. For models that are small enough, a breadth-first search with
-//! one thread finds the depth, which is the greatest distance of a state from the initial state.
-//! All searches must find their recorded counts.
+//! A depth-first and a covering search run with two threads, each if the model has a recorded count
+//! for it. The last of them gives the CPU time and the memory. For models that are small enough, a
+//! breadth-first search with one thread finds the depth, which is the greatest distance of a state
+//! from the initial state. All searches must find their recorded counts.
 
 use crate::checker::{COUNT_CHANGED, Checked, Checker};
 use crate::readme::{Cost, Usage, costs, introduction, recorded, render, row};
@@ -108,7 +108,7 @@ fn measure(checker: &Checker, named: &Named) -> Result<Cost, String> {
         Some(..=MAX_STATES_FOR_DEPTH) => Some(check(&BREADTH_FIRST)?.depth),
         _ => None,
     };
-    Ok(Cost::new(depth, all, covering))
+    Ok(Cost::new(depth, covering.or(all)))
 }
 
 #[cfg(test)]

@@ -26,20 +26,19 @@ pub(crate) struct Usage {
     pub(crate) bytes: u64,
 }
 
-/// The measured cells of a row: the depth, and the CPU time and memory of the depth-first and of
-/// the covering search.
+/// The measured cells of a row: the depth, the CPU time and the memory.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Cost([String; 5]);
+pub(crate) struct Cost([String; 3]);
 
 /// The units of these cells.
-const UNITS: [&str; 5] = ["", " s", " MiB", " s", " MiB"];
+const UNITS: [&str; 3] = ["", " s", " MiB"];
 
 /// The costs of models by name.
 pub(crate) type Costs = BTreeMap<String, Cost>;
 
 impl Cost {
     /// Formats a measured cost.
-    pub(crate) fn new(depth: Option<u64>, all: Option<Usage>, covering: Option<Usage>) -> Cost {
+    pub(crate) fn new(depth: Option<u64>, usage: Option<Usage>) -> Cost {
         let at_least = |value: f64, least: f64| {
             if value < least { format!("< {least}") } else { two_digits(value) }
         };
@@ -47,18 +46,12 @@ impl Cost {
         let memory = |usage: Usage| {
             format!("{} MiB", at_least(usage.bytes as f64 / 1_048_576.0, MIN_MEBIBYTES))
         };
-        let cells = [
-            depth.map(grouped),
-            all.map(time),
-            all.map(memory),
-            covering.map(time),
-            covering.map(memory),
-        ];
+        let cells = [depth.map(grouped), usage.map(time), usage.map(memory)];
         Cost(cells.map(|cell| cell.unwrap_or_else(|| NONE.to_owned())))
     }
 
     /// Parses the cells of a row.
-    fn parse(cells: [&str; 5]) -> Option<Cost> {
+    fn parse(cells: [&str; 3]) -> Option<Cost> {
         let is_number = |text: &str| {
             let digits = text.trim_start_matches("< ").replace(',', "");
             digits.parse::<f64>().is_ok_and(f64::is_finite)
@@ -100,9 +93,8 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
          `cargo xtask reproduce models` repeats this table.\n\n"
     );
     out.push_str(
-        "| model | distinct states | greatest states | sets of servers | depth | depth first, CPU ± 50 % \
-         | depth first, memory ± 20 % | covering, CPU ± 50 % | covering, memory ± 20 % |\n\
-         |---|---|---|---|---|---|---|---|---|\n",
+        "| model | distinct states | greatest states | sets of servers | depth | CPU ± 50 % \
+         | memory ± 20 % |\n|---|---|---|---|---|---|---|\n",
     );
     for named in NAMED {
         out.push_str(&row(named, costs.get(named.name)));
@@ -121,7 +113,7 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
 
 /// Returns the row of a model in the table.
 pub(crate) fn row(named: &Named, cost: Option<&Cost>) -> String {
-    let measured = cost.cloned().unwrap_or_else(|| Cost::new(None, None, None)).0;
+    let measured = cost.cloned().unwrap_or_else(|| Cost::new(None, None)).0;
     format!("| {} | {} | {} |\n", link(named.name), counts(named).join(" | "), measured.join(" | "))
 }
 
@@ -194,7 +186,7 @@ mod tests {
 
     fn all_measured() -> Costs {
         let usage = Some(Usage { cpu_seconds: 1.23, bytes: 4_567 << 20 });
-        let cost = |named: &Named| (named.name.to_owned(), Cost::new(Some(1_234), usage, usage));
+        let cost = |named: &Named| (named.name.to_owned(), Cost::new(Some(1_234), usage));
         NAMED.iter().map(cost).collect()
     }
 
@@ -208,7 +200,7 @@ mod tests {
 
     #[test]
     fn outdated_and_invalid_costs_are_ignored() {
-        let cost = Cost::new(None, Some(Usage { cpu_seconds: 1.0, bytes: 1 << 20 }), None);
+        let cost = Cost::new(None, Some(Usage { cpu_seconds: 1.0, bytes: 1 << 20 }));
         let row = row(&NAMED[0], Some(&cost));
         assert_eq!(costs(&row).len(), 1);
         for count in super::counts(&NAMED[0]) {
@@ -222,13 +214,13 @@ mod tests {
     #[test]
     fn models_without_counts_and_costs_have_a_row() {
         let new = Named { name: "new", bounds: Bounds::LEAST, ..NAMED[0] };
-        assert_eq!(row(&new, None), "| [new](#new) | - | - | - | - | - | - | - | - |\n");
+        assert_eq!(row(&new, None), "| [new](#new) | - | - | - | - | - | - |\n");
         assert!(super::section(&new).contains("with the covering search."));
     }
 
     #[test]
     fn small_costs_are_limits() {
         let small = Usage { cpu_seconds: 0.02, bytes: 1 << 20 };
-        assert_eq!(Cost::new(Some(7), None, Some(small)).0, ["7", "-", "-", "< 0.1 s", "< 64 MiB"]);
+        assert_eq!(Cost::new(Some(7), Some(small)).0, ["7", "< 0.1 s", "< 64 MiB"]);
     }
 }

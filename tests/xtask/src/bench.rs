@@ -18,8 +18,8 @@ pub(crate) fn run(names: &[String]) -> u8 {
 }
 
 /// `cargo xtask bench-check`: measures the exhaustive check. Returns the exit code.
-pub(crate) fn check() -> u8 {
-    run_release(BENCH, Some("--check"), &[])
+pub(crate) fn check(parts: &[String]) -> u8 {
+    run_release(BENCH, Some("--check"), parts)
 }
 
 /// `cargo xtask bench-processes`: measures the check in several processes. Returns the exit code.

@@ -35,7 +35,7 @@ Usage: cargo xtask test [--ci | --all] [STEP...]
        cargo xtask install [STEP...]
        cargo xtask mutants [NAME...]
        cargo xtask bench [NAME...]
-       cargo xtask bench-check
+       cargo xtask bench-check [PART...]
        cargo xtask bench-processes [MODEL...]
        cargo xtask bench-cluster [PART...]
        cargo xtask models [NAME...]
@@ -58,7 +58,8 @@ Usage: cargo xtask test [--ci | --all] [STEP...]
   install      installs the system packages and Rust components for all steps, or the named ones
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
   bench        runs all benchmarks, or the named ones
-  bench-check  measures the exhaustive check, with examples of stateright as a reference
+  bench-check  measures the exhaustive check, with stateright as a reference; parts: largest,
+               searches, deep, rates
   bench-processes
                compares a check in two processes with one in one process; with models or `all`,
                checks their numbers of states with 1, 2 and 4 processes
@@ -94,8 +95,7 @@ const COMMANDS: &str = "test, install, mutants, bench, bench-check, bench-proces
      picture, package, archive, notes";
 
 /// The commands without arguments.
-const ALONE: [&str; 8] =
-    ["bench-check", "coverage", "upgrade", "proofs", "page", "picture", "package", "archive"];
+const ALONE: [&str; 7] = ["coverage", "upgrade", "proofs", "page", "picture", "package", "archive"];
 
 /// The exit code of a usage error.
 const USAGE_ERROR: u8 = 64;
@@ -112,7 +112,7 @@ fn run(arguments: &[String]) -> u8 {
         Some((command, names)) if command == "install" => test_command::install(names),
         Some((command, names)) if command == "mutants" => mutants::run(names),
         Some((command, names)) if command == "bench" => bench::run(names),
-        Some((command, [])) if command == "bench-check" => bench::check(),
+        Some((command, parts)) if command == "bench-check" => bench::check(parts),
         Some((command, models)) if command == "bench-processes" => bench::processes(models),
         Some((command, options)) if command == "bench-cluster" => bench::cluster(options),
         Some((command, [])) if command == "coverage" => coverage::run(),
@@ -173,7 +173,6 @@ mod tests {
             "test frmat",
             "install frmat",
             "mutants no_such_mutation",
-            "bench-check x",
             "coverage x",
             "proofs x",
             "page x",
