@@ -657,10 +657,29 @@ pub const NAMED: &[Named] = &[
             "new_voter_decided",
         ],
     },
+    // A second leader beside the first needs the added voter, and so a third entry. With a command
+    // and a crash as well, the search would take far longer than that of `shipped`.
+    Named {
+        name: "shipped-leaders",
+        purpose: "the parameters of real servers and two leaders at once, without a command or a crash",
+        bounds: Bounds { max_log: 3, elections: 2, crashes: 0, commands: 0, ..SHIPPED },
+        required: &[
+            "pre_votes_won",
+            "two_leaders_at_once",
+            "read_at_old_leader",
+            "read_served_while_joint",
+            "server_replaced",
+            "new_voter_decided",
+            "leader_handed_over",
+            "learner_acknowledged",
+            "elected_while_joint",
+            "snapshot_installed",
+        ],
+    },
     Named {
         name: "shipped",
-        purpose: "the parameters of real servers and every feature at once, with writes that a crash can lose",
-        bounds: Bounds { sync: SyncGranularity::WholeQueue, ..SHIPPED },
+        purpose: "the parameters of real servers and every feature at once, with two elections and writes that a crash can lose",
+        bounds: Bounds { elections: 2, sync: SyncGranularity::WholeQueue, ..SHIPPED },
         required: EVERY_FEATURE,
     },
 ];

@@ -74,9 +74,13 @@ fn missing_pairs(models: &[Named]) -> Vec<String> {
     missing.map(|[one, other]| format!("{} with {}", one.name, other.name)).collect()
 }
 
-/// Returns the models except `shipped`, which takes too long for every change.
+/// Returns the models except the two largest `shipped` ones, which take too long for every change.
 fn without_shipped() -> Vec<Named> {
-    NAMED.iter().copied().filter(|model| model.name != "shipped").collect()
+    NAMED
+        .iter()
+        .copied()
+        .filter(|model| !["shipped", "shipped-leaders"].contains(&model.name))
+        .collect()
 }
 
 #[test]

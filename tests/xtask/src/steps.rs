@@ -274,6 +274,7 @@ pub(crate) const FULL: &[Step] = &[
             &["deep"],
             &["changes-4"],
             &["learner-reads"],
+            &["shipped-leaders"],
             &["shipped"],
         ]),
     },
