@@ -19,7 +19,7 @@ fn write(cluster: &Cluster, index: usize, values: usize) -> Client {
     client
 }
 
-/// Reads through each running server. The reads see no large value, because they are faster.
+/// Reads the value from before the large write, through each running server.
 fn read_everywhere(cluster: &Cluster) {
     for index in cluster.running() {
         let reply = cluster.connect(index).request(&["GET", "a"]).expect("a reply");
@@ -48,6 +48,8 @@ fn a_large_write_causes_no_election_and_delays_no_read() {
     let mut writer = write(&cluster, leader, 4);
     wait_until("the leader has the write", is_written);
     read_everywhere(&cluster);
+    let lacks_write = |index| status(&cluster, index)["last_index"].as_u64() < last_index(&cluster);
+    assert!(lacks_write((leader + 1) % 3), "the reads have waited for the write");
     assert_eq!(writer.receive().expect("a reply"), Value::OK);
     assert_eq!(cluster.connect(leader).request(&["SET", "a", "1"]).expect("a reply"), Value::OK);
     assert_eq!(cluster.leader_after(0), (leader, term));
@@ -61,7 +63,7 @@ fn a_large_write_causes_no_election_and_delays_no_read() {
     let (earlier, mut writer) = (forwarded(), write(&cluster, follower, 2));
     wait_until("the follower has sent the write", || forwarded() > earlier);
     read_everywhere(&cluster);
-    assert_eq!(last_index(&cluster), Some(before), "the reads have overtaken the write");
+    assert_eq!(last_index(&cluster), Some(before), "the reads have waited for the write");
     assert_eq!(writer.receive().expect("a reply"), Value::OK);
     assert_eq!(cluster.leader_after(0), (leader, term));
     assert_eq!(last_index(&cluster), Some(before + 1), "the write was forwarded once");
