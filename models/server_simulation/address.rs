@@ -3,6 +3,9 @@
 use quorate_core::ServerId;
 use std::net::SocketAddrV4;
 
+/// The directory of the log on each machine.
+pub(crate) const DIRECTORY: &str = "/data/log";
+
 /// The host of all clients. It is not a machine.
 pub(crate) const CLIENTS: usize = usize::MAX;
 

@@ -8,22 +8,12 @@ use crate::process::Process;
 use crate::violation::{REQUESTS_END, Violation};
 use crate::world::{Event, World};
 use quorate_kv::Query;
-use quorate_runtime::{Error, Operation, ReplySink, Request};
+use quorate_runtime::{Operation, Request};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 
 /// The time between two bursts.
 const PAUSE: Time = 3 * SECOND;
-
-/// The number of reads without an outcome, among those that one process has accepted in bursts.
-#[derive(Default)]
-pub(crate) struct Unanswered(AtomicUsize);
-
-impl<R> ReplySink<R> for Unanswered {
-    fn deliver(&self, _: u64, _: Result<R, Error>) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
-    }
-}
 
 impl Process {
     /// Submits reads at once, after it has checked the earlier ones.

@@ -3,12 +3,13 @@
 //! A fault changes the machine of one server for some time. Afterwards, the server runs with
 //! correct settings on its own disk, and nothing is excused any more.
 
+use crate::address::DIRECTORY;
 use crate::address::{CLIENTS, address, machine_of, server_id};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::Direction;
 use crate::plan::{Fault, FaultKind, SECOND};
-use crate::process::{DIRECTORY, Log, Process, ServerSettings};
+use crate::process::{Log, Process, ServerSettings};
 use crate::violation::{
     CORRECT_SERVERS_CONNECT, DAMAGE_IS_DETECTED, SERVERS_RUN, Violation, WRONG_SETTINGS_ARE_REFUSED,
 };

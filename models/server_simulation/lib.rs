@@ -116,9 +116,11 @@ mod checks;
 mod client;
 mod clock;
 mod committed;
+mod damaged_snapshots;
 mod delivery;
 #[cfg(test)]
 mod expiry_tests;
+mod fault_states;
 mod faults;
 mod history;
 mod isolation;

@@ -4,8 +4,7 @@
 //! around a function. A [`Process`] calls these functions, one at a time. A thread can be late, as
 //! under a busy operating system.
 
-use crate::address::{ip, machine_of};
-use crate::bursts::Unanswered;
+use crate::address::{DIRECTORY, ip, machine_of};
 use crate::clock::{Instants, SimulatedClock, Speed, SystemClock, Time};
 use crate::network::{Network, SimulatedSockets, SimulatedStream};
 use crate::snapshots::SharedSnapshots;
@@ -20,22 +19,20 @@ use quorate_peers::sender::Sender;
 use quorate_peers::socket::Readiness;
 use quorate_peers::turn::{Messages, Received};
 use quorate_replica::membership::{self, Settings};
-use quorate_runtime::{Config, Recorder, Timing};
+use quorate_runtime::{Config, Error, Recorder, ReplySink, Timing};
 use quorate_server::simulation::ManualKvServer;
 use quorate_server::{Environment, LogCommand, Machine as Store, SharedStore};
 use quorate_wal::testing::SimulatedFiles;
 use quorate_wal::{Options, Owner, Recovered, Wal};
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 pub(crate) type Log = Wal<LogCommand, SimulatedFiles>;
 type KvServer = ManualKvServer<Log, SimulatedSockets>;
 type Packet = PacketOf<Store>;
-
-/// The directory of the log on each machine.
-pub(crate) const DIRECTORY: &str = "/data/log";
 
 /// The threads of a server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -445,5 +442,15 @@ impl Process {
             // The machine fails now, so an error has no effect.
             let _ = server.runtime.write_without_report();
         }
+    }
+}
+
+/// The number of reads without an outcome, among those that one process has accepted in bursts.
+#[derive(Default)]
+pub(crate) struct Unanswered(pub(crate) AtomicUsize);
+
+impl<R> ReplySink<R> for Unanswered {
+    fn deliver(&self, _: u64, _: Result<R, Error>) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }

@@ -7,35 +7,18 @@
 
 use crate::address::machine_of;
 use crate::clock::{SECOND, Time};
+use crate::fault_states::{Leader, Rollback};
 use crate::process::Process;
 use crate::violation::{ROLLBACKS_ARE_REPORTED, Violation};
 use crate::world::{Event, World};
 use quorate_core::{Index, ServerId, Term};
 use quorate_runtime::{Problem, RoleName};
-use quorate_wal::testing::SimulatedFiles;
 
 /// The time by which the disk goes back.
 const AGE: Time = SECOND / 2;
 
 /// The time in which a leader reports the disk: four election timeouts, and a connection.
 const REPORTS: Time = 2 * SECOND;
-
-/// A disk that goes back in time. There is at most one.
-pub(crate) struct Rollback {
-    machine: usize,
-    /// The copy of the disk, until the server restarts on it.
-    copy: Option<SimulatedFiles>,
-    /// The leader at that restart.
-    leader: Option<Leader>,
-}
-
-#[derive(Clone, Copy)]
-struct Leader {
-    machine: usize,
-    term: Term,
-    /// The last entry that the follower has acknowledged to it.
-    acknowledged: Index,
-}
 
 impl World {
     /// Copies the disk of a running server, and plans its restart on the copy.

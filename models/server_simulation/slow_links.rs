@@ -2,12 +2,12 @@
 
 use crate::client::Connection;
 use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::fault_states::SlowLinks;
 use crate::history::Call;
 use crate::network::Direction;
 use crate::plan::Fault;
 use crate::violation::{LOAD_IS_NO_FAILURE, Violation};
 use crate::world::{Event, World};
-use quorate_core::Term;
 
 /// The time for one byte at 10 Mbit/s. Each direction of each connection has this rate.
 const TIME_PER_BYTE: Time = 800;
@@ -17,14 +17,6 @@ const SEGMENT: usize = 8_192;
 
 /// The length of the large value. One link takes longer for it than any election timeout.
 const LARGE: usize = 500_000;
-
-/// A period with slow links.
-pub(crate) struct SlowLinks {
-    fault: Fault,
-    /// The term, and the number of changes that the operator has begun, if nothing else can cause
-    /// an election at the beginning.
-    calm: Option<(Term, usize)>,
-}
 
 impl World {
     pub(crate) fn begin_slow_links(&mut self, fault: Fault) {

@@ -3,11 +3,8 @@
 //! A running server reads its snapshot only for a peer, so the damage happens at that moment. A
 //! server would rightly refuse to start with it, so the file is repaired when the process ends.
 
-use crate::address::machine_of;
-use crate::clock::{SECOND, Time, simulated_time};
-use crate::process::DIRECTORY;
-use crate::violation::{SNAPSHOTS_ARE_REPLACED, Violation};
-use crate::world::World;
+use crate::address::DIRECTORY;
+use crate::clock::{Time, simulated_time};
 use quorate_core::{LogPosition, ServerId, Snapshot};
 use quorate_runtime::{Part, SnapshotData, SnapshotSource, SnapshotStore};
 use quorate_wal::testing::SimulatedFiles;
@@ -72,26 +69,6 @@ impl Transfers {
     }
 }
 
-impl World {
-    /// Checks that no undisturbed leader keeps naming a snapshot that is damaged.
-    pub(crate) fn check_damaged_snapshots(&self) -> Result<(), Violation> {
-        // A follower tries once a second, and a new snapshot takes a few syncs.
-        let limit = SECOND * 3 / 2 + 10 * self.plan.sync.1;
-        for (server, Damage { path, attempts, .. }) in &self.snapshots.transfers().damages {
-            let machine = &self.machines[machine_of(*server)];
-            let attempts = &attempts[attempts.partition_point(|at| *at <= machine.disturbed_at)..];
-            if let [first, _, .., last] = attempts
-                && *last > first + limit
-                && machine.fault.is_none()
-            {
-                let why = format!("{server} still offers the damaged {}", path.display());
-                return Err(Violation::new(SNAPSHOTS_ARE_REPLACED, why));
-            }
-        }
-        Ok(())
-    }
-}
-
 impl SharedSnapshots {
     pub(crate) fn new(seed: u64) -> SharedSnapshots {
         let (stores, random) = (BTreeMap::new(), fastrand::Rng::with_seed(seed));
@@ -136,6 +113,13 @@ impl SharedSnapshots {
         if let Some((disk, damage)) = found.filter(|(disk, damage)| damage.is_on(disk)) {
             disk.set_content(&damage.path, &damage.intact);
         }
+    }
+
+    /// Returns each damaged file, with its server and the times at which peers have asked for it.
+    pub(crate) fn damages(&self) -> Vec<(ServerId, PathBuf, Vec<Time>)> {
+        let transfers = self.transfers();
+        let damages = transfers.damages.iter();
+        damages.map(|(id, damage)| (*id, damage.path.clone(), damage.attempts.clone())).collect()
     }
 
     fn transfers(&self) -> MutexGuard<'_, Transfers> {

@@ -5,6 +5,7 @@
 //! not checked then, but the time of the store must still not jump ahead.
 
 use crate::clock::{MAX_DRIFT, MAX_OFFSET, MILLISECOND, SECOND, Speed, Time, unix_time};
+use crate::fault_states::WrongClock;
 use crate::history::ClockErrors;
 use crate::plan::{Fault, RETRANSMISSION};
 use crate::random::between;
@@ -22,15 +23,6 @@ const AHEAD: Time = 120 * MILLISECOND;
 
 /// A year in milliseconds.
 const YEAR: f64 = 31.6e9;
-
-/// A period with one wrong clock.
-pub(crate) struct WrongClock {
-    from: Time,
-    /// The time at which all servers have forgotten the clock.
-    until: Time,
-    /// Whether another fault or a change has happened in this period.
-    is_disturbed: bool,
-}
 
 impl World {
     /// Returns whether one more wrong clock is in a minority.

@@ -219,7 +219,7 @@ fn other_formats_are_refused() {
     let original = files.content(&segment(1)).expect("written");
     for (format, advice) in [
         (0, "replace it by a new server"),
-        (1, "an older release wrote it, and its logs cannot be converted"),
+        (1, "quorate restore OLD-DIR... --servers N"),
         (3, "a newer release wrote it"),
         (u32::MAX, "a newer release wrote it"),
     ] {
