@@ -3,8 +3,7 @@
 //! A fault changes the machine of one server for some time. Afterwards, the server runs with
 //! correct settings on its own disk, and nothing is excused any more.
 
-use crate::address::DIRECTORY;
-use crate::address::{CLIENTS, address, machine_of, server_id};
+use crate::address::{CLIENTS, DIRECTORY, address, machine_of, server_id};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::Direction;

@@ -98,7 +98,8 @@
 //! 3. `clock` and `network`: the surroundings of a server. Its files come from
 //!    `quorate_wal`. `delivery`: the time at which bytes arrive.
 //! 4. `faults`: their beginning and their end. `rollbacks`, `slow_links`, `wrong_clocks` and
-//!    `snapshots`: faults with checks of their own. `upgrade`: the version of the cluster.
+//!    `damaged_snapshots`: faults with checks of their own, and `fault_states`: their data.
+//!    `upgrade`: the version of the cluster.
 //! 5. `changes` and `operator`: new servers take the places of others. `members`: the
 //!    configurations in force. `lifetimes`: machines that join, and that are gone.
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
