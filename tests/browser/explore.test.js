@@ -100,8 +100,11 @@ test("the page offers every possible action", async () => {
   const { frames } = await page.evaluate(() =>
     JSON.parse(document.getElementById("data").textContent).run);
   const servers = [];
-  for (const [step, frame] of frames.entries()) {
-    frame.servers.forEach((server, place) => { servers[place] = server ?? servers[place]; });
+  // A frame has only what has changed.
+  const frame = {};
+  for (const [step, changes] of frames.entries()) {
+    Object.assign(frame, changes);
+    frame.servers.forEach((server, place) => { servers[place] = { ...servers[place], ...server }; });
     const messages = frame.messages.flatMap(({ from, to, term, kind, rest, can }) =>
       can.map((verb) => `${verb} ${from}>${to}@${term} ${kind} ${rest}`.trim()));
     const possible = [...frame.can, ...servers.flatMap((server) => server.can), ...messages];
