@@ -6,7 +6,6 @@
 use crate::checker::{Checked, Checker, all_flags};
 use crate::covering;
 use crate::figure::{Figure, Goal, HEADER};
-use crate::stateright::{EXAMPLES, Examples};
 use crate::summary::Summary;
 use quorate_models::{BOUNDS, Bounds, find};
 use std::time::{Duration, Instant};
@@ -39,7 +38,6 @@ const DISTINCT: Goal = Goal::at_least(1.0).aiming_at(1.4);
 const GENERATED: Goal = Goal::at_least(5.0).aiming_at(7.0);
 const BYTES: Goal = Goal::at_most(24.0);
 const REDUCTION: Goal = Goal::at_least(50.0);
-const EXAMPLE_RATIO: Goal = Goal::at_least(3.0).aiming_at(10.0);
 const INVARIANTS_RATIO: Goal = Goal::at_most(2.0);
 
 /// Seven typical invariants.
@@ -85,12 +83,8 @@ fn measure_rates(summary: &mut Summary) {
         Ok(checker) => checker,
         Err(error) => return summary.add("quorate check", Err(error)),
     };
-    let mut rate = Err(format!("{} was not measured", MODELS[0]));
     for name in MODELS {
         let rounds = measure_model(&checker, name);
-        if name == MODELS[0] {
-            rate = rounds.as_deref().map_err(String::clone).and_then(best_cpu_rate);
-        }
         summary.add(name, rounds.as_ref().map(|rounds| speed(name, rounds, true)));
         if let Ok(rounds) = rounds {
             summary.add(&format!("{name}: memory"), memory(name, &rounds));
@@ -98,16 +92,6 @@ fn measure_rates(summary: &mut Summary) {
     }
     summary.add("medium bounds", measure_medium_bounds(&checker));
     summary.add("reduction", measure_reduction(&checker));
-    let examples = Examples::build();
-    for example in &EXAMPLES {
-        let name = format!("stateright's {}", example.name);
-        let built = examples.as_ref().map_err(String::clone);
-        let figures = built.and_then(|built| {
-            let (distinct, seconds) = built.run(example)?;
-            compare_example(&name, millions(distinct, seconds), rate.as_ref())
-        });
-        summary.add(&name, figures);
-    }
 }
 
 /// Compares the time of `standard` with and without invariants from a file.
@@ -214,32 +198,6 @@ fn reduction(fast: &Checked, plain: &Checked) -> Vec<Figure> {
     ]
 }
 
-/// Compares distinct states per CPU second with an example of stateright.
-fn compare_example(
-    name: &str,
-    example: f64,
-    ours: Result<&f64, &String>,
-) -> Result<Vec<Figure>, String> {
-    let ours = *ours.map_err(String::clone)?;
-    let figure =
-        |name: String, value: f64, unit, goal| Figure { name, rounds: vec![value], unit, goal };
-    Ok(vec![
-        figure(format!("{name}: distinct states a CPU second"), example, "M/s", None),
-        figure(format!("{}: distinct states a CPU second", MODELS[0]), ours, "M/s", None),
-        figure(format!("{} by {name}", MODELS[0]), ours / example, "x", Some(EXAMPLE_RATIO)),
-    ])
-}
-
-/// Returns the best round in millions of distinct states per CPU second.
-fn best_cpu_rate(rounds: &[Checked]) -> Result<f64, String> {
-    let rates = rounds.iter().filter_map(|round| {
-        let seconds = round.cpu_seconds.filter(|seconds| *seconds > 0.0)?;
-        Some(millions(round.counts.distinct, seconds))
-    });
-    let best = rates.max_by(f64::total_cmp);
-    best.ok_or_else(|| "the system does not report CPU times".to_owned())
-}
-
 /// Returns a rate in millions per second.
 fn millions(count: u64, seconds: f64) -> f64 {
     count as f64 / 1e6 / seconds
@@ -247,9 +205,7 @@ fn millions(count: u64, seconds: f64) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use super::{
-        BASE_MEMORY, best_cpu_rate, compare_example, medium_bounds, memory, reduction, speed,
-    };
+    use super::{BASE_MEMORY, medium_bounds, memory, reduction, speed};
     use crate::checker::Checked;
     use quorate_models::{Bounds, Counts};
 
@@ -286,16 +242,9 @@ mod tests {
     }
 
     #[test]
-    fn ratios_compare_states_and_cpu_time() {
+    fn the_reduction_compares_the_states_of_both_modes() {
         let figures = reduction(&checked(1_000, 1.0), &checked(60_000, 30.0));
         assert_eq!((&figures[2].rounds[..], figures[2].is_met()), (&[60.0][..], Some(true)));
-        let ours = best_cpu_rate(&[checked(4_000_000, 4.0), checked(4_000_000, 1.0)]);
-        assert_eq!(ours, Ok(2.0));
-        let figures = compare_example("raft", 1.0, ours.as_ref()).expect("both measured");
-        assert_eq!((&figures[2].rounds[..], figures[2].is_met()), (&[2.0][..], Some(false)));
-        let unreported = Checked { cpu_seconds: None, ..checked(1, 1.0) };
-        let ours = best_cpu_rate(&[unreported]);
-        assert!(compare_example("raft", 1.0, ours.as_ref()).is_err());
     }
 
     #[test]

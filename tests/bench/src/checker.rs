@@ -37,7 +37,7 @@ pub(crate) struct Checked {
 }
 
 /// Returns the target directory that contains this program.
-pub(crate) fn target_directory() -> Result<PathBuf, String> {
+fn target_directory() -> Result<PathBuf, String> {
     let program = std::env::current_exe().map_err(|error| format!("this program: {error}"))?;
     let target = program.ancestors().nth(2).map(Path::to_path_buf);
     target.ok_or_else(|| format!("{}: not in a target directory", program.display()))

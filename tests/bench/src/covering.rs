@@ -4,12 +4,12 @@
 //! the ratios compare searches on the same machine within minutes.
 
 use crate::figure::{Figure, Goal};
-use ::stateright::{Checker, Model};
 use quorate_models::fast::{FastModel, Reductions};
 use quorate_models::{
     BOUNDS, Bounds, Options, Report, SearchStatus, Stopper, Verdict, check, check_covering, find,
 };
 use quorate_support::footprint::cpu_seconds;
+use stateright::{Checker, Model};
 use std::thread;
 use std::time::{Duration, Instant};
 

@@ -16,10 +16,8 @@ mod checker;
 mod child;
 mod clients;
 mod cluster;
-mod compile;
 mod covering;
 mod figure;
-mod linearizability;
 mod log;
 mod models;
 mod named;
@@ -30,7 +28,6 @@ mod readme;
 mod replay;
 mod scratch;
 mod simulation;
-mod stateright;
 mod summary;
 mod three_servers;
 mod trace;
@@ -48,9 +45,7 @@ const BENCHMARKS: &[Benchmark] = &[
     Benchmark { name: "core", run: operations::measure },
     Benchmark { name: "clients", run: clients::measure },
     Benchmark { name: "small", run: models::measure },
-    Benchmark { name: "linearizability", run: linearizability::measure },
     Benchmark { name: "log", run: log::measure },
-    Benchmark { name: "build", run: compile::measure },
     Benchmark { name: "simulation", run: simulation::measure },
     Benchmark { name: "replay", run: replay::measure },
     Benchmark { name: "trace", run: trace::measure },

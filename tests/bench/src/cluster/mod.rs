@@ -13,7 +13,6 @@ mod endurance;
 mod failover;
 mod limit;
 mod load;
-mod memory;
 mod report;
 mod rounds;
 mod servers;
@@ -33,9 +32,8 @@ type Measure = fn(&Path, Scale, &mut Summary);
 /// A part of the benchmark, with its name.
 type Part = (&'static str, Measure);
 
-const PARTS: [Part; 6] = [
+const PARTS: [Part; 5] = [
     ("load", |directory, _, summary| measure_load(directory, summary)),
-    ("memory", |directory, _, summary| summary.add("memory", memory::measure(directory))),
     ("failover", |directory, _, summary| failover::measure(directory, summary)),
     ("tls", |directory, _, summary| tls::measure(directory, summary)),
     ("snapshots", snapshots::measure),
@@ -43,7 +41,7 @@ const PARTS: [Part; 6] = [
 ];
 
 /// The number of parts that run if none is named. The others need more time and memory.
-const SHORT_PARTS: usize = 3;
+const SHORT_PARTS: usize = 2;
 
 const USAGE_ERROR: u8 = 64;
 
@@ -124,7 +122,7 @@ mod tests {
             (parts.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(" "), scale)
         };
         let scale = |megabytes, minutes| Scale { megabytes, minutes };
-        assert_eq!(parsed(""), ("load memory failover".into(), scale(1_000, 90)));
+        assert_eq!(parsed(""), ("load failover".into(), scale(1_000, 90)));
         let line = "endurance --minutes 5 --megabytes 20";
         assert_eq!(parsed(line), ("endurance".into(), scale(20, 5)));
     }
