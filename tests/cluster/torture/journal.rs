@@ -1,5 +1,5 @@
-//! The journal of an endurance run: lines of JSON, from which `cargo xtask endurance` makes a
-//! report.
+//! The journal of an endurance run: lines of JSON, from which `cargo xtask endurance` computes its
+//! sums and its verdict.
 //!
 //! Each line has a time and one record, which its key names. `tests/xtask/src/endurance/journal.rs`
 //! reads them. Later runs append to the same file.

@@ -1,13 +1,10 @@
 //! `cargo xtask endurance`: runs clusters under load with faults, upgrades, new certificates,
-//! replaced servers and backups, and writes a report.
+//! replaced servers and backups, and prints the sums and the verdict.
 //!
-//! The test appends everything that happens to a journal. The report is made from the whole journal
-//! after each line of output, so it is also there after an interruption. With `--continue`, a run
-//! adds to the journal of the last one.
+//! The test appends everything that happens to a journal. With `--continue`, a run adds to the
+//! journal of the last one, and the sums cover both.
 
-mod chart;
 mod journal;
-mod page;
 pub(crate) mod text;
 
 use crate::torture::run_test;
@@ -16,16 +13,17 @@ use journal::{Journal, Verdict};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
+use text::grouped;
 
-/// The folder of the journal and the report.
+/// The folder of the journal.
 const FOLDER: &str = "target/endurance";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Options {
     minutes: u64,
-    /// Whether the run adds to the last report.
+    /// Whether the run adds to the last journal.
     continues: bool,
 }
 
@@ -48,14 +46,14 @@ fn parse(arguments: &[String]) -> Result<Options, String> {
     Ok(options)
 }
 
-/// Runs the test and writes the report. Returns the exit code: 1 if a part of the report has failed
-/// or is incomplete, 3 if a part could not run, and 64 for a usage error.
+/// Runs the test and prints the summary. Returns the exit code: 1 if a cluster of the journal has
+/// failed or is incomplete, 3 if a part could not run, and 64 for a usage error.
 pub(crate) fn run(arguments: &[String]) -> u8 {
     let folder = workspace_root().join(FOLDER);
     let file = folder.join("journal.jsonl");
     let options = parse(arguments).and_then(|options| match file.exists() {
         true if !options.continues => {
-            Err(format!("{FOLDER}: it has a report; add --continue, or remove the folder"))
+            Err(format!("{FOLDER}: it has a journal; add --continue, or remove the folder"))
         }
         _ => Ok(options),
     });
@@ -70,8 +68,7 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
         Ok(program) => program,
         Err(tally) => return tally.report(),
     };
-    let report = Report { journal: file, page: folder.join("report.html") };
-    let first = match report.begin() {
+    let first = match begin(&file) {
         Ok(journal) => journal.next_cluster(),
         Err(why) => {
             println!("{why}");
@@ -81,51 +78,76 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
     let settings = [
         ("QUORATE_MINUTES", options.minutes.to_string()),
         ("QUORATE_SEED", first.to_string()),
-        ("QUORATE_JOURNAL", report.journal.display().to_string()),
+        ("QUORATE_JOURNAL", file.display().to_string()),
         (previous::PROGRAM, program.display().to_string()),
     ];
-    let tally = run_test("endurance::endurance_of_any_length", &settings, |_| {
-        // The last call reports its error.
-        let _ = report.write();
-    });
-    let code = tally.report();
-    let verdict = match report.write() {
-        Ok(journal) => journal.verdict(),
+    let code = run_test("endurance::endurance_of_any_length", &settings, |_| ()).report();
+    match read(&file) {
+        Ok(journal) => {
+            println!("journal: {}\n{}", file.display(), summary(&journal));
+            if journal.verdict() == Verdict::Passed { code } else { 1 }
+        }
         Err(why) => {
             println!("{why}");
-            return 1;
+            1
         }
-    };
-    println!("{verdict:?}: {}", report.page.display());
-    if verdict == Verdict::Passed { code } else { 1 }
-}
-
-/// The files of a report.
-struct Report {
-    journal: PathBuf,
-    page: PathBuf,
-}
-
-impl Report {
-    /// Notes the beginning of a run. Returns the journal of all runs.
-    fn begin(&self) -> Result<Journal, String> {
-        let fail = |error: io::Error| format!("{}: {error}", self.journal.display());
-        self.journal.parent().map_or(Ok(()), fs::create_dir_all).map_err(fail)?;
-        let file = File::options().create(true).append(true).open(&self.journal);
-        let line = format!("{}\n", json!({ "run": facts() }));
-        file.and_then(|mut file| file.write_all(line.as_bytes())).map_err(fail)?;
-        self.write()
     }
+}
 
-    /// Writes the page from the journal.
-    fn write(&self) -> Result<Journal, String> {
-        let shown = |path: &Path, error: io::Error| format!("{}: {error}", path.display());
-        let text =
-            fs::read_to_string(&self.journal).map_err(|error| shown(&self.journal, error))?;
-        let journal = Journal::read(&text)
-            .map_err(|why| format!("{}:{why}; remove this line", self.journal.display()))?;
-        fs::write(&self.page, page::html(&journal)).map_err(|error| shown(&self.page, error))?;
-        Ok(journal)
+/// Notes the beginning of a run. Returns the journal of all runs.
+fn begin(path: &Path) -> Result<Journal, String> {
+    let fail = |error: io::Error| format!("{}: {error}", path.display());
+    path.parent().map_or(Ok(()), fs::create_dir_all).map_err(fail)?;
+    let file = File::options().create(true).append(true).open(path);
+    let line = format!("{}\n", json!({ "run": facts() }));
+    file.and_then(|mut file| file.write_all(line.as_bytes())).map_err(fail)?;
+    read(path)
+}
+
+fn read(path: &Path) -> Result<Journal, String> {
+    let text = fs::read_to_string(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    Journal::read(&text).map_err(|why| format!("{}:{why}; remove this line", path.display()))
+}
+
+/// Returns the sums over all clusters, and then the verdict.
+fn summary(journal: &Journal) -> String {
+    let seconds = journal.lives.iter().fold(0.0, |sum, life| sum + life.length);
+    let sums = [
+        (journal.lives.len() as f64, "clusters"),
+        (journal.repeated as f64, "interrupted clusters that were repeated, and do not count"),
+        (seconds / 60.0, "minutes"),
+        (journal.sum("operations"), "operations in linearizable histories"),
+        (journal.sum("unknown"), "operations with an unknown outcome"),
+        (journal.sum("kept"), "keys that each server still has"),
+        (journal.sum("steps"), "audited steps"),
+        (journal.sum("faults"), "rounds of faults"),
+        (journal.count("upgrades") as f64, "upgrades and downgrades"),
+        (journal.count("certificates") as f64, "changes of all certificates"),
+        (journal.count("members") as f64, "replaced servers"),
+        (journal.count("backups") as f64, "restored backups"),
+    ];
+    let sums = sums.map(|(sum, name)| format!("{:>13}  {name}\n", grouped(sum))).concat();
+    let recoveries = journal.lives.iter().filter_map(|life| life.number_of("recovery"));
+    let recovery = recoveries.fold(0.0, f64::max);
+    format!("{sums}{recovery:>13.1}  seconds of the longest recovery\n{}", verdict(journal))
+}
+
+/// Returns the verdict with its reason.
+fn verdict(journal: &Journal) -> String {
+    match journal.verdict() {
+        Verdict::Passed => {
+            "PASSED: no acknowledged write is lost, all histories are linearizable, \
+                            and the audit of all steps is complete"
+                .into()
+        }
+        Verdict::Failed => {
+            let results = journal.lives.iter().filter_map(|life| life.result.as_ref());
+            let failures: Vec<&str> = results.filter_map(|end| end["failure"].as_str()).collect();
+            format!("FAILED: {}", failures.join("\n"))
+        }
+        Verdict::Incomplete => "INCOMPLETE: the checks of a cluster have not finished, or its \
+                                recordings lack inputs; --continue repeats an interrupted cluster"
+            .into(),
     }
 }
 
@@ -158,7 +180,26 @@ fn facts() -> Value {
 
 #[cfg(test)]
 mod tests {
-    use super::{Options, parse};
+    use super::journal::tests::INTERRUPTED;
+    use super::{Journal, Options, parse, summary};
+
+    #[test]
+    fn the_summary_has_the_sums_and_ends_with_the_verdict() {
+        let after = |end: &str| {
+            let text = format!("{INTERRUPTED}{{\"time\":30,\"end\":{end}}}\n");
+            summary(&Journal::read(&text).expect("valid"))
+        };
+        let passed = after(r#"{"operations":1200,"recovery":2.5,"audit":"holds"}"#);
+        for line in [" 2  clusters\n", " 1,250  operations in", " 2.5  seconds", "\nPASSED: "] {
+            assert!(passed.contains(line), "{line}: {passed}");
+        }
+        assert!(after(r#"{"failure":"a lost write"}"#).ends_with("\nFAILED: a lost write"));
+        for text in [INTERRUPTED, ""] {
+            let incomplete = summary(&Journal::read(text).expect("valid"));
+            assert!(incomplete.contains("\nINCOMPLETE: "), "{incomplete}");
+            assert!(incomplete.contains(" 0  audited steps\n"), "{incomplete}");
+        }
+    }
 
     #[test]
     fn options_are_parsed() {

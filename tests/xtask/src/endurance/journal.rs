@@ -3,13 +3,11 @@
 //! The sums of several runs must be right. So a cluster counts only with all of its records, and
 //! the next run repeats an interrupted one.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-/// All runs of a report.
+/// The clusters of all runs.
 #[derive(Default)]
 pub(super) struct Journal {
-    /// The facts about each run.
-    pub(super) runs: Vec<Value>,
     pub(super) lives: Vec<Life>,
     /// The number of interrupted clusters that a later run has repeated.
     pub(super) repeated: usize,
@@ -18,16 +16,11 @@ pub(super) struct Journal {
 /// The life of one cluster.
 pub(super) struct Life {
     /// The number of the cluster, which is the seed of its faults.
-    pub(super) number: u64,
-    /// The number of its run, from 1.
-    pub(super) run: usize,
+    number: u64,
     begin: f64,
     /// The time from the beginning to the last record, in seconds.
     pub(super) length: f64,
-    /// Samples and events, each with the seconds since the beginning. A sample also has the rate of
-    /// requests since the last one.
-    pub(super) samples: Vec<(f64, Value)>,
-    pub(super) events: Vec<(f64, Value)>,
+    events: Vec<Value>,
     /// The results of all checks, at the end.
     pub(super) result: Option<Value>,
 }
@@ -54,8 +47,7 @@ impl Journal {
     }
 
     fn add(&mut self, record: &Value) -> Option<()> {
-        if let Some(run) = record.get("run") {
-            self.runs.push(run.clone());
+        if record.get("run").is_some() {
             return Some(());
         }
         let time = record.get("time")?.as_f64()?;
@@ -63,10 +55,8 @@ impl Journal {
             self.repeated += self.lives.pop_if(|life| life.result.is_none()).iter().count();
             self.lives.push(Life {
                 number: begin.get("cluster")?.as_u64()?,
-                run: self.runs.len(),
                 begin: time,
                 length: 0.0,
-                samples: Vec::new(),
                 events: Vec::new(),
                 result: None,
             });
@@ -74,14 +64,9 @@ impl Journal {
         }
         let life = self.lives.last_mut()?;
         life.length = time - life.begin;
-        if let Some(sample) = record.get("sample") {
-            let before = life.samples.last().map_or(0.0, |(time, _)| *time);
-            let mut sample = sample.clone();
-            sample["rate"] = json!(sample["operations"].as_f64()? / (life.length - before));
-            life.samples.push((life.length, sample));
-        } else if let Some(event) = record.get("event") {
-            life.events.push((life.length, event.clone()));
-        } else {
+        if let Some(event) = record.get("event") {
+            life.events.push(event.clone());
+        } else if record.get("sample").is_none() {
             life.result = Some(record.get("end")?.clone());
         }
         Some(())
@@ -105,18 +90,19 @@ impl Journal {
 
     /// Returns the sum of a number in the results of all clusters.
     pub(super) fn sum(&self, name: &str) -> f64 {
-        self.lives.iter().filter_map(|life| life.number_of(name)).sum()
+        // An empty sum of floats would be -0.
+        self.lives.iter().filter_map(|life| life.number_of(name)).fold(0.0, |sum, next| sum + next)
     }
 
     /// Returns the number of events of this kind.
     pub(super) fn count(&self, kind: &str) -> usize {
         let events = self.lives.iter().flat_map(|life| &life.events);
-        events.filter(|(_, event)| event["kind"] == kind).count()
+        events.filter(|event| event["kind"] == kind).count()
     }
 }
 
 impl Life {
-    pub(super) fn verdict(&self) -> Verdict {
+    fn verdict(&self) -> Verdict {
         match &self.result {
             None => Verdict::Incomplete,
             Some(result) if result.get("failure").is_some() => Verdict::Failed,
