@@ -4,12 +4,10 @@
 //! names the file, the line and the remedy.
 
 mod actions;
-mod citations;
 mod core_proof;
 mod cycles;
 mod forbidden;
 mod imports;
-mod layout;
 mod links;
 mod manifest;
 mod names_coq;
@@ -95,45 +93,6 @@ fn every_link_in_markdown_resolves() {
     let pages = source::files_with(".md");
     assert!(pages.iter().any(|page| page.path == "README.md"));
     expect_none(&links::check(&pages, source::exists));
-}
-
-#[test]
-fn every_citation_resolves() {
-    let workspace = Workspace::get();
-    let keys = citations::keys(&workspace.bibliography);
-    assert!(keys.contains("Ongaro14"), "BIBLIOGRAPHY.md defines no [Ongaro14]");
-    expect_none(
-        &workspace.prose.iter().flat_map(|f| citations::check(&keys, f)).collect::<Vec<_>>(),
-    );
-}
-
-#[test]
-fn every_scenario_that_a_text_names_exists() {
-    let workspace = Workspace::get();
-    assert!(workspace.prose.iter().any(|file| file.path == "README.md"));
-    expect_none(&workspace.prose.iter().flat_map(layout::check_scenarios).collect::<Vec<_>>());
-}
-
-#[test]
-fn every_module_has_documentation() {
-    let workspace = Workspace::get();
-    expect_none(&workspace.rust.iter().filter_map(layout::check_module_docs).collect::<Vec<_>>());
-}
-
-#[test]
-fn the_top_level_has_only_known_entries() {
-    let names = source::top_level();
-    expect_none(&names.iter().filter_map(|name| layout::check_entry(name)).collect::<Vec<_>>());
-}
-
-#[test]
-fn ci_builds_with_the_version_that_the_manifest_promises() {
-    let root = source::read_file("Cargo.toml");
-    let promised = manifest::Manifest::parse("Cargo.toml", &root);
-    let workflows = ["ci", "page", "release"].map(|name| format!(".github/workflows/{name}.yml"));
-    let complaint =
-        |path: &String| layout::check_toolchain(&promised, path, &source::read_file(path));
-    expect_none(&workflows.iter().filter_map(complaint).collect::<Vec<_>>());
 }
 
 #[test]

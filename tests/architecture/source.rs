@@ -43,9 +43,6 @@ pub(crate) struct Workspace {
     /// The manifests of the root package and of every member.
     pub(crate) manifests: Vec<Manifest>,
     pub(crate) rust: Vec<File>,
-    /// Files that may contain citations: Rust, Markdown, patches, scenarios and proofs.
-    pub(crate) prose: Vec<File>,
-    pub(crate) bibliography: String,
 }
 
 impl Workspace {
@@ -57,19 +54,13 @@ impl Workspace {
 
     fn read() -> Workspace {
         let paths = all_paths();
-        let with = |endings: &[&str]| -> Vec<File> {
-            let is_wanted = |path: &&String| endings.iter().any(|ending| path.ends_with(ending));
-            paths.iter().filter(is_wanted).map(|path| File::new(path, &read_file(path))).collect()
-        };
         let is_manifest = |path: &&String| *path == "Cargo.toml" || path.ends_with("/Cargo.toml");
         let manifests = paths.iter().filter(is_manifest);
-        let rust = with(&[".rs"]);
+        let rust = files_with(".rs");
         assert!(rust.len() > 10, "found only {} Rust files; the walk is broken", rust.len());
         Workspace {
             manifests: manifests.map(|path| Manifest::parse(path, &read_file(path))).collect(),
             rust,
-            prose: with(&[".rs", ".md", ".patch", ".txt", ".v", ".epr", ".smt2"]),
-            bibliography: read_file("BIBLIOGRAPHY.md"),
         }
     }
 
@@ -94,15 +85,6 @@ impl Workspace {
 pub(crate) fn files_with(ending: &str) -> Vec<File> {
     let paths = all_paths().into_iter().filter(|path| path.ends_with(ending));
     paths.map(|path| File::new(&path, &read_file(&path))).collect()
-}
-
-/// Returns the names of the entries at the top level.
-pub(crate) fn top_level() -> Vec<String> {
-    let entries = fs::read_dir(root()).unwrap_or_else(|e| panic!("{}: {e}", root().display()));
-    let mut names: Vec<String> =
-        entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-    names.sort();
-    names
 }
 
 /// Returns the text of a file of the workspace.

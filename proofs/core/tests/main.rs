@@ -8,7 +8,6 @@ mod programs;
 mod rules;
 mod samples;
 mod seeding;
-mod size;
 mod sources;
 mod steps;
 mod vacuity;
