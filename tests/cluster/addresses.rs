@@ -263,7 +263,7 @@ pub(crate) fn commands_check_who_answers(name: &str, program: Option<&Path>) {
         assert!(error.contains(other), "{error}");
     });
 
-    // n1 is back at new addresses. An earlier release does not record them.
+    // n1 is back at new addresses.
     (1..3).for_each(|index| ours.kill(index));
     ours.start_server(0, &PASSIVE);
     (1..3).for_each(|index| ours.start_server(index, &[]));

@@ -120,9 +120,7 @@ impl Torture {
             max_pause: Duration::from_millis(20),
         };
         let load = Load::start(options, cluster.client_ports());
-        if previous.is_none() {
-            load.use_transactions();
-        }
+        load.use_transactions();
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);
         let (members, load, leader, in_doubt) = ([0, 1, 2], Some(load), 0, 0);

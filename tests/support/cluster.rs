@@ -128,8 +128,8 @@ impl Cluster {
             command.arg("--credentials").arg(credentials);
         }
         command.args(["--id", &(index + 1).to_string()]).arg("--data").arg(self.data(index));
-        // Otherwise, peers would bypass a faulty proxy. Earlier releases lack the option.
-        let is_proxied = index < self.initial_members && !self.programs.contains_key(&index);
+        // Otherwise, peers would bypass a faulty proxy.
+        let is_proxied = index < self.initial_members;
         if let Some(links) = self.links.as_ref().filter(|_| is_proxied) {
             command.arg(format!("--peer-advertise=127.0.0.1:{}", links.port(index, index)));
         }

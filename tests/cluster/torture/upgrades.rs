@@ -2,7 +2,8 @@
 //!
 //! The previous release bootstraps the cluster. After each restart, the restarted server leads for
 //! a while. Then the clients pause, and all servers must have the same data. So both releases lead
-//! each other, and apply the same commands alike.
+//! each other, and apply the same commands alike. The load has transactions and deadlines, and
+//! each release must remember the sessions and the replies of the other.
 
 use super::{Torture, setting};
 use crate::addresses::commands_check_who_answers;
@@ -31,31 +32,46 @@ impl Torture {
     /// Upgrades all servers, returns to the previous release, and upgrades again. The version of
     /// the cluster rises only when no server can return. From then on, the servers are recorded.
     pub(super) fn upgrade(&mut self, previous: &Path) {
+        // A cluster begins with version 1, and its first leader raises that.
+        wait_until("the version has risen", || (0..3).all(|index| self.version(index) > 1));
         let before = self.version(0);
-        let previous = Some(previous);
-        let session = self.cluster.connect(0).request_until_done(&["SESSION"], &AGAIN);
-        let Value::Integer(session) = session else { panic!("{session:?}") };
-        self.restart_all("upgrade", None, &["--hold-version"]);
-        self.restart_all("downgrade", previous, &[]);
+        let sessions = &mut Vec::new();
+        self.add_session(sessions);
+        self.restart_all("upgrade", None, &["--hold-version"], sessions);
+        self.restart_all("downgrade", Some(previous), &[], sessions);
         assert!((0..3).all(|index| self.version(index) == before), "the version has changed");
         self.cluster.is_recorded = true;
-        self.restart_all("upgrade for good", None, &[]);
+        self.restart_all("upgrade for good", None, &[], sessions);
         let is_newest = |index| self.version(index) == u64::from(NEWEST_VERSION);
         wait_until("all servers use the newest version", || (0..3).all(is_newest));
-        let once = ["ONCE", &session.to_string(), "1", "0", "EXEC"];
-        assert_eq!(self.transaction(0, &once), Value::Array(vec![Value::OK]), "an old session");
+        self.add_session(sessions);
         println!("the version of the cluster was {before}, and is {NEWEST_VERSION}");
-        self.load().use_transactions();
         // On a busy machine, a server may stop before it knows the result of a write.
         self.in_doubt = self.load().in_doubt();
     }
 
-    /// Sends a transaction with one write, and returns the reply to its last command.
-    fn transaction(&self, index: usize, exec: &[&str]) -> Value {
-        let mut client = self.cluster.connect(index);
+    /// Opens a session, and sends the one transaction of each session through each server. Only
+    /// the first copy may take effect, so the n-th session always gets the count n.
+    fn add_session(&self, sessions: &mut Vec<i64>) {
+        let session = self.cluster.connect(0).request_until_done(&["SESSION"], &AGAIN);
+        let Value::Integer(session) = session else { panic!("{session:?}") };
+        sessions.push(session);
+        for (count, session) in (1..).zip(sessions.iter()) {
+            for through in 0..3 {
+                let expected = Value::Array(vec![Value::Integer(count)]);
+                let reply = self.count_once(through, *session);
+                assert_eq!(reply, expected, "session {count} through n{}", through + 1);
+            }
+        }
+    }
+
+    /// Increments a counter in a transaction, as the first write of a session. Returns the reply.
+    fn count_once(&self, index: usize, session: i64) -> Value {
+        let (mut client, session) = (self.cluster.connect(index), session.to_string());
+        let exec = ["ONCE", &session, "1", "0", "EXEC"];
         let mut reply = Value::Null;
         wait_until("a leader answers the transaction", || {
-            for words in [&["MULTI"], &["SET", "transaction", "1"][..], exec] {
+            for words in [&["MULTI"][..], &["INCR", "transactions"], &exec] {
                 reply = client.request(words).expect("a reply");
             }
             !matches!(&reply, Value::Error(why) if AGAIN.iter().any(|word| why.starts_with(word)))
@@ -69,7 +85,13 @@ impl Torture {
     }
 
     /// Restarts one server after another, with another release or this one.
-    fn restart_all(&mut self, what: &str, program: Option<&Path>, options: &[&str]) {
+    fn restart_all(
+        &mut self,
+        what: &str,
+        program: Option<&Path>,
+        options: &[&str],
+        sessions: &mut Vec<i64>,
+    ) {
         for index in 0..3 {
             self.say("upgrades", &format!("{what} n{}", index + 1));
             self.cluster.stop(index);
@@ -81,11 +103,7 @@ impl Torture {
             self.recover();
             complete(&self.cluster, &format!("TRANSFER {}", index + 1));
             self.load().wait_for(30);
-            // Whichever release leads, a transaction takes effect on all servers or on none.
-            for through in 0..3 {
-                let is_refused = matches!(self.transaction(through, &["EXEC"]), Value::Error(_));
-                assert!(is_refused || self.version(index) > 1, "a transaction at version 1");
-            }
+            self.add_session(sessions);
             self.load().pause(true);
             assert_equal_data(&self.cluster, &self.members);
             self.load().pause(false);
