@@ -130,7 +130,7 @@ impl WalError {
 const NEWER: &str = "a newer release wrote it; use that release or a later one";
 
 /// The remedy for a log of format 1.
-const OLDER: &str = "release 833d06f wrote it; stop all N servers of that cluster, and migrate \
+const OLDER: &str = "an earlier release wrote it; stop all N servers of that cluster, and migrate \
     their directories for each new server: \
     `quorate restore OLD-DIR... --servers N --id ID --cluster NAME --data NEW-DIR`";
 

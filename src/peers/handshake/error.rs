@@ -61,8 +61,8 @@ impl fmt::Display for Refusal {
             ),
             Refusal::Version { theirs: Versions { newest: 0, .. }, .. } => write!(
                 f,
-                "release 833d06f cannot share a cluster with a later release; stop all servers, and \
-                 migrate their directories: `quorate help restore`"
+                "a release with log format 1 cannot share a cluster with a later one; stop all \
+                 servers, and migrate their directories: `quorate help restore`"
             ),
             Refusal::Version { theirs, ours } => write!(
                 f,

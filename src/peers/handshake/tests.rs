@@ -176,13 +176,16 @@ proptest! {
 }
 
 #[test]
-fn release_833d06f_is_named_in_both_directions() {
+fn the_release_with_log_format_1_is_named_in_both_directions() {
     // Version, sender, receiver, cluster and incarnation. A small id resembles the length of a frame.
     for cluster in [u128::MAX, 0] {
         let mut hello = [&b"quorate\0\x01\0\x02\x01"[..], &cluster.to_le_bytes(), &[7; 8]].concat();
         hello.extend(crc32c::crc32c(&hello).to_le_bytes());
         let refusal = accept(&identity(1), &hello).expect_err("another protocol").to_string();
-        assert!(refusal.starts_with("release 833d06f cannot share a cluster"), "{refusal}");
+        assert!(
+            refusal.starts_with("a release with log format 1 cannot share a cluster"),
+            "{refusal}"
+        );
     }
     for (reason, is_old) in [
         ("the hello is damaged or names no server", true),
@@ -190,6 +193,6 @@ fn release_833d06f_is_named_in_both_directions() {
         ("the hello is damaged", false),
     ] {
         let error = answer(&identity(1), 2, &refusal(reason)).expect_err("refused").to_string();
-        assert_eq!(error.contains("release 833d06f"), is_old, "{error}");
+        assert_eq!(error.contains("log format 1"), is_old, "{error}");
     }
 }

@@ -99,7 +99,7 @@ fn missing_short_and_misnamed_segments_are_noticed() {
 fn refusal_names_the_format_and_the_migration() {
     let files = with_contents(&[(segment(1), GOLDEN.to_vec())]);
     let error = open(&files).err().expect("another format").to_string();
-    assert!(error.contains("log format 1; expected log format 2; release 833d06f"), "{error}");
+    assert!(error.contains("log format 1; expected log format 2; an earlier release"), "{error}");
     assert!(error.contains("`quorate restore OLD-DIR... --servers N "), "{error}");
 
     let mut text = Vec::new();
