@@ -1,12 +1,13 @@
 //! Finds a goal for `quorate explore` from the start of a run, by checking the named models
 //! exhaustively.
 
+use crate::cli::memory;
 use quorate_cluster::Action;
 use quorate_cluster::notation::Notation;
 use quorate_explorer::Search;
 use quorate_models::{
     Bounds, Counterexample, Limits, NAMED, Named, Options, Progress, Search as Order, Verdict,
-    check, check_covering, memory_available,
+    check, check_covering,
 };
 use std::time::Duration;
 
@@ -61,7 +62,7 @@ fn check_model(search: &Search, model: &Named, order: Order) -> Verdict {
         pre_vote: parameters.pre_vote,
         ..model.bounds
     };
-    let memory = memory_available().map(|bytes| bytes / 10 * 9);
+    let memory = memory::default_limit();
     let options = Options {
         goal: Some(search.goal()),
         search: order,

@@ -22,6 +22,7 @@ mod install;
 mod interrupt;
 mod invariants;
 mod list;
+mod memory;
 mod open_files;
 mod output_file;
 mod program;

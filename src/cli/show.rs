@@ -6,10 +6,8 @@ use crate::cli::output_file::{must_be_writable, write};
 use crate::cli::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::text::{count, grouped, labelled, seconds};
 use crate::cli::values::{self, one_of};
-use crate::cli::{diagram, explore, interrupt, invariants};
-use quorate_models::{
-    Counterexample, Limits, NAMED, Named, Options, Search, Verdict, check_with, memory_available,
-};
+use crate::cli::{diagram, explore, interrupt, invariants, memory};
+use quorate_models::{Counterexample, Limits, NAMED, Named, Options, Search, Verdict, check_with};
 use quorate_specification::custom::Properties;
 use quorate_specification::{GOALS, Goal};
 use std::path::PathBuf;
@@ -68,7 +66,7 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     let default = || format!("{}.txt", goal.map_or("until", |goal| goal.name)).into();
     let file = arguments.save.clone().unwrap_or_else(default);
     must_be_writable("--save", Some(&file))?;
-    let memory = memory_available().map(|bytes| bytes / 10 * 9);
+    let memory = memory::default_limit();
     let options = Options {
         goal,
         property: goal.is_none().then_some(target.property),

@@ -134,7 +134,6 @@ const TABLE: &[Row] = &[
         &[
             "quorate-core",
             "quorate-models",
-            "quorate-linearizability",
             "quorate-specification",
             "quorate-trace",
             "quorate-wal",

@@ -115,7 +115,7 @@ fn redis_cli_shows_statistics_and_big_keys() {
     let row = lines.nth(2).expect("a row below the heading").expect("valid UTF-8");
     let words: Vec<&str> = row.split_whitespace().collect();
     let ["2", memory, _clients, "0", requests, ..] = words[..] else { panic!("{row}") };
-    let has_memory = memory.ends_with('M') || !cfg!(target_os = "linux");
+    let has_memory = memory.ends_with('M');
     assert!(has_memory && requests.parse::<u32>().is_ok_and(|count| count > 0), "{row}");
 }
 

@@ -89,7 +89,7 @@ fn json_report_has_the_recorded_counts() {
         assert_eq!(report["bounds"]["wipes"], "0");
         // The checker samples its memory use, but the kernel knows the true peak.
         let [seen, peak] = ["memory_bytes", "peak_memory_bytes"].map(|name| report[name].as_u64());
-        assert_eq!(peak.is_some(), cfg!(target_os = "linux"));
+        assert!(peak.is_some());
         assert!(seen <= peak, "{seen:?} {peak:?}");
     }
 }

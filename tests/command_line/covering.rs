@@ -59,10 +59,6 @@ fn a_limit_makes_the_search_incomplete() {
         ("--time-limit 0.1s", "--time-limit 0.4s"),
         ("--memory-limit 1M", "--memory-limit 2M"),
     ] {
-        // Other systems do not report the memory of a process.
-        if limit.starts_with("--memory") && !cfg!(target_os = "linux") {
-            continue;
-        }
         let run = session.run(&format!("check shipped {limit}"));
         assert_eq!(run.code, Some(2), "{limit}: {}", run.stderr);
         assert!(run.stdout.starts_with("INCOMPLETE: stopped by the "), "{}", run.stdout);

@@ -24,3 +24,4 @@ mod simulate_servers;
 mod snapshots;
 mod stops;
 mod texts;
+mod without_proc;

@@ -33,7 +33,6 @@ fn a_search_on_disk_has_the_same_results() {
     must_equal_memory(&mut Session::new("on_disk"), "--search disk --threads 3");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn a_search_moves_to_the_disk_and_goes_on_there() {
     let mut session = Session::new("moved_to_disk");
@@ -54,7 +53,6 @@ fn a_search_moves_to_the_disk_and_goes_on_there() {
     std::fs::remove_dir(session.directory.join("kept")).expect("no checkpoint is left");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
 fn a_checkpoint_in_memory_is_not_given_up_for_the_disk() {
     let mut session = Session::new("kept_in_memory");

@@ -1,6 +1,7 @@
 //! The limits of a search, and how a search is stopped.
 
 use core::fmt;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -107,22 +108,51 @@ pub(crate) fn time_to_shorten(search: Duration, left: Option<Duration>) -> Durat
     left.map_or(limit, |left| left.min(limit))
 }
 
-/// Returns the memory of this process in bytes, on Linux.
+/// Returns the memory of this process in bytes. Without `/proc`, the peak stands in for it, so a
+/// limit is never noticed too late.
 pub(crate) fn memory_used() -> Option<u64> {
-    kibibytes_in("/proc/self/status", "VmRSS:")
+    kibibytes_in("/proc/self/status", "VmRSS:").or_else(peak_by_getrusage)
 }
 
-/// Returns the peak memory of this process in bytes, on Linux.
+/// Returns the peak memory of this process in bytes, on Unix.
 pub fn memory_peak() -> Option<u64> {
-    kibibytes_in("/proc/self/status", "VmHWM:")
+    kibibytes_in("/proc/self/status", "VmHWM:").or_else(peak_by_getrusage)
 }
 
-/// Returns the memory in bytes that this process can use before the system runs out, on Linux. It
-/// includes the memory in use and respects the limits of its control group and of those above it.
+/// Returns the memory in bytes that this process can use before the system runs out, if the system
+/// reports it.
+///
+/// On Linux, it includes the memory in use and respects the limits of its control group and of those
+/// above it. On macOS, it is half of the physical memory.
 pub fn memory_available() -> Option<u64> {
-    let machine = kibibytes_in("/proc/meminfo", "MemAvailable:")? + memory_used()?;
+    let Some(free) = kibibytes_in("/proc/meminfo", "MemAvailable:") else {
+        // macOS compresses memory long before it is full, and compressed pages are not resident.
+        return number_printed_by(Command::new("sysctl").args(["-n", "hw.memsize"]))
+            .map(|physical| physical / 2);
+    };
+    let machine = free + memory_used()?;
     let group = super::control_group::memory_limit("/".as_ref());
     Some(group.map_or(machine, |group| machine.min(group)))
+}
+
+/// Returns the peak memory of this process in bytes. Linux includes the peak before `exec`, which
+/// can be that of a large parent, so `/proc` is the first choice.
+#[cfg(unix)]
+fn peak_by_getrusage() -> Option<u64> {
+    use nix::sys::resource::{UsageWho, getrusage};
+    let unit = if cfg!(target_vendor = "apple") { 1 } else { 1024 };
+    let peak = getrusage(UsageWho::RUSAGE_SELF).ok()?.max_rss();
+    u64::try_from(peak).ok().map(|peak| peak * unit)
+}
+
+#[cfg(not(unix))]
+fn peak_by_getrusage() -> Option<u64> {
+    None
+}
+
+/// Runs a command, and returns the number that it prints.
+fn number_printed_by(command: &mut Command) -> Option<u64> {
+    String::from_utf8_lossy(&command.output().ok()?.stdout).trim().parse().ok()
 }
 
 /// Returns a size from a file of `/proc` in bytes.
@@ -135,8 +165,24 @@ fn kibibytes_in(file: &str, name: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{SHORTENING, time_to_shorten};
+    use super::{SHORTENING, number_printed_by, peak_by_getrusage, time_to_shorten};
+    use std::process::Command;
     use std::time::Duration;
+
+    #[test]
+    fn the_peak_of_getrusage_is_in_bytes() {
+        let block = std::hint::black_box(vec![1_u8; 64 << 20]);
+        let peak = peak_by_getrusage().expect("Unix reports it");
+        // A wrong unit is a factor of 1,024 in either direction.
+        assert!((block.len() / 2..block.len() * 512).contains(&(peak as usize)), "{peak}");
+    }
+
+    #[test]
+    fn only_a_printed_number_counts() {
+        let printed = |text: &str| number_printed_by(Command::new("echo").arg(text));
+        assert_eq!(["17179869184", "unknown", ""].map(printed), [Some(16 << 30), None, None]);
+        assert_eq!(number_printed_by(&mut Command::new("quorate-no-such-program")), None);
+    }
 
     #[test]
     fn shortening_respects_the_time_limit_of_the_command() {

@@ -24,7 +24,7 @@ pub struct Progress {
     pub counts: Counts,
     /// The length of the longest path so far.
     pub depth: u64,
-    /// The memory of the process in bytes, on Linux.
+    /// The memory of the process in bytes, on Unix. Without `/proc`, it is the peak so far.
     pub memory: Option<u64>,
     /// The time since the search began.
     pub elapsed: Duration,
@@ -63,7 +63,7 @@ pub struct Report {
     pub elapsed: Duration,
     /// The distinct states that come from a checkpoint.
     pub restored: u64,
-    /// The highest memory of the process that the search observed in bytes, on Linux.
+    /// The highest memory of the process that the search observed in bytes, on Unix.
     pub memory: Option<u64>,
     /// The counts of a search on disk.
     pub on_disk: Option<Totals>,

@@ -4,11 +4,12 @@ use crate::cli::check::selection::AnyName;
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::Failure;
 use crate::cli::invariants::Invariants;
+use crate::cli::memory;
 use crate::cli::values::{self, Format, one_of};
 use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
 use quorate_cluster::NetworkKind;
 use quorate_models::on_disk::has_checkpoint;
-use quorate_models::{BOUNDS, Bound, Bounds, Domain, Limits, Mode, NAMED, Named, memory_available};
+use quorate_models::{BOUNDS, Bound, Bounds, Domain, Limits, Mode, NAMED, Named};
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
 use std::fmt::Display;
@@ -214,8 +215,8 @@ impl CheckArguments {
     }
 
     pub(crate) fn limits(&self) -> Limits {
-        let share = |bytes| bytes / 10 * 9 / self.local_processes() as u64;
-        let memory = self.memory_limit.or_else(|| memory_available().map(share));
+        let share = |bytes| bytes / self.local_processes() as u64;
+        let memory = self.memory_limit.or_else(|| memory::default_limit().map(share));
         Limits { time: self.time_limit, states: self.state_limit, memory }
     }
 

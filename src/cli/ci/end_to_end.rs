@@ -3,7 +3,8 @@
 use crate::cli::ci::model::cost;
 use crate::cli::ci::outcome::Outcome;
 use crate::cli::end_to_end::{EndToEnd, is_local, line};
-use quorate_models::{Limits, NAMED, Options, Stopper, memory_available};
+use crate::cli::memory;
+use quorate_models::{Limits, NAMED, Options, Stopper};
 use quorate_specification::properties::END_TO_END;
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ pub(super) fn add_verdict(
     if !outcome.property.is_some_and(is_local) {
         return;
     }
-    let memory = memory_available().map(|bytes| bytes / 10 * 9);
+    let memory = memory::default_limit();
     let limits = Limits { time: Some(time), memory, ..Limits::default() };
     let options = Options { threads, limits, stopper: stopper.clone(), ..Options::default() };
     let mut models: Vec<_> = NAMED.iter().collect();

@@ -2,10 +2,11 @@
 
 use crate::cli::ci::context::Context;
 use crate::cli::ci::outcome::{Kind, Outcome};
+use crate::cli::memory;
 use crate::cli::text::grouped;
 use quorate_models::{
     Counterexample, Limits, Mode, Named, Options, Progress, Report, Verdict, check_covering_with,
-    check_with, memory_available,
+    check_with,
 };
 use quorate_specification::Violation;
 
@@ -35,7 +36,7 @@ pub(super) fn cost(model: &Named) -> u64 {
 
 /// Checks a model.
 pub(super) fn run(model: &'static Named, context: &Context) -> Outcome {
-    let memory = memory_available().map(|bytes| bytes / 10 * 9);
+    let memory = memory::default_limit();
     let options = Options {
         threads: context.threads,
         limits: Limits { time: Some(context.limit), memory, ..Limits::default() },

@@ -10,6 +10,7 @@ use crate::rate_limit::RateLimit;
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
+use nix::sys::resource::{UsageWho, getrusage};
 use quorate_core::ServerId;
 use quorate_kv::{
     Access, ClientTimes, ConnectionState, Connections, Follower, Host, Info, Query, Reply, Usage,
@@ -305,7 +306,7 @@ impl Host for ClientRegistry {
 
     fn usage(&self) -> Usage {
         let mut usage = Usage::default();
-        usage.memory = resident_memory().unwrap_or(0);
+        usage.memory = resident_memory().or_else(peak_memory).unwrap_or(0);
         usage.buffered_input = self.input.used() as u64;
         usage.commands = self.counters.commands.load(Ordering::Relaxed);
         usage
@@ -347,9 +348,24 @@ impl Host for ClientRegistry {
     }
 }
 
-/// Returns the resident memory of this process in bytes, on Linux.
+/// Returns the resident memory of this process in bytes, if the system has `/proc`.
 fn resident_memory() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
     line.trim().strip_suffix(" kB")?.parse::<u64>().ok().map(|kibibytes| kibibytes * 1024)
+}
+
+/// Returns the peak of the resident memory in bytes. Every Unix reports it.
+fn peak_memory() -> Option<u64> {
+    let unit = if cfg!(target_vendor = "apple") { 1 } else { 1024 };
+    let peak = getrusage(UsageWho::RUSAGE_SELF).ok()?.max_rss();
+    u64::try_from(peak).ok().map(|peak| peak * unit)
+}
+
+#[test]
+fn the_peak_memory_is_in_bytes() {
+    let block = std::hint::black_box(vec![1_u8; 64 << 20]);
+    let peak = peak_memory().expect("Unix reports it");
+    // A wrong unit is a factor of 1,024 in either direction.
+    assert!((block.len() / 2..block.len() * 512).contains(&(peak as usize)), "{peak}");
 }

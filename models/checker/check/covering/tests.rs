@@ -151,13 +151,11 @@ fn limits_and_interrupts_end_a_search_as_incomplete() {
     };
     assert_eq!(stop(&options(2), true), StopReason::Interrupted);
     let (none, time) = (Limits::default(), Duration::from_millis(30));
-    let mut limits = vec![
+    let limits = [
         (Limits { states: Some(100), ..none }, StopReason::States(100)),
         (Limits { time: Some(time), ..none }, StopReason::Time(time)),
+        (Limits { memory: Some(1), ..none }, StopReason::Memory(1)),
     ];
-    if cfg!(target_os = "linux") {
-        limits.push((Limits { memory: Some(1), ..none }, StopReason::Memory(1)));
-    }
     for (limits, reason) in limits {
         assert_eq!(stop(&Options { limits, ..options(2) }, false), reason);
     }
