@@ -18,8 +18,10 @@ use quorate_core::{Input, Parameters, ServerId, State};
 use quorate_runtime::Recorder;
 use std::fmt;
 use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// The time after which the recorder tries a new file.
@@ -181,11 +183,21 @@ impl FileRecorder {
     }
 }
 
-/// Returns a number that identifies the boot of the machine, or zero if the system has none.
+/// Returns a number that identifies the boot of the machine.
 fn boot() -> u64 {
-    let id = fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let digits: String = id.chars().filter(char::is_ascii_hexdigit).take(16).collect();
-    u64::from_str_radix(&digits, 16).unwrap_or_default()
+    let of_linux = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok();
+    let of_macos = || {
+        let output = Command::new("sysctl").args(["-n", "kern.bootsessionuuid"]).output().ok()?;
+        String::from_utf8(output.stdout).ok()
+    };
+    boot_number(&of_linux.or_else(of_macos).unwrap_or_default())
+}
+
+/// Returns the first 64 bits of a UUID. Without one, the number is random: the audit then takes each
+/// kill for a power failure, and reports a gap instead of blaming the server for lost inputs.
+fn boot_number(uuid: &str) -> u64 {
+    let digits: String = uuid.chars().filter(char::is_ascii_hexdigit).take(16).collect();
+    u64::from_str_radix(&digits, 16).unwrap_or_else(|_| RandomState::new().hash_one(()))
 }
 
 impl<C: 'static> Recorder<C> for FileRecorder {
@@ -231,4 +243,11 @@ impl Drop for FileRecorder {
             let _ = file.sync_data();
         }
     }
+}
+
+#[test]
+fn an_unknown_boot_differs_from_all_others() {
+    let uuid = "0123abcd-4567-89ef-8000-000000000000\n";
+    assert_eq!([uuid, &uuid.to_uppercase()].map(boot_number), [0x0123_abcd_4567_89ef; 2]);
+    assert_ne!(boot_number(""), boot_number(""));
 }
