@@ -2,7 +2,9 @@
 
 use crate::harness::{HARNESS, run};
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Process, Signal, TIMEOUT, cluster_lock, info, signal, wait_until};
+use quorate_support::{
+    Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, signal, wait_until,
+};
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::path::Path;
@@ -81,13 +83,6 @@ fn read_lines(child: &mut Child) -> Receiver<String> {
     receiver
 }
 
-/// Returns whether a process runs.
-fn is_alive(pid: u32) -> bool {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    let state = stat.rsplit_once(") ").map(|(_, rest)| rest.starts_with(['Z', 'X']));
-    state == Some(false)
-}
-
 #[test]
 fn a_cluster_survives_a_killed_leader_and_a_restart() {
     let _lock = cluster_lock();
@@ -155,8 +150,8 @@ fn servers_and_temporary_data_do_not_outlive_the_command() {
     assert_eq!(entries(), 0);
 }
 
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
+#[cfg_attr(not(all(target_os = "linux", target_env = "gnu")), ignore = "needs ld.so")]
 fn a_cluster_runs_behind_the_loader_and_outlives_its_file() {
     use quorate_support::piped;
     let maps = std::fs::read_to_string("/proc/self/maps").expect("readable");

@@ -152,6 +152,7 @@ fn long_pipelines_are_answered_in_order() {
 /// The clients send endless pipelines and never read. Other clients must not notice, and the server
 /// must close the connections.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "counts threads and files in /proc")]
 fn clients_that_never_read_are_disconnected() {
     let options =
         ["--output-timeout", "2s", "--max-output-bytes", "64K", "--max-input-bytes", "4M"];
@@ -197,6 +198,7 @@ fn open_files(wanted: u64) -> u64 {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "counts threads and files in /proc")]
 fn idle_clients_need_little_memory_and_no_threads() {
     // Concurrent tests need files too.
     let count = usize::try_from(open_files(3_000) - 500).expect("a small number").min(2_000);
@@ -264,6 +266,7 @@ fn invalid_commands_keep_the_connection_open() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "counts threads and files in /proc")]
 fn random_bytes_leak_no_resources() {
     let cluster = HARNESS.start("any_bytes", 1);
     let mut good = cluster.connect(0);

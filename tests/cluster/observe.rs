@@ -352,6 +352,7 @@ fn invalid_http_requests_are_explained() {
 const MOST_CONNECTED: usize = 32;
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "counts threads in /proc")]
 fn idle_http_connections_leak_no_threads() {
     let cluster = HARNESS.concurrent().start("idle_http", 1);
     let port = cluster.http_port(0);

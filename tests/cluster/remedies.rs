@@ -206,7 +206,6 @@ fn a_full_log_takes_writes_with_a_larger_limit() {
 }
 
 /// Starts the first server after a line of the shell.
-#[cfg(target_os = "linux")]
 fn start_after(cluster: &mut Cluster, line: &str) {
     let (server, mut shell) = (cluster.command(0), quorate_support::piped("sh".as_ref()));
     shell.args(["-c", &format!("{line}; exec \"$0\" \"$@\"")]);
@@ -214,8 +213,8 @@ fn start_after(cluster: &mut Cluster, line: &str) {
     cluster.try_start(0, &mut shell).expect("the system has a shell");
 }
 
-#[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs prlimit")]
 fn a_server_restarts_with_higher_limits_on_files() {
     let mut cluster = single("file_limits", &["--max-clients", "100"]);
     cluster.kill(0);

@@ -231,8 +231,8 @@ fn a_follower_that_cannot_reach_its_leader_is_not_ready() {
 }
 
 /// A limit on the size of files cuts a write short, and the next one ends the process.
-#[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs prlimit")]
 fn a_torn_write_is_trimmed() {
     let mut cluster = HARNESS.start("torn_write", 1);
     set(&cluster, 0, "order", "paid");

@@ -77,6 +77,7 @@ fn several_processes_have_the_same_results() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs loopback addresses besides 127.0.0.1")]
 fn all_processes_stop_or_end_with_one_and_resume() {
     let session = with_hosts("killed_host", 1, 3);
     let start = |last: &str| {
@@ -118,6 +119,7 @@ fn children_end_with_their_parent() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs loopback addresses besides 127.0.0.1")]
 fn other_models_and_builds_are_refused_by_all() {
     let session = with_hosts("mismatches", 2, 2);
     let both = [Process::host(&session, "small", 0), Process::host(&session, "pair", 1)];
@@ -134,6 +136,7 @@ fn other_models_and_builds_are_refused_by_all() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs loopback addresses besides 127.0.0.1")]
 fn wrong_hosts_are_explained() {
     let session = with_hosts("wrong_hosts", 3, 2);
     let run = |process| Process::host(&session, "small --connect-timeout 2s", process).finish();
@@ -152,6 +155,7 @@ fn wrong_hosts_are_explained() {
 
 /// Two functions stand in for the Slurm commands, and run the tasks on this machine.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs loopback addresses besides 127.0.0.1")]
 fn the_slurm_job_of_the_guide_works() {
     let guide = include_str!("../../src/guide/check_a_large_model.md");
     let job = guide.split("```bash\n").nth(1).and_then(|rest| rest.split("```").next());

@@ -52,8 +52,8 @@ fn interrupts_end_a_search_as_incomplete() {
 }
 
 /// A search re-executes itself with huge pages, unless the user has set the variable.
-#[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
 fn searches_request_huge_pages_unless_the_variable_is_set() {
     let policy = std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled");
     let is_on_request = policy.is_ok_and(|policy| policy.contains("[madvise]"));
@@ -92,8 +92,8 @@ fn a_search_under_nohup_survives_hangups() {
 
 /// A server re-executes itself, so that all threads share freed memory. It does so only once, even
 /// if glibc removes the variable, and not if the executable is the loader.
-#[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[test]
+#[cfg_attr(not(all(target_os = "linux", target_env = "gnu")), ignore = "needs glibc")]
 fn servers_share_memory_between_threads() {
     let directory = Session::new("shared_memory").directory;
     // Returns the relevant variables of a server that has started.
@@ -140,8 +140,8 @@ fn closed_output_is_no_error() {
     }
 }
 
-#[cfg(target_os = "linux")]
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
 fn a_full_disk_does_not_lose_the_counterexample() {
     let run = Session::new("unsaved").run("check small --elections 2 --wipes 1 --save /dev/full");
     assert!(run.stdout.starts_with("VIOLATED "), "{}", run.stdout);

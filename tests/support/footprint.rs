@@ -87,6 +87,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
     fn a_thread_has_its_own_cpu_time() {
         wait_until("the thread has run", || thread_cpu_seconds().is_some_and(|time| time > 0.0));
     }

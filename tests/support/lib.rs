@@ -30,6 +30,6 @@ pub use cluster::Cluster;
 pub use harness::{Harness, cluster_lock};
 pub use info::{Info, Leader, info};
 pub use ports::{Ports, free_ports};
-pub use process::{Process, Signal, piped, signal};
+pub use process::{Process, Signal, is_alive, piped, signal};
 pub use proxy::{Conditions, Link, Links};
 pub use wait::{TIMEOUT, try_wait_for, wait_for, wait_until};

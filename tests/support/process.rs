@@ -1,7 +1,7 @@
 //! Child processes that do not outlive their test.
 
 use crate::wait::{wait_for, wait_until};
-use rustix::process::{Pid, kill_process};
+use rustix::process::{Pid, Resource, kill_process};
 use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -22,6 +22,29 @@ pub fn signal(signal: Signal, pid: u32) {
     if let Err(error) = kill_process(process, signal) {
         panic!("{signal:?} to process {pid}: {error}");
     }
+}
+
+/// Returns whether a process exists, and is no zombie.
+pub fn is_alive(pid: u32) -> bool {
+    states(pid).iter().any(|state| !matches!(state, 'Z' | 'X'))
+}
+
+/// Returns the state of each thread of a process as a letter of ps(1). Without `/proc`, the whole
+/// process has one state.
+fn states(pid: u32) -> Vec<char> {
+    if !Path::new("/proc/self/task").exists() {
+        return state_by_ps(pid).into_iter().collect();
+    }
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten();
+    // A thread that has exited has no file.
+    let stats = threads.flatten().map(|thread| fs::read_to_string(thread.path().join("stat")));
+    // By proc_pid_stat(5), the state follows the name of the program.
+    stats.flatten().filter_map(|stat| stat.rsplit_once(") ")?.1.chars().next()).collect()
+}
+
+fn state_by_ps(pid: u32) -> Option<char> {
+    let ps = Command::new("ps").args(["-o", "stat=", "-p", &pid.to_string()]).output();
+    String::from_utf8_lossy(&ps.expect("the system has ps").stdout).trim().chars().next()
 }
 
 /// A process that is killed when dropped.
@@ -48,22 +71,26 @@ impl Process {
     }
 
     /// Makes each write to a file end at this offset. A write beyond it kills the process, without a
-    /// core dump.
-    #[cfg(target_os = "linux")]
+    /// core dump. Needs Linux.
     pub fn limit_file_size(&self, bytes: u64) {
-        use rustix::process::{Resource, Rlimit, prlimit};
-        for (resource, limit) in [(Resource::Core, 0), (Resource::Fsize, bytes)] {
-            let limit = Rlimit { current: Some(limit), maximum: Some(limit) };
-            prlimit(Some(Pid::from_child(&self.0)), resource, limit).expect("a child");
-        }
+        self.limit(Resource::Core, 0);
+        self.limit(Resource::Fsize, bytes);
     }
 
-    /// Lets the process open no more files.
-    #[cfg(target_os = "linux")]
+    /// Lets the process open no more files. Needs Linux.
     pub fn limit_open_files(&self) {
-        use rustix::process::{Resource, Rlimit, prlimit};
-        let none = Rlimit { current: Some(0), maximum: Some(0) };
-        prlimit(Some(Pid::from_child(&self.0)), Resource::Nofile, none).expect("a child");
+        self.limit(Resource::Nofile, 0);
+    }
+
+    #[cfg(target_os = "linux")]
+    fn limit(&self, resource: Resource, limit: u64) {
+        let limit = rustix::process::Rlimit { current: Some(limit), maximum: Some(limit) };
+        rustix::process::prlimit(Some(Pid::from_child(&self.0)), resource, limit).expect("a child");
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    fn limit(&self, _: Resource, _: u64) {
+        panic!("only Linux can change the limits of another process");
     }
 
     /// Sends SIGSTOP, and waits until all threads have stopped.
@@ -78,13 +105,7 @@ impl Process {
     }
 
     fn is_paused(&self) -> bool {
-        let threads = fs::read_dir(format!("/proc/{}/task", self.id())).into_iter().flatten();
-        // A thread that has exited has no file.
-        let stats = threads.flatten().map(|thread| fs::read_to_string(thread.path().join("stat")));
-        // By proc_pid_stat(5), the state follows the name of the program.
-        let is_stopped =
-            |stat: String| stat.rsplit_once(") ").is_some_and(|(_, rest)| rest.starts_with('T'));
-        stats.flatten().all(is_stopped)
+        states(self.id()).iter().all(|state| *state == 'T')
     }
 }
 
@@ -98,24 +119,46 @@ impl Drop for Process {
 
 #[cfg(test)]
 mod tests {
-    use super::Process;
+    use super::{Process, is_alive, state_by_ps, states};
     use crate::footprint::{cpu_seconds, memory};
     use crate::wait::wait_until;
-    use std::path::Path;
     use std::process::Command;
+
+    fn sleeper() -> Process {
+        Process(Command::new("sleep").arg("600").spawn().expect("started"))
+    }
 
     #[test]
     fn a_process_can_be_paused_and_ends_when_dropped() {
-        let process = Process(Command::new("sleep").arg("600").spawn().expect("started"));
+        let process = sleeper();
         let pid = process.id();
-        wait_until("the process uses memory", || memory(pid).is_some_and(|bytes| bytes > 0));
-        assert!(cpu_seconds(pid).is_some_and(|seconds| seconds < 60.0));
-        assert!(!process.is_paused());
+        assert!(is_alive(pid) && !process.is_paused());
         process.pause();
         assert!(process.is_paused());
         process.resume();
         wait_until("the process resumes", || !process.is_paused());
         drop(process);
-        assert!(!Path::new(&format!("/proc/{pid}")).exists());
+        assert!(states(pid).is_empty() && !is_alive(pid));
+    }
+
+    #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
+    fn a_process_has_memory_and_cpu_time() {
+        let process = sleeper();
+        let pid = process.id();
+        wait_until("the process uses memory", || memory(pid).is_some_and(|bytes| bytes > 0));
+        assert!(cpu_seconds(pid).is_some_and(|seconds| seconds < 60.0));
+    }
+
+    #[test]
+    #[ignore = "needs ps"]
+    fn without_proc_ps_reports_the_state() {
+        let process = sleeper();
+        let pid = process.id();
+        wait_until("the process sleeps", || state_by_ps(pid) == Some('S'));
+        process.pause();
+        assert_eq!(state_by_ps(pid), Some('T'));
+        drop(process);
+        assert_eq!(state_by_ps(pid), None);
     }
 }

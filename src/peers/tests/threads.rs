@@ -1,6 +1,5 @@
 //! A mesh stops its threads. This test has its own binary, because it counts all threads of the
 //! process.
-#![cfg(target_os = "linux")]
 
 mod common;
 
@@ -15,6 +14,7 @@ fn threads_of_meshes() -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "counts threads in /proc")]
 fn dropping_a_mesh_ends_its_threads() {
     for _ in 0..3 {
         let servers = start_all(3);

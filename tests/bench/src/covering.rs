@@ -155,12 +155,13 @@ fn largest(bounds: Bounds) -> Result<Vec<Figure>, String> {
     ])
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
 mod tests {
     use super::{Engine, LARGEST, UNLIMITED, bounds, compare, largest, run};
     use quorate_models::Bounds;
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "reads CPU times in /proc")]
     fn all_engines_are_measured_and_a_violation_is_an_error() {
         assert!(bounds("standard", &LARGEST).is_ok() && bounds("deep", &UNLIMITED).is_ok());
         let figures = compare("least", Bounds::LEAST, 1).expect("all properties hold");
