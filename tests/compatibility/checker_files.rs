@@ -11,6 +11,21 @@ fn recordings_are_audited() {
 }
 
 #[test]
+fn traces_have_the_same_verdicts() {
+    commands_must_hold("content/traces.txt");
+}
+
+#[test]
+fn histories_have_the_same_verdicts() {
+    commands_must_hold("content/histories.txt");
+}
+
+#[test]
+fn files_of_properties_have_the_same_verdicts() {
+    commands_must_hold("content/properties.txt");
+}
+
+#[test]
 fn coverage_files_are_read_and_merged() {
     commands_must_hold("content/coverage.txt");
 }

@@ -1,11 +1,12 @@
 //! The command line of a release: subcommands, options, names, exit codes and JSON reports.
 
 use crate::HARNESS;
-use crate::facts::Facts;
+use crate::facts::{self, Facts};
 use crate::list::Section;
-use crate::observe::{Run, commands_must_hold};
+use crate::observe::{self, Run, commands_must_hold};
 use crate::release::Release;
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
 
 #[test]
@@ -24,6 +25,23 @@ fn exit_codes_verdicts_and_listed_names_stay() {
 #[test]
 fn json_reports_keep_their_fields() {
     commands_must_hold("surface/reports.txt");
+}
+
+/// The last word of each request names the exported file.
+#[test]
+fn exports_keep_their_fields() {
+    for release in Release::with("surface/exports.txt") {
+        let files = release.unpack(HARNESS.directory(&release.scratch("exports")));
+        release.list("surface/exports.txt").must_hold(|Section { request, .. }| {
+            let mut today = observe::command(&files, request);
+            let file = files.join(request.rsplit(' ').next().expect("a word"));
+            let text = fs::read_to_string(&file).expect(request);
+            fs::remove_file(file).expect("a writable directory");
+            today.extend(facts::of_output(&text));
+            today.extend(text.lines().map(|line| format!("line {}", line.trim_start())));
+            today
+        });
+    }
 }
 
 /// Returns the arguments of a section that its subcommand accepts.

@@ -77,8 +77,8 @@ pub(crate) fn of_replies(bytes: &[u8]) -> Facts {
     facts
 }
 
-/// Describes a page in the OpenMetrics format: the type of each metric, and the labels of each
-/// sample.
+/// Describes a page in the OpenMetrics or the Prometheus text format: the type of each metric, and
+/// the labels of each sample.
 pub(crate) fn of_metrics(text: &str) -> Facts {
     let mut facts = Facts::new();
     for line in text.lines() {

@@ -37,7 +37,7 @@ impl Run {
 }
 
 /// Runs a command, and describes its exit code and its output.
-fn command(directory: &Path, line: &str) -> Facts {
+pub(crate) fn command(directory: &Path, line: &str) -> Facts {
     let Run { code, stdout, stderr } = Run::of(directory, line);
     // The test runner shows this only if the test fails.
     eprint!("$ {line}\n{stderr}");
@@ -77,15 +77,18 @@ pub(crate) fn redis(port: u16, commands: &str) -> Facts {
     facts::of_replies(&replies(port, commands))
 }
 
-/// Sends `METHOD PATH [FILE]`, with the file as its body, and describes the response.
+/// Sends `METHOD PATH [FILE] [Accept:TYPE]`, with the file as its body, and describes the response.
 pub(crate) fn http(port: u16, directory: &Path, request: &str) -> Facts {
+    let (request, accept) = match request.split_once(" Accept:") {
+        Some((request, media_type)) => (request, format!("Accept: {media_type}\r\n")),
+        None => (request, String::new()),
+    };
     let words: Vec<&str> = request.split(' ').collect();
     let read = |file: &&str| fs::read_to_string(directory.join(file)).expect(file);
     let body = words.get(2).map(read).unwrap_or_default();
     let (method, path, length) = (words[0], words[1], body.len());
-    let request = format!(
-        "{method} {path} HTTP/1.0\r\nHost: 127.0.0.1\r\nContent-Length: {length}\r\n\r\n{body}"
-    );
+    let fields = format!("Host: 127.0.0.1\r\n{accept}Content-Length: {length}\r\n");
+    let request = format!("{method} {path} HTTP/1.0\r\n{fields}\r\n{body}");
     let response = String::from_utf8(exchange(port, request.as_bytes())).expect("UTF-8");
     let (head, body) = response.split_once("\r\n\r\n").expect("a head and a body");
     let head = head.to_lowercase();
@@ -94,7 +97,7 @@ pub(crate) fn http(port: u16, directory: &Path, request: &str) -> Facts {
     let media_type = media_type.split([';', '\r']).next().unwrap_or_default();
     let mut facts = match media_type {
         "application/json" => facts::of_json(&serde_json::from_str(body).expect("JSON")),
-        "application/openmetrics-text" => facts::of_metrics(body),
+        _ if path == "/metrics" => facts::of_metrics(body),
         _ => Facts::new(),
     };
     facts.extend([format!("status {status}"), format!("type {media_type}")]);

@@ -195,16 +195,41 @@ report() {
     json_values <"$work/output" | sed -n '/^\.verdict /p'
 }
 
-# fetch PORT METHOD PATH [FILE]: sends an HTTP request. Leaves the body in $work/output.
+# values ARGUMENT...: prints the values in a JSON report, without its duration and its sentences.
+values() {
+    run "$@" --format json
+    jq 'del(.seconds, .limits, .missing, .violation.why, .violation.place)' "$work/output" |
+        json_values
+}
+
+# [accept=TYPE] fetch PORT METHOD PATH [FILE]: sends an HTTP request. Leaves the body in
+# $work/output.
 fetch() {
-    echo "\$ ${*:2}"
-    curl -s -H Accept: -X "$2" ${4:+--data-binary "@$4"} -o "$work/output" \
+    echo "\$ ${*:2}${accept:+ Accept:$accept}"
+    curl -s -H "Accept:${accept:-}" -X "$2" ${4:+--data-binary "@$4"} -o "$work/output" \
         -w 'status %{http_code}\ntype %{content_type}\n' "http://127.0.0.1:$1$3" | sed 's/;.*//'
 }
 
 # Data directories, backups and recordings -------------------------------------------------------
 
-# write NAME PREFIX: sends every kind of write. Deadlines lie after the year 2100.
+# flush NAME PREFIX: sends the writes that affect the whole store, before all others.
+flush() {
+    send "$1" "SET $2-flushed 1; MULTI; SET $2-atomic 7; FLUSHDB; EXEC" >/dev/null
+    send "$1" "SET $2-flushed 2; FLUSHDB" >/dev/null
+    "$quorate" reset-time "${client[$1]}" >&2
+}
+
+# transact NAME PREFIX SESSION: sends transactions with every kind of step and of outcome.
+transact() {
+    local p=$2
+    send "$1" "MULTI; INCR $p-atomic; INCR $p-text; SET $p-leased g PXAT 4102444800005; EXEC"
+    send "$1" "WATCH $p-atomic $p-missing; MULTI; SET $p-watched yes; EXEC"
+    send "$1" "MULTI; SET $p-discarded no; DISCARD"
+    send "$1" "MULTI; INCR $p-atomic; GET $p-atomic; TYPE $p-atomic; PING; ONCE $3 7 0 EXEC"
+    send "$1" "WATCH $p-atomic; APPEND $p-atomic 0; MULTI; SET $p-aborted no; ONCE $3 8 0 EXEC"
+}
+
+# write NAME PREFIX: sends every other kind of write. Deadlines lie after the year 2100.
 write() {
     local p=$2 first second
     first=$(send "$1" SESSION | tr -dc 0-9)
@@ -240,12 +265,19 @@ ONCE $first 5 0 INCR $p-text
 ONCE $first 6 0 INCR $p-greatest
 ONCE $second 1 0 INCR $p-counter
 ONCE $second 2 1 INCR $p-counter
+MSET $p-unlinked 1 $p-taken 1
+UNLINK $p-unlinked
+GETDEL $p-taken
 END
+    transact "$1" "$p" "$first" >/dev/null
     for key in text empty '\x00\xff\r\n' deleted unlocked greatest counter absolute relative \
-        expired persistent moved once; do
+        expired persistent moved once unlinked taken flushed atomic leased watched aborted \
+        discarded; do
         printf 'GET "%s"; PEXPIRETIME "%s"\n' "$p-$key" "$p-$key"
     done >"$work/$p.keys"
     printf 'ONCE %s 0 INCR repeated\n' "$first "{1..6} "$second 2" >"$work/$p.remembered"
+    printf 'MULTI; INCR repeated; ONCE %s 0 EXEC\n' "$first "{7,8} >>"$work/$p.remembered"
+    echo "WATCH $p-atomic; MULTI; TYPE $p-atomic; GET $p-atomic; EXEC" >>"$work/$p.keys"
     echo "ONCE $second 1 0 INCR repeated" >"$work/$p.forgotten"
     # The leader removes the expired key with an entry of its own.
     sleep 1.5
@@ -270,7 +302,7 @@ state() {
         terms: ([range(.snapshot.last_index; .last_index) as $before |
             [.log_terms[] | select(.first_index <= $before + 1)][-1].term | tostring] | join(" ")),
         snapshot: (.snapshot | {last_index, last_term}),
-        cluster: (.cluster | del(.committed, .removed_at))
+        cluster: (.cluster | del(.name, .id, .committed, .removed_at))
     }' | json_values
 }
 
@@ -280,18 +312,30 @@ ballast() {
         exchange n1 >/dev/null
 }
 
-# replace OLD NEW
+# replace DIRECTORY OLD NEW OPTION...
 replace() {
-    serve "n$2" --id "$2" --data "cluster/n$2" --record recordings \
+    serve "n$3" --id "$3" --data "$1/n$3" "${@:4}" \
         --join "127.0.0.1:${peer[n1]}" --election-min 3s --election-max 4s
-    await "n$2"
-    "$quorate" member replace "$1" "$2=127.0.0.1:${peer[n$2]}" --at "${client[n1]}" >&2
-    stop "n$1"
-    rm -r "cluster/n$1"
+    await "n$3"
+    "$quorate" member replace "$2" "$3=127.0.0.1:${peer[n$3]}" --at "${client[n1]}" >&2
+    stop "n$2"
+    rm -r "${1:?}/n$2"
+}
+
+# restart_as_leader DIRECTORY ID OPTION...: after a restart, a server has no entries before its
+# snapshot. So it sends the snapshot to a new server.
+restart_as_leader() {
+    local name=n$2
+    stop "$name"
+    serve "$name" --id "$2" --data "$1/$name" "${@:3}" --peer-listen "127.0.0.1:${peer[$name]}" \
+        --client-listen "127.0.0.1:${client[$name]}" --http-listen "127.0.0.1:${http[$name]}"
+    await "$name"
+    "$quorate" transfer "$2" --at "${client[n1]}" >&2
 }
 
 record_single_server() {
     serve_alone single --init --data single
+    flush single s
     write single s
     store single s >"$content/single.txt"
     state single single >>"$content/logs.txt"
@@ -301,10 +345,11 @@ record_single_server() {
 # The snapshot holds the writes `a` and the first replacement. The log holds `b` and the second.
 record_cluster() {
     mkdir cluster
-    bootstrap cluster --record recordings
+    bootstrap cluster
     # A follower forwards writes in a session of its own.
+    flush n2 a
     write n2 a
-    replace 3 4
+    replace cluster 3 4
     # A snapshot is due after 64 MiB of writes. Short ones come last, because their segment stays.
     for _ in {1..63}; do ballast $((1 << 20)); done
     ballast $(((1 << 20) - 12000))
@@ -314,18 +359,27 @@ record_cluster() {
     done
     store n1 a >"$content/snapshot.txt"
     write n4 b
-    # After a restart, n4 has no entries before its snapshot. As leader, it sends n5 the snapshot.
-    stop n4
-    serve n4 --id 4 --data cluster/n4 --record recordings --peer-listen "127.0.0.1:${peer[n4]}" \
-        --client-listen "127.0.0.1:${client[n4]}" --http-listen "127.0.0.1:${http[n4]}"
-    await n4
-    "$quorate" transfer 4 --at "${client[n1]}" >&2
-    replace 2 5
+    restart_as_leader cluster 4
+    replace cluster 2 5
     store n4 a b >"$content/cluster.txt"
     "$quorate" backup "${client[n4]}" backup >&2
     sleep 1
     for name in n1 n5 n4; do state "$name" "cluster/$name"; done >>"$content/logs.txt"
     stop n1 n5 n4
+}
+
+# The audit is slow on long logs, so this cluster has few entries, but every kind of input.
+record_recordings() {
+    local data=$work/recorded settings=(--record recordings --max-log-bytes 1M)
+    mkdir "$data"
+    bootstrap "$data" "${settings[@]}"
+    send n2 'SET a-text 1; GET a-text' >/dev/null
+    ballast 600000
+    wait_until status n2 -e '.snapshot.last_index > 0'
+    restart_as_leader "$data" 2 "${settings[@]}"
+    replace "$data" 3 4 "${settings[@]}"
+    status n4 -e '.snapshot.fetched > 0' >/dev/null
+    stop n1 n4 n2
 }
 
 record_restored_server() {
@@ -335,6 +389,13 @@ record_restored_server() {
     # A backup has no sessions.
     remembered=shapes store restored a b >"$content/backup.txt"
     stop restored
+}
+
+record_survivors() {
+    "$quorate" restore cluster/n4 cluster/n5 --id 1 --cluster test --data "$work/survivors" >&2
+    serve_alone survivors --data "$work/survivors"
+    remembered=shapes store survivors a b >"$content/survivors.txt"
+    stop survivors
 }
 
 record_cluster_command() {
@@ -380,7 +441,10 @@ cluster = "test"
 peer = []
 peer-listen = "127.0.0.1:0"
 client-listen = "127.0.0.1:0"
-http-listen = "none"
+http-listen = "127.0.0.1:0"
+peer-advertise = "localhost"
+client-advertise = "127.0.0.1"
+http-advertise = "localhost:8080"
 credentials = "credentials/n1"
 log-format = "json"
 log-level = "info"
@@ -396,6 +460,7 @@ max-clients = 77
 max-pipeline = 55
 max-key-bytes = "1K"
 max-value-bytes = "2K"
+max-input-bytes = "1.5 MiB"
 max-output-bytes = "3K"
 output-timeout = "7s"
 END
@@ -405,8 +470,7 @@ END
     )
     launch configured serve --config settings.toml --init
     await configured
-    # The server has no HTTP port that could report its election.
-    sleep 1
+    wait_until curl -sf "http://127.0.0.1:${http[configured]}/readyz"
     {
         replies configured <<END
 AUTH operator $(cat credentials/operator/password); SET key value
@@ -423,15 +487,95 @@ END
 
 # Files of the checker ---------------------------------------------------------------------------
 
-unsafe_check=(check small --elections 2 --crashes 0 --commands 0 --wipes 1 --property VoteOnce)
+# The tests repeat these commands without optimisation, so each one is as small as its purpose allows.
+safe_check=(check small --servers 1 --refinement yes)
+unsafe_check=(check small --servers 2 --elections 2 --crashes 0 --commands 0 --wipes 1 --property VoteOnce)
+own_check=(check small --servers 2 --crashes 0 --commands 0 --invariant properties/false.tla)
 unsafe_simulation=(simulate --seed 3 --faults 'loss,wipes' --steps 50000)
 short_seeds=(simulate-servers --servers 3 --clients 2 --rate 10 --duration 1s --audit no)
+
+# People and other programs write these files, and the release reads them.
+write_properties() {
+    mkdir properties
+    cat >properties/true.tla <<'END'
+\* An invariant, a property of steps, and an implication whose premise is never true.
+OneLeader == \A i, j \in Server :
+    (state[i] = Leader /\ state[j] = Leader /\ currentTerm[i] = currentTerm[j]) => i = j
+CommitGrows(i) == restarted \/ commitIndex'[i] >= commitIndex[i]
+Vacuous == \A i \in Server : currentTerm[i] > 1000 => Len(log[i]) = 0
+END
+    cat >properties/false.tla <<'END'
+(* False on purpose. *)
+NoCommit == \A i \in Server : commitIndex[i] = 0
+END
+}
+
+write_traces() {
+    mkdir traces
+    cat >traces/whole.ndjson <<'END'
+{"format":"raft-trace","version":1,"voters":["a","b"],"learners":[3],"entries":[{"term":1}]}
+{"server":"a","event":"state","term":2,"vote":"a","role":"candidate","commit":1,"seq":1}
+{"server":"a","event":"sync","seq":1}
+{"server":"b","event":"state","term":"2","vote":"a","role":"follower","commit":1,"time":"ignored"}
+{"server":"b","event":"sync"}
+{"server":"b","event":"send","type":"vote","term":2,"to":"a"}
+{"server":"a","event":"state","term":2,"vote":"a","role":"leader","commit":1,"seq":2,"keep":1,"entries":[{"term":2,"value":"x=1"}]}
+{"server":"a","event":"sync","seq":2}
+{"server":"b","event":"state","term":2,"vote":"a","role":"follower","commit":1,"keep":1,"entries":[{"term":2,"value":"x=1"}]}
+{"server":"b","event":"sync"}
+{"server":"b","event":"send","type":"ack","term":2,"index":2}
+{"server":"a","event":"state","term":2,"vote":"a","role":"leader","commit":2,"seq":3}
+{"server":"a","event":"apply","index":2,"entry":{"term":2,"value":"x=1"}}
+{"server":"b","event":"restart","term":2,"vote":"a","role":"follower","commit":0,"keep":0,"entries":[{"term":1},{"term":2,"value":"x=1"}]}
+{"server":3,"event":"state","term":2,"vote":null,"role":"follower","commit":2,"snapshot":{"index":2,"term":2},"entries":[]}
+{"server":3,"event":"sync"}
+{"event":"end"}
+END
+    sed 10d traces/whole.ndjson >traces/early_ack.ndjson
+    for server in a b 3; do
+        sed -En "1p; /\"server\":\"?$server/p; \$p" traces/whole.ndjson >"traces/$server.ndjson"
+    done
+    sed '2,$d' traces/b.ndjson >traces/b_cut.ndjson
+}
+
+write_histories() {
+    mkdir histories
+    cat >histories/stale.edn <<'END'
+; The read misses the second write.
+{:process 0, :type :invoke, :f :write, :value 1}
+{:process 0, :type :ok, :f :write, :value 1}
+{:process 1, :type :invoke, :f :cas, :value [3 4]}
+{:process 0, :type :invoke, :f :write, :value 2}
+{:process 0, :type :ok, :f :write, :value 2}
+{:process 1, :type :info, :f :cas, :value nil}
+{:process 3, :type :invoke, :f :write, :value 1}
+{:process 3, :type :fail, :f :write, :value 1}
+{:process 2, :type :invoke, :f :read, :value nil}
+{:process 2, :type :ok, :f :read, :value 1}
+END
+    cat >histories/store.json <<'END'
+{"process": 0, "type": "invoke", "f": "put", "key": "k", "value": "a"}
+{"process": 1, "type": "invoke", "f": "append", "key": "k", "value": "b"}
+{"process": 0, "type": "ok", "f": "put", "key": "k", "value": "a"}
+{"process": 1, "type": "ok", "f": "append", "key": "k", "value": "b"}
+{"process": 0, "type": "invoke", "f": "get", "key": "k", "value": null}
+{"process": 0, "type": "ok", "f": "get", "key": "k", "value": "ab"}
+{"process": 1, "type": "invoke", "f": "delete", "key": "other", "value": null}
+{"process": 1, "type": "ok", "f": "delete", "key": "other", "value": null}
+END
+    cat >histories/jepsen.log <<'END'
+INFO jepsen.util - 0 :invoke :cas [1 2]
+INFO jepsen.util - :nemesis :info :start nil
+INFO jepsen.util - 0 :ok :cas [1 2]
+END
+}
 
 record_checker_files() {
     mkdir -p scenarios checkpoints
     {
         run "${unsafe_check[@]}" --threads 1 --save scenarios/counterexample.txt
         run "${unsafe_simulation[@]}" --threads 1 --save scenarios/failure.txt
+        run "${own_check[@]}" --threads 1 --save scenarios/property.txt
         run show snapshot_installed --save scenarios/goal.txt
         run check pair --coverage check.json
         run simulate --steps 5000 --coverage simulate.json
@@ -451,16 +595,30 @@ record_reports_of_files() (
     cp -r "$files" "$work/copy"
     cd "$work/copy"
     for directory in recordings wiped; do
-        run audit "$directory" --format json
-        jq 'del(.seconds, .violation.why, .violation.place)' "$work/output" | json_values
+        values audit "$directory"
     done >"$content/recordings.txt"
+    {
+        for name in whole early_ack; do values audit --trace "traces/$name.ndjson"; done
+        values audit --trace traces/{a,b,3}.ndjson
+    } >"$content/traces.txt"
+    {
+        for file in histories/*; do values history "$file"; done
+        values history histories/jepsen.log --object register --initial 1
+    } >"$content/histories.txt"
+    for file in properties/*; do
+        values audit --trace traces/whole.ndjson --invariant "$file"
+        run replay scenarios/property.txt --invariant "$file"
+        run "${safe_check[@]}" --threads 1 --invariant "$file" --format json
+        jq '{verdict, invariant, violation: {property: .violation.property}}' "$work/output" |
+            json_values | grep -v ' = null$'
+    done >"$content/properties.txt"
     for names in check.json simulate.json 'check.json simulate.json'; do
         read -ra names_of_files <<<"$names"
         run coverage "${names_of_files[@]}" --format json
         jq '{runs, compared, happened}' "$work/output" | json_members
     done >"$content/coverage.txt"
     {
-        run check pair --coverage simulate.json --format json
+        run "${safe_check[@]}" --coverage simulate.json --format json
         jq '{coverage: (.coverage | {runs, compared, happened})}' "$work/output" | json_members
     } >>"$content/coverage.txt"
     {
@@ -488,7 +646,7 @@ expected_values() {
 options() {
     local short long value values
     "$quorate" "$@" --help |
-        sed -En 's/^  ((-\w), |    )(--[a-z-]+)( (<[^>]*>))?( .*)?$/\2:\3:\5/p' |
+        sed -En 's/^  ((-\w), |    )(--[a-z-]+)( (<[^>]*>)\.*)?( .*)?$/\2:\3:\5/p' |
         while IFS=: read -r short long value; do
             [[ $long == --help ]] && continue
             [[ -z $short ]] || echo "$short"
@@ -501,7 +659,8 @@ options() {
             case $value in
             '<TIME>') values=5s ;;
             '<SIZE>') values=1M ;;
-            '<ADDRESS>') values=127.0.0.1:1 ;;
+            '<ADDRESS>' | '<HOST'*) values=127.0.0.1:1 ;;
+            '<TIME|no>') values='5s no' ;;
             '<ID='*) values=2=127.0.0.1:1,127.0.0.1:2 ;;
             '<N|'*) values="1 ${value:3:-1}" ;;
             '<LIST>') values='all none 1,2 crashes loss duplication partitions hanging-disks
@@ -519,11 +678,11 @@ operands() {
     case $* in
     check | show | completions) expected_values "$1" '?' ;;
     explore) echo pair http://127.0.0.1:1 ;;
-    audit | coverage) echo first second ;;
-    log | man | prove | replay | restore | snapshot) echo path ;;
+    audit | coverage | restore) echo first second ;;
+    history | log | man | prove | replay | snapshot) echo path ;;
     backup) echo 1 path ;;
     certificates) echo path 1=host,127.0.0.1 2=host ;;
-    status | transfer | 'member promote' | 'member remove') echo 1 ;;
+    reset-time | status | transfer | 'member promote' | 'member remove') echo 1 ;;
     'member add' | 'member move') echo 4=127.0.0.1:1 ;;
     'member replace') echo 3 4=127.0.0.1:1 ;;
     esac
@@ -544,6 +703,7 @@ command_line() {
     for subcommand in $(subcommands "$@"); do command_line "$@" "$subcommand"; done
 }
 
+# `prove` is slow even without a solver, and the folder 59e9f2e has its exit code 69.
 record_command_line() {
     for subcommand in $(subcommands); do
         command_line "$subcommand"
@@ -555,38 +715,61 @@ record_command_line() {
         run help check
         run list
         sed -En 's/^  ([^ ]+) .*/name \1/p' "$work/output"
-        run check pair
+        run "${safe_check[@]}"
         run check pair --state-limit 1
         run "${unsafe_check[@]}"
         run check no-such-model
         run replay check.json
         run replay no-such-file
-        run prove --solver z3
         run check pair --save no-such-folder/file
         run log single
         run snapshot backup
         run snapshot check.json
+        run replay figure-8
+        run show --model single --until 'leaders#{}'
+        run "${safe_check[@]}" --invariant check.json
+        run audit --trace traces/whole.ndjson
+        run audit --trace traces/early_ack.ndjson
+        run audit --trace check.json
+        run history histories/store.json
+        run history histories/stale.edn
     } >"$surface/verdicts.txt"
+    rm until.txt
 }
 
+# `check quorum-without-leader` takes seconds, and the folder 59e9f2e has its fields.
 record_reports() (
     cd "$work/copy"
     {
-        report check pair --validate --coverage new.json
-        report check pair --commands 0 --crashes 0 --refinement yes --formulas
-        report check pair --search disk --threads 1
+        report "${safe_check[@]}" --validate --coverage new.json
+        report "${safe_check[@]}" --formulas --invariant properties/true.tla
+        report "${safe_check[@]}" --search disk --threads 1
+        report check small --servers 2 --crashes 0 --search covering --threads 1
+        report "${own_check[@]}" --threads 1
+        report check small --servers 1 --wipes 1 --threads 1
         report check pair --state-limit 1 --threads 1 | grep -vF '[]'
         report "${unsafe_check[@]}" --threads 1
-        report check quorum-without-leader
-        report simulate --steps 1000 --episode 100 --formulas --threads 1 --coverage new.json
+        report simulate --steps 200 --episode 100 --formulas --threads 1 --coverage new.json \
+            --invariant properties/true.tla
         report "${unsafe_simulation[@]}" --threads 1
-        report inductive --states 500 --threads 1
+        report inductive --states 5 --threads 1
         report inductive --without ack_seen --states 2000 --threads 1
         report "${short_seeds[@]}" --seeds 1
-        report audit recordings
+        report audit recordings --invariant properties/true.tla
         report audit wiped
+        report audit --trace traces/{a,b_cut,3}.ndjson
+        report audit --trace traces/early_ack.ndjson
+        report history histories/stale.edn
         report coverage check.json
     } >"$surface/reports.txt"
+    for source in 'replay scenarios/property.txt' 'audit wiped'; do
+        read -ra words <<<"$source"
+        run "${words[@]}" --itf run.json
+        json_types <run.json
+        jq '{vars}' run.json | json_members
+        run "${words[@]}" --last 3 --mermaid run.mmd
+        sed -En 's/^ *((sequenceDiagram|participant).*)/line \1/p' run.mmd
+    done >"$surface/exports.txt"
 )
 
 record_redis_commands() {
@@ -609,9 +792,18 @@ GETEX k PXAT 4102444800001; GETEX k PERSIST
 CLIENT SETNAME me; CLIENT GETNAME; CLIENT SETINFO LIB-NAME a; CLIENT SETINFO LIB-VER 1
 CLIENT NO-EVICT on; CLIENT NO-TOUCH off
 MULTI; DISCARD
+MSET a 1 b 2; TYPE a; TYPE c; GETDEL a; GETDEL a; UNLINK a b
+MULTI; SET k 1; INCR k; GET k; TYPE k; PING; EXEC
+MULTI; GET k; EXEC; MULTI; EXEC
+WATCH k a; MULTI; INCR k; EXEC
+WATCH k; INCR k; MULTI; INCR k; EXEC
+WATCH k; INCR k; UNWATCH; MULTI; INCR k; EXEC
+MULTI; FLUSHDB; DBSIZE; EXEC; FLUSHDB; FLUSHDB ASYNC; FLUSHDB SYNC
+COMMAND GETKEYS MSET a 1 b 2
 MEMBER ADD; MEMBER PROMOTE; MEMBER REPLACE; MEMBER REMOVE; MEMBER MOVE
 END
-        shapes redis <<'END'
+        # "are:" is a word in the help, and no field.
+        shapes redis <<'END' | grep -vx 'field are'
 HELLO
 HELLO 2 SETNAME me
 HELLO 3
@@ -623,7 +815,19 @@ ONCE 999 1 0 INCR k
 CLIENT ID
 CLIENT INFO
 CLIENT LIST
+CLIENT LIST TYPE normal
+CLIENT LIST ID 999999
+CLIENT HELP
+CONFIG HELP
+EXEC
+DISCARD
+EVAL script 0
+RESETTIME
 COMMAND
+COMMAND INFO get
+COMMAND DOCS get
+COMMAND LIST
+COMMAND HELP
 COMMAND COUNT
 CONFIG GET maxclients
 INFO
@@ -633,6 +837,9 @@ MEMBER LIST
 MEMBER PROMOTE 1
 TRANSFER 1
 END
+        # The promise is the prefix of each error, but `shapes` sees only the first reply.
+        echo '$ MULTI; NO-SUCH-COMMAND; EXEC'
+        send redis 'MULTI; NO-SUCH-COMMAND; EXEC' | sed -En 's/^(-[A-Z]+) .*/word \1/p'
     } >"$surface/redis.txt"
     stop redis
 }
@@ -659,6 +866,11 @@ record_http() {
         json_types <"$work/output"
         fetch "${http[n1]}" GET /metrics
         metrics <"$work/output"
+        accept='*/*' fetch "${http[n1]}" GET /metrics
+        metrics <"$work/output"
+        for type in text/plain application/openmetrics-text; do
+            accept=$type fetch "${http[n1]}" GET /metrics
+        done
     } >"$surface/http.txt"
     for name in n1 n2; do
         echo "\$ $(status $name -r .role)"
@@ -683,6 +895,8 @@ record_http() {
         jq -j . "$work/output" >scenarios/live.txt
         fetch "$port" POST /run scenarios/live.txt
         json_types <"$work/output"
+        fetch "$port" POST /steps scenarios/live.txt
+        json_types <"$work/output"
         fetch "$port" POST /search requests/search.txt
         fetch "$port" GET /search
         fetch "$port" DELETE /search
@@ -703,12 +917,17 @@ trim_segments() {
 
 record_single_server
 record_cluster
+record_recordings
 record_restored_server
+record_survivors
 record_cluster_command
 record_wiped_server
 record_entries
 record_settings
 record_http
+write_properties
+write_traces
+write_histories
 record_checker_files
 record_reports_of_files
 record_command_line

@@ -88,6 +88,16 @@ fn a_backup_is_restored() {
 }
 
 #[test]
+fn the_directories_of_survivors_are_restored() {
+    for release in Release::with("content/survivors.txt") {
+        let cluster = prepare(&release, "survivors", 1);
+        let restore = "restore cluster/n4 cluster/n5 --id 1 --cluster test --data new";
+        Run::output_of(&cluster.directory, restore);
+        must_serve_alone(&release, cluster, "new", "content/survivors.txt");
+    }
+}
+
+#[test]
 fn a_server_starts_from_a_restored_directory() {
     for release in Release::all() {
         let cluster = prepare(&release, "restored", 1);
