@@ -1,13 +1,26 @@
 use crate::session::Session;
-use quorate_models::Kind;
-use serde_json::Value;
+use quorate_models::{Item, Kind};
+use serde_json::{Value, json};
 
-/// The coverage of no run.
+/// The coverage of no run, in version 1.
 const NOTHING: &str = r#"{ "format": "quorate coverage", "version": 1, "runs": 0, "compared": 0,
     "happened": { "actions": [], "abstract": [], "guards": [], "goals": [] } }"#;
 
 fn parsed(text: &str) -> Value {
     serde_json::from_str(text).expect("one JSON object")
+}
+
+/// Returns a file of version 2 with every item, of which the runs have reached some.
+fn file_with(is_reached: impl Fn(&Item) -> bool) -> Value {
+    let mut file = json!({ "format": "quorate coverage", "version": 2, "runs": 0, "compared": 0 });
+    for kind in Kind::ALL {
+        let (happened, never): (Vec<Item>, Vec<Item>) =
+            kind.items().into_iter().partition(&is_reached);
+        for (part, items) in [("happened", happened), ("never", never)] {
+            file[part][kind.name()] = items.iter().map(|item| item.name).collect();
+        }
+    }
+    file
 }
 
 #[test]
@@ -35,11 +48,8 @@ fn complete_coverage_is_reported() {
         let items = kind.items().into_iter().filter(|item| item.explanation().is_none());
         items.map(|item| item.name).collect::<Vec<&str>>()
     };
-    let mut whole = parsed(NOTHING);
+    let mut whole = file_with(|item| item.explanation().is_none());
     (whole["runs"], whole["compared"]) = (2.into(), 1.into());
-    for kind in Kind::ALL {
-        whole["happened"][kind.name()] = names(kind).into();
-    }
     session.write("whole.json", whole.to_string());
     assert_eq!(session.run("coverage whole.json").code, Some(0));
     // Adding a run keeps the existing items.
@@ -47,7 +57,7 @@ fn complete_coverage_is_reported() {
     session.end();
     let mut session = Session::new("coverage_whole_json");
     session.write("whole.json", whole.to_string());
-    session.write("nothing.json", NOTHING);
+    session.write("nothing.json", file_with(|_| false).to_string());
     let report = parsed(&session.run("coverage whole.json nothing.json --format json").stdout);
     assert_eq!((&report["runs"], &report["compared"]), (&2.into(), &1.into()));
     assert_eq!(report["missing"], Value::Array(Vec::new()));
@@ -61,6 +71,31 @@ fn complete_coverage_is_reported() {
         [Kind::Action, Kind::Abstract, Kind::Goal].map(|kind| names(kind).len()).iter().sum();
     // The guards of a missing action are not listed.
     assert_eq!(missing, all);
+}
+
+/// A later release adds an item, which the files of this one then lack in both lists.
+#[test]
+fn an_item_is_required_once_some_file_knows_it() {
+    let mut session = Session::new("coverage_unknown");
+    let goal = "leader_elected";
+    let mut file = file_with(|item| item.name != goal);
+    session.write("missed.json", file.to_string());
+    file["never"]["goals"] = json!([]);
+    session.write("unknown.json", file.to_string());
+    for (files, code, missing) in [
+        ("missed.json", 1, json!([goal])),
+        ("unknown.json", 0, json!([])),
+        ("unknown.json missed.json", 1, json!([goal])),
+    ] {
+        let run = session.run(&format!("coverage {files} --format json"));
+        let report = parsed(&run.stdout);
+        assert_eq!((run.code, &report["missing"]), (Some(code), &missing), "{files}");
+        assert_eq!(report["never"]["goals"], json!([goal]), "{files}");
+        assert_eq!(report["explained"][goal].is_string(), code == 0, "{files}");
+    }
+    let text = session.run("coverage unknown.json").stdout;
+    let last = text.split_once("\n  unknown    not required").map(|(_, rest)| rest.trim_end());
+    assert!(text.starts_with("COVERED") && last.is_some_and(|line| line.ends_with(goal)), "{text}");
 }
 
 #[test]
@@ -93,7 +128,7 @@ fn other_files_are_refused_before_the_run_and_stay_unchanged() {
         ("empty", String::new()),
         ("text", "scenario version=1\n".to_owned()),
         ("other", "{ \"model\": \"pair\" }".to_owned()),
-        ("version", NOTHING.replace("\"version\": 1", "\"version\": 2")),
+        ("version", NOTHING.replace("\"version\": 1", "\"version\": 3")),
         ("runs", NOTHING.replace("\"runs\": 0", "\"runs\": -1")),
         ("compared", NOTHING.replace("\"compared\": 0", "\"compared\": 1")),
         ("unknown", known),

@@ -3,6 +3,7 @@
 
 mod checker_files;
 mod command_line;
+mod coverage;
 mod facts;
 mod interfaces;
 mod list;

@@ -15,9 +15,14 @@ impl Release {
         Release::with("content/logs.txt")
     }
 
+    /// Returns the release whose folder has this name.
+    pub(crate) fn named(name: &str) -> Release {
+        Release { folder: root().join(name) }
+    }
+
     /// Returns the releases whose folder has a file. Each folder beside this file is a release.
     pub(crate) fn with(file: &str) -> Vec<Release> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility");
+        let root = root();
         let folders = entries(&root).into_iter().filter(|path| path.join(file).exists());
         let releases: Vec<Release> = folders.map(|folder| Release { folder }).collect();
         assert!(!releases.is_empty(), "no release in {} has {file}", root.display());
@@ -57,6 +62,10 @@ impl Release {
         }
         directory
     }
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility")
 }
 
 fn name_of(path: &Path) -> String {

@@ -1,9 +1,11 @@
-//! The coverage file format: one JSON object with a version and the names of all reached items.
+//! The coverage file format: one JSON object with a version and the names of all items, reached or
+//! not. So a later release can tell an item that the runs missed from one that they did not know.
 //!
 //! The reader rejects unknown names, because a renamed item may have changed its meaning. The
 //! writer creates a temporary file and renames it, so that a killed process leaves the old file
 //! intact.
 
+use super::version_1;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::text_file::TextFile;
 use quorate_models::{Coverage, Item, Kind};
@@ -15,8 +17,8 @@ use std::path::{Path, PathBuf};
 /// The name of the format, which the file contains.
 const FORMAT: &str = "quorate coverage";
 
-/// The version of the format.
-const VERSION: u64 = 1;
+/// The version of the format. Version 1 lacks the unreached items.
+const VERSION: u64 = 2;
 
 /// The name of the list of goals in the files and reports of release 833d06f.
 pub(super) const OLD_GOALS: &str = "witnesses";
@@ -27,8 +29,16 @@ const COVERAGE: TextFile = TextFile {
     max_bytes: 1 << 20,
 };
 
+/// The content of a file.
+#[derive(PartialEq, Debug)]
+pub(super) struct Content {
+    pub(super) coverage: Coverage,
+    /// The items that no run has reached, although the writer knew them.
+    pub(super) missed: Vec<Item>,
+}
+
 /// Reads a file. Returns nothing if it does not exist.
-pub(crate) fn read(file: &Path) -> Result<Option<Coverage>, Failure> {
+pub(super) fn read(file: &Path) -> Result<Option<Content>, Failure> {
     let Some(text) = COVERAGE.read_if_present(file)? else { return Ok(None) };
     let wrong = |why: &dyn std::fmt::Display| {
         let (show, TextFile { what, remedy, .. }) = (file.display(), COVERAGE);
@@ -39,12 +49,13 @@ pub(crate) fn read(file: &Path) -> Result<Option<Coverage>, Failure> {
 }
 
 /// Parses the content of a file.
-fn parse(value: &Value) -> Result<Coverage, String> {
+fn parse(value: &Value) -> Result<Content, String> {
     if value["format"] != FORMAT {
         return Err(format!("format: {}, not {FORMAT:?}", value["format"]));
     }
-    if value["version"] != VERSION {
-        return Err(format!("version: {}, not {VERSION}", value["version"]));
+    let is_version_1 = value["version"] == 1;
+    if !is_version_1 && value["version"] != VERSION {
+        return Err(format!("version: {}, not 1 or {VERSION}", value["version"]));
     }
     let number = |name: &str| {
         value[name]
@@ -55,39 +66,53 @@ fn parse(value: &Value) -> Result<Coverage, String> {
     if compared > runs {
         return Err(format!("compared: {compared}, more than {runs} runs"));
     }
+    let happened = &value["happened"];
+    let has = |label: &str| happened.get(label).is_some();
+    let has_witnesses = has(OLD_GOALS) && !has(Kind::Goal.name());
+    let reached = items(happened, has_witnesses)?;
     let mut coverage = Coverage::empty(runs, compared);
+    reached.iter().for_each(|item| coverage.note(*item));
+    let missed = if is_version_1 {
+        let known = version_1::known(&coverage, has_witnesses);
+        known.into_iter().filter(|item| !reached.contains(item)).collect()
+    } else {
+        items(&value["never"], false).map_err(|what| format!("never.{what}"))?
+    };
+    Ok(Content { coverage, missed })
+}
+
+/// Parses an object with a list of names for each kind.
+fn items(lists: &Value, has_witnesses: bool) -> Result<Vec<Item>, String> {
+    let mut items = Vec::new();
     for kind in Kind::ALL {
-        let happened = &value["happened"];
-        let has = |label: &str| happened.get(label).is_some();
-        let is_old = kind == Kind::Goal && has(OLD_GOALS) && !has(kind.name());
-        let label = if is_old { OLD_GOALS } else { kind.name() };
-        let names = &happened[label];
+        let label = if kind == Kind::Goal && has_witnesses { OLD_GOALS } else { kind.name() };
+        let names = &lists[label];
         let names = names
             .as_array()
             .ok_or_else(|| format!("{label}: {names}, expected a list of names"))?;
         for name in names {
-            coverage
-                .note(find(kind, name).ok_or_else(|| format!("{label}: {name}, an unknown name"))?);
+            let item = kind.items().into_iter().find(|item| name == item.name);
+            items.push(item.ok_or_else(|| format!("{label}: {name}, an unknown name"))?);
         }
     }
-    Ok(coverage)
+    Ok(items)
 }
 
-/// Finds the item of a kind with this name.
-fn find(kind: Kind, name: &Value) -> Option<Item> {
-    kind.items().into_iter().find(|item| name == item.name)
+/// Returns an object with a list of names for each kind.
+pub(super) fn lists(of: impl Fn(Kind) -> Vec<Item>) -> Map<String, Value> {
+    let names = |kind| of(kind).iter().map(|item| item.name).collect::<Value>();
+    Kind::ALL.into_iter().map(|kind| (kind.name().to_owned(), names(kind))).collect()
 }
 
-/// Returns the content of a file.
+/// Returns the text of a file.
 fn written(coverage: &Coverage) -> String {
-    let names = |kind| coverage.happened(kind).iter().map(|item| item.name).collect::<Vec<&str>>();
-    let happened = Kind::ALL.map(|kind| (kind.name().to_owned(), json!(names(kind))));
     let value = json!({
         "format": FORMAT,
         "version": VERSION,
         "runs": coverage.runs,
         "compared": coverage.compared,
-        "happened": happened.into_iter().collect::<Map<String, Value>>(),
+        "happened": lists(|kind| coverage.happened(kind)),
+        "never": lists(|kind| coverage.never(kind)),
     });
     format!("{value:#}\n")
 }
@@ -113,7 +138,7 @@ fn create(file: &Path, text: &str) -> io::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Coverage, Kind, Value, parse, written};
+    use super::{Content, Coverage, Kind, Value, parse, written};
 
     /// Returns the coverage of three runs with every second item.
     fn some() -> Coverage {
@@ -128,7 +153,8 @@ mod tests {
     fn written_coverage_is_read_again() {
         for coverage in [some(), Coverage::default()] {
             let value = serde_json::from_str(&written(&coverage)).expect("the file is JSON");
-            assert_eq!(parse(&value), Ok(coverage));
+            let missed = Kind::ALL.into_iter().flat_map(|kind| coverage.never(kind)).collect();
+            assert_eq!(parse(&value), Ok(Content { coverage, missed }));
         }
     }
 
@@ -141,11 +167,13 @@ mod tests {
             lacking.as_object_mut().expect("the file is one object").remove(&part);
             assert!(parse(&lacking).is_err(), "{part}");
         }
-        for kind in Kind::ALL {
-            let mut lacking = whole.clone();
-            lacking["happened"][kind.name()] = Value::Null;
-            let wrong = parse(&lacking).expect_err("a list is missing");
-            assert_eq!(wrong, format!("{}: null, expected a list of names", kind.name()));
+        for name in Kind::ALL.map(Kind::name) {
+            for (part, prefix) in [("happened", ""), ("never", "never.")] {
+                let mut lacking = whole.clone();
+                lacking[part][name] = Value::Null;
+                let wrong = parse(&lacking).expect_err("a list is missing");
+                assert_eq!(wrong, format!("{prefix}{name}: null, expected a list of names"));
+            }
         }
     }
 }

@@ -1,6 +1,10 @@
 //! `quorate coverage`: lists the goals, actions and guards that none of several runs has reached.
+//!
+//! An item is required only if the writer of some file knew it. So files that were complete for
+//! their release stay complete, and a run of this release makes every item required.
 
 mod file;
+mod version_1;
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::output_file::must_be_writable;
@@ -12,6 +16,9 @@ use quorate_models::{Coverage, Item, Kind};
 use quorate_specification::{Exercised, GUARDS};
 use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
+
+/// The reason why an item of a later release is not required.
+const UNKNOWN: &str = "the files come from a release that did not know it";
 
 /// List goals, actions and guards that no run has reached
 #[derive(clap::Args)]
@@ -26,20 +33,30 @@ pub(crate) struct CoverageArguments {
 
 pub(crate) fn run(arguments: &CoverageArguments) -> Result<Exit, Failure> {
     let mut together = Coverage::default();
+    let mut missed = Vec::new();
     for file in &arguments.files {
-        let coverage = file::read(file)?.ok_or_else(|| {
+        let content = file::read(file)?.ok_or_else(|| {
             let (show, word) = (file.display(), shell_word(&file.to_string_lossy()));
             let expected = "no such file; expected one that --coverage wrote";
             let message = format!("{show}: {expected}; try quorate check --coverage {word}");
             Failure::new(Exit::NoInput, message)
         })?;
-        together.add(&coverage);
+        together.add(&content.coverage);
+        missed.extend(content.missed);
     }
+    let never = Kind::ALL.into_iter().flat_map(|kind| together.never(kind));
+    let unknown: Vec<Item> =
+        never.filter(|item| item.explanation().is_none() && !missed.contains(item)).collect();
     match arguments.format {
-        Format::Human => print(&report(&together))?,
-        Format::Json => print(&format!("{:#}\n", json(&together)))?,
+        Format::Human => print(&report(&together, &unknown))?,
+        Format::Json => print(&format!("{:#}\n", json_without(&together, &unknown)))?,
     };
-    Ok(if together.missing().is_empty() { Exit::Holds } else { Exit::Violated })
+    Ok(if missing(&together, &unknown).is_empty() { Exit::Holds } else { Exit::Violated })
+}
+
+/// Returns the required items that no run has reached.
+fn missing(coverage: &Coverage, unknown: &[Item]) -> Vec<Item> {
+    coverage.missing().into_iter().filter(|item| !unknown.contains(item)).collect()
 }
 
 /// Checks before a run that its coverage can be added to a file.
@@ -56,7 +73,7 @@ pub(crate) fn merge(
     let (Some(file), Some(mut coverage)) = (file, coverage) else { return Ok(None) };
     // The file is read again, because another run may have changed it.
     if let Some(before) = file::read(file)? {
-        coverage.add(&before);
+        coverage.add(&before.coverage);
     }
     file::write(file, &coverage)?;
     Ok(Some(coverage))
@@ -98,7 +115,7 @@ pub(crate) fn merged_in_words(file: &Path, merged: Option<&Coverage>) -> String 
     let Some(coverage) = merged else {
         return format!("not added to {file}: a run that ends in a violation does not count");
     };
-    let missing = missing_in_words(coverage);
+    let missing = missing_in_words(coverage, &[]);
     let said = missing.map_or_else(
         || "nothing is missing".to_owned(),
         |missing| format!("no run reached {missing}"),
@@ -116,9 +133,9 @@ fn runs(coverage: &Coverage, place: &str) -> String {
     format!("{runs}{place}, {compared} of them compared with the abstract protocol")
 }
 
-/// Lists the items that no run has reached.
-fn missing_in_words(coverage: &Coverage) -> Option<String> {
-    let missing = coverage.missing();
+/// Lists the required items that no run has reached.
+fn missing_in_words(coverage: &Coverage, unknown: &[Item]) -> Option<String> {
+    let missing = missing(coverage, unknown);
     let of =
         |kind| -> Vec<Item> { missing.iter().copied().filter(|item| item.kind == kind).collect() };
     let kinds = Kind::ALL.map(|kind| (kind, of(kind))).into_iter();
@@ -143,8 +160,8 @@ fn line(label: &str, text: &str) -> String {
 }
 
 /// Returns the coverage of several runs as text.
-fn report(coverage: &Coverage) -> String {
-    let (verdict, colour) = match missing_in_words(coverage) {
+fn report(coverage: &Coverage, unknown: &[Item]) -> String {
+    let (verdict, colour) = match missing_in_words(coverage, unknown) {
         None => ("COVERED: nothing is missing".to_owned(), Colour::Green),
         Some(missing) => (format!("MISSING: no run reached {missing}"), Colour::Red),
     };
@@ -158,18 +175,32 @@ fn report(coverage: &Coverage) -> String {
     for (item, reason) in coverage.explained() {
         out.push_str(&line("explained", &format!("{} is not required: {reason}", item.name)));
     }
+    if !unknown.is_empty() {
+        let reason = "the files come from a release that did not know them";
+        out.push_str(&line(
+            "unknown",
+            &format!("not required, because {reason}: {}", names(unknown)),
+        ));
+    }
     out
 }
 
 /// Returns the coverage of several runs as one object.
 pub(crate) fn json(coverage: &Coverage) -> Value {
-    let object = |of: &dyn Fn(Kind) -> Vec<Item>| -> Map<String, Value> {
-        let names = |kind| of(kind).iter().map(|item| json!(item.name)).collect::<Vec<Value>>();
-        let lists = Kind::ALL.map(|kind| (kind.name(), kind));
-        let lists = lists.into_iter().chain([(file::OLD_GOALS, Kind::Goal)]);
-        lists.map(|(name, kind)| (name.to_owned(), names(kind).into())).collect()
+    json_without(coverage, &[])
+}
+
+/// Like [`json()`], but does not require the items that the runs did not know.
+fn json_without(coverage: &Coverage, unknown: &[Item]) -> Value {
+    let object = |of: &dyn Fn(Kind) -> Vec<Item>| {
+        let mut lists = file::lists(of);
+        let goals = lists[Kind::Goal.name()].clone();
+        lists.insert(file::OLD_GOALS.to_owned(), goals);
+        lists
     };
-    let explained = coverage.explained().into_iter();
+    let missing = missing(coverage, unknown);
+    let unknown = unknown.iter().map(|item| (*item, UNKNOWN));
+    let explained = coverage.explained().into_iter().chain(unknown);
     let explained = explained.map(|(item, reason)| (item.name.to_owned(), json!(reason)));
     json!({
         "runs": coverage.runs,
@@ -177,6 +208,6 @@ pub(crate) fn json(coverage: &Coverage) -> Value {
         "happened": object(&|kind| coverage.happened(kind)),
         "never": object(&|kind| coverage.never(kind)),
         "explained": explained.collect::<Map<String, Value>>(),
-        "missing": coverage.missing().iter().map(|item| item.name).collect::<Vec<&str>>(),
+        "missing": missing.iter().map(|item| item.name).collect::<Vec<&str>>(),
     })
 }
