@@ -12,6 +12,7 @@
 //! [PadonEtAl17]: <https://doi.org/10.1145/3140568>
 
 use crate::ast::{Description, Expression, Sort, Variable};
+use quorate_cluster::CollectMap;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A formula that a query asserts.
@@ -126,7 +127,7 @@ impl Graph<'_> {
                 let inner = parameters.map(|(parameter, argument)| {
                     (parameter.name.clone(), dependencies(argument, scope))
                 });
-                self.visit(&known.body, holds, &inner.collect());
+                self.visit(&known.body, holds, &inner.collect_map());
             }
             Expression::Forall(variables, body) | Expression::Exists(variables, body) => {
                 let is_forall = matches!(formula, Expression::Forall(..));

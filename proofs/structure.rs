@@ -8,6 +8,7 @@ use crate::ast::{Description, Sort, Symbol};
 use crate::queries::{About, GOAL, Query};
 use crate::reader::{Kind, Node};
 use crate::solver;
+use quorate_cluster::CollectMap;
 use std::collections::BTreeMap;
 
 /// A finite structure: one state, or the states before and after a step.
@@ -112,7 +113,8 @@ impl<'a> Model<'a> {
             rows = rows.iter().flat_map(longer).collect();
         }
         let value = |row: Vec<String>| {
-            let variables = function.parameters.iter().copied().zip(row.iter().cloned()).collect();
+            let variables =
+                function.parameters.iter().copied().zip(row.iter().cloned()).collect_map();
             let value = self.value(function.body, &variables, 0)?;
             Some((row, value))
         };
@@ -129,7 +131,7 @@ impl<'a> Model<'a> {
         let truth = |value: bool| Some(value.to_string());
         let one = |part: &Node| self.value(part, variables, depth);
         let call = |function: &Function<'_>, arguments: Vec<String>| {
-            let variables = function.parameters.iter().copied().zip(arguments).collect();
+            let variables = function.parameters.iter().copied().zip(arguments).collect_map();
             if depth < MAX_CALL_DEPTH {
                 self.value(function.body, &variables, depth + 1)
             } else {
@@ -222,12 +224,12 @@ impl Structure {
                 .tables
                 .iter()
                 .map(|(symbol, table)| (symbol.clone(), rename(table)))
-                .collect(),
+                .collect_map(),
             constants: self
                 .constants
                 .iter()
                 .map(|(known, raw)| (known.clone(), name(raw)))
-                .collect(),
+                .collect_map(),
         }
     }
 

@@ -21,6 +21,7 @@ mod action;
 mod changes;
 mod clients;
 mod cluster;
+mod collect;
 mod deprecated;
 mod disk;
 mod enabled_actions;
@@ -36,6 +37,8 @@ pub use action::{Action, ActionKind, InvalidAction};
 pub use changes::Changes;
 pub use clients::{Clients, Command, Waiting, WaitingKind};
 pub use cluster::Cluster;
+#[doc(hidden)]
+pub use collect::CollectMap;
 pub use deprecated::*;
 pub use disk::Disk;
 pub use enabled_actions::{Choices, SyncGranularity};

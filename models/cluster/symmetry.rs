@@ -4,6 +4,7 @@
 //! them after it. So if states differ only in ids, an exhaustive check needs to visit only one of
 //! them. Checks with `--validate` test this symmetry.
 
+use crate::collect::CollectMap;
 use crate::{Action, Clients, Cluster, Committed, Disk, History, Network, Server, Waiting};
 use quorate_core::{
     AbstractAction, Candidate, ChangeRefusal, Configuration, Durable, Effects, Entry, Envelope,
@@ -266,7 +267,7 @@ impl Permute for Network {
         let renamed = self.in_flight.iter().map(|(e, count)| (e.permute(names), *count));
         Network {
             kind: self.kind,
-            in_flight: renamed.collect(),
+            in_flight: renamed.collect_map(),
             cuts: self.cuts.iter().map(|(from, to)| (names(*from), names(*to))).collect(),
         }
     }
@@ -277,7 +278,7 @@ impl Permute for Clients {
         let renamed = self.waiting.iter().map(|(request, waiting)| {
             (*request, Waiting { server: names(waiting.server), kind: waiting.kind })
         });
-        Clients { issued: self.issued, waiting: renamed.collect() }
+        Clients { issued: self.issued, waiting: renamed.collect_map() }
     }
 }
 
@@ -290,8 +291,8 @@ impl Permute for History {
         let committed = committed
             .map(|committed| Committed { entry: committed.entry.permute(names), ..*committed });
         History {
-            leaders: leaders.collect(),
-            votes: votes.collect(),
+            leaders: leaders.collect_map(),
+            votes: votes.collect_map(),
             committed: committed.collect(),
         }
     }

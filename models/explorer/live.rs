@@ -4,6 +4,7 @@
 //! so the page outlives the named servers. Another server may have any address by now, so a state
 //! counts only if it comes from the expected server of the first cluster that has answered.
 
+use quorate_cluster::CollectMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -140,7 +141,7 @@ impl Cluster {
             let known = peer.and_then(|peer| peer.address.as_deref()).unwrap_or(address);
             Some((server.clone(), without_wildcard(http.as_deref()?, known)))
         };
-        self.addresses = servers.iter().filter_map(http).collect();
+        self.addresses = servers.iter().filter_map(http).collect_map();
     }
 }
 

@@ -6,7 +6,7 @@
 use crate::live::{Known, Status};
 use crate::run::Run;
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Command, Disk, Entry, Log, Server, Setup, State};
+use quorate_cluster::{CollectMap, Command, Disk, Entry, Log, Server, Setup, State};
 use quorate_core::{
     Candidate, Configuration, Flow, Follower, Index, Leader, Payload, Progress, Role, Round,
     ServerId, ServerSet, Term,
@@ -169,7 +169,7 @@ impl LogEnds {
             if is_from_leader { last.min(leader_last) } else { last }
         };
         let last_indices: BTreeMap<String, u64> =
-            known.iter().map(|live| (live.status.server.clone(), last_index(live))).collect();
+            known.iter().map(|live| (live.status.server.clone(), last_index(live))).collect_map();
         let configuration = newest.status.configuration()?;
         let reached = |id: ServerId| last_indices.get(&id.to_string()).copied().unwrap_or_default();
         let majority = configuration.majority_index(|id| Index(reached(id)));

@@ -6,6 +6,7 @@ use crate::stories::stories;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
 use miniz_oxide::deflate::compress_to_vec;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use quorate_cluster::CollectMap;
 use quorate_specification::{ASSERTIONS, COUPLED, GOALS, PROPERTIES, REFINEMENT};
 use serde_json::{Value, json};
 
@@ -127,7 +128,7 @@ fn page(module: &str, data: &Value, core: &[u8]) -> String {
         let url = format!("data:text/javascript;charset=utf-8,{text}");
         (format!("quorate/{name}"), Value::from(url))
     });
-    let imports = json!({ "imports": modules.collect::<serde_json::Map<_, _>>() });
+    let imports = json!({ "imports": modules.collect_map::<serde_json::Map<_, _>>() });
     HTML.replace("/*STYLE*/", STYLE)
         .replace("/*IMPORTS*/", &in_script(&imports))
         .replace("/*MODULE*/", module)

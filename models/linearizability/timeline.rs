@@ -137,7 +137,12 @@ fn sorted_events<O: Object>(operations: &[&Recorded<O>]) -> Vec<Event> {
             timed.push((*at, 1, Event::Complete(op)));
         }
     }
-    timed.sort_by_key(|(time, kind, _)| (*time, *kind));
+    in_order(timed)
+}
+
+/// Sorts events by their times and ranks. It is not generic, so that its sort is compiled once.
+fn in_order(mut timed: Vec<(u64, u8, Event)>) -> Vec<Event> {
+    timed.sort_by_key(|(time, rank, _)| (*time, *rank));
     timed.into_iter().map(|(_, _, event)| event).collect()
 }
 

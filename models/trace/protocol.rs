@@ -12,11 +12,13 @@ use crate::refusal::{
     TRUNCATE_ON_CONFLICT, VOTE_IS_DURABLE,
 };
 use crate::step::Step;
+use quorate_cluster::CollectMap;
 use quorate_core::{
     AbstractAction, Configuration, Index, LogPosition, Payload, ServerId, ServerSet, Term,
 };
 use quorate_specification::{Abstract, AbstractServer, Leadership};
 use std::collections::BTreeMap;
+use std::iter;
 
 /// The entries that guards see.
 #[derive(Clone, Copy)]
@@ -92,7 +94,7 @@ impl Protocol {
             configuration: header.configuration,
             servers: vec![(term, log); header.names.len()],
             terms: BTreeMap::new(),
-            chosen: BTreeMap::from([(term, log)]),
+            chosen: iter::once((term, log)).collect_map(),
             leaders: 0,
             explains: false,
         }
@@ -342,7 +344,7 @@ impl Protocol {
         view.nodes.insert(server, AbstractServer { term, log: seen.log(&self.logs, log) });
         view.leaders.insert(term, self.leadership(seen, server, chosen));
         let last = seen.index(self.logs.last_index(chosen));
-        view.chosen.insert(term, BTreeMap::from([(last, ServerSet::EMPTY)]));
+        view.chosen.insert(term, iter::once((last, ServerSet::EMPTY)).collect_map());
         view.perform(&AbstractAction::Apply { server, index: seen.index(index) }, None)?;
         self.is_copied(log, chosen, index)
     }

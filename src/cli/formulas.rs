@@ -1,6 +1,7 @@
 //! Evaluates the formulas of the proofs during a check or a simulation.
 
 use crate::cli::text::grouped;
+use quorate_cluster::CollectMap;
 use quorate_core::AbstractAction;
 use quorate_proofs::evaluate::{Evaluated, Formulas, LONGEST_LOGS};
 use serde_json::{Map, Value, json};
@@ -36,7 +37,7 @@ pub(crate) fn in_words(evaluated: &Evaluated) -> String {
 pub(crate) fn json(evaluated: &Evaluated) -> Value {
     let actions = AbstractAction::NAMES.into_iter().zip(evaluated.actions);
     let actions: Map<String, Value> =
-        actions.map(|(name, count)| (name.to_owned(), json!(count))).collect();
+        actions.map(|(name, count)| (name.to_owned(), json!(count))).collect_map();
     json!({
         "actions": actions,
         "states": evaluated.states,

@@ -3,6 +3,7 @@
 use crate::cli::check::finished::Finished;
 use crate::cli::end_to_end::EndToEnd;
 use crate::cli::{coverage, formulas, invariants};
+use quorate_cluster::CollectMap;
 use quorate_models::{BOUNDS, Counterexample, FINGERPRINT_BITS, Verdict, memory_peak};
 use quorate_specification::{Scenario, frames};
 use serde_json::{Map, Value, json};
@@ -36,7 +37,7 @@ impl Finished<'_> {
         });
         json!({
             "model": model.name,
-            "bounds": bounds.collect::<Map<String, Value>>(),
+            "bounds": bounds.collect_map::<Map<String, Value>>(),
             "property": arguments.property,
             "invariant": invariants::json(self.custom, !violation.is_null()),
             "mode": arguments.mode(model).name(),
@@ -59,7 +60,7 @@ impl Finished<'_> {
             // The kernel updates its memory counters in batches, so its peak can be lower than an
             // earlier measurement.
             "peak_memory_bytes": memory_peak().max(report.memory),
-            "actions": actions.collect::<Map<String, Value>>(),
+            "actions": actions.collect_map::<Map<String, Value>>(),
             "never_fired": self.missing_actions(),
             "abstract": report.exercised.map(coverage::abstract_json),
             "coverage": self.merged.as_ref().map(coverage::json),

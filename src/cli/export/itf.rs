@@ -3,7 +3,7 @@
 //! All additions to `#meta` are strings, because the crate `itf` accepts no other values there.
 
 use super::step::Step;
-use quorate_cluster::Server;
+use quorate_cluster::{CollectMap, Server};
 use quorate_formula::{Value, View};
 use quorate_specification::Violation;
 use serde_json::{Value as Json, json};
@@ -65,7 +65,8 @@ fn expression(value: &Value) -> Json {
         Value::Set(elements) => json!({ "#set": all(elements) }),
         Value::Seq(items) => all(items),
         Value::Record(fields) => {
-            fields.iter().map(|(name, field)| (name.clone(), expression(field))).collect()
+            let fields = fields.iter().map(|(name, field)| (name.clone(), expression(field)));
+            Json::Object(fields.collect_map())
         }
         Value::Function(pairs) => {
             let pair = |(from, to): &(Value, Value)| json!([expression(from), expression(to)]);

@@ -2,6 +2,7 @@
 
 use clojure_reader::edn::{self, Edn};
 use clojure_reader::error::{Code, Error as EdnError};
+use quorate_cluster::CollectMap;
 use serde_json::Value as Json;
 use std::fmt;
 
@@ -184,7 +185,10 @@ fn from_json(value: Json) -> Edn<'static> {
         Json::String(text) => Edn::string(text),
         Json::Array(items) => Edn::Vector(items.into_iter().map(from_json).collect()),
         Json::Object(fields) => Edn::Map(
-            fields.into_iter().map(|(name, value)| (Edn::string(name), from_json(value))).collect(),
+            fields
+                .into_iter()
+                .map(|(name, value)| (Edn::string(name), from_json(value)))
+                .collect_map(),
         ),
     }
 }

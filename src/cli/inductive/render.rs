@@ -6,6 +6,7 @@ use crate::cli::inductive::arguments::InductiveArguments;
 use crate::cli::properties::violation;
 use crate::cli::terminal::{Colour, coloured};
 use crate::cli::text::{count, grouped, labelled, seconds, wrapped};
+use quorate_cluster::CollectMap;
 use quorate_core::AbstractAction;
 use quorate_models::inductive::{
     Failure, InductionResult, Plan, STEPS, States, Summary, Table, describe_step,
@@ -144,7 +145,7 @@ impl Finished<'_> {
         let (plan, summary) = (self.arguments.plan(), &self.outcome.summary);
         let object = |names: &[&str], counts: &[u64]| -> Map<String, Value> {
             let pairs = names.iter().zip(counts);
-            pairs.map(|(name, count)| ((*name).to_owned(), json!(count))).collect()
+            pairs.map(|(name, count)| ((*name).to_owned(), json!(count))).collect_map()
         };
         let verdict = match self.verdict() {
             Verdict::Violated => "violated",

@@ -6,7 +6,7 @@ use crate::cli::simulate::arguments::SimulateArguments;
 use crate::cli::terminal::{Colour, coloured};
 use crate::cli::text::{count, grouped, labelled, seconds, wrapped};
 use crate::cli::{coverage, diagram, explore, formulas, invariants};
-use quorate_cluster::ActionKind;
+use quorate_cluster::{ActionKind, CollectMap};
 use quorate_core::AbstractAction;
 use quorate_models::Coverage;
 use quorate_models::simulation::minimise::Minimised;
@@ -195,7 +195,7 @@ impl Finished<'_> {
     pub(crate) fn json(&self) -> Value {
         let (plan, summary) = (self.arguments.plan(), &self.outcome.summary);
         let object = |counted: Counted| -> Map<String, Value> {
-            counted.into_iter().map(|(name, count)| (name.to_owned(), json!(count))).collect()
+            counted.into_iter().map(|(name, count)| (name.to_owned(), json!(count))).collect_map()
         };
         let verdict = match (&self.outcome.failure, self.is_complete) {
             (Some(_), _) => "violated",
