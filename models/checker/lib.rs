@@ -32,6 +32,10 @@ use quorate_specification::FORMULAS;
 /// The number of bits by which a search distinguishes states.
 pub const FINGERPRINT_BITS: u32 = Fingerprint::BITS;
 
+/// Whether this crate is compiled with optimisation. Without it, a search takes many times as long.
+#[doc(hidden)]
+pub const IS_OPTIMISED: bool = !cfg!(unoptimised);
+
 /// Returns the name of every property that a search can report. If one step violates several
 /// properties, the first of them is reported.
 pub fn property_names() -> impl Iterator<Item = &'static str> {

@@ -6,7 +6,7 @@ use crate::cli::escape;
 use crate::cli::exit::{Exit, Failure};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IsTerminal, Write};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Once};
 use std::time::Duration;
 
 /// Stands for the escape character of a colour until the text is printed. It is random, so no input
@@ -76,27 +76,53 @@ pub(crate) fn coloured(verdict: &str, colour: Colour) -> String {
     format!("{0}[1;{1}m{word}{0}[0m{rest}", *COLOUR, colour as u8)
 }
 
+/// The time after which a command that computes in an unoptimised build prints [`BUILD_HINT`].
+const BUILD_HINT_AFTER: Duration = Duration::from_secs(20);
+
+const BUILD_HINT: &str = "this build is not optimised, and searches many times as slowly as a \
+    release build; for long runs, try cargo run --release -- with the same arguments";
+
 /// The progress of a long command: one line that is rewritten on a terminal, and a line every ten
 /// seconds elsewhere.
 pub(crate) struct ProgressLine {
     is_terminal: bool,
     last: Option<Duration>,
     is_written: bool,
+    /// Whether an optimised build would do the work faster.
+    is_slow_build: bool,
 }
 
 impl ProgressLine {
-    /// Creates a progress line that first appears after the usual interval.
+    /// Creates the progress line of a computation. It first appears after the usual interval.
     pub(crate) fn new() -> ProgressLine {
+        ProgressLine { is_slow_build: !quorate_models::IS_OPTIMISED, ..ProgressLine::waiting() }
+    }
+
+    /// Like [`ProgressLine::new`], for a command that waits for other programs.
+    pub(crate) fn waiting() -> ProgressLine {
         ProgressLine { last: Some(Duration::ZERO), ..ProgressLine::at_once() }
     }
 
     /// Creates a progress line that appears as soon as there is something to show.
     pub(crate) fn at_once() -> ProgressLine {
-        ProgressLine { is_terminal: io::stderr().is_terminal(), last: None, is_written: false }
+        let is_terminal = io::stderr().is_terminal();
+        ProgressLine { is_terminal, last: None, is_written: false, is_slow_build: false }
+    }
+
+    /// Returns the advice to use a release build, if it is due.
+    fn build_hint(&self, elapsed: Duration) -> Option<&'static str> {
+        (self.is_slow_build && elapsed >= BUILD_HINT_AFTER).then_some(BUILD_HINT)
     }
 
     /// Writes the line if the last one is old enough.
     pub(crate) fn show(&mut self, elapsed: Duration, line: impl FnOnce() -> String) {
+        static HINTED: Once = Once::new();
+        if let Some(hint) = self.build_hint(elapsed) {
+            HINTED.call_once(|| {
+                self.end();
+                note(hint);
+            });
+        }
         let interval = Duration::from_millis(if self.is_terminal { 200 } else { 10_000 });
         // A second search counts its time from zero again.
         let last = self.last.map(|last| if elapsed < last { Duration::ZERO } else { last });
@@ -122,4 +148,12 @@ impl ProgressLine {
             let _ = write!(io::stderr().lock(), "\r\x1b[K");
         }
     }
+}
+
+#[test]
+fn only_a_long_computation_in_an_unoptimised_build_suggests_a_release_build() {
+    let expected = (!quorate_models::IS_OPTIMISED).then_some(BUILD_HINT);
+    assert_eq!(ProgressLine::new().build_hint(BUILD_HINT_AFTER), expected);
+    assert_eq!(ProgressLine::new().build_hint(BUILD_HINT_AFTER / 2), None);
+    assert_eq!(ProgressLine::waiting().build_hint(BUILD_HINT_AFTER), None);
 }

@@ -26,7 +26,7 @@ pub(crate) fn run(arguments: &ProveArguments, line: &CommandLine) -> Result<Exit
         directory: directory.path.clone(),
     };
     let (begun, mut decided, whole) = (Instant::now(), 0, task.queries.len());
-    let mut progress = ProgressLine::new();
+    let mut progress = ProgressLine::waiting();
     let mut show = |_: &QueryResult| {
         decided += 1;
         let elapsed = begun.elapsed();
