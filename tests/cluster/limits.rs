@@ -82,7 +82,7 @@ fn clients_over_the_limit_are_refused() {
     let mut sixth = cluster.connect(0);
     let reply = sixth.receive().expect("a reason");
     assert_eq!(reply, Value::Error("ERR max number of clients reached".into()));
-    assert!(sixth.receive().is_err(), "the connection is open");
+    assert!(sixth.is_closed(), "the connection is open");
     assert!(refused() > before);
     for client in &mut clients {
         assert_eq!(client.request(&["SET", "a", "1"]).expect("a reply"), Value::OK);

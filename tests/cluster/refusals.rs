@@ -131,13 +131,17 @@ fn signals_stop_a_server_after_its_writes() {
 fn invalid_bytes_end_only_their_connection() {
     let cluster = HARNESS.start("no_command", 1);
     let mut good = cluster.connect(0);
-    for bytes in ["*1\r\n$x\r\n", "*99999999\r\n", "*2\r\n$-5\r\n", "*1\r\n:5\r\n"] {
+    for bytes in ["*1\r\n$x\r\n", "*99999999999\r\n", "*2\r\n$-5\r\n", "*1\r\n:5\r\n"] {
         let mut bad = cluster.connect(0);
         bad.stream.write_all(bytes.as_bytes()).expect("an open connection");
         let reply = bad.receive().expect("an error");
         assert!(matches!(&reply, Value::Error(why) if why.starts_with("ERR ")), "{reply:?}");
-        assert!(bad.receive().is_err(), "{bytes:?}: the connection is still open");
+        assert!(bad.is_closed(), "{bytes:?}: the connection is still open");
     }
+    // A command that is merely too large is refused at once, and the server waits for its rest.
+    let mut large = cluster.connect(0);
+    large.stream.write_all(b"*99999999\r\n").expect("an open connection");
+    assert!(matches!(large.receive(), Ok(Value::Error(why)) if why.starts_with("ERR ")));
     // Clients disconnect after a part of a command.
     for half in ["*3\r\n$3\r\nSET\r\n$1\r\na\r\n$100\r\nx", "*2\r\n$3", "*"] {
         let mut gone = cluster.connect(0);

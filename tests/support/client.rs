@@ -37,6 +37,12 @@ impl Client {
         }
     }
 
+    /// Waits until the server closes the connection. Returns `false` after a reply or a timeout.
+    pub fn is_closed(&mut self) -> bool {
+        use io::ErrorKind::{ConnectionReset, UnexpectedEof};
+        self.receive().is_err_and(|error| matches!(error.kind(), UnexpectedEof | ConnectionReset))
+    }
+
     /// Sends a command without waiting for the reply.
     pub fn send(&mut self, words: &[&str]) -> io::Result<()> {
         let mut out = Vec::new();
