@@ -12,7 +12,6 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::MutexGuard;
 
 /// The name of every cluster.
 const NAME: &str = "test";
@@ -43,7 +42,7 @@ pub struct Cluster {
     /// The data directories that are not in `directory`.
     data_directories: BTreeMap<usize, PathBuf>,
     /// The last field, so that it is released after the servers have been killed.
-    pub(crate) lock: Option<MutexGuard<'static, ()>>,
+    pub(crate) lock: Option<File>,
 }
 
 impl Cluster {

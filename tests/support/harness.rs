@@ -2,19 +2,21 @@
 
 use crate::cluster::Cluster;
 use crate::process::piped;
-use std::fs;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// A busy machine should cause no elections, and requests must end before the test does.
 const OPTIONS: &str = "--segment-bytes 1M --heartbeat 50ms --election-min 300ms \
     --election-max 600ms --request-timeout 3s";
 
 /// Waits until no other test of this program runs a cluster. The machine may have only two cores.
-pub fn cluster_lock() -> MutexGuard<'static, ()> {
-    static LOCK: Mutex<()> = Mutex::new(());
-    LOCK.lock().unwrap_or_else(PoisonError::into_inner)
+///
+/// The tests may be threads or processes, so they lock the file of the program.
+pub fn cluster_lock() -> File {
+    let program = std::env::current_exe().and_then(File::open).expect("a readable test program");
+    program.lock().expect("a file system with locks");
+    program
 }
 
 /// The `quorate` binary under test, and the directory for the files of a test program.
