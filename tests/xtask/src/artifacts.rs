@@ -6,9 +6,11 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Builds all test programs. Cargo prints a line of JSON for each artifact, also for a fresh one.
-const BUILD_TESTS: [&str; 5] =
-    ["test", "--workspace", "--locked", "--no-run", "--message-format=json-render-diagnostics"];
+/// Builds test programs. The selection follows.
+const BUILD_TESTS: [&str; 3] = ["test", "--locked", "--no-run"];
+
+/// Lets cargo print a line of JSON for each artifact, also for a fresh one.
+const AS_JSON: &str = "--message-format=json-render-diagnostics";
 
 /// A program with a test harness.
 #[derive(Debug, PartialEq, Eq)]
@@ -36,11 +38,13 @@ pub(crate) struct Artifacts {
 }
 
 impl Artifacts {
-    /// Builds the tests. Cargo shows its progress and its errors.
-    pub(crate) fn build() -> Result<Artifacts, String> {
-        println!("== cargo {}", BUILD_TESTS[..4].join(" "));
+    /// Builds the tests that these options of cargo select. Cargo shows its progress and its errors.
+    pub(crate) fn build(options: &[impl AsRef<str>]) -> Result<Artifacts, String> {
+        let words: Vec<&str> =
+            BUILD_TESTS.into_iter().chain(options.iter().map(AsRef::as_ref)).collect();
+        println!("== cargo {}", words.join(" "));
         let mut cargo = Command::new("cargo");
-        cargo.args(BUILD_TESTS).current_dir(workspace_root()).stderr(Stdio::inherit());
+        cargo.args(words).arg(AS_JSON).current_dir(workspace_root()).stderr(Stdio::inherit());
         forget_package(&mut cargo);
         let output = cargo.output().map_err(|error| format!("cargo: {error}"))?;
         if !output.status.success() {

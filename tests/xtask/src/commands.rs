@@ -18,18 +18,38 @@ pub(crate) const fn line(words: &'static [&'static str]) -> Line {
     Line { words, environment: &[] }
 }
 
-/// The command `quorate` as the tests use it: optimized, with assertions.
+/// The option of cargo with which the test command compiles our crates without optimisation.
+pub(crate) const UNOPTIMISED: &str = "--config=.cargo/unoptimised.toml";
+
+/// The command `quorate` as the tests use it, with assertions. It comes from the last build:
+/// [`BUILD`] or [`BUILD_UNOPTIMISED`].
 pub(crate) const QUORATE: &str = "target/debug/quorate";
 
-/// Builds this command. All steps test the whole workspace, because cargo would compile most
-/// packages again for a smaller selection with other features.
+/// Builds this command with optimisation. All steps test the whole workspace, because cargo would
+/// compile most packages again for a smaller selection with other features.
 pub(crate) const BUILD: Line = Line {
     words: &["cargo", "test", "--workspace", "--locked", "--no-run", "--test", "guide"],
     environment: &[("CARGO_TARGET_DIR", "target")],
 };
 
+/// Builds this command as the step `tests` of the test command does.
+pub(crate) const BUILD_UNOPTIMISED: Line = Line {
+    words: &[
+        "cargo",
+        "test",
+        "--workspace",
+        "--locked",
+        UNOPTIMISED,
+        "--no-run",
+        "--test",
+        "guide",
+    ],
+    environment: BUILD.environment,
+};
+
 /// Runs the threads of the runtime under loom. Builds for loom have their own target directory,
-/// because their flags would invalidate all other builds.
+/// because their flags would invalidate all other builds. They are optimised, because a server
+/// would overflow the small stacks of loom's threads otherwise.
 pub(crate) const LOOM: Line = Line {
     words: &["cargo", "test", "--locked", "--package", "quorate-runtime", "--test", "threads"],
     environment: &[("RUSTFLAGS", "--cfg quorate_loom"), ("CARGO_TARGET_DIR", "target/loom")],

@@ -5,8 +5,8 @@
 //! journal of the last one, and the sums cover both.
 
 mod journal;
-pub(crate) mod text;
 
+use crate::numbers::grouped;
 use crate::torture::run_test;
 use crate::{USAGE_ERROR, previous, workspace_root};
 use journal::{Journal, Verdict};
@@ -15,7 +15,6 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 use std::process::Command;
-use text::grouped;
 
 /// The folder of the journal.
 const FOLDER: &str = "target/endurance";
@@ -81,7 +80,7 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
         ("QUORATE_JOURNAL", file.display().to_string()),
         (previous::PROGRAM, program.display().to_string()),
     ];
-    let code = run_test("endurance::endurance_of_any_length", &settings, |_| ()).report();
+    let code = run_test("endurance::endurance_of_any_length", &settings).report();
     match read(&file) {
         Ok(journal) => {
             println!("journal: {}\n{}", file.display(), summary(&journal));

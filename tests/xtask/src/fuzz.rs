@@ -3,7 +3,7 @@
 //! It needs `cargo fuzz` and a C++ compiler. Sanitizers would need a nightly toolchain, and only
 //! find bugs in unsafe code.
 
-use crate::endurance::text::grouped;
+use crate::numbers::grouped;
 use crate::programs::{CARGO_FUZZ, CPP, Program};
 use crate::{USAGE_ERROR, commands};
 use std::fmt;

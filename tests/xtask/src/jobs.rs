@@ -6,12 +6,17 @@ use crate::commands::{forget_package, shown};
 use crate::tally::{HarnessCounts, Tally};
 use crate::workspace_root;
 use std::io::{self, Read};
+use std::panic::resume_unwind;
 use std::process::{Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The number of commands that run at once. Each test harness has threads of its own.
-const AT_ONCE: usize = 3;
+pub(crate) const AT_ONCE: usize = 3;
+
+/// The time between two notes that a command has not ended.
+const REMINDER: Duration = Duration::from_secs(300);
 
 /// A command with the name under which it is reported.
 pub(crate) struct Job {
@@ -34,8 +39,7 @@ impl Job {
         let Job { name, command } = self;
         println!("== starts {name}");
         let begun = Instant::now();
-        let (succeeded, output) =
-            capture(command).unwrap_or_else(|error| (false, format!("{name}: {error}\n")));
+        let (succeeded, output) = capture(&name, command);
         println!("== {name}\n{output}== took {:.1} s", begun.elapsed().as_secs_f64());
         let mut counts = HarnessCounts::default();
         output.lines().for_each(|line| counts.read(line));
@@ -43,8 +47,23 @@ impl Job {
     }
 }
 
-/// Returns whether a command succeeds, and its standard output and error.
-fn capture(mut command: Command) -> io::Result<(bool, String)> {
+/// Returns whether a command succeeds, and its standard output and error. Says so if the command
+/// seems to hang.
+pub(crate) fn capture(name: &str, command: Command) -> (bool, String) {
+    let (running, has_ended) = mpsc::channel::<()>();
+    let captured = std::thread::scope(|scope| {
+        scope.spawn(move || {
+            while has_ended.recv_timeout(REMINDER) == Err(RecvTimeoutError::Timeout) {
+                println!("== still runs {name}");
+            }
+        });
+        let _running = running;
+        read_to_end(command)
+    });
+    captured.unwrap_or_else(|error| (false, format!("{name}: {error}\n")))
+}
+
+fn read_to_end(mut command: Command) -> io::Result<(bool, String)> {
     let (mut reader, writer) = io::pipe()?;
     let mut child =
         command.stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer).spawn()?;
@@ -57,13 +76,22 @@ fn capture(mut command: Command) -> io::Result<(bool, String)> {
 
 /// Runs all jobs. They start in the given order, so the longest should be first.
 pub(crate) fn run(jobs: Vec<Job>) -> Tally {
-    let queue = Mutex::new(jobs.into_iter());
+    side_by_side(jobs, AT_ONCE, Job::run).into_iter().sum()
+}
+
+/// Does some work for each item, in several threads. Returns the results in any order.
+pub(crate) fn side_by_side<T: Send, R: Send>(
+    items: Vec<T>,
+    threads: usize,
+    work: impl Fn(T) -> R + Sync,
+) -> Vec<R> {
+    let queue = Mutex::new(items.into_iter());
     let next = || queue.lock().unwrap_or_else(PoisonError::into_inner).next();
-    let work = || std::iter::from_fn(next).map(Job::run).sum::<Tally>();
+    let work = || std::iter::from_fn(next).map(&work).collect::<Vec<R>>();
     std::thread::scope(|scope| {
-        let workers: [_; AT_ONCE] = std::array::from_fn(|_| scope.spawn(work));
-        let panicked = |_| Tally::failure("a job has panicked");
-        workers.into_iter().map(|worker| worker.join().unwrap_or_else(panicked)).sum()
+        let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
+        let results = workers.into_iter().map(|worker| worker.join());
+        results.flat_map(|result| result.unwrap_or_else(|panic| resume_unwind(panic))).collect()
     })
 }
 

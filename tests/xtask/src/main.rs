@@ -14,7 +14,9 @@ mod fuzz;
 mod install;
 mod jobs;
 mod mutants;
+mod numbers;
 mod package;
+mod passed;
 mod previous;
 mod programs;
 mod proofs;
@@ -25,14 +27,16 @@ mod step;
 mod steps;
 mod tally;
 mod test_command;
+mod test_processes;
 mod test_programs;
 mod torture;
+mod version;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 const USAGE: &str = "\
-Usage: cargo xtask test [--ci | --all] [STEP...]
+Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask install [STEP...]
        cargo xtask mutants [NAME...]
        cargo xtask bench [NAME...]
@@ -55,7 +59,8 @@ Usage: cargo xtask test [--ci | --all] [STEP...]
        cargo xtask notes TAG
 
   test         runs the quick steps, which need only Rust and git, or the named steps; --ci runs the
-               steps that CI adds, and fails if one cannot run; --all runs both and the full sizes
+               steps that CI adds, and fails if one cannot run; --all runs both and the full sizes,
+               and skips what has passed since the last edit, unless --again is given
   install      installs the system packages and Rust components for all steps, or the named ones
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
   bench        runs all benchmarks, or the named ones
@@ -66,7 +71,7 @@ Usage: cargo xtask test [--ci | --all] [STEP...]
                checks their numbers of states with 1, 2 and 4 processes
   bench-cluster
                measures three servers on this machine, with Redis as a reference; parts: load,
-               memory, failover, in about 4 minutes; or by name: tls, snapshots, endurance
+               failover, in minutes; or by name: tls, snapshots, endurance
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
   reproduce    lists the published results, or measures `all` or some of them and compares them with
@@ -77,8 +82,8 @@ Usage: cargo xtask test [--ci | --all] [STEP...]
   torture      injects faults into three servers under load; default: 5 minutes, seed 1
   upgrade      upgrades and downgrades servers under load; tests/previous_release names the commit of
                the previous release, which is built first
-  endurance    combines faults, upgrades, replaced servers and backups, and writes a report with
-               charts; default: 90 minutes; --continue adds to the last report
+  endurance    combines faults, upgrades, replaced servers and backups, and prints the sums and
+               the verdict; default: 90 minutes; --continue adds to the last journal
   fuzz         runs the fuzzer; default: all targets, 10 minutes each
   proofs       proves the protocol with five seeds of z3; minutes
   page         makes target/page/index.html: the explorer without a server, as one file

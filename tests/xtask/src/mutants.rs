@@ -11,8 +11,8 @@
 //! Tests find the mutations of the runtime, and simulations those of whole servers. The search is
 //! breadth-first with one thread, so its counterexample is always the same and has minimal length.
 //! The copy stays in `target/mutants`. It begins with the build output of the source tree, and
-//! unchanged files are not written again. The command is built as by `cargo quorate`, with the
-//! incremental profile `edit`. So cargo compiles only what a patch changes.
+//! unchanged files are not written again. The command is built with an incremental profile, so cargo
+//! compiles only what a patch changes.
 
 pub(crate) mod compile;
 mod harness;
@@ -24,6 +24,7 @@ mod verdict;
 
 use crate::USAGE_ERROR;
 use crate::commands::forget_package;
+use crate::passed::Passed;
 use crate::programs::{CARGO, GIT};
 use crate::reproduce::prints_rows;
 use crate::tally::{NotRun, Tally};
@@ -46,8 +47,14 @@ const VARIANTS: &str = "models/variants";
 /// The page in the folder of the mutations with the catalogue and the kill matrix.
 const PAGE: &str = "README.md";
 
-/// Builds the command. The features follow.
-const BUILD: [&str; 5] = ["build", "--quiet", "--locked", "--profile=edit", "--bin=quorate"];
+/// Builds the command. The profile and the features follow.
+const BUILD: [&str; 4] = ["build", "--quiet", "--locked", "--bin=quorate"];
+
+/// The profile for the [`SAMPLE`], whose searches are short. It is that of `cargo quorate`.
+const SAMPLE_PROFILE: &str = "edit";
+
+/// The profile for all other mutations.
+const PROFILE: &str = "edit-optimised";
 
 /// Options of all checks.
 const OPTIONS: [&str; 4] = ["--format", "json", "--time-limit", "30m"];
@@ -93,7 +100,7 @@ pub(crate) fn run(wanted: &[String]) -> u8 {
     }
     let is_wanted = |patch: &&Patch| wanted.is_empty() || wanted.contains(&patch.name);
     let chosen: Vec<&Patch> = patches.iter().filter(is_wanted).collect();
-    let (mut tally, rows) = run_patches(&chosen);
+    let (mut tally, rows) = run_patches("mutations", &chosen, PROFILE, &Passed::default());
     if !rows.is_empty() && !prints_rows() {
         let page = workspace_root().join(FOLDER).join(PAGE);
         match matrix::write(&page, &rows, &patches) {
@@ -105,19 +112,18 @@ pub(crate) fn run(wanted: &[String]) -> u8 {
 }
 
 /// Runs the sample. Each mutation is one test.
-pub(crate) fn run_sample() -> Tally {
-    run_selection(|patches| {
-        let find = |name: &str| patches.iter().find(|patch| patch.name == name);
-        let sample: Option<Vec<&Patch>> = SAMPLE.into_iter().map(find).collect();
-        sample.ok_or_else(|| format!("{FOLDER} lacks one of {}", SAMPLE.join(", ")))
-    })
+pub(crate) fn run_sample(passed: &Passed) -> Tally {
+    run_selection("mutations", FOLDER, SAMPLE_PROFILE, passed, |name| SAMPLE.contains(&name))
 }
 
-/// Runs the mutations that are not in the sample, and the variants.
-pub(crate) fn run_others() -> Tally {
-    run_selection(|patches| {
-        Ok(patches.iter().filter(|patch| !SAMPLE.contains(&patch.name.as_str())).collect())
-    })
+/// Runs the mutations that are not in the sample.
+pub(crate) fn run_others(passed: &Passed) -> Tally {
+    run_selection("mutations", FOLDER, PROFILE, passed, |name| !SAMPLE.contains(&name))
+}
+
+/// Runs the variants.
+pub(crate) fn run_variants(passed: &Passed) -> Tally {
+    run_selection("variants", VARIANTS, PROFILE, passed, |_| true)
 }
 
 /// Reads the mutations and the variants.
@@ -127,52 +133,60 @@ fn read_with_variants() -> Result<Vec<Patch>, String> {
     Ok(patches)
 }
 
-/// Runs some mutations, and leaves the kill matrix as it is.
-fn run_selection(select: fn(&[Patch]) -> Result<Vec<&Patch>, String>) -> Tally {
-    let patches = read_with_variants();
-    let tally = patches.and_then(|patches| Ok(run_patches(&select(&patches)?).0));
-    tally.unwrap_or_else(|problem| Tally::failure(&problem))
+/// Runs the patches of a folder that have a wanted name, and leaves the kill matrix as it is.
+fn run_selection(
+    step: &str,
+    folder: &str,
+    profile: &'static str,
+    passed: &Passed,
+    is_wanted: fn(&str) -> bool,
+) -> Tally {
+    let patches = match patch::read_all(&workspace_root().join(folder)) {
+        Ok(patches) => patches,
+        Err(problem) => return Tally::failure(&problem),
+    };
+    let wanted: Vec<&Patch> = patches.iter().filter(|patch| is_wanted(&patch.name)).collect();
+    if wanted.is_empty() {
+        return Tally::failure(&format!("{folder}: no patch for the step {step}"));
+    }
+    run_patches(step, &wanted, profile, passed).0
 }
 
-/// Runs mutations, and prints and returns their results.
-fn run_patches<'a>(patches: &[&'a Patch]) -> (Tally, Vec<(&'a Patch, Option<MutationResult>)>) {
+/// Runs the mutations of a step that have not passed yet, and prints and returns their results.
+fn run_patches<'a>(
+    step: &str,
+    patches: &[&'a Patch],
+    profile: &'static str,
+    passed: &Passed,
+) -> (Tally, Vec<(&'a Patch, Option<MutationResult>)>) {
     for program in [CARGO, GIT] {
         if let Err(why) = program.ensure() {
             let how = program.install.to_string();
-            let not_run = NotRun { name: "mutations".into(), why, how };
+            let not_run = NotRun { name: step.into(), why, how };
             return (Tally { not_run: vec![not_run], ..Tally::default() }, Vec::new());
         }
     }
-    let mut runner = match Runner::new(patches.iter().any(|patch| patch.is_simulated())) {
+    let part = |patch: &Patch| format!("{step}: {}", patch.name);
+    let open = || patches.iter().filter(|patch| !passed.has(&part(patch)));
+    let mut runner = match Runner::new(profile, open().any(|patch| patch.is_simulated())) {
         Ok(runner) => runner,
         Err(problem) => return (Tally::failure(&problem), Vec::new()),
     };
     // All baselines run first, so that the unmodified copy is built once. Their errors appear
     // later.
-    for patch in patches {
+    for patch in open() {
         let _ = runner.baselines_of(patch);
     }
     let mut tally = Tally::default();
     let mut rows: Vec<(&Patch, Option<MutationResult>)> = Vec::new();
     for patch in patches {
-        println!("== mutation {}: {}", patch.name, patch.check.join(" "));
-        let begun = Instant::now();
-        let result = runner.run(patch);
-        let seconds = begun.elapsed().as_secs_f64();
-        match &result {
-            Ok(result) => println!("== {}: {} in {seconds:.1} s", patch.name, result.in_words()),
-            Err(problem) => println!("== {}: FAILED in {seconds:.1} s: {problem}", patch.name),
-        }
-        if let (Ok(_), Some(why)) = (&result, patch.why_not_killed()) {
-            println!("   {why}");
-        }
-        if prints_rows()
-            && let Ok(result) = &result
-        {
-            println!("{}", matrix::line(patch, Some(result)));
-        }
-        tally.count(result.is_ok());
-        rows.push((patch, result.ok()));
+        tally.add(passed.or_run(&part(patch), || {
+            let result = runner.run_and_print(patch);
+            let mut tally = Tally::default();
+            tally.count(result.is_some());
+            rows.push((patch, result));
+            tally
+        }));
     }
     println!("{}", matrix::printed(&rows));
     (tally, rows)
@@ -183,6 +197,8 @@ struct Runner {
     tree: Tree,
     /// The target directory.
     build: PathBuf,
+    /// The profile of the command.
+    profile: &'static str,
     /// Whether the command has the subcommands for servers, which take longer to build.
     has_servers: bool,
     /// The result of each check, with its options, on the unmodified copy.
@@ -190,7 +206,7 @@ struct Runner {
 }
 
 impl Runner {
-    fn new(has_servers: bool) -> Result<Runner, String> {
+    fn new(profile: &'static str, has_servers: bool) -> Result<Runner, String> {
         let root = workspace_root();
         let target = root.join("target");
         let folder = target.join("mutants");
@@ -204,7 +220,28 @@ impl Runner {
             copy_build(&target.join("edit"), &build.join("edit"))?;
             copy_build(&target.join("loom").join("debug"), &loom.join("debug"))?;
         }
-        Ok(Runner { tree, build, has_servers, baselines: BTreeMap::new() })
+        Ok(Runner { tree, build, profile, has_servers, baselines: BTreeMap::new() })
+    }
+
+    /// Runs a mutation and prints its result. Returns the result if it is the expected one.
+    fn run_and_print(&mut self, patch: &Patch) -> Option<MutationResult> {
+        println!("== mutation {}: {}", patch.name, patch.check.join(" "));
+        let begun = Instant::now();
+        let result = self.run(patch);
+        let seconds = begun.elapsed().as_secs_f64();
+        match &result {
+            Ok(result) => println!("== {}: {} in {seconds:.1} s", patch.name, result.in_words()),
+            Err(problem) => println!("== {}: FAILED in {seconds:.1} s: {problem}", patch.name),
+        }
+        if let (Ok(_), Some(why)) = (&result, patch.why_not_killed()) {
+            println!("   {why}");
+        }
+        if prints_rows()
+            && let Ok(result) = &result
+        {
+            println!("{}", matrix::line(patch, Some(result)));
+        }
+        result.ok()
     }
 
     /// Applies a patch, runs its checks, and restores the copy. An unexpected result is an error.
@@ -286,7 +323,8 @@ impl Runner {
 
     fn build(&self) -> Result<(), String> {
         let mut cargo = Command::new("cargo");
-        cargo.args(BUILD).args((!self.has_servers).then_some("--no-default-features"));
+        cargo.args(BUILD).args(["--profile", self.profile]);
+        cargo.args((!self.has_servers).then_some("--no-default-features"));
         // CI systems set this variable to 0, and it overrides the profile.
         cargo.env_remove("CARGO_INCREMENTAL");
         cargo.current_dir(self.tree.path()).env("CARGO_TARGET_DIR", &self.build);
@@ -299,7 +337,7 @@ impl Runner {
     }
 
     fn check(&self, arguments: &[String], options: &[&str]) -> Result<Verdict, String> {
-        let program = self.build.join("edit").join("quorate");
+        let program = self.build.join(self.profile).join("quorate");
         let mut command = Command::new(&program);
         command.args(arguments).args(OPTIONS).args(options).current_dir(self.tree.path());
         let Output { status, stdout, stderr } =

@@ -55,7 +55,7 @@ fn compile_examples() -> Result<Tally, String> {
         return Err(format!("{SOURCE}: no example"));
     }
     let mut options = Vec::new();
-    for Library { name, path } in Artifacts::build()?.libraries {
+    for Library { name, path } in Artifacts::build(&["--workspace", "--test=guide"])?.libraries {
         options.push(format!("--extern={name}={}", path.display()));
         options.extend(path.parent().map(|folder| format!("-Ldependency={}", folder.display())));
     }
@@ -86,7 +86,10 @@ pub(crate) fn api() -> Tally {
     };
     // The tool fails on a crate that the release lacks.
     let excluded = new_crates(&today, &release).into_iter().flat_map(|name| ["--exclude", name]);
-    run_line("api", &API.iter().copied().chain(excluded).collect::<Vec<&str>>(), &[])
+    // The tool makes a project for each crate. In one build directory, they share their dependencies.
+    let shared = workspace_root().join("target/api").display().to_string();
+    let words: Vec<&str> = API.iter().copied().chain(excluded).collect();
+    run_line("api", &words, &[("CARGO_BUILD_BUILD_DIR", &shared)])
 }
 
 /// Returns our crates that only the first of two lock files has.
@@ -101,7 +104,7 @@ pub(crate) fn upgrade() -> Tally {
     match build("upgrade") {
         Ok(program) => {
             let settings = [(PROGRAM, program.display().to_string())];
-            run_test("upgrades::servers_are_upgraded_and_downgraded_under_load", &settings, |_| ())
+            run_test("upgrades::servers_are_upgraded_and_downgraded_under_load", &settings)
         }
         Err(tally) => tally,
     }

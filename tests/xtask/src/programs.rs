@@ -161,11 +161,13 @@ pub(crate) const PYTHON_LINTERS: Program = Program {
 };
 
 /// Compares two versions of a Rust API. Its version must read the rustdoc JSON of our toolchain.
+/// Optimising it would take far longer than its work.
 pub(crate) const SEMVER_CHECKS: Program = Program {
     name: "cargo-semver-checks",
     probe: &["sh", "-c", "target/tools/bin/cargo-semver-checks --version | grep -F 0.51.0"],
     package: None,
-    install: "cargo install --locked --root target/tools cargo-semver-checks@0.51.0",
+    install: "CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off \
+              cargo install --locked --root target/tools cargo-semver-checks@0.51.0",
 };
 
 /// The standard library for programs in WebAssembly.
@@ -230,6 +232,14 @@ pub(crate) const IP: Program = Program {
     probe: &["ip", "-Version"],
     package: Some("iproute2"),
     install: "install iproute2 with the system's package manager",
+};
+
+/// Reports the state and the memory of a process where there is no `/proc`.
+pub(crate) const PS: Program = Program {
+    name: "ps",
+    probe: &["ps", "-p", "1"],
+    package: Some("procps"),
+    install: "install procps with the system's package manager",
 };
 
 /// The permission to mount a small file system without being root.

@@ -68,7 +68,7 @@ pub(crate) const OF_THE_CORE: &[Line] = &[
 ];
 
 /// Tests that the proof of the core is not vacuous, and that it fails for known bugs. The mutations
-/// share the answers of the solver, but begin without any.
+/// share the answers of the solver, but begin without any. A resumed run keeps them.
 pub(crate) const OF_MUTATED_CORES: &[Line] = &[
     line(&[
         "cargo",
@@ -84,7 +84,7 @@ pub(crate) const OF_MUTATED_CORES: &[Line] = &[
         "steps::many",
     ]),
     line(&["rm", "-rf", ANSWERS]),
-    line(&[CORE_PROOF, "--cache", ANSWERS, "--mutations"]),
+    line(&["cargo", "prove-core", "--cache", ANSWERS, "--mutations"]),
 ];
 
 const ANSWERS: &str = "target/core-proof-answers";

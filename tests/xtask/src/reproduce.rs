@@ -10,9 +10,9 @@ mod record;
 mod results;
 
 use crate::tally::Tally;
+use crate::version::{CODE, version};
 use crate::{USAGE_ERROR, workspace_root};
 use job::{Job, in_words};
-use record::version;
 use results::{Published, RESULTS};
 
 pub(crate) use document::prints_rows;
@@ -27,7 +27,7 @@ const UPDATE: &str = "--update";
 pub(crate) fn run(arguments: &[String]) -> u8 {
     let (options, names): (Vec<&str>, Vec<&str>) =
         arguments.iter().map(String::as_str).partition(|word| word.starts_with('-'));
-    let version = version();
+    let version = version("reproduce", &workspace_root(), CODE);
     let known = version.as_deref().unwrap_or_default();
     let folder = workspace_root().join("target").join("reproduce");
     let jobs = RESULTS.iter().map(|result| Job::read(result, &folder, known));

@@ -3,8 +3,9 @@
 //! It passes, fails, or cannot run because a program is missing. A step that cannot run never
 //! counts as passed.
 
-use crate::commands::{BUILD, Line, QUORATE, run_line};
+use crate::commands::{BUILD, BUILD_UNOPTIMISED, Line, QUORATE, run_line, shown};
 use crate::jobs::{self, Job};
+use crate::passed::Passed;
 use crate::programs::Program;
 use crate::tally::{NotRun, Tally};
 
@@ -19,33 +20,55 @@ pub(crate) struct Step {
 pub(crate) enum Work {
     /// Runs these commands, one after the other.
     Lines(&'static [Line]),
+    /// Like `Lines`, for long commands that need no earlier one. An interrupted run resumes after
+    /// those that have passed.
+    Parts(&'static [Line]),
     /// Builds the command, and runs these commands side by side.
     Jobs(&'static [Line]),
-    /// Checks models with these arguments. All properties must hold in all states.
+    /// Like `Jobs`, with the command as the test command builds it.
+    UnoptimisedJobs(&'static [Line]),
+    /// Checks models with these arguments. All properties must hold in all states. An interrupted
+    /// run resumes after those that have passed.
     Models(&'static [&'static [&'static str]]),
     /// Calls a function.
     Call(fn() -> Tally),
+    /// Calls a function, which can resume an interrupted run.
+    Resume(fn(&Passed) -> Tally),
 }
 
 impl Step {
     /// Runs the step, unless a program is missing.
     pub(crate) fn run(&self) -> Tally {
+        self.resume(&Passed::default())
+    }
+
+    /// Like [`Step::run`], without the parts that have passed. The name of a part begins with that
+    /// of its step, and a colon.
+    pub(crate) fn resume(&self, passed: &Passed) -> Tally {
         if let Some(not_run) = self.missing_program() {
             return Tally { not_run: vec![not_run], ..Tally::default() };
         }
+        let part = |words: &[&str], environment| {
+            let name = shown(self.name, words, environment);
+            passed.or_run(&name, || run_line(self.name, words, environment))
+        };
+        let jobs = |lines: &[Line]| {
+            let job = |line: &Line| Job::of_line(self.name, line.words, line.environment);
+            jobs::run(lines.iter().map(job).collect())
+        };
         let mut tally = match self.work {
             Work::Lines(lines) => {
                 lines.iter().map(|line| run_line(self.name, line.words, line.environment)).sum()
             }
-            Work::Jobs(lines) => self.after_build(|| {
-                let job = |line: &Line| Job::of_line(self.name, line.words, line.environment);
-                jobs::run(lines.iter().map(job).collect())
-            }),
-            Work::Models(models) => self.after_build(|| {
+            Work::Parts(lines) => lines.iter().map(|line| part(line.words, line.environment)).sum(),
+            Work::Jobs(lines) => self.after(&BUILD, || jobs(lines)),
+            Work::UnoptimisedJobs(lines) => self.after(&BUILD_UNOPTIMISED, || jobs(lines)),
+            Work::Models(models) => self.after(&BUILD, || {
                 let check = |model: &&[&'static str]| [&[QUORATE, "check"], *model].concat();
-                models.iter().map(|model| run_line(self.name, &check(model), &[])).sum()
+                models.iter().map(|model| part(&check(model), &[])).sum()
             }),
             Work::Call(function) => function(),
+            Work::Resume(function) => function(passed),
         };
         if tally.failed > 0 && tally.failures.is_empty() {
             tally.failures.push(self.name.into());
@@ -54,8 +77,8 @@ impl Step {
     }
 
     /// Builds the command, and then does the work. An outdated command is never run.
-    fn after_build(&self, work: impl FnOnce() -> Tally) -> Tally {
-        let built = run_line(self.name, BUILD.words, BUILD.environment);
+    fn after(&self, build: &Line, work: impl FnOnce() -> Tally) -> Tally {
+        let built = run_line(self.name, build.words, build.environment);
         if built.failed > 0 { built } else { work() }
     }
 

@@ -1,8 +1,8 @@
 //! The steps of `cargo xtask test`, in three tiers.
 
-use crate::commands::{LOOM, Line, QUORATE, line};
+use crate::commands::{LOOM, Line, QUORATE, UNOPTIMISED, line};
 use crate::programs::{
-    CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE, OPENSSL,
+    CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE, OPENSSL, PS,
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
@@ -78,6 +78,20 @@ const MACHINES: &[&str] = &[
     "-c",
     "mount -t tmpfs none /run && \
      cargo test --workspace --locked --offline --test cluster machines -- --ignored",
+];
+
+/// Runs the command as on macOS, with `/proc` hidden.
+const WITHOUT_PROC: &[&str] = &[
+    "cargo",
+    "test",
+    "--workspace",
+    "--locked",
+    UNOPTIMISED,
+    "--lib",
+    "--test=command_line",
+    "without_proc",
+    "--",
+    "--ignored",
 ];
 
 /// Runs the targets of the fuzzer with their seeds and random changes of them.
@@ -165,32 +179,22 @@ const PROCESSES: &[&str] = &[
 /// The test command. It needs only Rust and git, and covers every crate.
 pub(crate) const QUICK: &[Step] = &[
     Step { name: "tests", needs: &[CARGO, GIT], work: Work::Call(test_programs::quick) },
-    Step { name: "loom", needs: &[CARGO], work: Work::Jobs(&[LOOM, SEARCH_LOOM]) },
+    Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[LOOM]) },
     Step {
         name: "models",
         needs: &[CARGO],
-        work: Work::Models(&[
-            &["smoke"],
-            &["small"],
-            &["small", "--plain"],
-            &["single"],
-            &["pair"],
-            &["elections"],
-            &["snapshots"],
-            &["elections-4", "--search", "covering"],
-            &["pipeline", "--search", "covering"],
-            &["async-disk", "--search", "covering"],
-            &["reads", "--search", "covering"],
-            &["outcomes", "--search", "covering"],
-            &["figure-8", "--search", "covering"],
-            &["shipped-small"],
-            &["pre-vote-4"],
+        work: Work::UnoptimisedJobs(&[
+            line(&[QUORATE, "check", "shipped-small"]),
+            line(&[QUORATE, "check", "elections"]),
+            line(&[QUORATE, "check", "small"]),
+            line(&[QUORATE, "check", "single"]),
+            line(&[QUORATE, "check", "pair"]),
         ]),
     },
     Step {
         name: "servers",
         needs: &[CARGO],
-        work: Work::Jobs(&[line(&[QUORATE, "simulate-servers", "--seeds", "40"])]),
+        work: Work::UnoptimisedJobs(&[line(&[QUORATE, "simulate-servers", "--seeds", "8"])]),
     },
 ];
 
@@ -223,6 +227,7 @@ pub(crate) const CI: &[Step] = &[
         }]),
     },
     Step { name: "tests", needs: &[CARGO], work: Work::Call(test_programs::slow) },
+    Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[SEARCH_LOOM]) },
     Step { name: "examples", needs: &[CARGO, GIT], work: Work::Call(previous::examples) },
     Step { name: "seeds", needs: &[CARGO], work: Work::Lines(&[SEEDS]) },
     Step {
@@ -234,6 +239,11 @@ pub(crate) const CI: &[Step] = &[
         name: "machines",
         needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL],
         work: Work::Lines(&[line(MACHINES)]),
+    },
+    Step {
+        name: "without-proc",
+        needs: &[CARGO, MOUNT, PS],
+        work: Work::Lines(&[line(WITHOUT_PROC)]),
     },
     Step { name: "redis", needs: &[CARGO, REDIS], work: Work::Lines(&[line(REDIS_TEST)]) },
     Step {
@@ -252,6 +262,21 @@ pub(crate) const CI: &[Step] = &[
         name: "models",
         needs: &[CARGO],
         work: Work::Models(&[
+            &["smoke"],
+            &["small"],
+            &["small", "--plain"],
+            &["single"],
+            &["pair"],
+            &["elections"],
+            &["snapshots"],
+            &["elections-4", "--search", "covering"],
+            &["pipeline", "--search", "covering"],
+            &["async-disk", "--search", "covering"],
+            &["reads", "--search", "covering"],
+            &["outcomes", "--search", "covering"],
+            &["figure-8", "--search", "covering"],
+            &["shipped-small"],
+            &["pre-vote-4"],
             &["pre-vote", "--search", "covering"],
             &["change", "--reads", "1", "--network", "facts", "--search", "covering"],
             &["replace", "--elections", "1", "--refinement", "yes"],
@@ -264,14 +289,19 @@ pub(crate) const CI: &[Step] = &[
             &["learners"],
         ]),
     },
+    Step {
+        name: "servers",
+        needs: &[CARGO],
+        work: Work::Jobs(&[line(&[QUORATE, "simulate-servers", "--seeds", "40"])]),
+    },
     Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
     Step { name: "patches", needs: &[CARGO, GIT], work: Work::Call(mutants::compile::run) },
-    Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Call(mutants::run_sample) },
+    Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_sample) },
 ];
 
 /// The steps that compile in target directories of their own. They run beside the other steps, many
 /// of which wait, or use only one core.
-pub(crate) const INDEPENDENT: [&str; 5] = ["lint", "docs", "seeds", "patches", "mutations"];
+pub(crate) const INDEPENDENT: [&str; 6] = ["lint", "docs", "loom", "seeds", "patches", "mutations"];
 
 /// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
 pub(crate) const FULL: &[Step] = &[
@@ -312,11 +342,12 @@ pub(crate) const FULL: &[Step] = &[
     Step {
         name: "core-proof",
         needs: &[CARGO, GIT, Z3],
-        work: Work::Lines(proofs::OF_MUTATED_CORES),
+        work: Work::Parts(proofs::OF_MUTATED_CORES),
     },
     Step { name: "api", needs: &[CARGO, GIT, SEMVER_CHECKS], work: Work::Call(previous::api) },
     Step { name: "upgrade", needs: &[CARGO, GIT], work: Work::Call(previous::upgrade) },
-    Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Call(mutants::run_others) },
+    Step { name: "variants", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_variants) },
+    Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_others) },
 ];
 
 /// Returns the steps of all tiers.

@@ -20,6 +20,8 @@ pub(crate) struct Tally {
     pub(crate) not_run: Vec<NotRun>,
     /// The names of failed tests, commands and steps, with the end of their output.
     pub(crate) failures: Vec<String>,
+    /// The tests that have taken too long, each with its time and the remedy.
+    pub(crate) too_long: Vec<String>,
 }
 
 /// A step or mutation that could not run.
@@ -63,16 +65,19 @@ impl Tally {
         self.failed += other.failed;
         self.not_run.extend(other.not_run);
         self.failures.extend(other.failures);
+        self.too_long.extend(other.too_long);
     }
 
-    /// Returns the failures, the steps that could not run, and the counts on the last line.
+    /// Returns the long tests, the failures, the steps that could not run, and the counts on the
+    /// last line.
     pub(crate) fn summary(&self) -> String {
+        let too_long = self.too_long.iter().map(|test| format!("TOO LONG {test}"));
         let failures = self.failures.iter().map(|failure| format!("FAILED {failure}"));
         let not_run = self
             .not_run
             .iter()
             .map(|n| format!("NOT RUN {}: {}; to run it: {}", n.name, n.why, n.how));
-        let mut lines: Vec<String> = failures.chain(not_run).collect();
+        let mut lines: Vec<String> = too_long.chain(failures).chain(not_run).collect();
         lines.push(format!("{} passed, {} failed", self.passed, self.failed));
         lines.join("\n")
     }
@@ -229,7 +234,7 @@ mod tests {
     #[test]
     fn failures_determine_the_exit_code_before_missing_programs() {
         let with = |passed, failed, not_run| {
-            Tally { passed, failed, not_run, failures: vec![] }.exit_code()
+            Tally { passed, failed, not_run, ..Tally::default() }.exit_code()
         };
         assert_eq!(with(4, 0, vec![]), 0);
         assert_eq!(with(4, 1, vec![]), 1);
@@ -240,7 +245,8 @@ mod tests {
 
     #[test]
     fn the_last_line_contains_only_the_counts() {
-        let mut tally = Tally { passed: 4, failed: 1, not_run: vec![not_run()], failures: vec![] };
+        let mut tally =
+            Tally { passed: 4, failed: 1, not_run: vec![not_run()], ..Tally::default() };
         tally.add(Tally { passed: 2, ..Tally::default() });
         let expected = "NOT RUN lint: clippy is missing; to run it: install it\n6 passed, 1 failed";
         assert_eq!(tally.summary(), expected);

@@ -1,10 +1,12 @@
 //! `cargo xtask test`: selects steps, runs them, and prints their results and times.
 
+use crate::passed::Passed;
 use crate::programs::WEB_ASSEMBLY;
 use crate::step::Step;
 use crate::steps::{self, CI, FULL, INDEPENDENT, QUICK};
 use crate::tally::Tally;
-use crate::{USAGE_ERROR, install};
+use crate::version::{ALL_FILES, version};
+use crate::{USAGE_ERROR, install, workspace_root};
 use std::fmt::Write;
 use std::panic::resume_unwind;
 use std::time::Instant;
@@ -15,11 +17,21 @@ const CI_OPTION: &str = "--ci";
 /// Selects all tiers.
 const ALL_OPTION: &str = "--all";
 
+/// Lets `--all` repeat the steps that have passed.
+const AGAIN_OPTION: &str = "--again";
+
+/// The file in which `--all` records what has passed.
+const PASSED: &str = "target/passed.txt";
+
 /// The selected steps of each tier.
 struct Selection {
     quick: Vec<&'static Step>,
     ci: Vec<&'static Step>,
     full: Vec<&'static Step>,
+    /// Whether the run records what has passed, and skips what an earlier run has recorded.
+    resumes: bool,
+    /// Whether the selected steps run even if they have passed.
+    is_again: bool,
 }
 
 impl Selection {
@@ -45,13 +57,16 @@ impl Selection {
                 full.retain(|step| QUICK.iter().chain(CI).all(|other| other.name != step.name))
             }
             ([CI_OPTION], _) => (quick, full) = (Vec::new(), Vec::new()),
-            ([ALL_OPTION], _) => {}
+            ([ALL_OPTION] | [ALL_OPTION, AGAIN_OPTION] | [AGAIN_OPTION, ALL_OPTION], _) => {}
             _ => {
                 let options = options.join(" ");
-                return Err(format!("option: {options:?}; expected {CI_OPTION} or {ALL_OPTION}"));
+                let expected = format!("{CI_OPTION}, {ALL_OPTION}, or {ALL_OPTION} {AGAIN_OPTION}");
+                return Err(format!("option: {options:?}; expected {expected}"));
             }
         }
-        let selection = Selection { quick, ci, full };
+        let [resumes, is_again] =
+            [ALL_OPTION, AGAIN_OPTION].map(|option| options.contains(&option));
+        let selection = Selection { quick, ci, full, resumes, is_again };
         match names.iter().find(|name| selection.steps().all(|step| step.name != **name)) {
             Some(name) => {
                 Err(format!("step: {name:?} has no part in {CI_OPTION}; omit the option"))
@@ -64,18 +79,34 @@ impl Selection {
         [&self.quick, &self.ci, &self.full].into_iter().flatten().copied()
     }
 
+    /// Returns the record from which `--all` resumes. `--again` forgets the selected steps.
+    fn passed(&self) -> Result<Passed, String> {
+        if !self.resumes {
+            return Ok(Passed::default());
+        }
+        let root = workspace_root();
+        let version = version(ALL_OPTION, &root, ALL_FILES).map_err(|not_run| not_run.why)?;
+        Passed::open(&root.join(PASSED), &version, |part| self.keeps(part))
+            .map_err(|error| format!("{PASSED}: {error}"))
+    }
+
+    /// Returns whether an earlier result of a step, or of one of its parts, still counts.
+    fn keeps(&self, part: &str) -> bool {
+        !self.is_again || self.steps().all(|step| part.split(':').next() != Some(step.name))
+    }
+
     /// Runs one tier after the other. The [independent](INDEPENDENT) steps of CI run beside its
     /// other steps.
-    fn run(&self) -> Vec<Finished> {
+    fn run(&self, passed: &Passed) -> Vec<Finished> {
         let (independent, others): (Vec<&Step>, Vec<&Step>) =
             self.ci.iter().partition(|step| INDEPENDENT.contains(&step.name));
-        let mut finished = run_steps(&self.quick);
+        let mut finished = run_steps("first", &self.quick, passed);
         std::thread::scope(|scope| {
-            let beside = scope.spawn(|| run_steps(&independent));
-            finished.extend(run_steps(&others));
+            let beside = scope.spawn(|| run_steps("second", &independent, passed));
+            finished.extend(run_steps("second", &others, passed));
             finished.extend(beside.join().unwrap_or_else(|panic| resume_unwind(panic)));
         });
-        finished.extend(run_steps(&self.full));
+        finished.extend(run_steps("third", &self.full, passed));
         finished
     }
 }
@@ -84,15 +115,20 @@ impl Selection {
 struct Finished {
     name: &'static str,
     result: Tally,
-    seconds: f64,
+    /// Its time, or nothing if it has passed in an earlier run.
+    seconds: Option<f64>,
 }
 
-fn run_steps(steps: &[&Step]) -> Vec<Finished> {
+fn run_steps(tier: &str, steps: &[&Step], passed: &Passed) -> Vec<Finished> {
     let run = |step: &&Step| {
-        let (name, begun) = (step.name, Instant::now());
-        let result = step.run();
-        let seconds = begun.elapsed().as_secs_f64();
-        println!("== {name} {} in {seconds:.1} s", verdict(&result));
+        let (name, mut seconds) = (step.name, None);
+        let result = passed.or_run(&format!("{name}: {tier} tier"), || {
+            let begun = Instant::now();
+            let result = step.resume(passed);
+            let seconds = seconds.insert(begun.elapsed().as_secs_f64());
+            println!("== {name} {} in {seconds:.1} s", verdict(&result));
+            result
+        });
         Finished { name, result, seconds }
     };
     steps.iter().map(run).collect()
@@ -104,11 +140,17 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
         Ok(selection) => selection,
         Err(problem) => return usage_error(&problem),
     };
+    let passed = selection.passed().unwrap_or_else(|why| {
+        println!("== this run cannot be resumed: {why}");
+        Passed::default()
+    });
     let begun = Instant::now();
     let mut tally = Tally::default();
     let mut times = String::new();
-    for Finished { name, result, seconds } in selection.run() {
-        let _ = writeln!(times, "{name:12} {:10} {seconds:7.1} s", verdict(&result));
+    for Finished { name, result, seconds } in selection.run(&passed) {
+        let earlier = || format!("in an earlier run; {AGAIN_OPTION} repeats it");
+        let time = seconds.map_or_else(earlier, |seconds| format!("{seconds:7.1} s"));
+        let _ = writeln!(times, "{name:12} {:10} {time}", verdict(&result));
         tally.add(result);
     }
     println!("\n{times}{:23} {:7.1} s\n", "elapsed", begun.elapsed().as_secs_f64());
@@ -155,13 +197,12 @@ mod tests {
     use crate::programs::{Program, Z3};
     use crate::tally::NotRun;
 
+    fn parse(line: &str) -> Result<Selection, String> {
+        Selection::parse(&line.split_whitespace().map(String::from).collect::<Vec<_>>())
+    }
+
     fn names(line: &str) -> Result<String, String> {
-        let arguments: Vec<String> = line.split_whitespace().map(String::from).collect();
-        Ok(Selection::parse(&arguments)?
-            .steps()
-            .map(|step| step.name)
-            .collect::<Vec<_>>()
-            .join(" "))
+        Ok(parse(line)?.steps().map(|step| step.name).collect::<Vec<_>>().join(" "))
     }
 
     #[test]
@@ -172,9 +213,20 @@ mod tests {
         assert_eq!(names("models --all").unwrap(), "models models models");
         let in_ci = format!("{} {}", names("").unwrap(), names("--ci").unwrap());
         assert!(names("--all").unwrap().starts_with(&in_ci));
-        for wrong in ["--al", "--ci --all", "--ci api", "modles"] {
+        for wrong in ["--al", "--ci --all", "--ci api", "modles", "--again", "--ci --again"] {
             assert!(names(wrong).is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn only_all_resumes_and_again_forgets_the_selected_steps() {
+        let resumes = ["", "--ci", "api", "--all"].map(|line| parse(line).unwrap().resumes);
+        assert_eq!(resumes, [false, false, false, true]);
+        let parts = ["redis: second tier", "redis-py: second tier", "mutations: a"];
+        let kept = |line| parts.map(|part| parse(line).unwrap().keeps(part));
+        assert_eq!(kept("--all redis"), [true; 3]);
+        assert_eq!(kept("--all --again redis"), [false, true, true]);
+        assert_eq!(kept("--again --all"), [false; 3]);
     }
 
     #[test]

@@ -1,98 +1,200 @@
 //! The step `tests`: the unit, integration and documentation tests of all crates.
 //!
-//! It runs what `cargo test --workspace` runs, but several programs at once. The test command leaves
-//! the tests in [`SLOW`] to CI.
+//! The test command compiles them without optimisation, and leaves the tests in [`SLOW`] to CI. CI
+//! compiles only the programs of these tests again, with optimisation.
 
 use crate::artifacts::{Artifacts, TestProgram};
-use crate::commands::forget_package;
-use crate::jobs::{self, Job};
+use crate::commands::{UNOPTIMISED, run_line};
+use crate::jobs;
 use crate::tally::Tally;
-use std::process::Command;
+use crate::test_processes::{self, Finished, Test};
+use std::collections::BTreeSet;
+use std::num::NonZero;
 
-/// The tests of one program that take many CPU seconds.
-struct Slow {
-    program: &'static str,
-    tests: &'static [&'static str],
-}
+/// The file with the tests that only CI runs, and its text.
+const SLOW: (&str, &str) = ("tests/slow.txt", include_str!("../../slow.txt"));
 
-/// The tests that only CI runs. Each has a smaller relative that the test command runs.
-const SLOW: &[Slow] = &[
-    Slow {
-        program: "quorate_models",
-        tests: &[
-            "check::coverage::tests::small_runs_together_show_all_events",
-            "fast::tests::duplicates_lead_to_the_same_states",
-            "fast::tests::reads_heartbeats_and_leader_timeouts_lead_to_the_same_states",
-            "fast::tests::refinement_leads_to_the_same_states",
-            "fast::tests::shrunk_named_models_have_the_same_states",
-            "fast::tests::single_has_the_same_states",
-            "fast::tests::verdicts::both_modes_find_a_path_to_every_goal",
-            "fast::tests::verdicts::checks_have_the_same_arguments_in_both_modes",
-        ],
-    },
-    Slow {
-        program: "models",
-        tests: &[
-            "check::every_search_finds_the_recorded_number_of_states",
-            "inductive::each_lemma_is_needed_for_induction",
-        ],
-    },
-    Slow { program: "wal", tests: &["faults::two_crashes_during_recovery_lose_nothing"] },
-    Slow { program: "histories", tests: &["long::placements_grow_linearly_with_the_history"] },
-];
+/// The CPU seconds above which a test takes too long for the test command, and for CI.
+const QUICK_LIMIT: f64 = 10.0;
+const SLOW_LIMIT: f64 = 60.0;
 
 /// The programs that take longest, which start first. Those that mostly wait alternate with those
 /// that compute.
-const FIRST: [&str; 8] =
-    ["cluster", "command_line", "server", "wal", "runtime", "models", "evaluate", "quorate_models"];
+const FIRST: [&str; 6] = ["cluster", "command_line", "server", "wal", "runtime", "architecture"];
 
 const DOCUMENTATION: &[&str] =
-    &["cargo", "test", "--workspace", "--locked", "--doc", "--no-fail-fast"];
+    &["cargo", "test", "--workspace", "--locked", UNOPTIMISED, "--doc", "--no-fail-fast"];
+
+/// Packages that together give each dependency the features that it has in the whole workspace.
+/// Without them, a build of some unit tests would compile most packages again.
+const ALL_FEATURES: [&str; 2] = ["--package=quorate", "--package=quorate-distributed"];
 
 /// Runs all tests except the slow ones.
 pub(crate) fn quick() -> Tally {
-    run(|programs| {
-        programs.sort_by_key(|program| {
-            FIRST.iter().position(|name| *name == program.name).unwrap_or(FIRST.len())
-        });
-        let without_slow = |program: &TestProgram| {
-            let slow = SLOW.iter().filter(|slow| slow.program == program.name);
-            let skipped = slow.flat_map(|slow| slow.tests).flat_map(|test| ["--skip", test]);
-            job(program, &skipped.collect::<Vec<&str>>())
-        };
-        let mut jobs: Vec<Job> = programs.iter().map(without_slow).collect();
-        jobs.insert(FIRST.len().min(jobs.len()), Job::of_line("tests", DOCUMENTATION, &[]));
-        Ok(jobs)
-    })
+    let ran = Artifacts::build(&["--workspace", UNOPTIMISED]).and_then(|artifacts| {
+        let (slow, quick) = split(test_processes::list(&artifacts.tests)?, &slow_tests(SLOW.1)?)?;
+        let mut tally =
+            run(quick.clone(), QUICK_LIMIT, &format!("shorten it, or add it to {}", SLOW.0));
+        tally.add(check_share(slow.len(), quick.len()));
+        tally.add(run_line("tests", DOCUMENTATION, &[]));
+        Ok(tally)
+    });
+    ran.unwrap_or_else(|problem| Tally::failure(&problem))
 }
 
-/// Runs the slow tests, each as a job of its own. So a name that selects no test fails.
+/// Runs the slow tests.
 pub(crate) fn slow() -> Tally {
-    run(|programs| {
-        let mut jobs = Vec::new();
-        for slow in SLOW {
-            let program = programs.iter().find(|program| program.name == slow.program);
-            let program = program.ok_or_else(|| format!("no test program {}", slow.program))?;
-            jobs.extend(slow.tests.iter().map(|test| job(program, &[test])));
+    let ran = slow_tests(SLOW.1).and_then(|listed| {
+        let programs = build(listed.iter().map(|(program, _)| *program).collect())?;
+        let (slow, _) = split(test_processes::list(&programs)?, &listed)?;
+        Ok(run(slow, SLOW_LIMIT, "shorten it"))
+    });
+    ran.unwrap_or_else(|problem| Tally::failure(&problem))
+}
+
+/// Builds test programs with optimisation. A program with unit tests has the name of its crate.
+fn build(names: BTreeSet<&str>) -> Result<Vec<TestProgram>, String> {
+    let mut of_crates = Vec::from(["--lib", ALL_FEATURES[0], ALL_FEATURES[1]].map(String::from));
+    let mut others = vec!["--workspace".to_owned()];
+    for name in names {
+        match name.strip_prefix("quorate_") {
+            Some(rest) => of_crates.push(format!("--package=quorate-{rest}")),
+            None => others.push(format!("--test={name}")),
         }
-        Ok(jobs)
-    })
-}
-
-/// Builds all test programs, and runs the jobs that `plan` makes of them.
-fn run(plan: impl FnOnce(&mut [TestProgram]) -> Result<Vec<Job>, String>) -> Tally {
-    match Artifacts::build().and_then(|mut artifacts| plan(&mut artifacts.tests)) {
-        Ok(planned) => jobs::run(planned),
-        Err(problem) => Tally::failure(&problem),
     }
+    let mut programs = Artifacts::build(&of_crates)?.tests;
+    programs.extend(Artifacts::build(&others)?.tests);
+    Ok(programs)
 }
 
-/// Returns a job that runs a test program as cargo does.
-fn job(program: &TestProgram, filters: &[&str]) -> Job {
-    let mut command = Command::new(&program.path);
-    forget_package(&mut command);
-    command.env("CARGO_MANIFEST_DIR", &program.folder).current_dir(&program.folder);
-    command.arg("--exact").args(filters);
-    let selected = if let [test] = filters { test } else { "" };
-    Job { name: format!("tests: {} {selected}", program.name).trim_end().into(), command }
+/// Parses the list of slow tests into the names of programs and tests.
+fn slow_tests(text: &str) -> Result<BTreeSet<(&str, &str)>, String> {
+    let lines =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let parse = |line| match str::split_whitespace(line).collect::<Vec<&str>>()[..] {
+        [program, test] => Ok((program, test)),
+        _ => Err(format!("{}: {line:?}; expected a program and a test", SLOW.0)),
+    };
+    lines.map(parse).collect()
+}
+
+/// Splits tests into the slow ones and the others. Each slow test must exist.
+fn split<'a>(
+    tests: Vec<Test<'a>>,
+    slow: &BTreeSet<(&str, &str)>,
+) -> Result<(Vec<Test<'a>>, Vec<Test<'a>>), String> {
+    if let Some((program, name)) = slow.iter().find(|id| tests.iter().all(|test| test.id() != **id))
+    {
+        return Err(format!(
+            "{}: {program} has no test {name}; correct or remove the line",
+            SLOW.0
+        ));
+    }
+    Ok(tests.into_iter().partition(|test| slow.contains(&test.id())))
+}
+
+/// Fails if the test command has less than nine tenths of the tests.
+fn check_share(slow: usize, quick: usize) -> Tally {
+    if quick >= 9 * slow {
+        return Tally::default();
+    }
+    let (file, all) = (SLOW.0, slow + quick);
+    Tally::failure(&format!(
+        "{file}: {slow} of {all} tests; expected at most a tenth; shorten some"
+    ))
+}
+
+/// Runs several programs at once, and names the tests that take more CPU seconds than `limit`.
+fn run(mut tests: Vec<Test<'_>>, limit: f64, remedy: &str) -> Tally {
+    tests.sort_by_key(|test| {
+        FIRST.iter().position(|name| *name == test.id().0).unwrap_or(FIRST.len())
+    });
+    let programs = tests.chunk_by(|one, other| one.program == other.program).collect();
+    let finished = jobs::side_by_side(programs, jobs::AT_ONCE, run_program).into_iter().flatten();
+    finished.map(|finished| judged(finished, limit, remedy)).sum()
+}
+
+/// Runs tests of one program, as many at once as its harness would, and prints their results.
+fn run_program<'a>(tests: &[Test<'a>]) -> Vec<Finished<'a>> {
+    let program = tests.first().map(|test| test.id().0).unwrap_or_default();
+    println!("== starts tests: {program}");
+    let at_once = std::thread::available_parallelism().map_or(1, NonZero::get);
+    let finished = jobs::side_by_side(tests.to_vec(), at_once, Test::run);
+    let lines: String = finished.iter().map(Finished::shown).collect();
+    let seconds: f64 = finished.iter().map(|finished| finished.cpu_seconds).sum();
+    println!("== tests: {program}\n{lines}== took {seconds:.1} CPU seconds");
+    finished
+}
+
+/// Returns the result of a test. A long time is no failure, because it depends on the machine.
+fn judged(
+    Finished { test, mut tally, cpu_seconds, .. }: Finished<'_>,
+    limit: f64,
+    remedy: &str,
+) -> Tally {
+    if cpu_seconds > limit {
+        let (program, name) = test.id();
+        let took = format!("{cpu_seconds:.0} CPU seconds, more than {limit}");
+        tally.too_long.push(format!("{program} {name}: {took}; {remedy}"));
+    }
+    tally
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Finished, Tally, Test, TestProgram, check_share, judged, slow_tests, split};
+
+    fn program() -> TestProgram {
+        TestProgram { name: "wal".into(), path: "wal".into(), folder: ".".into() }
+    }
+
+    #[test]
+    fn each_test_is_either_slow_or_quick() {
+        let program = program();
+        let split = |list: &str| {
+            let tests =
+                ["a", "a::b", "c"].map(|name| Test { program: &program, name: name.into() });
+            let (slow, quick) = split(tests.into(), &slow_tests(list)?)?;
+            Ok::<_, String>(
+                [slow, quick].map(|tests| Vec::from_iter(tests.into_iter().map(|test| test.name))),
+            )
+        };
+        assert_eq!(split("# comment\r\n\nwal  a \r\n").unwrap(), [&["a"][..], &["a::b", "c"]]);
+        assert!(split("wal b").unwrap_err().contains("wal has no test b"));
+        assert!(split("kv a").unwrap_err().contains("kv has no test a"));
+        assert!(split("wal").unwrap_err().contains("expected a program and a test"));
+    }
+
+    #[test]
+    fn at_most_a_tenth_of_the_tests_is_slow() {
+        assert_eq!([check_share(10, 90).failed, check_share(10, 89).failed], [0, 1]);
+    }
+
+    #[test]
+    fn the_summary_names_a_long_test_that_passes() {
+        let program = program();
+        let after = |cpu_seconds| {
+            let test = Test { program: &program, name: "a".into() };
+            let tally = Tally { passed: 1, ..Tally::default() };
+            judged(Finished { test, tally, cpu_seconds, output: String::new() }, 10.0, "shorten it")
+        };
+        assert_eq!(after(10.0).summary(), "1 passed, 0 failed");
+        let named = "TOO LONG wal a: 12 CPU seconds, more than 10; shorten it\n1 passed, 0 failed";
+        assert_eq!((after(12.0).summary(), after(12.0).exit_code()), (named.into(), 0));
+    }
+
+    #[test]
+    fn the_test_command_optimises_none_of_our_packages() {
+        let read = |file| std::fs::read_to_string(crate::workspace_root().join(file)).unwrap();
+        let overrides = read(".cargo/unoptimised.toml");
+        for text in ["Cargo.toml", ".cargo/config.toml"].map(read) {
+            let table = text.split("[profile.test.package]").nth(1).unwrap().split("\n[").next();
+            let ours = table.unwrap().lines().filter(|line| line.starts_with("quorate"));
+            for line in ours.filter(|line| !line.contains("opt-level = 0")) {
+                let expected =
+                    format!("\n{} = {{ opt-level = 0 }}", line.split(' ').next().unwrap());
+                assert!(overrides.contains(&expected), "add to unoptimised.toml: {expected}");
+            }
+        }
+    }
 }

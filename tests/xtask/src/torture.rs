@@ -49,27 +49,20 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
     };
     let Options { minutes, seed } = options;
     let settings = [("QUORATE_MINUTES", minutes.to_string()), ("QUORATE_SEED", seed.to_string())];
-    let code = run_test("torture_of_any_length", &settings, |_| ()).report();
+    let code = run_test("torture_of_any_length", &settings).report();
     if code == 1 {
         println!("to repeat: cargo xtask torture --minutes {minutes} --seed {seed}");
     }
     code
 }
 
-/// Runs a test with these environment variables, and calls `read` with each line of its output.
-pub(crate) fn run_test(
-    name: &str,
-    settings: &[(&str, String)],
-    mut read: impl FnMut(&str),
-) -> Tally {
+/// Runs a test with these environment variables.
+pub(crate) fn run_test(name: &str, settings: &[(&str, String)]) -> Tally {
     let (no_disk, test) = (MOUNT.ensure().err(), format!("{TEST}{name}"));
     let mut command = if no_disk.is_none() { on_small_disk("512m", &test) } else { shell(&test) };
     command.envs(settings.iter().map(|(name, value)| (name, value)));
     let mut has_passed = false;
-    let result = commands::stream(&mut command, |line| {
-        has_passed |= line.contains(PASSED);
-        read(line);
-    });
+    let result = commands::stream(&mut command, |line| has_passed |= line.contains(PASSED));
     if let Err(error) = &result {
         println!("sh: {error}");
     }

@@ -4,32 +4,9 @@
 //! version of the code.
 
 use super::document::label;
-use crate::programs::GIT;
-use crate::tally::NotRun;
-use crate::workspace_root;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
-
-/// Prints the last commit that changed more than documents, and a hash of later changes to tracked
-/// files.
-const VERSION: &str = "git log -1 --format=%H -- . ':!*.md' &&
-    git diff HEAD -- . ':!*.md' | git hash-object --stdin";
-
-const NO_COMMIT: &str = "this folder has no commit";
-const CLONE: &str = "clone the repository with git";
-
-/// Returns the version of the code.
-pub(super) fn version() -> Result<String, NotRun> {
-    let not_run = |why, how: &str| NotRun { name: "reproduce".into(), why, how: how.into() };
-    GIT.ensure().map_err(|why| not_run(why, GIT.install))?;
-    let output = Command::new("sh").args(["-c", VERSION]).current_dir(workspace_root()).output();
-    let text = output.map(|output| String::from_utf8_lossy(&output.stdout).replace('\n', " "));
-    let text = text.unwrap_or_default();
-    let is_whole = text.split_whitespace().count() == 2;
-    is_whole.then(|| text.trim().into()).ok_or_else(|| not_run(NO_COMMIT.into(), CLONE))
-}
 
 /// The measured rows of one result.
 pub(super) struct Record {
@@ -73,7 +50,7 @@ impl Record {
 
 #[cfg(test)]
 mod tests {
-    use super::{NO_COMMIT, Record, version};
+    use super::Record;
 
     #[test]
     fn rows_are_kept_until_the_version_changes() {
@@ -93,13 +70,5 @@ mod tests {
         assert_eq!([again.find("x").is_some(), again.find("y").is_some()], [false, true]);
         assert_eq!(open("b").find("x"), None);
         std::fs::remove_dir_all(&folder).unwrap_or_else(|error| panic!("{error}"));
-    }
-
-    #[test]
-    fn the_version_contains_the_commit() {
-        match version() {
-            Ok(version) => assert!(version.split(' ').map(str::len).eq([40, 40]), "{version}"),
-            Err(not_run) => assert_eq!(not_run.why, NO_COMMIT),
-        }
     }
 }

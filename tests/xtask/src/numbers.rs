@@ -1,4 +1,4 @@
-//! Numbers, as the reports of endurance and fuzzing show them.
+//! Numbers, as the summaries of endurance and fuzzing show them.
 
 /// Returns a whole number with commas.
 pub(crate) fn grouped(number: f64) -> String {

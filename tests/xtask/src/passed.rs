@@ -1,0 +1,88 @@
+//! The record of what `cargo xtask test --all` has passed, from which an interrupted run resumes.
+//!
+//! The first line of the file is the version of the working tree. Each other line has the number of
+//! tests and the name of a step that has passed, or of a part of a long step.
+
+use crate::tally::Tally;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
+/// The parts that have passed in earlier runs. The default has none, and records none.
+#[derive(Default)]
+pub(crate) struct Passed {
+    file: Option<File>,
+    /// The number of tests of each part.
+    earlier: BTreeMap<String, u64>,
+}
+
+impl Passed {
+    /// Opens the record of this version, and keeps the parts that `keep` accepts. The parts of
+    /// another version are forgotten.
+    pub(crate) fn open(
+        path: &Path,
+        version: &str,
+        keep: impl Fn(&str) -> bool,
+    ) -> io::Result<Passed> {
+        let text = fs::read_to_string(path).unwrap_or_default();
+        let lines = text.strip_prefix(&format!("{version}\n")).unwrap_or_default();
+        let parse = |line: &str| {
+            // An interruption can leave a line without its end.
+            let (tests, part) = line.strip_suffix('\n')?.split_once(' ')?;
+            Some((part.to_owned(), tests.parse().ok()?))
+        };
+        let mut earlier: BTreeMap<String, u64> =
+            lines.split_inclusive('\n').filter_map(parse).collect();
+        earlier.retain(|part, _| keep(part));
+        let kept: String =
+            earlier.iter().map(|(part, tests)| format!("{tests} {part}\n")).collect();
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        fs::write(path, format!("{version}\n{kept}"))?;
+        Ok(Passed { file: Some(File::options().append(true).open(path)?), earlier })
+    }
+
+    /// Returns whether a part has passed in an earlier run.
+    pub(crate) fn has(&self, part: &str) -> bool {
+        self.earlier.contains_key(part)
+    }
+
+    /// Returns the earlier result of a part. Without one, runs the part, and records it if all of it
+    /// has run and passed.
+    pub(crate) fn or_run(&self, part: &str, run: impl FnOnce() -> Tally) -> Tally {
+        if let Some(&passed) = self.earlier.get(part) {
+            println!("== {part}: passed in an earlier run");
+            return Tally { passed, ..Tally::default() };
+        }
+        let tally = run();
+        if let Some(mut file) = self.file.as_ref().filter(|_| tally.exit_code() == 0)
+            && let Err(error) = file.write_all(format!("{} {part}\n", tally.passed).as_bytes())
+        {
+            println!("== {part}: not recorded, so the next run repeats it: {error}");
+        }
+        tally
+    }
+}
+
+#[test]
+fn only_parts_that_have_passed_in_this_version_are_skipped() {
+    let folder = std::env::temp_dir().join(format!("quorate-passed-{}", std::process::id()));
+    let path = folder.join("passed");
+    let open = |version| Passed::open(&path, version, |_| true).unwrap();
+    let tally = |passed, failed| Tally { passed, failed, ..Tally::default() };
+    let not_run = crate::tally::NotRun { name: "c".into(), why: "x".into(), how: "y".into() };
+    let first = open("1");
+    first.or_run("a b", || tally(7, 0));
+    first.or_run("failed", || tally(7, 1));
+    first.or_run("partial", || Tally { not_run: vec![not_run], ..tally(7, 0) });
+    first.file.as_ref().unwrap().write_all(b"7 cut").unwrap();
+    let second = open("1");
+    assert_eq!(second.or_run("a b", || unreachable!()), tally(7, 0));
+    for part in ["a", "failed", "partial", "cut"] {
+        assert_eq!(second.or_run(part, || tally(1, 0)), tally(1, 0), "{part}");
+    }
+    Passed::open(&path, "1", |part| part != "a").unwrap();
+    assert_eq!(["a b", "cut", "a"].map(|part| open("1").has(part)), [true, true, false]);
+    assert!(!open("2").has("a b") && !open("1").has("a b"));
+    fs::remove_dir_all(&folder).unwrap();
+}

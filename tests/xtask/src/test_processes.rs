@@ -1,0 +1,125 @@
+//! Runs each test in a process of its own, which shows how much CPU time it takes.
+//!
+//! The time includes the servers and commands that the test has started and waited for.
+
+use crate::artifacts::TestProgram;
+use crate::commands::{forget_package, output};
+use crate::jobs::capture;
+use crate::tally::{HarnessCounts, Tally};
+use std::process::Command;
+
+/// Runs a command line, and then prints two lines: the CPU times of the shell and of its children.
+const TIMED: &str = r#""$@"; code=$?; echo; times; exit $code"#;
+
+/// A test that is not ignored.
+#[derive(Clone)]
+pub(crate) struct Test<'a> {
+    pub(crate) program: &'a TestProgram,
+    pub(crate) name: String,
+}
+
+/// A test that has run.
+pub(crate) struct Finished<'a> {
+    pub(crate) test: Test<'a>,
+    pub(crate) tally: Tally,
+    pub(crate) cpu_seconds: f64,
+    /// The standard output and error of its process.
+    pub(crate) output: String,
+}
+
+/// Returns the tests of some programs, except the ignored ones.
+pub(crate) fn list(programs: &[TestProgram]) -> Result<Vec<Test<'_>>, String> {
+    let mut tests = Vec::new();
+    for program in programs {
+        let list = |more: &[&str]| output(Command::new(&program.path).arg("--list").args(more));
+        let (all, ignored) = (list(&[])?, list(&["--ignored"])?);
+        let wanted = all.lines().filter(|line| ignored.lines().all(|other| other != *line));
+        let names = wanted.filter_map(|line| line.strip_suffix(": test"));
+        tests.extend(names.map(|name| Test { program, name: name.into() }));
+    }
+    Ok(tests)
+}
+
+impl<'a> Test<'a> {
+    /// Returns the names of the program and of the test.
+    pub(crate) fn id(&self) -> (&str, &str) {
+        (&self.program.name, &self.name)
+    }
+
+    /// Runs the test in the folder and with the environment that cargo would use.
+    pub(crate) fn run(self) -> Finished<'a> {
+        let TestProgram { name: program, path, folder } = self.program;
+        let mut command = Command::new("sh");
+        command.args(["-c", TIMED, "sh"]).arg(path).args(["--exact", &self.name]);
+        forget_package(&mut command);
+        command.env("CARGO_MANIFEST_DIR", folder).current_dir(folder);
+        let name = format!("tests: {program} {}", self.name);
+        let (succeeded, text) = capture(&name, command);
+        let (output, cpu_seconds) = without_times(&text).unwrap_or((&text, 0.0));
+        let mut counts = HarnessCounts::default();
+        output.lines().for_each(|line| counts.read(line));
+        Finished {
+            test: self,
+            tally: counts.finish(&name, succeeded),
+            cpu_seconds,
+            output: output.into(),
+        }
+    }
+}
+
+impl Finished<'_> {
+    /// Returns one line, and after a failure the output of the test.
+    pub(crate) fn shown(&self) -> String {
+        let Finished { test: Test { name, .. }, tally, cpu_seconds, output } = self;
+        match tally.failed {
+            0 => format!("test {name} ... ok, {cpu_seconds:.2} CPU seconds\n"),
+            _ => format!("test {name} ... FAILED\n{output}\n"),
+        }
+    }
+}
+
+/// Splits the output of [`TIMED`] into that of its command line, and the CPU seconds.
+fn without_times(text: &str) -> Option<(&str, f64)> {
+    let mut lines = text.trim_end().rsplitn(3, '\n');
+    let (of_children, _, output) = (lines.next()?, lines.next()?, lines.next()?);
+    let seconds = |time: &str| {
+        let (minutes, seconds) = time.strip_suffix('s')?.split_once('m')?;
+        // Some shells print the decimal separator of the locale.
+        Some(minutes.parse::<f64>().ok()? * 60.0 + seconds.replace(',', ".").parse::<f64>().ok()?)
+    };
+    let (user, system) = of_children.split_once(' ')?;
+    Some((output, seconds(user)? + seconds(system)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Command, TIMED, Test, TestProgram, capture, list, without_times};
+
+    #[test]
+    fn the_times_of_the_children_are_added() {
+        let text = "a\nb\n0m0.010000s 0m0.020000s\n1m2.500000s 0m0,250s\n";
+        assert_eq!(without_times(text), Some(("a\nb", 62.75)));
+        assert_eq!(without_times("a\nb\nc d\n"), None);
+    }
+
+    #[test]
+    fn the_shell_keeps_the_output_and_the_failure_of_a_command() {
+        let mut command = Command::new("sh");
+        command.args(["-c", TIMED, "sh", "sh", "-c", "printf 'a b'; exit 3"]);
+        let (succeeded, text) = capture("example", command);
+        assert_eq!((succeeded, without_times(&text).unwrap().0), (false, "a b"));
+    }
+
+    #[test]
+    fn a_listed_test_runs_alone_and_an_unknown_one_fails() {
+        let (path, folder) = (std::env::current_exe().unwrap(), std::env::current_dir().unwrap());
+        let programs = [TestProgram { name: "xtask".into(), path, folder }];
+        let name = "test_processes::tests::the_times_of_the_children_are_added";
+        let listed = list(&programs).unwrap().into_iter().find(|test| test.name == name).unwrap();
+        let unknown = Test { program: &programs[0], name: "no_such_test".into() };
+        let counts = [listed, unknown]
+            .map(|test| test.run().tally)
+            .map(|tally| (tally.passed, tally.failed));
+        assert_eq!(counts, [(1, 0), (0, 1)]);
+    }
+}
