@@ -12,7 +12,7 @@ pub(crate) fn default_limit() -> Option<u64> {
         WARNING.call_once(|| {
             note(
                 "warning: searches have no memory limit, because neither /proc/meminfo nor \
-                 `sysctl hw.memsize` reports the memory; give quorate check a --memory-limit",
+                 `sysctl hw.memsize` reports the memory; only quorate check takes a --memory-limit",
             );
         });
     }

@@ -1,6 +1,7 @@
 //! The limits of a search, and how a search is stopped.
 
 use core::fmt;
+use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -112,6 +113,22 @@ pub(crate) fn time_to_shorten(search: Duration, left: Option<Duration>) -> Durat
 /// limit is never noticed too late.
 pub(crate) fn memory_used() -> Option<u64> {
     kibibytes_in("/proc/self/status", "VmRSS:").or_else(peak_by_getrusage)
+}
+
+/// Returns whether a number of bytes that is based on [`memory_used`] reaches a limit.
+///
+/// Without `/proc`, the number includes what earlier searches have freed. `ps` reports the current
+/// memory, but starting it takes too long to do so at each poll.
+pub(crate) fn reaches(bytes: u64, limit: u64) -> bool {
+    let freed = || {
+        if Path::new("/proc/self/status").exists() {
+            return None;
+        }
+        let (peak, process) = (peak_by_getrusage()?, std::process::id().to_string());
+        let kibibytes = number_printed_by(Command::new("ps").args(["-o", "rss=", "-p", &process]))?;
+        peak.checked_sub(kibibytes.saturating_mul(1024))
+    };
+    bytes >= limit && bytes.saturating_sub(freed().unwrap_or(0)) >= limit
 }
 
 /// Returns the peak memory of this process in bytes, on Unix.

@@ -1,6 +1,6 @@
 //! Runs a search, watches its limits, and computes the verdict.
 
-use crate::check::limits::{memory_used, time_to_shorten};
+use crate::check::limits::{memory_used, reaches, time_to_shorten};
 use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::check::recoveries::TestedServers;
 use crate::check::saving::Saver;
@@ -422,6 +422,7 @@ pub(super) fn exceeded_limit(options: &Options, progress: &Progress) -> Option<S
     let Options { limits, begun, .. } = options;
     let time = limits.time.filter(|limit| begun.elapsed() >= *limit).map(StopReason::Time);
     let states = limits.states.filter(|limit| progress.counts.distinct >= *limit);
-    let memory = limits.memory.filter(|limit| progress.memory.is_some_and(|used| used >= *limit));
+    let memory =
+        limits.memory.filter(|limit| progress.memory.is_some_and(|used| reaches(used, *limit)));
     time.or(states.map(StopReason::States)).or(memory.map(StopReason::Memory))
 }

@@ -1,4 +1,4 @@
-//! Recognises a server of release 833d06f, so that the refusal can name it.
+//! Recognises a server of release 833d06f, so that the refusal can give the remedy.
 //!
 //! That release announces version 1 too, but its protocol is another one. Here it counts as
 //! version 0.

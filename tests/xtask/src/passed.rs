@@ -12,21 +12,43 @@ use std::path::Path;
 /// The parts that have passed in earlier runs. The default has none, and records none.
 #[derive(Default)]
 pub(crate) struct Passed {
-    file: Option<File>,
+    record: Option<Record>,
     /// The number of tests of each part.
     earlier: BTreeMap<String, u64>,
 }
 
+/// The file of one version.
+struct Record {
+    file: File,
+    /// Returns whether the working tree still has this version.
+    is_current: Box<dyn Fn() -> bool + Sync>,
+}
+
+impl Record {
+    fn add(&self, part: &str, tests: u64) -> io::Result<()> {
+        if !(self.is_current)() {
+            return Err(io::Error::other("the clone has changed during this run"));
+        }
+        (&self.file).write_all(format!("{tests} {part}\n").as_bytes())
+    }
+}
+
 impl Passed {
-    /// Opens the record of this version, and keeps the parts that `keep` accepts. The parts of
-    /// another version are forgotten.
+    /// Opens the record of the version that `current` returns, and keeps the parts that `keep`
+    /// accepts. The parts of another version are forgotten.
     pub(crate) fn open(
         path: &Path,
-        version: &str,
+        current: impl Fn() -> Result<String, String> + Sync + 'static,
         keep: impl Fn(&str) -> bool,
     ) -> io::Result<Passed> {
+        let version = current().map_err(io::Error::other)?;
         let text = fs::read_to_string(path).unwrap_or_default();
-        let lines = text.strip_prefix(&format!("{version}\n")).unwrap_or_default();
+        let lines = text.strip_prefix(&format!("{version}\n")).unwrap_or_else(|| {
+            if !text.is_empty() {
+                println!("== the clone has changed since the last run, so no step is skipped");
+            }
+            ""
+        });
         let parse = |line: &str| {
             // An interruption can leave a line without its end.
             let (tests, part) = line.strip_suffix('\n')?.split_once(' ')?;
@@ -39,7 +61,9 @@ impl Passed {
             earlier.iter().map(|(part, tests)| format!("{tests} {part}\n")).collect();
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         fs::write(path, format!("{version}\n{kept}"))?;
-        Ok(Passed { file: Some(File::options().append(true).open(path)?), earlier })
+        let file = File::options().append(true).open(path)?;
+        let is_current = Box::new(move || current().is_ok_and(|now| now == version));
+        Ok(Passed { record: Some(Record { file, is_current }), earlier })
     }
 
     /// Returns whether a part has passed in an earlier run.
@@ -55,8 +79,8 @@ impl Passed {
             return Tally { passed, ..Tally::default() };
         }
         let tally = run();
-        if let Some(mut file) = self.file.as_ref().filter(|_| tally.exit_code() == 0)
-            && let Err(error) = file.write_all(format!("{} {part}\n", tally.passed).as_bytes())
+        if let Some(record) = self.record.as_ref().filter(|_| tally.exit_code() == 0)
+            && let Err(error) = record.add(part, tally.passed)
         {
             println!("== {part}: not recorded, so the next run repeats it: {error}");
         }
@@ -68,20 +92,28 @@ impl Passed {
 fn only_parts_that_have_passed_in_this_version_are_skipped() {
     let folder = std::env::temp_dir().join(format!("quorate-passed-{}", std::process::id()));
     let path = folder.join("passed");
-    let open = |version| Passed::open(&path, version, |_| true).unwrap();
+    static VERSION: std::sync::Mutex<&str> = std::sync::Mutex::new("");
+    let edit = |version| *VERSION.lock().unwrap() = version;
+    let current = || Ok(VERSION.lock().unwrap().to_string());
+    let open = |version| {
+        edit(version);
+        Passed::open(&path, current, |_| true).unwrap()
+    };
     let tally = |passed, failed| Tally { passed, failed, ..Tally::default() };
     let not_run = crate::tally::NotRun { name: "c".into(), why: "x".into(), how: "y".into() };
     let first = open("1");
     first.or_run("a b", || tally(7, 0));
     first.or_run("failed", || tally(7, 1));
     first.or_run("partial", || Tally { not_run: vec![not_run], ..tally(7, 0) });
-    first.file.as_ref().unwrap().write_all(b"7 cut").unwrap();
+    edit("2");
+    first.or_run("edited", || tally(7, 0));
+    (&first.record.as_ref().unwrap().file).write_all(b"7 cut").unwrap();
     let second = open("1");
     assert_eq!(second.or_run("a b", || unreachable!()), tally(7, 0));
-    for part in ["a", "failed", "partial", "cut"] {
+    for part in ["a", "failed", "partial", "edited", "cut"] {
         assert_eq!(second.or_run(part, || tally(1, 0)), tally(1, 0), "{part}");
     }
-    Passed::open(&path, "1", |part| part != "a").unwrap();
+    Passed::open(&path, current, |part| part != "a").unwrap();
     assert_eq!(["a b", "cut", "a"].map(|part| open("1").has(part)), [true, true, false]);
     assert!(!open("2").has("a b") && !open("1").has("a b"));
     fs::remove_dir_all(&folder).unwrap();

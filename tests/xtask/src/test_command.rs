@@ -84,9 +84,9 @@ impl Selection {
         if !self.resumes {
             return Ok(Passed::default());
         }
-        let root = workspace_root();
-        let version = version(ALL_OPTION, &root, ALL_FILES).map_err(|not_run| not_run.why)?;
-        Passed::open(&root.join(PASSED), &version, |part| self.keeps(part))
+        let current =
+            || version(ALL_OPTION, &workspace_root(), ALL_FILES).map_err(|not_run| not_run.why);
+        Passed::open(&workspace_root().join(PASSED), current, |part| self.keeps(part))
             .map_err(|error| format!("{PASSED}: {error}"))
     }
 

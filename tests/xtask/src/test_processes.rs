@@ -58,9 +58,11 @@ impl<'a> Test<'a> {
         let (output, cpu_seconds) = without_times(&text).unwrap_or((&text, 0.0));
         let mut counts = HarnessCounts::default();
         output.lines().for_each(|line| counts.read(line));
+        // A test that ends its process early has not passed, whatever the exit code is.
+        let has_ended = output.contains("\ntest result: ");
         Finished {
             test: self,
-            tally: counts.finish(&name, succeeded),
+            tally: counts.finish(&name, succeeded && has_ended),
             cpu_seconds,
             output: output.into(),
         }
@@ -111,15 +113,16 @@ mod tests {
     }
 
     #[test]
-    fn a_listed_test_runs_alone_and_an_unknown_one_fails() {
+    fn only_a_test_that_has_run_passes() {
         let (path, folder) = (std::env::current_exe().unwrap(), std::env::current_dir().unwrap());
         let programs = [TestProgram { name: "xtask".into(), path, folder }];
         let name = "test_processes::tests::the_times_of_the_children_are_added";
         let listed = list(&programs).unwrap().into_iter().find(|test| test.name == name).unwrap();
         let unknown = Test { program: &programs[0], name: "no_such_test".into() };
-        let counts = [listed, unknown]
+        let silent = TestProgram { name: "true".into(), path: "true".into(), folder: ".".into() };
+        let counts = [listed, unknown, Test { program: &silent, name: name.into() }]
             .map(|test| test.run().tally)
             .map(|tally| (tally.passed, tally.failed));
-        assert_eq!(counts, [(1, 0), (0, 1)]);
+        assert_eq!(counts, [(1, 0), (0, 1), (0, 1)]);
     }
 }

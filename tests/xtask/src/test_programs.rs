@@ -118,7 +118,8 @@ fn run(mut tests: Vec<Test<'_>>, limit: f64, remedy: &str) -> Tally {
 fn run_program<'a>(tests: &[Test<'a>]) -> Vec<Finished<'a>> {
     let program = tests.first().map(|test| test.id().0).unwrap_or_default();
     println!("== starts tests: {program}");
-    let at_once = std::thread::available_parallelism().map_or(1, NonZero::get);
+    let threads = std::env::var("RUST_TEST_THREADS").ok().and_then(|number| number.parse().ok());
+    let at_once = threads.or(std::thread::available_parallelism().ok()).map_or(1, NonZero::get);
     let finished = jobs::side_by_side(tests.to_vec(), at_once, Test::run);
     let lines: String = finished.iter().map(Finished::shown).collect();
     let seconds: f64 = finished.iter().map(|finished| finished.cpu_seconds).sum();

@@ -7,12 +7,12 @@ use std::path::Path;
 use std::process::Command;
 
 /// Prints the last commit that changed the paths in `$@`, and a hash of the compiler's version, the
-/// later changes and the untracked files.
+/// later changes and the untracked files. Those in the top folder, such as a log, are no source.
 const SCRIPT: &str = r#"git log -1 --format=%H -- "$@" && {
     rustc --version
     git diff --binary HEAD -- "$@"
-    git ls-files --others --exclude-standard -- "$@"
-    git ls-files --others --exclude-standard -- "$@" | git hash-object --stdin-paths
+    git ls-files --others --exclude-standard -- "$@" | grep /
+    git ls-files --others --exclude-standard -- "$@" | grep / | git hash-object --stdin-paths
 } | git hash-object --stdin"#;
 
 const NO_COMMIT: &str = "this folder has no commit";
@@ -55,8 +55,9 @@ fn each_edit_changes_the_version_of_its_paths() {
         ("touch a.rs", [false, false]),
         ("echo 2 > a.md", [true, false]),
         ("echo 2 > a.rs", [true, true]),
-        ("echo 1 > untracked.rs", [true, true]),
-        ("echo 2 > untracked.rs", [true, true]),
+        ("echo 1 > nohup.out", [false, false]),
+        ("mkdir src && echo 1 > src/untracked.rs", [true, true]),
+        ("echo 2 > src/untracked.rs", [true, true]),
     ] {
         let next = after(line);
         assert_eq!([next[0] != last[0], next[1] != last[1]], expected, "{line}");
