@@ -167,13 +167,17 @@ fn unknown_and_failed_writes_have_different_errors() {
     let mut connection = connect(cluster.ports[leader].clients, 3).expect("connected");
     connection.set::<_, _, ()>("counted", 0).expect("the cluster works");
     let others = || (0..3).filter(|index| *index != leader);
-    others().for_each(|index| signal(Signal::STOP, cluster.pid(index)));
-    let mut asked =
-        || connection.incr::<_, _, i64>("counted", 1).expect_err("an error without a majority");
-    let errors: Vec<RedisError> = (0..4).map(|_| asked()).collect();
+    others().for_each(|index| cluster.servers[index].as_ref().expect("it runs").pause());
+    let mut errors: Vec<RedisError> = Vec::new();
+    // A slow sync lengthens the time until the leader steps down.
+    wait_until("the leader refuses a write", || {
+        let reply = connection.incr::<_, _, i64>("counted", 1);
+        errors.push(reply.expect_err("an error without a majority"));
+        errors.last().is_some_and(is_try_again)
+    });
     others().for_each(|index| signal(Signal::CONT, cluster.pid(index)));
     // The leader accepted the first write. It had lost its majority before the last one.
-    assert!(is_in_doubt(&errors[0]) && is_try_again(&errors[3]), "{errors:?}");
+    assert!(is_in_doubt(&errors[0]), "{errors:?}");
     assert!(errors.iter().all(|error| is_in_doubt(error) || is_try_again(error)), "{errors:?}");
     let in_doubt = errors.iter().filter(|error| is_in_doubt(error)).count();
     let mut counted = None;

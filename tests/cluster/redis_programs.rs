@@ -156,9 +156,9 @@ impl Helper {
             "stop the followers" => {
                 let leader = self.cluster.leader();
                 self.stopped = (0..3).filter(|index| *index != leader).collect();
-                self.stopped
-                    .iter()
-                    .for_each(|index| signal(Signal::STOP, self.cluster.pid(*index)));
+                let server =
+                    |index: &usize| self.cluster.servers[*index].as_ref().expect("it runs");
+                self.stopped.iter().map(server).for_each(Process::pause);
             }
             "continue the followers" => {
                 self.stopped

@@ -197,7 +197,8 @@ def failures(leader, protocol):
     client.set(f"doubt{protocol}", 0)
     request("stop the followers")
     raised = []
-    for _ in range(2):
+    # A slow sync lengthens the time until the leader steps down.
+    for attempt in range(1, 13):
         begun = time.monotonic()
         try:
             client.incr(f"doubt{protocol}")
@@ -205,10 +206,12 @@ def failures(leader, protocol):
             raised.append(error)
         # The error must arrive in time even on a slow network.
         check(time.monotonic() - begun < client.connection.socket_timeout - 0.5, True)
+        check(len(raised), attempt)
+        if isinstance(raised[-1], redis.exceptions.TryAgainError):
+            break
     request("continue the followers")
-    # The leader accepted the first write. Later writes had no effect.
-    check([str(error).split()[0] for error in raised[:1]], ["INDOUBT"])
-    check(len(raised), 2)
+    # The leader accepted the first write. The last one had no effect.
+    check({str(error).split()[0] for error in raised[:-1]}, {"INDOUBT"})
     check(isinstance(raised[-1], redis.exceptions.TryAgainError), True)
     in_doubt = sum(str(error).startswith("INDOUBT") for error in raised)
     count = int(retry(client.get, f"doubt{protocol}"))
