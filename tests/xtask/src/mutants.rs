@@ -10,7 +10,7 @@
 //!
 //! Tests find the mutations of the runtime, and simulations those of whole servers. The search is
 //! breadth-first with one thread, so its counterexample is always the same and has minimal length.
-//! The copy stays in `target/mutants`. It begins with the build output of the source tree, and
+//! The copy stays in `target`. It begins with the build output of the source tree, and
 //! unchanged files are not written again. The command is built with an incremental profile, so cargo
 //! compiles only what a patch changes.
 
@@ -50,11 +50,25 @@ const PAGE: &str = "README.md";
 /// Builds the command. The profile and the features follow.
 const BUILD: [&str; 4] = ["build", "--quiet", "--locked", "--bin=quorate"];
 
-/// The profile for the [`SAMPLE`], whose searches are short. It is that of `cargo quorate`.
-const SAMPLE_PROFILE: &str = "edit";
+/// A place and a way to build mutations.
+struct Builds {
+    /// The folder in `target` with the copy of the source tree and its build output.
+    folder: &'static str,
+    profile: &'static str,
+    /// The build output in `target` with which a new folder begins, and its place there.
+    copies: &'static [[&'static str; 2]],
+}
 
-/// The profile for all other mutations.
-const PROFILE: &str = "edit-optimised";
+/// The searches of the [`SAMPLE`] are short, so it is built as by `cargo quorate`.
+const SAMPLE_BUILDS: Builds =
+    Builds { folder: "sample", profile: "edit", copies: &[["edit", "build/edit"]] };
+
+/// The builds of all other mutations, some of which run tests.
+const BUILDS: Builds = Builds {
+    folder: "mutants",
+    profile: "edit-optimised",
+    copies: &[["debug", "build/debug"], ["loom/debug", "loom/debug"]],
+};
 
 /// Options of all checks.
 const OPTIONS: [&str; 4] = ["--format", "json", "--time-limit", "30m"];
@@ -100,7 +114,7 @@ pub(crate) fn run(wanted: &[String]) -> u8 {
     }
     let is_wanted = |patch: &&Patch| wanted.is_empty() || wanted.contains(&patch.name);
     let chosen: Vec<&Patch> = patches.iter().filter(is_wanted).collect();
-    let (mut tally, rows) = run_patches("mutations", &chosen, PROFILE, &Passed::default());
+    let (mut tally, rows) = run_patches("mutations", &chosen, &BUILDS, &Passed::default());
     if !rows.is_empty() && !prints_rows() {
         let page = workspace_root().join(FOLDER).join(PAGE);
         match matrix::write(&page, &rows, &patches) {
@@ -113,17 +127,17 @@ pub(crate) fn run(wanted: &[String]) -> u8 {
 
 /// Runs the sample. Each mutation is one test.
 pub(crate) fn run_sample(passed: &Passed) -> Tally {
-    run_selection("mutations", FOLDER, SAMPLE_PROFILE, passed, |name| SAMPLE.contains(&name))
+    run_selection("mutations", FOLDER, &SAMPLE_BUILDS, passed, |name| SAMPLE.contains(&name))
 }
 
 /// Runs the mutations that are not in the sample.
 pub(crate) fn run_others(passed: &Passed) -> Tally {
-    run_selection("mutations", FOLDER, PROFILE, passed, |name| !SAMPLE.contains(&name))
+    run_selection("mutations", FOLDER, &BUILDS, passed, |name| !SAMPLE.contains(&name))
 }
 
 /// Runs the variants.
 pub(crate) fn run_variants(passed: &Passed) -> Tally {
-    run_selection("variants", VARIANTS, PROFILE, passed, |_| true)
+    run_selection("variants", VARIANTS, &BUILDS, passed, |_| true)
 }
 
 /// Reads the mutations and the variants.
@@ -137,7 +151,7 @@ fn read_with_variants() -> Result<Vec<Patch>, String> {
 fn run_selection(
     step: &str,
     folder: &str,
-    profile: &'static str,
+    builds: &Builds,
     passed: &Passed,
     is_wanted: fn(&str) -> bool,
 ) -> Tally {
@@ -149,14 +163,14 @@ fn run_selection(
     if wanted.is_empty() {
         return Tally::failure(&format!("{folder}: no patch for the step {step}"));
     }
-    run_patches(step, &wanted, profile, passed).0
+    run_patches(step, &wanted, builds, passed).0
 }
 
 /// Runs the mutations of a step that have not passed yet, and prints and returns their results.
 fn run_patches<'a>(
     step: &str,
     patches: &[&'a Patch],
-    profile: &'static str,
+    builds: &Builds,
     passed: &Passed,
 ) -> (Tally, Vec<(&'a Patch, Option<MutationResult>)>) {
     for program in [CARGO, GIT] {
@@ -168,7 +182,7 @@ fn run_patches<'a>(
     }
     let part = |patch: &Patch| format!("{step}: {}", patch.name);
     let open = || patches.iter().filter(|patch| !passed.has(&part(patch)));
-    let mut runner = match Runner::new(profile, open().any(|patch| patch.is_simulated())) {
+    let mut runner = match Runner::new(builds, open().any(|patch| patch.is_simulated())) {
         Ok(runner) => runner,
         Err(problem) => return (Tally::failure(&problem), Vec::new()),
     };
@@ -206,21 +220,21 @@ struct Runner {
 }
 
 impl Runner {
-    fn new(profile: &'static str, has_servers: bool) -> Result<Runner, String> {
+    fn new(builds: &Builds, has_servers: bool) -> Result<Runner, String> {
         let root = workspace_root();
         let target = root.join("target");
-        let folder = target.join("mutants");
-        let (copy, build, loom) = (folder.join("tree"), folder.join("build"), folder.join("loom"));
+        let folder = target.join(builds.folder);
+        let (copy, build) = (folder.join("tree"), folder.join("build"));
         let is_new = !folder.exists();
         let tree = Tree::new(root, copy);
         tree.restore()?;
         if is_new {
             tree.keep_times()?;
-            copy_build(&target.join("debug"), &build.join("debug"))?;
-            copy_build(&target.join("edit"), &build.join("edit"))?;
-            copy_build(&target.join("loom").join("debug"), &loom.join("debug"))?;
+            for [from, to] in builds.copies {
+                copy_build(&target.join(from), &folder.join(to))?;
+            }
         }
-        Ok(Runner { tree, build, profile, has_servers, baselines: BTreeMap::new() })
+        Ok(Runner { tree, build, profile: builds.profile, has_servers, baselines: BTreeMap::new() })
     }
 
     /// Runs a mutation and prints its result. Returns the result if it is the expected one.

@@ -23,9 +23,21 @@ const LINT: &[&str] = &[
     "warnings",
 ];
 
-/// Lints the command as `cargo quorate` builds it, without the servers.
-const LINT_CHECKER: &[&str] =
-    &["cargo", "clippy", "--no-default-features", "--locked", "--", "-D", "warnings"];
+/// Lints the command as `cargo quorate` builds it, without the servers. The examples give the
+/// dependencies the features that they have in [`LINT`], so they are not checked again.
+const LINT_CHECKER: &[&str] = &[
+    "cargo",
+    "clippy",
+    "--workspace",
+    "--lib",
+    "--bins",
+    "--examples",
+    "--no-default-features",
+    "--locked",
+    "--",
+    "-D",
+    "warnings",
+];
 
 /// The fuzzer is another workspace.
 const FUZZ_FORMAT: Line =

@@ -14,9 +14,8 @@ use std::num::NonZero;
 /// The file with the tests that only CI runs, and its text.
 const SLOW: (&str, &str) = ("tests/slow.txt", include_str!("../../slow.txt"));
 
-/// The CPU seconds above which a test takes too long for the test command, and for CI.
-const QUICK_LIMIT: f64 = 10.0;
-const SLOW_LIMIT: f64 = 60.0;
+/// The CPU seconds above which a test takes too long for the test command.
+const LIMIT: f64 = 10.0;
 
 /// The programs that take longest, which start first. Those that mostly wait alternate with those
 /// that compute.
@@ -33,9 +32,8 @@ const ALL_FEATURES: [&str; 2] = ["--package=quorate", "--package=quorate-distrib
 pub(crate) fn quick() -> Tally {
     let ran = Artifacts::build(&["--workspace", UNOPTIMISED]).and_then(|artifacts| {
         let (slow, quick) = split(test_processes::list(&artifacts.tests)?, &slow_tests(SLOW.1)?)?;
-        let mut tally =
-            run(quick.clone(), QUICK_LIMIT, &format!("shorten it, or add it to {}", SLOW.0));
-        tally.add(check_share(slow.len(), quick.len()));
+        let mut tally = check_share(slow.len(), quick.len());
+        tally.add(run(quick).into_iter().map(judged).sum());
         tally.add(run_line("tests", DOCUMENTATION, &[]));
         Ok(tally)
     });
@@ -47,7 +45,7 @@ pub(crate) fn slow() -> Tally {
     let ran = slow_tests(SLOW.1).and_then(|listed| {
         let programs = build(listed.iter().map(|(program, _)| *program).collect())?;
         let (slow, _) = split(test_processes::list(&programs)?, &listed)?;
-        Ok(run(slow, SLOW_LIMIT, "shorten it"))
+        Ok(run(slow).into_iter().map(|finished| finished.tally).sum())
     });
     ran.unwrap_or_else(|problem| Tally::failure(&problem))
 }
@@ -104,14 +102,13 @@ fn check_share(slow: usize, quick: usize) -> Tally {
     ))
 }
 
-/// Runs several programs at once, and names the tests that take more CPU seconds than `limit`.
-fn run(mut tests: Vec<Test<'_>>, limit: f64, remedy: &str) -> Tally {
+/// Runs several programs at once.
+fn run(mut tests: Vec<Test<'_>>) -> Vec<Finished<'_>> {
     tests.sort_by_key(|test| {
         FIRST.iter().position(|name| *name == test.id().0).unwrap_or(FIRST.len())
     });
     let programs = tests.chunk_by(|one, other| one.program == other.program).collect();
-    let finished = jobs::side_by_side(programs, jobs::AT_ONCE, run_program).into_iter().flatten();
-    finished.map(|finished| judged(finished, limit, remedy)).sum()
+    jobs::side_by_side(programs, jobs::AT_ONCE, run_program).into_iter().flatten().collect()
 }
 
 /// Runs tests of one program, as many at once as its harness would, and prints their results.
@@ -127,16 +124,15 @@ fn run_program<'a>(tests: &[Test<'a>]) -> Vec<Finished<'a>> {
     finished
 }
 
-/// Returns the result of a test. A long time is no failure, because it depends on the machine.
-fn judged(
-    Finished { test, mut tally, cpu_seconds, .. }: Finished<'_>,
-    limit: f64,
-    remedy: &str,
-) -> Tally {
-    if cpu_seconds > limit {
+/// Returns the result of a test, and names it if it has taken too long. That is no failure, because
+/// the time depends on the machine.
+fn judged(Finished { test, mut tally, cpu_seconds, .. }: Finished<'_>) -> Tally {
+    if cpu_seconds > LIMIT {
         let (program, name) = test.id();
-        let took = format!("{cpu_seconds:.0} CPU seconds, more than {limit}");
-        tally.too_long.push(format!("{program} {name}: {took}; {remedy}"));
+        let took = format!("{cpu_seconds:.0} CPU seconds, more than {LIMIT}");
+        tally
+            .too_long
+            .push(format!("{program} {name}: {took}; shorten it, or add it to {}", SLOW.0));
     }
     tally
 }
@@ -177,10 +173,11 @@ mod tests {
         let after = |cpu_seconds| {
             let test = Test { program: &program, name: "a".into() };
             let tally = Tally { passed: 1, ..Tally::default() };
-            judged(Finished { test, tally, cpu_seconds, output: String::new() }, 10.0, "shorten it")
+            judged(Finished { test, tally, cpu_seconds, output: String::new() })
         };
         assert_eq!(after(10.0).summary(), "1 passed, 0 failed");
-        let named = "TOO LONG wal a: 12 CPU seconds, more than 10; shorten it\n1 passed, 0 failed";
+        let named = "TOO LONG wal a: 12 CPU seconds, more than 10; shorten it, or add it to \
+                     tests/slow.txt\n1 passed, 0 failed";
         assert_eq!((after(12.0).summary(), after(12.0).exit_code()), (named.into(), 0));
     }
 
