@@ -4,7 +4,7 @@ use crate::harness::HARNESS;
 use crate::open_metrics::Metrics;
 use crate::refusals::prevent_snapshots;
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, TIMEOUT, wait_until};
+use quorate_support::{Cluster, TIMEOUT, wait_for, wait_until};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -201,33 +201,53 @@ fn metrics_count_requests() {
     });
 }
 
-#[test]
-fn the_status_page_agrees_with_info() {
-    let cluster = HARNESS.start("status_page", 3);
-    let leader = cluster.leader();
-    for index in 0..3 {
-        wait_until("the first entry and the version are durable everywhere", || {
-            cluster.info(index).is_some_and(|info| info["durable_index"] == "2")
-        });
-    }
-    for index in 0..3 {
+/// Returns the status page of a server once it agrees with INFO, and shows a leader whose first
+/// entry has arrived. The two reads are not atomic, so an election or a sync may separate them.
+fn status_that_agrees_with_info(cluster: &Cluster, index: usize) -> serde_json::Value {
+    wait_for(|| {
+        let leader = format!("n{}", cluster.leader() + 1);
         let answer = get(cluster.http_port(index), "/status");
         assert_eq!(answer.code, 200);
         let status: serde_json::Value = serde_json::from_str(&answer.body).expect("valid JSON");
-        let info = cluster.info(index).expect("a reply");
+        let info = cluster.info(index).ok_or_else(|| "no reply to INFO".to_owned())?;
+        let require = |holds: bool, name: &str| match holds {
+            true => Ok(()),
+            false => Err(format!("unexpected {name}: {status}\n{info:?}")),
+        };
         for (name, fact) in [("server", "server"), ("role", "quorate_role"), ("leader", "leader")] {
-            assert_eq!(status[name].as_str(), Some(info[fact].as_str()), "{name}");
+            require(status[name].as_str() == Some(info[fact].as_str()), name)?;
         }
         for name in ["term", "last_index", "durable_index"] {
-            assert_eq!(status[name].to_string(), info[name], "{name}");
+            require(status[name].as_u64() == Some(info.number(name).expect(name)), name)?;
         }
-        assert_eq!(status["log_terms"][0]["term"], status["term"]);
+        require(info["leader"] == leader, "leader")?;
+        // The log has the first entry and the version. Each further election adds to it.
+        require(info.number("last_index") >= Some(2), "last_index")?;
+        require(info["durable_index"] == info["last_index"], "durable_index")?;
+        let terms = status["log_terms"].as_array().expect("a list");
+        require(terms.last().is_some_and(|last| last["term"] == status["term"]), "log_terms")?;
+        let peers = status["peers"].as_array().expect("a list");
+        require(peers.iter().all(|peer| peer["connected"] == true), "peers")?;
+        Ok(status)
+    })
+}
+
+#[test]
+fn the_status_page_agrees_with_info() {
+    let cluster = HARNESS.start("status_page", 3);
+    for index in 0..3 {
+        let status = status_that_agrees_with_info(&cluster, index);
         assert_eq!(status["log_terms"][0]["first_index"], 1);
+        for pair in status["log_terms"].as_array().expect("a list").windows(2) {
+            for name in ["term", "first_index"] {
+                assert!(pair[0][name].as_u64() < pair[1][name].as_u64(), "{status}");
+            }
+        }
+        let is_leader = status["leader"] == status["server"];
         let peers = status["peers"].as_array().expect("a list");
         assert_eq!(peers.len(), 2);
         for peer in peers {
-            assert_eq!(peer["connected"], true, "{peer}");
-            assert_eq!(peer["progress"].is_object(), index == leader, "{peer}");
+            assert_eq!(peer["progress"].is_object(), is_leader, "{peer}");
         }
         assert!(status["disk"]["syncs"].as_u64() > Some(0), "{status}");
         assert_eq!(status["queues"]["max_messages"], 4096);
