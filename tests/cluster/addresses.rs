@@ -1,6 +1,6 @@
 //! Servers that move, listen on all addresses, or find another cluster at an old address.
 
-use crate::harness::{HARNESS, run};
+use crate::harness::{HARNESS, ONE_LEADER, run};
 use crate::membership::list;
 use crate::observe::status;
 use crate::relay::Relay;
@@ -229,7 +229,7 @@ pub(crate) fn commands_check_who_answers(name: &str, program: Option<&Path>) {
         cluster.programs.extend((0..3).filter_map(|index| Some((index, program?.to_owned()))));
     }
     // The followers would not elect it again, so a busy machine must not make it step down.
-    ours.start_server(0, &["--init", "--election-min", "1s", "--election-max", "1100ms"]);
+    ours.start_server(0, &[&ONE_LEADER[..], &["--init"]].concat());
     (1..3).for_each(|index| ours.start_server(index, &[&PASSIVE[..], &["--init"]].concat()));
     (0..3).for_each(|index| set(&ours, index, "our data"));
     let at = ours.ports[1].clients;

@@ -1,6 +1,6 @@
 //! `quorate status` and `quorate log`, on running servers and their files.
 
-use crate::harness::{HARNESS, run};
+use crate::harness::{HARNESS, ONE_LEADER, run};
 use quorate_kv::resp::Value;
 use std::fs;
 use std::io::{Read, Write};
@@ -10,7 +10,7 @@ use std::thread;
 
 #[test]
 fn status_describes_a_running_server() {
-    let mut cluster = HARNESS.start("status", 3);
+    let mut cluster = HARNESS.concurrent().start_with("status", 3, &ONE_LEADER);
     let (leader, term) = cluster.leader_after(0);
     for index in 0..3 {
         let address = format!("127.0.0.1:{}", cluster.ports[index].clients);

@@ -1,6 +1,6 @@
 //! Forwarded requests, also while the leader hangs or is partitioned.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS};
 use quorate_kv::resp::Value;
 use quorate_support::{Client, Cluster, Conditions, Signal, signal};
 
@@ -16,7 +16,7 @@ fn clients_of_followers(cluster: &Cluster, leader: usize) -> Vec<Client> {
 
 #[test]
 fn all_servers_accept_all_commands() {
-    let cluster = HARNESS.start("any_server", 3);
+    let cluster = HARNESS.start_with("any_server", 3, &LONG_REQUESTS);
     for index in 0..3 {
         let mut client = cluster.connect(index);
         let key = format!("key{index}");

@@ -1,6 +1,6 @@
 //! The log messages of a server, as text and as JSON.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, ONE_LEADER};
 use quorate_cluster::notation::Notation;
 use quorate_core::AbstractAction;
 use quorate_support::{Cluster, wait_until};
@@ -8,7 +8,7 @@ use serde_json::Value;
 
 #[test]
 fn elections_and_connections_are_logged() {
-    let mut cluster = HARNESS.start("lines", 3);
+    let mut cluster = HARNESS.concurrent().start_with("lines", 3, &ONE_LEADER);
     let (leader, term) = cluster.leader_after(0);
     let (name, follower) = (format!("n{}", leader + 1), (leader + 1) % 3);
     let tells = |cluster: &Cluster, index: usize, line: &str| {

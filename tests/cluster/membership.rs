@@ -10,6 +10,9 @@ use std::fs;
 use std::process::Stdio;
 use std::time::Duration;
 
+/// The errors that an election can cause.
+const AGAIN: [&str; 2] = ["TRYAGAIN", "INDOUBT"];
+
 /// Waits until a server has ended. Returns its exit code and the last line of its log.
 fn end_of(cluster: &mut Cluster, index: usize) -> (Option<i32>, String) {
     let mut process = cluster.servers[index].take().expect("a started server");
@@ -18,12 +21,12 @@ fn end_of(cluster: &mut Cluster, index: usize) -> (Option<i32>, String) {
 }
 
 fn set(cluster: &Cluster, index: usize, key: &str, value: &str) {
-    let reply = cluster.connect(index).request(&["SET", key, value]).expect("a reply");
+    let reply = cluster.connect(index).request_until_done(&["SET", key, value], &AGAIN);
     assert_eq!(reply, Value::OK);
 }
 
 fn get(cluster: &Cluster, index: usize, key: &str) -> Value {
-    cluster.connect(index).request(&["GET", key]).expect("a reply")
+    cluster.connect(index).request_until_done(&["GET", key], &AGAIN)
 }
 
 #[test]

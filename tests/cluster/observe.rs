@@ -1,6 +1,6 @@
 //! The HTTP port: metrics, status, health checks and invalid requests.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, ONE_LEADER};
 use crate::open_metrics::Metrics;
 use crate::refusals::prevent_snapshots;
 use quorate_kv::resp::Value;
@@ -93,7 +93,7 @@ fn shown(metrics: &Metrics) -> BTreeMap<String, [String; 4]> {
 
 #[test]
 fn all_metrics_are_documented() {
-    let cluster = HARNESS.start("metrics_documented", 3);
+    let cluster = HARNESS.concurrent().start_with("metrics_documented", 3, &ONE_LEADER);
     let (leader, follower) = (cluster.leader(), (cluster.leader() + 1) % 3);
     let documented = documented();
     assert!(documented.len() > 40, "too few metrics in the table");
@@ -163,6 +163,8 @@ fn metrics_count_requests() {
     }
     (0..7).for_each(|_| drop(here.request(&["GET", "a"]).expect("a reply")));
     assert_eq!(cluster.leader_after(0), (leader, term), "an election has changed the counts");
+    // A majority can commit the writes while the disk of this follower stalls.
+    cluster.wait_until_caught_up(follower);
     let after = ports.map(metrics);
     let grown = |index: usize, name: &str, suffix: &str, labels: &[(&str, &str)]| {
         after[index].value(name, suffix, labels) - before[index].value(name, suffix, labels)
@@ -257,7 +259,7 @@ fn the_status_page_agrees_with_info() {
 
 #[test]
 fn a_server_without_a_majority_is_healthy_but_not_ready() {
-    let mut cluster = HARNESS.start("readiness", 3);
+    let mut cluster = HARNESS.concurrent().start_with("readiness", 3, &ONE_LEADER);
     let leader = cluster.leader();
     let port = cluster.http_port(leader);
     let ready = get(port, "/readyz");
@@ -313,13 +315,14 @@ fn a_full_log_is_announced_and_makes_the_leader_unready() {
 #[test]
 fn an_isolated_follower_is_healthy_but_not_ready() {
     let mut cluster = HARNESS.start("readiness_follower", 3);
-    let leader = cluster.leader();
-    let alone = (leader + 1) % 3;
-    let port = cluster.http_port(alone);
-    let expected = format!("n{} follows n{} in term ", alone + 1, leader + 1);
-    wait_until("the server follows the leader", || {
-        get(port, "/readyz").body.starts_with(&expected)
+    let (leader, alone) = wait_for(|| {
+        let leader = cluster.leader();
+        let alone = (leader + 1) % 3;
+        let expected = format!("n{} follows n{} in term ", alone + 1, leader + 1);
+        let body = get(cluster.http_port(alone), "/readyz").body;
+        if body.starts_with(&expected) { Ok((leader, alone)) } else { Err(body) }
     });
+    let port = cluster.http_port(alone);
     (0..3).filter(|index| *index != alone).for_each(|index| cluster.kill(index));
     // At first, the reason is the lost connection.
     wait_until("the server has no leader", || get(port, "/readyz").body.ends_with("no leader\n"));

@@ -1,6 +1,6 @@
 //! The operator commands: `quorate member`, `transfer` and `status --all`.
 
-use crate::harness::{HARNESS, run};
+use crate::harness::{HARNESS, ONE_LEADER, run};
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, Process, Signal, signal, wait_until};
 use std::io::{BufRead, BufReader, Read};
@@ -95,7 +95,7 @@ fn a_replacement_that_never_starts_does_not_stop_the_others() {
 
 #[test]
 fn status_shows_all_servers_also_when_some_are_down() {
-    let mut cluster = HARNESS.start("status_all", 3);
+    let mut cluster = HARNESS.concurrent().start_with("status_all", 3, &ONE_LEADER);
     let leader = cluster.leader();
     let down = (leader + 1) % 3;
     cluster.kill(down);

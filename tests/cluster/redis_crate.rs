@@ -1,6 +1,6 @@
 //! The Rust crate `redis` as a client.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS, ONE_LEADER};
 use quorate_support::{Cluster, Signal, TIMEOUT, signal, wait_until};
 use redis::{
     Commands, Connection, ErrorKind, ExistenceCheck, RedisError, RedisResult, Role,
@@ -129,7 +129,7 @@ fn pipelines(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
 
 #[test]
 fn all_servers_support_both_protocol_versions() {
-    let cluster = HARNESS.start("redis_crate", 3);
+    let cluster = HARNESS.start_with("redis_crate", 3, &ONE_LEADER);
     for version in [2, 3] {
         for (index, port) in ports(&cluster).into_iter().enumerate() {
             let prefix = format!("{version}:{index}");
@@ -191,7 +191,7 @@ fn unknown_and_failed_writes_have_different_errors() {
 
 #[test]
 fn only_connections_to_the_killed_leader_end() {
-    let mut cluster = HARNESS.start("redis_crate_kill", 3);
+    let mut cluster = HARNESS.start_with("redis_crate_kill", 3, &LONG_REQUESTS);
     let (leader, term) = cluster.leader_after(0);
     let port = cluster.ports[leader].clients;
     let follower = cluster.ports[(leader + 1) % 3].clients;

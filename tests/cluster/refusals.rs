@@ -1,6 +1,6 @@
 //! Wrong settings, invalid input, signals and a full log.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS};
 use quorate_kv::resp::Value;
 use quorate_support::{Client, Cluster, Process, Signal, TIMEOUT, free_ports, signal, wait_until};
 use std::fs;
@@ -168,7 +168,8 @@ pub(crate) fn prevent_snapshots(cluster: &Cluster, index: usize) -> PathBuf {
 
 #[test]
 fn a_full_log_refuses_writes_but_not_reads() {
-    let mut cluster = HARNESS.start_with("limit", 3, &["--max-log-bytes", "1M"]);
+    let options = [&LONG_REQUESTS[..], &["--max-log-bytes", "1M"]].concat();
+    let mut cluster = HARNESS.start_with("limit", 3, &options);
     (0..3).for_each(|index| drop(prevent_snapshots(&cluster, index)));
     let value = "x".repeat(100_000);
     let mut client = cluster.connect(cluster.leader());

@@ -1,7 +1,7 @@
 //! Lost majorities, damaged files and disks that went back in time. Each test follows the remedy
 //! that a message names.
 
-use crate::harness::{HARNESS, run};
+use crate::harness::{HARNESS, ONE_LEADER, run};
 use crate::membership::complete;
 use crate::observe::{readiness, status};
 use crate::refusals::assert_refused;
@@ -14,9 +14,6 @@ use std::process::Command;
 
 /// The options for frequent snapshots.
 const SHORT_LOG: [&str; 4] = ["--max-log-bytes", "1M", "--segment-bytes", "256K"];
-
-/// Keeps the first leader on a busy machine, for the tests that depend on its state.
-const ONE_LEADER: [&str; 4] = ["--election-min", "1500ms", "--election-max", "2s"];
 
 /// Sends a request until it has an effect. A full log refuses writes until its next snapshot.
 fn request(cluster: &Cluster, index: usize, words: &[&str]) -> Value {
@@ -211,7 +208,7 @@ fn a_follower_whose_disk_went_back_in_time_is_reported_and_replaced() {
 
 #[test]
 fn a_follower_that_cannot_reach_its_leader_is_not_ready() {
-    let mut cluster = HARNESS.prepare("one_way", 3, &[]);
+    let mut cluster = HARNESS.prepare("one_way", 3, &ONE_LEADER);
     cluster.use_proxies(1);
     cluster.start_all();
     let leader = cluster.leader();

@@ -25,7 +25,10 @@ fn config(number: u32) -> Config {
     let _ = std::fs::remove_dir_all(&data);
     let free = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = free.local_addr().expect("it is bound").to_string();
-    Config::new("counters", id(number), data, address)
+    let mut config = Config::new("counters", id(number), data, address);
+    // An election after a slow sync can take longer than the default.
+    config.timing.request_timeout = LIMIT;
+    config
 }
 
 /// Repeats a request until the cluster is as requested.

@@ -196,6 +196,8 @@ fn follower_names_the_leader_and_a_restarted_cluster_keeps_its_data() {
     let follower = (leader + 1) % usize::from(COUNT);
     let (server, _) = cluster.servers[follower].as_ref().expect("the server runs");
     let hint = Some(id(u8::try_from(leader).unwrap() + 1));
+    // The other two servers are a majority, so this one may not have heard from the leader yet.
+    wait_until("the follower knows the leader", || server.status().leader == hint);
     assert_eq!(server.propose(101), Err(Error::NotLeader { hint }));
     assert_eq!(server.read(()), Err(Error::NotLeader { hint }));
     for index in 0..usize::from(COUNT) {
