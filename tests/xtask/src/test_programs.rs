@@ -10,6 +10,7 @@ use crate::tally::Tally;
 use crate::test_processes::{self, Finished, Test};
 use std::collections::BTreeSet;
 use std::num::NonZero;
+use std::process::Command;
 
 /// The file with the tests that only CI runs, and its text.
 const SLOW: (&str, &str) = ("tests/slow.txt", include_str!("../../slow.txt"));
@@ -104,6 +105,9 @@ fn check_share(slow: usize, quick: usize) -> Tally {
 
 /// Runs several programs at once.
 fn run(mut tests: Vec<Test<'_>>) -> Vec<Finished<'_>> {
+    // Otherwise, the system writes the build output during the tests. That delays the syncs of their
+    // servers for seconds, which causes elections.
+    let _ = Command::new("sync").status();
     tests.sort_by_key(|test| {
         FIRST.iter().position(|name| *name == test.id().0).unwrap_or(FIRST.len())
     });
