@@ -2,6 +2,7 @@
 //! exhaustively.
 
 use crate::cli::memory;
+use crate::cli::terminal::{BUILD_HINT, note};
 use quorate_cluster::Action;
 use quorate_cluster::notation::Notation;
 use quorate_explorer::Search;
@@ -9,6 +10,7 @@ use quorate_models::{
     Bounds, Counterexample, Limits, NAMED, Named, Options, Progress, Search as Order, Verdict,
     check, check_covering,
 };
+use std::sync::Once;
 use std::time::Duration;
 
 /// The time allowed for breadth-first search. It finds the shortest path to a goal, but reaches
@@ -22,6 +24,11 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// search then continues with the next model. Within each group, models of the covering search
 /// are last, because they have far more states than their counts say.
 pub(crate) fn search_models(search: &Search) {
+    if !quorate_models::IS_OPTIMISED {
+        // The search has a time limit, so it may miss a goal that a release build finds.
+        static HINTED: Once = Once::new();
+        HINTED.call_once(|| note(BUILD_HINT));
+    }
     let (setup, goal) = (search.setup(), search.goal());
     let has_size = |model: &&Named| model.bounds.servers == setup.servers;
     let mut models: Vec<&Named> = NAMED.iter().filter(has_size).collect();

@@ -79,8 +79,9 @@ pub(crate) fn coloured(verdict: &str, colour: Colour) -> String {
 /// The time after which a command that computes in an unoptimised build prints [`BUILD_HINT`].
 const BUILD_HINT_AFTER: Duration = Duration::from_secs(20);
 
-const BUILD_HINT: &str = "this build is not optimised, so it searches much more slowly than a \
-    release build; for long runs, try cargo run --release -- with the same arguments";
+/// Says how to get a build that searches at full speed.
+pub(crate) const BUILD_HINT: &str = "this build is not optimised, so it searches much more \
+    slowly than a release build; for long runs, try cargo run --release -- with the same arguments";
 
 /// The progress of a long command: one line that is rewritten on a terminal, and a line every ten
 /// seconds elsewhere.

@@ -73,7 +73,7 @@ fn freed_memory_does_not_count_against_the_limit() {
     let session = Session::new("without_proc_freed");
     // The peak is always above the limit, and this `ps` reports the current memory.
     for (kibibytes, verdict) in [(100, "EXHAUSTED"), (2000, "INCOMPLETE: stopped by the memory")] {
-        session.write("text", &format!("#!/bin/sh\necho ' {kibibytes}'\n"));
+        session.write("text", format!("#!/bin/sh\necho ' {kibibytes}'\n"));
         let check = "\"$0\" check pair --search dfs --threads 1 --memory-limit 1M";
         let run = run(&session, &format!("cp text ps && chmod +x ps; {check}"));
         assert!(run.stdout.starts_with(verdict), "{kibibytes}: {}{}", run.stdout, run.stderr);

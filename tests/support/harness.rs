@@ -12,11 +12,12 @@ const OPTIONS: &str = "--segment-bytes 1M --heartbeat 50ms --election-min 300ms 
 
 /// Waits until no other test of this program runs a cluster. The machine may have only two cores.
 ///
-/// The tests may be threads or processes, so they lock the file of the program.
+/// The tests may be threads or processes, so they lock a file beside the program.
 pub fn cluster_lock() -> File {
-    let program = std::env::current_exe().and_then(File::open).expect("a readable test program");
-    program.lock().expect("a file system with locks");
-    program
+    let program = std::env::current_exe().expect("the path of the test program");
+    let file = File::create(program.with_extension("lock")).expect("a writable folder");
+    file.lock().expect("a file system with locks");
+    file
 }
 
 /// The `quorate` binary under test, and the directory for the files of a test program.

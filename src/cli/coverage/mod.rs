@@ -18,7 +18,7 @@ use serde_json::{Map, Value, json};
 use std::path::{Path, PathBuf};
 
 /// The reason why an item of a later release is not required.
-const UNKNOWN: &str = "the files come from a release that did not know it";
+const UNKNOWN: &str = "the files may come from a release that did not know it";
 
 /// List goals, actions and guards that no run has reached
 #[derive(clap::Args)]
@@ -176,7 +176,7 @@ fn report(coverage: &Coverage, unknown: &[Item]) -> String {
         out.push_str(&line("explained", &format!("{} is not required: {reason}", item.name)));
     }
     if !unknown.is_empty() {
-        let reason = "the files come from a release that did not know them";
+        let reason = "the files may come from a release that did not know them";
         out.push_str(&line(
             "unknown",
             &format!("not required, because {reason}: {}", names(unknown)),

@@ -6,13 +6,14 @@
 //! each release must remember the sessions and the replies of the other.
 
 use super::{Torture, setting};
-use crate::addresses::commands_check_who_answers;
+use crate::addresses::{commands_check_who_answers, set};
 use crate::backups::assert_equal_data;
+use crate::harness::HARNESS;
 use crate::membership::complete;
 use crate::observe::status;
 use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
-use quorate_support::wait_until;
+use quorate_support::{Cluster, wait_until};
 use std::path::Path;
 
 /// The errors after which a request is repeated.
@@ -26,6 +27,43 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     torture.upgrade(Path::new(&previous));
     torture.end();
     commands_check_who_answers("who_answered", Some(Path::new(&previous)));
+    a_held_version_rises_only_at_the_end(Path::new(&previous));
+}
+
+/// Upgrades and downgrades a cluster that the previous release holds at version 1.
+fn a_held_version_rises_only_at_the_end(previous: &Path) {
+    let mut cluster = HARNESS.prepare("held_version", 3, &["--hold-version"]);
+    cluster.programs.extend((0..3).map(|index| (index, previous.to_owned())));
+    cluster.start_all();
+    let transaction = |cluster: &Cluster, index| {
+        set(cluster, index, "a leader answers");
+        let mut client = cluster.connect(index);
+        let commands = [&["MULTI"][..], &["SET", "transaction", "1"], &["EXEC"]];
+        let [.., reply] = commands.map(|words| client.request(words).expect("a reply"));
+        reply
+    };
+    for index in (0..3).chain(0..3) {
+        cluster.stop(index);
+        if cluster.programs.remove(&index).is_none() {
+            cluster.programs.insert(index, previous.to_owned());
+        }
+        cluster.start_server(index, &[]);
+        cluster.wait_until_caught_up(index);
+        complete(&cluster, &format!("TRANSFER {}", index + 1));
+        for through in 0..3 {
+            let is_refused = matches!(transaction(&cluster, through), Value::Error(_));
+            assert!(is_refused, "a transaction at version 1");
+            assert_eq!(status(&cluster, through)["cluster"]["version"], 1);
+        }
+    }
+    cluster.programs.clear();
+    cluster.options.retain(|option| option != "--hold-version");
+    for index in 0..3 {
+        cluster.stop(index);
+        cluster.start_server(index, &[]);
+        cluster.wait_until_caught_up(index);
+    }
+    wait_until("transactions work", || transaction(&cluster, 0) == Value::Array(vec![Value::OK]));
 }
 
 impl Torture {

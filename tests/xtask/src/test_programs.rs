@@ -29,6 +29,9 @@ const DOCUMENTATION: &[&str] =
 /// Without them, a build of some unit tests would compile most packages again.
 const ALL_FEATURES: [&str; 2] = ["--package=quorate", "--package=quorate-distributed"];
 
+/// The commands that have unit tests.
+const COMMANDS: [&str; 3] = ["quorate", "quorate-bench", "xtask"];
+
 /// Runs all tests except the slow ones.
 pub(crate) fn quick() -> Tally {
     let ran = Artifacts::build(&["--workspace", UNOPTIMISED]).and_then(|artifacts| {
@@ -58,6 +61,7 @@ fn build(names: BTreeSet<&str>) -> Result<Vec<TestProgram>, String> {
     for name in names {
         match name.strip_prefix("quorate_") {
             Some(rest) => of_crates.push(format!("--package=quorate-{rest}")),
+            None if COMMANDS.contains(&name) => others.push(format!("--bin={name}")),
             None => others.push(format!("--test={name}")),
         }
     }
