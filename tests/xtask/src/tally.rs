@@ -98,6 +98,8 @@ pub(crate) struct HarnessCounts {
     tally: Tally,
     /// The number of tests that a filter has left out.
     filtered_out: u64,
+    /// Whether the harness is printing the output of passed tests, for `--show-output`.
+    shows_successes: bool,
     /// The failed test whose output the harness is printing.
     failed_test: Option<String>,
     /// The last lines of this test, or of the command.
@@ -107,8 +109,11 @@ pub(crate) struct HarnessCounts {
 impl HarnessCounts {
     /// Reads one line of output.
     pub(crate) fn read(&mut self, line: &str) {
-        let next_test =
-            line.strip_prefix("---- ").and_then(|name| name.strip_suffix(" stdout ----"));
+        if matches!(line, "successes:" | "failures:") {
+            self.shows_successes = line == "successes:";
+        }
+        let heading = line.strip_prefix("---- ").filter(|_| !self.shows_successes);
+        let next_test = heading.and_then(|name| name.strip_suffix(" stdout ----"));
         if next_test.is_some() || line == "failures:" {
             if let Some(name) = self.failed_test.take() {
                 self.add_failure(&name);
@@ -213,6 +218,14 @@ mod tests {
             |passed| format!("test result: ok. {passed} passed; 0 failed; 9 filtered out; x");
         assert_eq!(finished(&[&line(0)], true), (0, 1));
         assert_eq!(finished(&[&line(0), &line(2)], true), (2, 0));
+    }
+
+    #[test]
+    fn the_output_of_a_passed_test_is_no_failure() {
+        let output = "successes:\n---- a stdout ----\nfailures:\n---- b stdout ----\nfailures:";
+        let mut counts = HarnessCounts::default();
+        output.lines().for_each(|line| counts.read(line));
+        assert_eq!(counts.finish("example", false).failures, ["b"]);
     }
 
     #[test]
