@@ -32,15 +32,20 @@ fn command_lines(missing: &[&Program], is_root: bool) -> Vec<String> {
     let components = components.filter(|line| line.starts_with("rustup "));
     let mut lines: Vec<String> = components.map(String::from).collect();
     let packages: BTreeSet<&str> = missing.iter().filter_map(|program| program.package).collect();
-    if !packages.is_empty() {
-        let sudo = if is_root { "" } else { "sudo " };
-        let packages = Vec::from_iter(packages).join(" ");
+    let downloads = missing.iter().map(|program| program.install);
+    let downloads: Vec<&str> = downloads.filter(|line| line.contains("apt-get download")).collect();
+    let sudo = if is_root { "" } else { "sudo " };
+    if !packages.is_empty() || !downloads.is_empty() {
         lines.push(format!("{sudo}apt-get --quiet update"));
+    }
+    if !packages.is_empty() {
+        let packages = Vec::from_iter(packages).join(" ");
         lines.push(format!(
             "{sudo}env DEBIAN_FRONTEND=noninteractive apt-get --quiet install --yes \
              --no-install-recommends {packages}"
         ));
     }
+    lines.extend(downloads.into_iter().map(String::from));
     lines
 }
 
@@ -52,4 +57,11 @@ fn packages_are_installed_at_once_and_components_by_rustup() {
     assert!(lines.len() == 3 && lines[2].ends_with("--no-install-recommends coq z3"), "{lines:?}");
     assert!(command_lines(&[&Z3], true).iter().all(|line| !line.contains("sudo")));
     assert_eq!(command_lines(&[&NODE], true), Vec::<String>::new());
+}
+
+#[test]
+fn promtool_is_unpacked_without_installing_its_service() {
+    use crate::programs::PROMTOOL;
+    let lines = command_lines(&[&PROMTOOL], false);
+    assert_eq!(lines, ["sudo apt-get --quiet update", PROMTOOL.install]);
 }

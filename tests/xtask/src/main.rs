@@ -3,6 +3,7 @@
 //! `cargo xtask test` is the test command. The last line contains the numbers of passed and
 //! failed tests. `cargo xtask help` describes the other commands.
 
+mod alerts;
 mod artifacts;
 mod bench;
 mod commands;

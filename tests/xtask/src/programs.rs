@@ -103,6 +103,18 @@ pub(crate) const IOREDIS: Program = Program {
     install: "mkdir -p target/ioredis && npm install --prefix target/ioredis ioredis@6.2.0",
 };
 
+/// Tests the alert rules. Debian 12 has it in the package `prometheus`, whose installation would
+/// start a service. So the package is only unpacked, into `target`.
+pub(crate) const PROMTOOL: Program = Program {
+    name: "promtool",
+    probe: &["sh", "-c", "PATH=$PATH:target/promtool/usr/bin promtool --version"],
+    package: None,
+    install: "rm -rf target/promtool && mkdir -p target/promtool && (cd target/promtool && \
+              (apt-get download promtool 2>/dev/null || apt-get download prometheus) && \
+              dpkg-deb --fsys-tarfile *.deb | tar -x ./usr/bin/promtool && rm *.deb) \
+              # needs current package lists; without apt-get, put promtool into the PATH",
+};
+
 /// The browser for the tests of the explorer.
 pub(crate) const CHROMIUM: Program = Program {
     name: "chromium",

@@ -6,7 +6,7 @@ use crate::programs::{
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
-use crate::{coq, explorer, mutants, previous, proofs, readers, test_programs};
+use crate::{alerts, coq, explorer, mutants, previous, proofs, readers, test_programs};
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
 const LINT_FOLDER: (&str, &str) = ("CARGO_TARGET_DIR", "target/clippy");
@@ -265,6 +265,7 @@ pub(crate) const CI: &[Step] = &[
     },
     Step { name: "redis-py", needs: &[CARGO, REDIS_PY], work: Work::Lines(&[REDIS_PY_TEST]) },
     Step { name: "ioredis", needs: &[CARGO, NODE, IOREDIS], work: Work::Lines(&[IOREDIS_TEST]) },
+    alerts::STEP,
     explorer::BROWSER,
     explorer::STANDALONE,
     Step { name: "proofs", needs: &[CARGO, Z3, CVC5], work: Work::Jobs(proofs::LINES) },

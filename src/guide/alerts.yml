@@ -1,0 +1,163 @@
+# Prometheus alert rules for quorate. alerts.md explains them.
+#
+# Each cluster needs a scrape job of its own, whose name begins with "quorate".
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateNoLeader
+        expr: |
+          count by (job) (up{job=~"quorate.*"})
+          unless on (job) quorate_role{role="leader"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'No reachable server of {{ $labels.job }} is the leader.'
+          description: Start a majority of the servers. If it is lost forever, see "Repair a cluster".
+
+      # A deposed leader steps down within an election timeout, so two lasting leaders are two clusters.
+      - alert: QuorateSeveralLeaders
+        expr: sum by (job) (quorate_role{role="leader"}) > 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has {{ $value }} leaders, so several clusters accept writes.'
+          description: Compare `quorate member list` at each leader, and stop the servers of the unintended cluster.
+
+      # A leader has all committed entries [Ongaro14 §3.6]. The offset allows for scrapes at different times.
+      - alert: QuorateCommittedEntriesLost
+        expr: |
+          (quorate_last_index and on (job, instance) quorate_role{role="leader"} == 1)
+          < on (job) group_left ()
+          max by (job) (max_over_time(quorate_commit_index[1d] offset 5m))
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The leader {{ $labels.instance }} lacks entries that {{ $labels.job }} had committed.'
+          description: This is expected after a restore. Otherwise stop the clients, check that the volumes are mounted, and see "Repair a cluster".
+
+      # An election hides a disk that went back in time, so the alert outlasts the report.
+      - alert: QuorateProblem
+        expr: max_over_time(quorate_problems[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} has reported a problem in the last 15 minutes.'
+          description: Read `quorate status --all` and the log of the server. Replace a server whose disk went back in time, even if it has caught up.
+
+      - alert: QuorateWritesRefused
+        expr: increase(quorate_requests_total{kind="write", outcome="out_of_space"}[5m]) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} keeps refusing writes with OOM.'
+          description: Make room on its disk for a snapshot, or raise --max-log-bytes.
+
+      - alert: QuorateServerDown
+        expr: up{job=~"quorate.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
+          description: Start or replace the server. If it runs, read its log and the scrape error in Prometheus.
+
+      - alert: QuorateServerNotReady
+        expr: quorate_ready == 0 unless quorate_removed == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is not ready.'
+          description: Its /readyz names the reason. Stop no other server meanwhile.
+
+      - alert: QuoratePeerUnreachable
+        expr: |
+          quorate_peer_connected == 0
+          and on (job, instance) quorate_role{role="leader"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The leader {{ $labels.instance }} has no connection to {{ $labels.peer }}.'
+          description: Start or replace that server. If it runs, check the network, its address and its certificate.
+
+      - alert: QuorateFollowerBehind
+        expr: quorate_commit_index - ignoring (follower) group_right () quorate_follower_match_index > 10000
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.follower }} is {{ $value | humanize }} entries behind the leader {{ $labels.instance }}.'
+          description: Check its disk and its network, and look for "cannot save or fetch a snapshot" in its log.
+
+      - alert: QuorateTooFewVoters
+        expr: |
+          quorate_servers{part="voter"} < 3
+          and on (job, instance) quorate_role{role="leader"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} has fewer than three voters, and survives no failure.'
+          description: Add voters with `quorate member add` and `quorate member promote`.
+
+      - alert: QuorateMembershipChangeStuck
+        expr: |
+          (quorate_configuration_committed == 0 or ignoring (part) quorate_servers{part="outgoing"} > 0)
+          unless ignoring (part) quorate_removed == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A membership change does not finish on {{ $labels.instance }}.'
+          description: Start the servers that are down. The change needs a majority of both the old and the new voters.
+
+      - alert: QuorateRemovedServerRuns
+        expr: quorate_removed == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} was removed from {{ $labels.job }}, but still runs.'
+          description: Stop it, and remove it from the addresses of clients and from the targets of Prometheus.
+
+      - alert: QuorateClocksDiffer
+        expr: abs(quorate_clock_offset_seconds) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The clocks of {{ $labels.instance }} and {{ $labels.peer }} differ by {{ $value | humanizeDuration }}.'
+          description: Run NTP on all servers. If half of the clocks are wrong, keys and locks can expire at the wrong time.
+
+      # If only some clocks are behind the store, QuorateClocksDiffer names them.
+      - alert: QuorateStoreTimeAhead
+        expr: min by (job) (quorate_clock_behind_seconds) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The time of {{ $labels.job }} is {{ $value | humanizeDuration }} ahead of its clocks, so no key expires.'
+          description: Correct the clocks, and run `quorate reset-time`.
+
+      # A snapshot is due at half of the limit.
+      - alert: QuorateLogAlmostFull
+        expr: quorate_log_bytes / quorate_log_limit_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The log of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit.'
+          description: Make room on its disk for a snapshot, or raise --max-log-bytes.
+
+      - alert: QuorateSlowDisk
+        expr: rate(quorate_sync_latency_seconds_sum[5m]) / rate(quorate_sync_latency_seconds_count[5m]) > 0.6
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A sync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
+          description: Use a faster disk. Until then, raise --election-min and --election-max.
+
+      - alert: QuorateUnstableLeadership
+        expr: sum by (job) (increase(quorate_step_downs_total{reason!="handed_over"}[15m])) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: 'The leaders of {{ $labels.job }} keep stepping down.'
+          description: Check the network and the disks, or raise --election-min and --election-max.
+
+      - alert: QuorateClientsRefused
+        expr: increase(quorate_clients_refused_total[5m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} keeps refusing clients at its connection limit.'
+          description: Look for a client that leaks connections, or raise --max-clients.

@@ -1,0 +1,236 @@
+# Each fault raises its alert and no other, and not a minute early. `1x4 0x25` is 1 until minute 4, and then 0.
+rule_files: [../../src/guide/alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: QuorateNoLeader
+    interval: 1m
+    input_series:
+      - { series: 'up{job="quorate-a", instance="db1"}', values: 1x30 }
+      - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x4 0x25 }
+      - { series: 'up{job="quorate-b", instance="db4"}', values: 1x30 }
+      - { series: 'quorate_role{job="quorate-b", instance="db4", role="leader"}', values: 1x30 }
+    promql_expr_test:
+      - expr: &firing count by (alertname, job, instance, peer, follower) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="QuorateNoLeader", job="quorate-a"}', value: 1 }
+
+  - name: QuorateSeveralLeaders
+    interval: 1m
+    input_series:
+      - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x30 }
+      - { series: 'quorate_role{job="quorate-a", instance="db2", role="leader"}', values: 0x4 1x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 6m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 7m
+        exp_samples:
+          - { labels: '{alertname="QuorateSeveralLeaders", job="quorate-a"}', value: 1 }
+
+  - name: QuorateCommittedEntriesLost
+    interval: 1m
+    input_series:
+      - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x30 }
+      - { series: 'quorate_last_index{job="quorate-a", instance="db1"}', values: 900x9 1+1x20 }
+      - { series: 'quorate_commit_index{job="quorate-a", instance="db1"}', values: 900x9 1+1x20 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 10m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="QuorateCommittedEntriesLost", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateProblem
+    interval: 1m
+    input_series:
+      - { series: 'quorate_problems{job="quorate-a", instance="db1"}', values: 0x4 1 0x24 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="QuorateProblem", job="quorate-a", instance="db1"}', value: 1 }
+      - expr: *firing
+        eval_time: 19m
+        exp_samples:
+          - { labels: '{alertname="QuorateProblem", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateWritesRefused
+    interval: 1m
+    input_series:
+      - { series: 'quorate_requests_total{job="quorate-a", instance="db1", kind="write", outcome="out_of_space"}', values: 0x4 1+1x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateWritesRefused", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateServerDown
+    interval: 1m
+    input_series:
+      - { series: 'up{job="quorate-a", instance="db1"}', values: 1x4 0x25 }
+      - { series: 'quorate_role{job="quorate-a", instance="db2", role="leader"}', values: 1x30 }
+      - { series: 'up{job="web", instance="web1"}', values: 0x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateServerDown", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateServerNotReady
+    interval: 1m
+    input_series:
+      - { series: 'quorate_ready{job="quorate-a", instance="db1"}', values: 1x4 0x25 }
+      - { series: 'quorate_removed{job="quorate-a", instance="db1"}', values: 0x30 }
+      - { series: 'quorate_ready{job="quorate-a", instance="db2"}', values: 0x30 }
+      - { series: 'quorate_removed{job="quorate-a", instance="db2"}', values: 1x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateServerNotReady", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuoratePeerUnreachable
+    interval: 1m
+    input_series:
+      - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x30 }
+      - { series: 'quorate_peer_connected{job="quorate-a", instance="db1", peer="n2"}', values: 1x30 }
+      - { series: 'quorate_peer_connected{job="quorate-a", instance="db1", peer="n3"}', values: 1x4 0x25 }
+      - { series: 'quorate_role{job="quorate-a", instance="db2", role="leader"}', values: 0x30 }
+      - { series: 'quorate_peer_connected{job="quorate-a", instance="db2", peer="n3"}', values: 0x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuoratePeerUnreachable", job="quorate-a", instance="db1", peer="n3"}', value: 1 }
+
+  - name: QuorateFollowerBehind
+    interval: 1m
+    input_series:
+      - { series: 'quorate_commit_index{job="quorate-a", instance="db1"}', values: 0+2500x30 }
+      - { series: 'quorate_follower_match_index{job="quorate-a", instance="db1", follower="n2"}', values: 0+2500x30 }
+      - { series: 'quorate_follower_match_index{job="quorate-a", instance="db1", follower="n3"}', values: 0x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 14m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="QuorateFollowerBehind", job="quorate-a", instance="db1", follower="n3"}', value: 1 }
+
+  - name: QuorateTooFewVoters
+    interval: 1m
+    input_series:
+      - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x30 }
+      - { series: 'quorate_servers{job="quorate-a", instance="db1", part="voter"}', values: 3x4 2x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 14m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="QuorateTooFewVoters", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateMembershipChangeStuck
+    interval: 1m
+    input_series:
+      - { series: 'quorate_configuration_committed{job="quorate-a", instance="db1"}', values: 1x4 0x25 }
+      - { series: 'quorate_servers{job="quorate-a", instance="db2", part="outgoing"}', values: 0x4 3x25 }
+      - { series: 'quorate_servers{job="quorate-a", instance="db3", part="outgoing"}', values: 3x30 }
+      - { series: 'quorate_removed{job="quorate-a", instance="db3"}', values: 1x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateMembershipChangeStuck", job="quorate-a", instance="db1"}', value: 1 }
+          - { labels: '{alertname="QuorateMembershipChangeStuck", job="quorate-a", instance="db2"}', value: 1 }
+
+  - name: QuorateRemovedServerRuns
+    interval: 1m
+    input_series:
+      - { series: 'quorate_removed{job="quorate-a", instance="db1"}', values: 0x4 1x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 19m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="QuorateRemovedServerRuns", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateClocksDiffer
+    interval: 1m
+    input_series:
+      - { series: 'quorate_clock_offset_seconds{job="quorate-a", instance="db1", peer="n2"}', values: 0x4 2x25 }
+      - { series: 'quorate_clock_offset_seconds{job="quorate-a", instance="db2", peer="n1"}', values: 0x4 -2x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateClocksDiffer", job="quorate-a", instance="db1", peer="n2"}', value: 1 }
+          - { labels: '{alertname="QuorateClocksDiffer", job="quorate-a", instance="db2", peer="n1"}', value: 1 }
+
+  - name: QuorateStoreTimeAhead
+    interval: 1m
+    input_series:
+      - { series: 'quorate_clock_behind_seconds{job="quorate-a", instance="db1"}', values: 3600x30 }
+      - { series: 'quorate_clock_behind_seconds{job="quorate-a", instance="db2"}', values: 0x4 3600x25 }
+      - { series: 'quorate_clock_behind_seconds{job="quorate-b", instance="db4"}', values: 0x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateStoreTimeAhead", job="quorate-a"}', value: 1 }
+
+  - name: QuorateLogAlmostFull
+    interval: 1m
+    input_series:
+      - { series: 'quorate_log_bytes{job="quorate-a", instance="db1"}', values: 790x4 810x25 }
+      - { series: 'quorate_log_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateLogAlmostFull", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateSlowDisk
+    interval: 1m
+    input_series:
+      - { series: 'quorate_sync_latency_seconds_sum{job="quorate-a", instance="db1"}', values: 0+7x30 }
+      - { series: 'quorate_sync_latency_seconds_count{job="quorate-a", instance="db1"}', values: 0+10x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 10m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="QuorateSlowDisk", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateUnstableLeadership
+    interval: 1m
+    input_series:
+      - { series: 'quorate_step_downs_total{job="quorate-a", instance="db1", reason="higher_term"}', values: 0x19 2x10 }
+      - { series: 'quorate_step_downs_total{job="quorate-a", instance="db2", reason="disk_hung"}', values: 0x20 2x9 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 21m
+        exp_samples:
+          - { labels: '{alertname="QuorateUnstableLeadership", job="quorate-a"}', value: 1 }
+
+  - name: QuorateClientsRefused
+    interval: 1m
+    input_series:
+      - { series: 'quorate_clients_refused_total{job="quorate-a", instance="db1"}', values: 0x4 1+1x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateClientsRefused", job="quorate-a", instance="db1"}', value: 1 }
