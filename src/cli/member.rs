@@ -3,6 +3,7 @@
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::known_cluster::Contact;
+use crate::cli::member_checks::Intent;
 use crate::cli::members::Members;
 use crate::cli::operation::{Operation, OperationArguments};
 use crate::cli::terminal::print;
@@ -49,6 +50,9 @@ enum MemberCommand {
         /// Server id, such as 3
         #[arg(value_name = "ID", value_parser = member)]
         server: ServerId,
+        /// Refuse if the server has a vote; undoes an unfinished add or replace
+        #[arg(long)]
+        if_learner: bool,
     },
     /// Change a server's peer address
     Move {
@@ -59,22 +63,29 @@ enum MemberCommand {
 }
 
 impl MemberCommand {
-    /// Returns the arguments of the command `MEMBER`, and the server whose removal undoes the
-    /// change while it is unfinished.
-    fn words(&self) -> (Vec<String>, Option<ServerId>) {
+    /// Returns the arguments of the command `MEMBER`, and its purpose.
+    fn words(&self) -> (Vec<String>, Intent<'_>) {
         let number = |id: &ServerId| id.get().to_string();
-        let (name, arguments, new) = match self {
-            MemberCommand::List => ("LIST", Vec::new(), None),
-            MemberCommand::Add { server } => ("ADD", vec![server.to_string()], Some(server.id)),
-            MemberCommand::Promote { server } => ("PROMOTE", vec![number(server)], None),
-            MemberCommand::Replace { old, new } => {
-                ("REPLACE", vec![number(old), new.to_string()], Some(new.id))
+        let (name, arguments, intent) = match self {
+            MemberCommand::List => ("LIST", Vec::new(), Intent::KeepMembers),
+            MemberCommand::Add { server } => ("ADD", vec![server.to_string()], Intent::Add(server)),
+            MemberCommand::Promote { server } => {
+                ("PROMOTE", vec![number(server)], Intent::Promote(*server))
             }
-            MemberCommand::Remove { server } => ("REMOVE", vec![number(server)], None),
-            MemberCommand::Move { server } => ("MOVE", vec![server.to_string()], None),
+            MemberCommand::Replace { old, new } => {
+                ("REPLACE", vec![number(old), new.to_string()], Intent::Replace(*old, new))
+            }
+            MemberCommand::Remove { server, if_learner } => {
+                let intent =
+                    if *if_learner { Intent::RemoveLearner(*server) } else { Intent::Remove };
+                ("REMOVE", vec![number(server)], intent)
+            }
+            MemberCommand::Move { server } => {
+                ("MOVE", vec![server.to_string()], Intent::KeepMembers)
+            }
         };
         let names = ["MEMBER", name].map(String::from).into_iter();
-        (names.chain(arguments).collect(), new)
+        (names.chain(arguments).collect(), intent)
     }
 }
 
@@ -84,9 +95,8 @@ pub(crate) fn run(arguments: &MemberArguments, line: &CommandLine) -> Result<Exi
         print(&list(&Contact::with_member(at)?.members))?;
         return Ok(Exit::Holds);
     }
-    let (words, new) = arguments.command.words();
-    let undo = new.map(|new| format!("quorate member remove {} --at {at}", new.get()));
-    Operation { words, undo, arguments: &arguments.operation, line }.run()
+    let (words, intent) = arguments.command.words();
+    Operation { words, intent, arguments: &arguments.operation, line }.run()
 }
 
 /// Formats the servers as a table.

@@ -9,7 +9,8 @@ use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::interrupt::stop_signals;
 use crate::cli::known_cluster::{Contact, KnownCluster, Miss};
-use crate::cli::terminal::{ProgressLine, print};
+use crate::cli::member_checks::{Intent, MemberChecks};
+use crate::cli::terminal::{ProgressLine, note, print};
 use crate::cli::text::seconds;
 use crate::cli::values::{client_address, time_limit};
 use quorate_kv::resp::Value;
@@ -38,8 +39,7 @@ pub(crate) struct OperationArguments {
 pub(crate) struct Operation<'a> {
     /// The command for the servers.
     pub(crate) words: Vec<String>,
-    /// The command that undoes the steps so far, if there is one.
-    pub(crate) undo: Option<String>,
+    pub(crate) intent: Intent<'a>,
     pub(crate) arguments: &'a OperationArguments,
     pub(crate) line: &'a CommandLine,
 }
@@ -124,7 +124,7 @@ impl Servers {
     }
 
     /// Sends the command to the next server, once that has proved to be the expected one.
-    fn ask(&mut self, words: &[&str]) -> Result<Answer, Miss> {
+    fn ask(&mut self, words: &[&str], checks: &mut MemberChecks<'_>) -> Result<Answer, Miss> {
         let contact =
             self.named.take().map_or_else(|| self.cluster.connect_or_mark(&self.next), Ok);
         self.asked.clone_from(contact.as_ref().map_or(&self.next, |contact| &contact.address));
@@ -136,7 +136,15 @@ impl Servers {
         }
         let mut contact = contact?;
         self.cluster.learn(&contact);
-        contact.request(words).and_then(Answer::of).map_err(Miss::Silent)
+        let leads = contact.members.facts.get("leader").is_some_and(|id| id == contact.name());
+        if let Err(why) = checks.check(&contact.members, leads) {
+            return Ok(Answer::Refused(why));
+        }
+        let answer = contact.request(words).and_then(Answer::of).map_err(Miss::Silent)?;
+        if matches!(answer, Answer::Step(_)) {
+            checks.note_step(&contact.members);
+        }
+        Ok(answer)
     }
 
     /// Turns to the leader that a server has named, unless it is out of reach. `is_recent` says
@@ -173,15 +181,23 @@ impl Operation<'_> {
     /// Repeats the command until it is done, rejected or interrupted.
     pub(crate) fn run(&self) -> Result<Exit, Failure> {
         let mut progress = ProgressLine::at_once();
-        let ended = self.repeat(&mut progress);
+        let mut checks = MemberChecks::new(self.intent);
+        let ended = self.repeat(&mut progress, &mut checks);
         progress.end();
         let text = ended?;
         print(&format!("{text}\n"))?;
+        if let Some(tolerance) = checks.tolerance() {
+            note(&tolerance);
+        }
         Ok(Exit::Holds)
     }
 
     /// Repeats the command until it is done, and returns the last reply.
-    fn repeat(&self, progress: &mut ProgressLine) -> Result<String, Failure> {
+    fn repeat(
+        &self,
+        progress: &mut ProgressLine,
+        checks: &mut MemberChecks<'_>,
+    ) -> Result<String, Failure> {
         let (_sender, stop) = stop_signals()?;
         let OperationArguments { at, time_limit } = self.arguments;
         let mut servers = Servers::of(Contact::with_any(at)?);
@@ -190,7 +206,7 @@ impl Operation<'_> {
         let (mut heard, mut has_answered) = (start, false);
         let words: Vec<&str> = self.words.iter().map(String::as_str).collect();
         loop {
-            let answer = servers.ask(&words);
+            let answer = servers.ask(&words, checks);
             has_answered |= answer.is_ok();
             if matches!(&answer, Ok(Answer::Step(_) | Answer::Wait(_))) {
                 heard = Instant::now();
@@ -219,15 +235,16 @@ impl Operation<'_> {
             }
             let is_late = time_limit.is_some_and(|limit| start.elapsed() >= limit);
             if is_late || stop.recv_timeout(PAUSE).is_ok() {
-                return Err(self.interrupted(start.elapsed(), &servers.or_problem(state)));
+                let state = servers.or_problem(state);
+                return Err(self.interrupted(start.elapsed(), &state, checks.undo(at)));
             }
         }
     }
 
     /// Explains an unfinished change.
-    fn interrupted(&self, elapsed: Duration, state: &str) -> Failure {
-        let state = if state.is_empty() { "no server has begun" } else { state };
-        let undo = self.undo.as_ref().map(|undo| format!(", or {undo} to undo it"));
+    fn interrupted(&self, elapsed: Duration, state: &str, undo: Option<String>) -> Failure {
+        let state = if state.is_empty() { "no server has confirmed a step" } else { state };
+        let undo = undo.map(|undo| format!(", or {undo} to undo it"));
         Failure::new(
             Exit::Incomplete,
             format_args!(

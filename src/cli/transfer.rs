@@ -2,6 +2,7 @@
 
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::member_checks::Intent;
 use crate::cli::operation::{Operation, OperationArguments};
 use crate::cli::values::member;
 use quorate_core::ServerId;
@@ -18,5 +19,5 @@ pub(crate) struct TransferArguments {
 
 pub(crate) fn run(arguments: &TransferArguments, line: &CommandLine) -> Result<Exit, Failure> {
     let words = vec!["TRANSFER".to_owned(), arguments.successor.get().to_string()];
-    Operation { words, undo: None, arguments: &arguments.operation, line }.run()
+    Operation { words, intent: Intent::KeepMembers, arguments: &arguments.operation, line }.run()
 }

@@ -44,8 +44,8 @@
 //!
 //! `index` is the log index of the configuration; 0 stands for the initial configuration. An
 //! `outgoing` server votes during joint consensus, until its replacement is complete. A server that
-//! was removed from the cluster adds `removed=` with the index of the configuration to its first
-//! line. `cluster_id` differs between clusters, even if they have the same name.
+//! was removed, or whose id was skipped, adds `removed=` with the index of the configuration to its
+//! first line. `cluster_id` differs between clusters, even if they have the same name.
 //!
 //! The addresses are those in the log. If this server knows further ones, from its settings or its
 //! connections, the line ends with `other_peers=` or `other_clients=` and a list with commas. Later

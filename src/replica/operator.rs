@@ -1,14 +1,15 @@
 //! Membership changes and leadership transfers that an operator requests.
 //!
 //! An operator names a new server by its id and its address. The leader connects to it and learns
-//! its log and its other addresses. So a server of another cluster, or one that does not run, is
-//! refused before anything changes.
+//! its log and its other addresses. So a server that belongs to another cluster, does not run, or
+//! knows only an older cluster version is refused before anything changes.
 
-use quorate_core::{Member, ServerId, Successor};
+use quorate_core::{Member, Membership, ServerId, Successor};
 use quorate_peers::addresses::with_peer_address;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_runtime::{
     ChangeError, ChangeProgress, ChangeResult, Client, Error, MemberChange, check_new_id,
+    check_version,
 };
 use std::sync::Arc;
 
@@ -72,19 +73,30 @@ impl<M: Replicated> Operator<M> {
     /// Returns a server that is to be added, as the log lists it after the first step. Its address
     /// there may differ, because the server advertises another one.
     fn new_member(&self, id: ServerId, address: &str) -> Result<Member, ChangeError> {
-        match self.listed(id)? {
+        let membership = self.membership()?;
+        match membership.member(id).cloned() {
             Some(listed) if listed.addresses.peers == address => Ok(listed),
             Some(listed) => self.ask(id, address, Some(&listed)).map(|_| listed),
-            None => self.ask(id, address, None),
+            None => {
+                // Nobody needs to start a server with an old id.
+                check_new_id(&membership, id).map_err(ChangeError::Refused)?;
+                self.ask(id, address, None)
+            }
         }
     }
 
     /// Returns the change that gives a server this peer address, and its other current addresses.
     fn move_to(&self, id: ServerId, address: &str) -> Result<MemberChange, ChangeError> {
-        let listed = self.listed(id)?;
-        let moved = match (self.ask(id, address, listed.as_ref()), listed) {
-            (Err(_), Some(listed)) if listed.addresses.peers == address => listed,
-            (asked, _) => asked?,
+        let membership = self.membership()?;
+        let Some(listed) = membership.member(id) else {
+            return Err(ChangeError::Refused(format!(
+                "{id} is not a server of the cluster; the servers are {}",
+                membership.configuration
+            )));
+        };
+        let moved = match self.ask(id, address, Some(listed)) {
+            Err(_) if listed.addresses.peers == address => listed.clone(),
+            asked => asked?,
         };
         let mut announcements = self.links.announcements().into_iter();
         let advertised = announcements.find(|known| known.server == id && known.is_advertised);
@@ -101,18 +113,13 @@ impl<M: Replicated> Operator<M> {
         }
     }
 
-    /// Returns the member with this id, or `None` if the id is new.
-    fn listed(&self, id: ServerId) -> Result<Option<Member>, ChangeError> {
+    /// Returns the membership in force, if this server leads.
+    fn membership(&self) -> Result<Membership, ChangeError> {
         let status = self.client.status();
         if status.leader != Some(status.id) {
             return Err(ChangeError::Failed(Error::NotLeader { hint: status.leader }));
         }
-        let listed = status.cluster.membership.member(id);
-        if listed.is_none() {
-            // Nobody needs to start a server with an old id.
-            check_new_id(&status.cluster.membership, id).map_err(ChangeError::Refused)?;
-        }
-        Ok(listed.cloned())
+        Ok(status.cluster.membership.clone())
     }
 
     /// Returns the server at an address, which must have this id, and the log of `listed`.
@@ -135,6 +142,8 @@ impl<M: Replicated> Operator<M> {
             let what = "the server there has another log, so it is another server";
             return Err(refuse(format!("{what}; start it with an id that was never used")));
         }
+        let version = self.client.status().cluster.membership.version;
+        check_version(id, who.version, version).map_err(ChangeError::Refused)?;
         let addresses = with_peer_address(&who.member.addresses, address);
         Ok(Member { addresses, ..who.member })
     }

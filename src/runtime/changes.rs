@@ -10,7 +10,8 @@
 
 use crate::error::Error;
 use quorate_core::{
-    Addresses, Configuration, Index, InvalidConfiguration, Member, Membership, ServerId, Successor,
+    Addresses, Configuration, Index, InvalidConfiguration, Member, Membership, ServerId, ServerSet,
+    Successor,
 };
 use std::fmt;
 
@@ -169,6 +170,7 @@ fn replace(now: &Membership, old: ServerId, new: &Member) -> Result<Option<Membe
     if !is_listed {
         return with_learner(now, new).map(Some);
     }
+    check_replacement(configuration.voters(), old, new.id)?;
     if has_vote {
         return next(now, configuration.without(old)).map(Some);
     }
@@ -183,11 +185,46 @@ fn next(
     now: &Membership,
     configuration: Result<Configuration, InvalidConfiguration>,
 ) -> Result<Membership, String> {
-    let configuration = configuration.map_err(|invalid| invalid.to_string())?;
+    let configuration = configuration.map_err(|invalid| match invalid {
+        InvalidConfiguration::Voters(_) => format!("{invalid}; replace a voter instead"),
+        InvalidConfiguration::Members(_) => format!("{invalid}; remove a learner first"),
+    })?;
     Ok(now.with_configuration(configuration))
 }
 
-/// Checks that no current or former member has had this id.
+/// Checks that a replacement keeps the fault tolerance. If both servers vote, it only removes the
+/// old one. That is harmless for an even number of voters: three survive as many failures as four.
+///
+/// # Errors
+/// The reason why the cluster would survive fewer failures, and the remedy.
+#[doc(hidden)]
+pub fn check_replacement(voters: ServerSet, old: ServerId, new: ServerId) -> Result<(), String> {
+    let both_vote = old != new && voters.contains(old) && voters.contains(new);
+    if both_vote && !voters.len().is_multiple_of(2) {
+        return Err(format!(
+            "{new} already has a vote, so the cluster would lose a voter and survive fewer \
+             failures; replace {old} by a new server"
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that a server whose newest version is `known` can read the log of the cluster.
+///
+/// # Errors
+/// The reason why the server would stop, and the remedy.
+#[doc(hidden)]
+pub fn check_version(id: ServerId, known: u16, cluster: u16) -> Result<(), String> {
+    if known < cluster {
+        return Err(format!(
+            "{id} knows only cluster version {known}, and the cluster has version {cluster}; \
+             restart {id} with the release of the other servers"
+        ));
+    }
+    Ok(())
+}
+
+/// Checks that an id is greater than those of all current and former members.
 ///
 /// # Errors
 /// The reason why a new server cannot have the id, and the remedy.
@@ -198,8 +235,8 @@ pub fn check_new_id(now: &Membership, id: ServerId) -> Result<(), String> {
              and restore them as a new cluster"
         )),
         Some(greatest) if id <= greatest => Err(format!(
-            "{id} is not a new id, and ids are never reused; start the new server with a new log and \
-             id {} or a greater one",
+            "{id} cannot be added, because ids must increase and have reached {greatest}; start the \
+             new server with a new log and id {} or a greater one",
             greatest.get() + 1
         )),
         _ => Ok(()),
@@ -238,8 +275,7 @@ fn check_member(now: &Membership, id: ServerId) -> Result<(), String> {
     if now.configuration.has_member(id) {
         return Ok(());
     }
-    let what = if now.has_removed(id) { "was removed" } else { "is not a server of the cluster" };
-    Err(format!("{id} {what}; the servers are {}", now.configuration))
+    Err(format!("{id} is not a server of the cluster; the servers are {}", now.configuration))
 }
 
 /// Checks that no member has the peer address of an additional server.

@@ -77,8 +77,8 @@
 //! 2. Between threads: [`sync`], [`mailbox`], `inbox`, `combiner`.
 //! 3. The threads: `driver` with `batch`, `log_writer`, `system_clock`.
 //! 4. Requests: `request`, `pending_requests`, `applier`, `client`.
-//! 5. Membership changes: `cluster_status`, `changes`, `operator`. Snapshots: `snapshot_store`,
-//!    `snapshots`.
+//! 5. Membership changes: `cluster_status`, `changes`, `operator`, `removal`. Snapshots:
+//!    `snapshot_store`, `snapshots`.
 //! 6. Settings, startup and shutdown: `config`, `server`, `error`. Without threads: [`simulation`].
 //! 7. Observability: `status`, `metrics`, `events`, `recorder`, `problem` with `detector`.
 //! 8. An in-memory disk, network and clock: [`memory`].
@@ -112,6 +112,7 @@ mod pending_requests;
 mod problem;
 mod proposer;
 mod recorder;
+mod removal;
 mod request;
 mod server;
 pub mod simulation;
@@ -126,6 +127,7 @@ mod transport;
 
 pub use changes::{
     ChangeError, ChangeProgress, ChangeResult, MemberChange, OperatorRequest, check_new_id,
+    check_replacement, check_version,
 };
 pub use client::Client;
 pub use clock::{Clock, Timer, TimerSink};
@@ -139,6 +141,7 @@ pub use metrics::{DiskMetrics, Histogram, Metrics, OutcomeCounts, RequestMetrics
 pub use problem::Problem;
 pub use proposer::{Leadership, Preparation, Proposer};
 pub use recorder::Recorder;
+pub use removal::describe_removal;
 pub use request::{Operation, PendingReply, ReplySink, Request};
 pub use server::{Parts, Server, StartError};
 pub use snapshot_store::{Part, SnapshotData, SnapshotSource, SnapshotStore, WriteData};

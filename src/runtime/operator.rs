@@ -3,7 +3,7 @@
 
 use crate::changes::{
     Answer, ChangeError, ChangeProgress, ChangeResult, MemberChange, OperatorRequest,
-    next_membership,
+    check_version, next_membership,
 };
 use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
@@ -131,8 +131,9 @@ impl OperatorState {
         problems: &[Problem],
     ) -> Result<Input<C>, ChangeResult> {
         let index = state.log.last_membership_index();
-        match next_membership(self.membership(state), change) {
-            Ok(Some(next)) => match check_disks(&next.configuration, problems) {
+        let now = self.membership(state);
+        match self.check_learner(now, change).and_then(|()| next_membership(now, change)) {
+            Ok(Some(next)) => match check_disks(now, &next.configuration, problems) {
                 Ok(()) => Ok(Input::Change(next)),
                 Err(why) => Err(Err(ChangeError::Refused(why))),
             },
@@ -141,6 +142,22 @@ impl OperatorState {
                 "the change at index {index} is not committed yet"
             )))),
             Err(why) => Err(Err(ChangeError::Refused(why))),
+        }
+    }
+
+    /// Checks that the learner of a change knows the version of the cluster. An older release
+    /// acknowledges entries until it reads that version, so the core may take it for caught up.
+    fn check_learner(&self, now: &Membership, change: &MemberChange) -> Result<(), String> {
+        let id = match change {
+            MemberChange::Add(new) | MemberChange::Replace { new, .. } => new.id,
+            MemberChange::Promote(id) => *id,
+            MemberChange::Remove(_) | MemberChange::Move(..) => return Ok(()),
+        };
+        match self.announced.iter().find(|(known, _)| *known == id) {
+            Some((_, version)) if now.configuration.learners().contains(id) => {
+                check_version(id, *version, now.version)
+            }
+            _ => Ok(()),
         }
     }
 
@@ -211,11 +228,17 @@ fn rollback_of(problems: &[Problem], server: ServerId) -> Option<&Problem> {
 
 /// Checks that a configuration has a majority without the servers whose disks went back in time.
 /// They answer, so the core takes them for servers that have caught up.
-fn check_disks(next: &Configuration, problems: &[Problem]) -> Result<(), String> {
+fn check_disks(now: &Membership, next: &Configuration, problems: &[Problem]) -> Result<(), String> {
     let is_intact = |voter| rollback_of(problems, voter).is_none();
+    // A replacement keeps the number of voters, but the present ones must commit it.
+    let remedy = if now.configuration.has_majority(is_intact) {
+        "replace it first"
+    } else {
+        "remove it first, and then add and promote a new server"
+    };
     match next.all_voters().iter().find(|voter| !is_intact(*voter)) {
         Some(voter) if !next.has_majority(is_intact) => Err(format!(
-            "the cluster would depend on {voter}, whose disk went back in time; remove it first"
+            "the cluster would depend on {voter}, whose disk went back in time; {remedy}"
         )),
         _ => Ok(()),
     }
@@ -290,7 +313,7 @@ pub(crate) fn outcome<C>(state: &State<C>, refused: Option<ChangeRefusal>) -> Ch
         // Each server counts as silent for a moment after the leader's election timeout.
         Some(ChangeRefusal::NotInStep(late)) => waiting(format!(
             "{late} does not answer or is far behind, and the cluster would depend on it; start it, \
-             or change this server first"
+             or replace it first"
         )),
     }
 }

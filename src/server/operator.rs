@@ -88,9 +88,11 @@ fn execute(registry: &ClientRegistry, command: &MemberCommand) -> Value {
         return Value::Error("ERR server 0: expected a number from 1".into());
     };
     let operator = Operator::new(server.client.clone(), Arc::clone(&server.links));
+    let before = server.client.status().cluster.membership.configuration;
     match operator.execute(&operation) {
         Ok(ChangeProgress::Done(index)) => {
-            Value::Simple(format!("DONE {}", done(&operation, index)).into())
+            let warning = missing_voters(registry, &operation).unwrap_or_default();
+            Value::Simple(format!("DONE {}{warning}", done(&operation, index)).into())
         }
         Ok(ChangeProgress::Begun(index)) => {
             let configuration = server.client.status().cluster.membership.configuration;
@@ -99,6 +101,9 @@ fn execute(registry: &ClientRegistry, command: &MemberCommand) -> Value {
                 Operation::Add(id, _) => format!("{id} receives the log"),
                 Operation::Replace(_, new, _) if is_learner(*new) => {
                     format!("{new} receives the log")
+                }
+                Operation::Replace(old, new, _) if before.has_voter(*new) => {
+                    format!("{old} leaves the cluster")
                 }
                 Operation::Replace(old, new, _) => format!("{new} takes over the vote of {old}"),
                 Operation::Promote(id) => format!("{id} gets a vote"),
@@ -141,6 +146,19 @@ fn operation(command: &MemberCommand) -> Option<Operation> {
             Operation::Transfer(Successor::Server(id(server)?))
         }
     })
+}
+
+/// Returns a warning for the end of a reply, if a change of the voters leaves some unreachable. A
+/// majority commits the change even if the new voter has failed in the meantime.
+fn missing_voters(registry: &ClientRegistry, operation: &Operation) -> Option<String> {
+    if !matches!(operation, Operation::Promote(_) | Operation::Replace(..) | Operation::Remove(_)) {
+        return None;
+    }
+    let voters = registry.server.client.status().cluster.membership.configuration.voters();
+    let links = registry.server.links.status().into_iter();
+    let missing = links.filter(|link| voters.contains(link.peer) && !link.is_connected);
+    let names = missing.map(|link| link.peer.to_string()).collect::<Vec<_>>().join(", ");
+    (!names.is_empty()).then(|| format!("; not all voters are connected: start or replace {names}"))
 }
 
 /// Describes the cluster after a completed change.

@@ -122,7 +122,7 @@ pub(crate) fn list(cluster: &Cluster, index: usize) -> Vec<String> {
 }
 
 /// Sends an operator command to the leader, which any server names.
-fn operate(cluster: &Cluster, command: &str) -> String {
+pub(crate) fn operate(cluster: &Cluster, command: &str) -> String {
     let words: Vec<&str> = command.split(' ').collect();
     // Another program may use the port of a stopped server.
     let mut ports = cluster.running().map(|index| cluster.ports[index].clients).cycle();
@@ -193,14 +193,14 @@ fn a_dead_server_is_replaced() {
 
     // The replaced server learns of its removal, and cannot return.
     cluster.start_server(2, &[]);
-    wait_until("n3 knows", || cluster.lines(2).contains("n3 was removed, see the configuration"));
+    wait_until("n3 knows", || cluster.lines(2).contains("its id is retired"));
     let removed_at = || status(&cluster, 2)["cluster"]["removed_at"].clone();
     wait_until("its status says so", || removed_at().is_u64());
     let write = cluster.connect(2).request(&["SET", "order", "lost"]).expect("a reply");
-    let expected = "TRYAGAIN this server was removed from the cluster, see the configuration";
+    let expected = "TRYAGAIN this server is not a member, and its id is retired";
     assert!(matches!(&write, Value::Error(why) if why.starts_with(expected)), "{write:?}");
     let again = operate(&cluster, &format!("MEMBER ADD {}", cluster.server_at(2)));
-    assert!(again.contains("n3 is not a new id, and ids are never reused"), "{again}");
+    assert!(again.contains("n3 cannot be added, because ids must increase"), "{again}");
     // A restarted server finds all others in its log.
     cluster.kill(new);
     cluster.start_server(1, &[]);

@@ -80,7 +80,7 @@ fn a_replacement_that_never_starts_does_not_stop_the_others() {
     signal(Signal::INT, waiting.id());
     assert_eq!(waiting.wait().code(), Some(2));
     let stderr = lines.map_while(Result::ok).last().expect("a last line");
-    let next_steps = format!("to continue, or quorate member remove 4 --at 127.0.0.1:{at} to undo");
+    let next_steps = format!("or quorate member remove 4 --if-learner --at 127.0.0.1:{at} to undo");
     assert!(stderr.contains(&next_steps), "{stderr}");
 
     // The same command continues, and ends when the server is there.
@@ -89,6 +89,10 @@ fn a_replacement_that_never_starts_does_not_stop_the_others() {
     let (code, stdout, stderr) = end_of(waiting);
     assert_eq!(code, Some(0), "{stderr}");
     assert!(stdout.contains("n4 has replaced n3"), "{stdout}");
+    assert!(stderr.ends_with("n1, n2, n4; if all are running, the cluster survives 1 failure\n"));
+    // The undo is stale by now.
+    must_fail(&["member", "remove", "4", "--if-learner", "--at", &at], 1, "n4 has a vote");
+    must_fail(&["member", "replace", "2", &n4, "--at", &at], 1, "n4 already has a vote");
     cluster.kill(2);
     set(&cluster, new, "done");
 }
@@ -136,4 +140,8 @@ fn refusals_say_what_to_do() {
     assert!(code == Some(2) && stderr.starts_with(&reason), "{code:?}: {stderr}");
     let output = must_succeed(&["transfer", &needed_id, "--at", &at]);
     assert!(output.ends_with(&format!("n{needed_id} leads\n")), "{output}");
+    let output = must_succeed(&["member", "promote", &needed_id, "--at", &at]);
+    assert!(output.ends_with(&format!("start or replace n{}\n", down + 1)), "{output}");
+    let (code, _, stderr) = run(&["member", "remove", &(down + 1).to_string(), "--at", &at]);
+    assert!(code == Some(0) && stderr.ends_with("survives 0 failures\n"), "{stderr}");
 }

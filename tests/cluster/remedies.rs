@@ -6,12 +6,20 @@ use crate::addresses::{
     wait_until_serving,
 };
 use crate::harness::HARNESS;
-use crate::observe::status;
+use crate::membership::{list, operate};
+use crate::observe::{readiness, status};
 use crate::refusals::prevent_snapshots;
 use crate::relay::Relay;
 use quorate_kv::resp::Value;
+use quorate_peers::certificates::Certificates;
+use quorate_peers::frame::Decoder;
+use quorate_peers::handshake::{self, Hello, Identity};
+use quorate_peers::introduction;
 use quorate_support::{Cluster, Ports, wait_until};
-use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpListener;
+use std::time::Duration;
+use std::{fs, thread};
 
 /// Starts a single server beside other tests.
 fn single(name: &str, options: &[&str]) -> Cluster {
@@ -126,7 +134,7 @@ fn refused_membership_changes_succeed_as_their_errors_say() {
     must_name(&member(&format!("add 2{}", &three[1..])), 1, "correct the id or the address");
     must_succeed(&member(&format!("add {two}")));
     must_name(&member(&format!("replace 2 {three}")), 1, "remove it instead");
-    must_succeed(&member("remove 2"));
+    must_succeed(&member("remove 2 --if-learner"));
     must_name(&member(&format!("add {two}")), 1, "with a new log and id 3 or a greater one");
     must_name(&member("remove 1"), 1, "add and promote another one first");
     for words in [&format!("add {three}"), "promote 3", "remove 1"] {
@@ -236,4 +244,63 @@ fn a_server_restarts_with_higher_limits_on_files() {
     start_after(&mut cluster, "ulimit -n 356");
     set(&cluster, 0, "raised");
     assert_eq!(cluster.lines(0).matches("try ulimit").count(), 1);
+}
+
+#[test]
+fn a_server_whose_id_was_skipped_is_not_called_removed() {
+    let mut cluster = single("skipped_id", &[]);
+    let [n2, n3] = [(); 2].map(|()| cluster.join());
+    [n2, n3].into_iter().for_each(|index| wait_until_serving(&cluster, index));
+    let member = |words: &str| format!("member {words} --at {}", cluster.ports[0].clients);
+    let two = cluster.server_at(n2);
+    must_succeed(&member(&format!("add {}", cluster.server_at(n3))));
+    must_name(&member(&format!("add {two}")), 1, "ids must increase and have reached n3");
+    for words in ["promote 2", &format!("move {two}")] {
+        must_name(&member(words), 1, "n2 is not a server of the cluster");
+    }
+    wait_until("n2 knows", || list(&cluster, n2)[0].contains(" removed="));
+    wait_until("n2 logs it", || cluster.lines(n2).contains("its id is retired"));
+    let write = cluster.connect(n2).request(&["SET", "key", "lost"]);
+    let listed = quorate(&format!("member list --at {}", cluster.ports[n2].clients)).1;
+    let page = readiness(&cluster, n2).1;
+    for text in [format!("{write:?}"), listed, page, cluster.lines(0), cluster.lines(n2)] {
+        assert!(!text.contains("was removed"), "{text}");
+    }
+}
+
+/// Answers the hello of one connection with this identity.
+fn introduce(listener: &TcpListener, who: &Identity) {
+    let (mut stream, _) = listener.accept().expect("a connection");
+    let (mut input, mut byte) = (Decoder::new(8192), [0]);
+    let hello = loop {
+        stream.read_exact(&mut byte).expect("a whole hello");
+        input.feed(&byte);
+        if let Some(payload) = handshake::read_hello(&mut input).expect("a hello") {
+            break Hello::decode(payload).expect("a hello");
+        }
+    };
+    stream.write_all(&handshake::welcome(who, hello.from.id())).expect("sent");
+}
+
+#[test]
+fn a_server_of_an_older_version_is_refused_by_the_leader_and_by_the_command() {
+    let mut cluster = single("older_version", &[]);
+    let n2 = cluster.join();
+    wait_until_serving(&cluster, n2);
+    wait_until("the version has risen", || !list(&cluster, 0)[0].contains("version=1"));
+    let (real, limit) = (cluster.server_at(n2), Duration::from_secs(30));
+    let who =
+        introduction::ask(&real[2..], &introduction::visitor(), &Certificates::default(), limit);
+    let older = Identity { version: 1, ..who.expect("n2 answers") };
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let two = format!("2={}", listener.local_addr().expect("it is bound"));
+    thread::spawn(move || (0..4).for_each(|_| introduce(&listener, &older)));
+    let (at, refusal) = (cluster.ports[0].clients, "n2 knows only cluster version 1");
+    for command in [format!("member add {two}"), format!("member replace 1 {two}")] {
+        let reply = operate(&cluster, &command);
+        assert!(reply.starts_with(&format!("ERR {refusal}")), "{reply}");
+        must_name(&format!("{command} --at {at}"), 1, refusal);
+    }
+    assert_eq!(list(&cluster, 0).len(), 2, "the configuration and n1");
+    must_succeed(&format!("member add {real} --at {at}"));
 }

@@ -5,7 +5,7 @@ use quorate_core::{Addresses, Founders, Index, LogId, Member, Membership, Server
 use quorate_runtime::memory::{Disk, Network};
 use quorate_runtime::{
     ChangeError, ChangeProgress, ChangeResult, Client, Config, Error, MemberChange, Server,
-    StartError, SystemClock,
+    StartError, SystemClock, describe_removal,
 };
 use std::collections::BTreeMap;
 
@@ -113,7 +113,8 @@ fn a_server_is_replaced_while_the_cluster_runs() {
     });
     wait_until("the new server has the log", || cluster.servers[&4].1.commands() == [1, 2]);
     wait_until("the old server knows that it was removed", || {
-        cluster.client(3).status().removed.is_some()
+        describe_removal(&cluster.client(3).status())
+            .is_some_and(|text| text.contains("was removed"))
     });
     // The new server is now needed for a majority.
     cluster.servers.remove(&3);
@@ -121,7 +122,7 @@ fn a_server_is_replaced_while_the_cluster_runs() {
     cluster.write(3);
     let again = cluster.ask(|leader| leader.change(MemberChange::Add(member(3))));
     let Err(ChangeError::Refused(reason)) = again else { panic!("{again:?}") };
-    assert!(reason.contains("n3 is not a new id") && reason.contains("id 5"), "{reason}");
+    assert!(reason.contains("n3 cannot be added") && reason.contains("id 5"), "{reason}");
 }
 
 #[test]
@@ -252,4 +253,35 @@ fn the_version_can_be_held() {
     cluster.servers.clear();
     cluster.start_server(1, |config| Config { version: 2, ..config });
     wait_until("the version rises", || cluster.client(1).status().cluster.membership.version == 2);
+}
+
+#[test]
+fn a_voter_replaces_another_only_if_the_tolerance_stays() {
+    let replace = |old| MemberChange::Replace { old: id(old), new: member(1) };
+    let cluster = Cluster::start(4);
+    cluster.complete(&replace(4));
+    let refusal = cluster.ask(|leader| leader.change(replace(3))).expect_err("two would remain");
+    assert!(refusal.to_string().starts_with("n1 already has a vote"), "{refusal}");
+}
+
+#[test]
+fn a_learner_of_an_older_version_gets_no_vote_until_it_is_upgraded() {
+    let newer = |config| Config { version: 2, ..config };
+    let mut cluster = Cluster::new(founders(vec![member(1)]));
+    cluster.start_server(1, newer);
+    wait_until("the version rises", || cluster.client(1).status().cluster.membership.version == 2);
+    let (add, promote) = (MemberChange::Add(member(2)), MemberChange::Promote(id(2)));
+    cluster.complete(&add);
+    cluster.start_server(2, |config| config);
+    for change in [&promote, &add, &MemberChange::Replace { old: id(1), new: member(2) }] {
+        wait_until("the leader refuses", || {
+            let result = cluster.client(1).change(change.clone());
+            result.is_err_and(|why| why.to_string().starts_with("n2 knows only cluster version 1"))
+        });
+    }
+    assert_eq!(cluster.voters(1), [1]);
+    cluster.servers.remove(&2);
+    cluster.start_server(2, newer);
+    wait_until("the leader knows of the upgrade", || cluster.client(1).change(add.clone()).is_ok());
+    cluster.complete(&promote);
 }
