@@ -88,7 +88,8 @@ impl fmt::Display for MembershipError {
             ),
             MembershipError::Restored => f.write_str(
                 "join: the log begins with a backup; expected an empty one, because the cluster sends its \
-                 own data; choose another directory",
+                 own data; to join, choose another directory; to begin the restored cluster, name its \
+                 servers with their present ids in --peer on each of them, and leave out --join",
             ),
             MembershipError::Founding(error) => write!(f, "{error}"),
             MembershipError::Joining(address, error) => {

@@ -25,7 +25,7 @@ use crate::timers::TimerSet;
 use crate::transport::Transport;
 use quorate_core::{Index, LogPosition, State, Timers};
 use std::fmt;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::ops::Deref;
 use std::sync::Arc;
 
@@ -67,6 +67,22 @@ pub enum StartError {
     Recovered(String),
     /// The system cannot start a thread of the server, the transport or the clock.
     Thread(io::Error),
+}
+
+/// The remedy for a snapshot that cannot be read, but may be intact.
+const READ_AGAIN: &str =
+    "; check the disk, the permissions and the limit on open files, then restart the server";
+
+impl StartError {
+    /// Returns whether every start with the same release, settings and data fails in this way.
+    #[doc(hidden)]
+    pub fn needs_repair(&self) -> bool {
+        match self {
+            StartError::Config(_) => true,
+            StartError::Recovered(reason) => !reason.ends_with(READ_AGAIN),
+            StartError::Thread(_) => false,
+        }
+    }
 }
 
 impl fmt::Display for StartError {
@@ -209,7 +225,14 @@ fn restore<M: StateMachine>(
     let data = store.ok_or_else(missing).and_then(|store| store.open(last, Part::default()));
     let state = data.and_then(|mut found| M::read(&mut *found.data));
     let state = state.map_err(|error| {
-        StartError::Recovered(format!("the log begins after the snapshot at {last}: {error}"))
+        use ErrorKind::{InvalidData, NotFound, Other, UnexpectedEof, Unsupported};
+        // The operating system never reports `Other`, but a state machine may.
+        let remedy = match error.kind() {
+            InvalidData | NotFound | Other | UnexpectedEof | Unsupported => "",
+            _ => READ_AGAIN,
+        };
+        let reason = format!("the log begins after the snapshot at {last}: {error}{remedy}");
+        StartError::Recovered(reason)
     })?;
     drop(machine.replace(state));
     Ok(())

@@ -162,7 +162,7 @@ fn a_damaged_server_is_replaced_although_the_snapshot_of_the_leader_is_damaged_t
     });
     cluster.kill(broken);
     damage(&cluster.data(broken), "snap", "value");
-    assert_refused(cluster.command(broken), 70, &["damaged data", "`quorate member replace`"]);
+    assert_refused(cluster.command(broken), 65, &["damaged data", "`quorate member replace`"]);
     damage(&cluster.data(leader), "snap", "value");
 
     let new = replace(&mut cluster, broken);

@@ -76,6 +76,30 @@ fn one_command_line_bootstraps_restarts_and_replaces_servers() {
 }
 
 #[test]
+fn a_restored_server_that_peer_does_not_name_is_told_so() {
+    let mut cluster = HARNESS.start("restored_with_join", 1);
+    let backup = cluster.directory.join("backup").display().to_string();
+    assert_eq!(run(&["backup", &cluster.ports[0].clients.to_string(), &backup]).0, Some(0));
+    cluster.kill(0);
+    cluster.ports.push(Ports::free());
+    cluster.servers.push(None);
+    cluster.set_data_directory(0, cluster.directory.join("restored"));
+    for index in 0..2 {
+        let (id, data) = ((index + 1).to_string(), cluster.data(index).display().to_string());
+        let words = ["restore", &backup, "--cluster=test", "--id", &id, "--data", &data];
+        assert_eq!(run(&words).0, Some(0));
+    }
+    let [n1, n2] = [0, 1].map(|index| cluster.server_at(index));
+    cluster.start_server(1, &["--init-if-empty", "--peer", &n1, "--join", &n1[2..]]);
+    assert_eq!(cluster.servers[1].take().expect("it was started").wait().code(), Some(65));
+    assert!(cluster.lines(1).contains("present ids in --peer on each of them"));
+    for index in 0..2 {
+        cluster.start_server(index, &["--init-if-empty", "--peer", &n1, "--peer", &n2]);
+    }
+    assert_eq!(ask(&cluster, 1, &["SET", "order", "paid"]), Value::OK);
+}
+
+#[test]
 fn a_single_server_warns_of_a_new_cluster_and_ignores_hangups() {
     let mut cluster = HARNESS.concurrent().prepare("single_service", 1, &["--init-if-empty"]);
     for expected in [1, 2] {

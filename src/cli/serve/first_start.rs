@@ -1,11 +1,14 @@
 //! Decides what a server does if its data directory has no log: bootstrap, join, or refuse to start.
 //!
 //! `--init-if-empty` may stay on the command line, so it also applies after the loss of a disk. That
-//! is safe, because a bootstrap needs every initial member. One that still has its log refuses the
-//! new one, and the empty server never votes; see `quorate_core::Founding`.
+//! is safe while another initial member has its log, because a bootstrap needs all of them. That
+//! member refuses the new log, and the empty server never votes; see `quorate_core::Founding`.
 
-use crate::cli::exit::Failure;
-use crate::cli::serve::settings::Settings;
+use crate::cli::exit::{Exit, Failure};
+use crate::cli::serve::settings::{Peer, Settings};
+use quorate_replica::Config;
+use quorate_wal::Recovered;
+use std::mem;
 
 /// The behaviour of a server without a log.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -16,15 +19,14 @@ pub(super) enum FirstStart {
     BootstrapOnce,
     /// It bootstraps a cluster.
     Bootstrap,
-    /// It joins the cluster of the server at this address.
-    Join(String),
+    /// It joins the cluster of the server at `address`. `peers` only add addresses to try.
+    Join { address: String, peers: Vec<Peer> },
 }
 
 /// The options about the first start.
-pub(super) struct Options<'a> {
+pub(super) struct Options {
     pub(super) init: bool,
     pub(super) init_if_empty: bool,
-    pub(super) join: Option<&'a str>,
 }
 
 impl FirstStart {
@@ -32,17 +34,16 @@ impl FirstStart {
     ///
     /// With `--init-if-empty`, all servers can have the same `--peer` and `--join`: a server that
     /// `--peer` names is an initial member, and any other one joins.
-    pub(super) fn new(options: &Options<'_>, settings: &mut Settings) -> Result<Self, Failure> {
+    pub(super) fn new(options: &Options, settings: &mut Settings) -> Result<Self, Failure> {
         let is_named = options.init_if_empty && settings.remove_own_peer();
-        match options.join {
+        match settings.join.clone() {
             Some(_) if is_named => Ok(FirstStart::Bootstrap),
             Some(_) if !options.init_if_empty && !settings.peers.is_empty() => Err(Failure::usage(
                 "--join: together with --peer <ID=ADDRESS[,CLIENTS]>; expected one of them; try \
                  quorate help serve",
             )),
             Some(address) => {
-                settings.peers.clear();
-                Ok(FirstStart::Join(address.to_owned()))
+                Ok(FirstStart::Join { address, peers: mem::take(&mut settings.peers) })
             }
             None if options.init_if_empty => Ok(FirstStart::Bootstrap),
             None if options.init => Ok(FirstStart::BootstrapOnce),
@@ -57,6 +58,43 @@ impl FirstStart {
 
     /// Returns the address at which the server would join.
     pub(super) fn join(&self) -> Option<&str> {
-        if let FirstStart::Join(address) = self { Some(address) } else { None }
+        if let FirstStart::Join { address, .. } = self { Some(address) } else { None }
+    }
+
+    /// Returns the other servers that `--peer` names.
+    pub(super) fn peers<'a>(&'a self, settings: &'a Settings) -> &'a [Peer] {
+        if let FirstStart::Join { peers, .. } = self { peers } else { &settings.peers }
+    }
+
+    /// Refuses or warns if the server is about to bootstrap alone, without `--init`. No other server
+    /// takes part that could notice a mistake.
+    pub(super) fn check_single_bootstrap<C>(
+        &self,
+        config: &Config,
+        recovered: &Recovered<C>,
+    ) -> Result<(), Failure> {
+        if recovered.founders.is_some() || !config.peers.is_empty() {
+            return Ok(());
+        }
+        match self {
+            FirstStart::BootstrapOnce | FirstStart::Join { .. } => {}
+            FirstStart::Bootstrap => tracing::warn!(
+                "--init-if-empty: begins a new cluster of one server; no other server can tell a \
+                 first start from a lost disk"
+            ),
+            FirstStart::Refuse if recovered.log_id.backup().is_some() => tracing::warn!(
+                "begins a new cluster of one server from a backup, because --peer names no others"
+            ),
+            // An unfinished join or bootstrap has left this log.
+            FirstStart::Refuse => {
+                let text = format!(
+                    "{}: the log belongs to no cluster yet; repeat the --join or --peer of its \
+                     first start, or begin a new cluster of one server with --init",
+                    config.data.display()
+                );
+                return Err(Failure::new(Exit::BadData, text));
+            }
+        }
+        Ok(())
     }
 }

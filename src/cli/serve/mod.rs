@@ -3,12 +3,16 @@
 mod advertised;
 mod config_file;
 pub(crate) mod credentials;
+mod failures;
 mod file_limit;
 mod first_start;
 mod logging;
+mod lost_log;
 mod monitor;
 mod relative_paths;
 pub(crate) mod settings;
+
+pub(crate) use failures::refused;
 
 use crate::cli::allocator::share_memory;
 use crate::cli::command_line::CommandLine;
@@ -20,21 +24,21 @@ use credentials::Credentials;
 use file_limit::available_clients;
 use first_start::FirstStart;
 use logging::LogFormat;
+use lost_log::LostLog;
 use quorate_core::{Addresses, ServerId};
-use quorate_peers::event_loop::FoundingError;
-use quorate_replica::membership::MembershipError;
+use quorate_peers::network::Event;
+use quorate_replica::Config;
 use quorate_replica::startup::{Connected, Progress, Startup};
-use quorate_replica::{Config, OpenError};
 use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
 use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
-use quorate_wal::{Recovered, WalError};
+use quorate_wal::Recovered;
 use settings::{Identity, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
 use std::net::TcpListener;
 use std::path::PathBuf;
-use std::sync::mpsc::Receiver;
+use std::sync::mpsc::{Receiver, Sender};
 use std::time::Instant;
 
 /// Run one server of a cluster
@@ -50,10 +54,6 @@ pub(crate) struct ServeArguments {
     /// server; with --join, a server that --peer does not name joins instead
     #[arg(long, conflicts_with = "init")]
     init_if_empty: bool,
-    /// Join a running cluster: at the first start, create the log, and learn the other servers from
-    /// the one with this --peer-listen
-    #[arg(long, value_name = "ADDRESS", value_parser = crate::cli::values::peer_address)]
-    join: Option<String>,
     /// Keep the version of log and messages when all servers know a newer one, so that they can
     /// return to the previous release
     #[arg(long)]
@@ -92,15 +92,19 @@ impl ServeArguments {
 
     /// Returns what the server does without a log, and adjusts the peers to that.
     fn first_start(&mut self) -> Result<FirstStart, Failure> {
-        let (init, init_if_empty, join) = (self.init, self.init_if_empty, self.join.as_deref());
-        FirstStart::new(&first_start::Options { init, init_if_empty, join }, &mut self.settings)
+        let options = first_start::Options { init: self.init, init_if_empty: self.init_if_empty };
+        FirstStart::new(&options, &mut self.settings)
     }
 
     /// Returns the settings that [`Startup`] reads.
     fn replica(&self, identity: &Identity, first: &FirstStart, clients: &ClientSettings) -> Config {
         let (Identity { id, data, cluster, .. }, settings) = (identity, &self.settings);
         Config {
-            peers: settings.peers.iter().map(|peer| (peer.id, peer.address.clone())).collect(),
+            peers: first
+                .peers(settings)
+                .iter()
+                .map(|peer| (peer.id, peer.address.clone()))
+                .collect(),
             create: first.is_bootstrap(),
             join: first.join().map(str::to_owned),
             certificates: clients.certificates.clone(),
@@ -149,7 +153,7 @@ fn serve(
     let recorder = settings.recorder(&identity.cluster)?;
     let (sender, stop) = stop_signals()?;
     if arguments.stop_on_eof {
-        stop_when_input_ends(sender)?;
+        stop_when_input_ends(sender.clone())?;
     }
     arguments.check_number_of_servers();
     let mut clients = settings.clients();
@@ -167,7 +171,7 @@ fn serve(
     // Reading a long log takes time, during which a liveness probe must succeed.
     let http = ports.http.map(|listener| Http::start(listener, &clients)).transpose();
     let http = http.map_err(|error| no_thread(&error))?;
-    let startup = open_log(&config, first).map_err(refused)?;
+    let startup = open_log(&config, first)?;
     let startup = startup.advertising(settings.peer_advertise.is_some());
     // The client port is closed during the bootstrap. A command that waited there could take effect
     // long after its client has given up.
@@ -181,7 +185,7 @@ fn serve(
     let Connected { wal, recovered, mesh, founders, incarnation, .. } =
         match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
             Ok(connected) => connected,
-            Err(error) => return not_connected(error),
+            Err(error) => return failures::not_connected(error),
         };
     runtime.founders = founders;
     let client_port = client_port.map_or_else(|| listen("client-listen", &clients_at), Ok)?;
@@ -194,19 +198,37 @@ fn serve(
     );
     let connect = quorate_replica::connect::<Machine>(mesh);
     let clock = SystemClock::new();
+    let lost_log = LostLog::new(identity.id, recovered.log.last_index());
     let (storage, recovered) = (wal, recovered.into());
     let environment = Environment { storage, recovered, clock, connect, incarnation, recorder };
-    let log = monitor::connection_log(clients.strangers.clone());
-    let node = KvServer::start(runtime, clients, client_port, environment, log);
-    let node = node.map_err(|error| Failure::new(Exit::Failed, error))?;
+    let observer = connection_observer(&clients, lost_log.clone(), sender);
+    let node = KvServer::start(runtime, clients, client_port, environment, observer);
+    let node = node.map_err(failures::not_started)?;
     node.set_max_input(settings.max_input_bytes);
     if let Some(http) = &http {
         http.show(node.watcher());
     }
     watch(node, identity.id, credentials, &stop)?;
     drop(http);
+    lost_log.check()?;
     tracing::info!("has stopped");
     Ok(Exit::Holds)
+}
+
+/// Returns a function that logs the events of connections, and stops a server whose log is refused.
+fn connection_observer(
+    clients: &ClientSettings,
+    lost_log: LostLog,
+    stop: Sender<()>,
+) -> impl Fn(&Event) + Send + Sync + use<> {
+    let log = monitor::connection_log(clients.strangers.clone());
+    move |event| {
+        log(event);
+        if lost_log.note(event) {
+            // Without a receiver, the server has already stopped.
+            let _ = stop.send(());
+        }
+    }
 }
 
 /// Logs the events of a server until a signal or an error stops it. A leader hands over first.
@@ -220,7 +242,7 @@ fn watch(
     monitor::watch(&node, credentials, stop);
     tracing::info!("stops");
     node.client().hand_over();
-    node.shutdown().map_err(|error| Failure::new(Exit::Failed, format_args!("{id}: {error}")))?;
+    node.shutdown().map_err(|error| failures::stopped(id, &error))?;
     // The last lines tell whether the server has handed over. A panic has been reported.
     let _ = events.join();
     Ok(())
@@ -276,21 +298,16 @@ fn shown(listener: &TcpListener) -> String {
 fn open_log<'a>(
     config: &'a Config,
     first: &FirstStart,
-) -> Result<Startup<'a, LogCommand>, WalError> {
-    let mut startup = Startup::open_log(config)?;
+) -> Result<Startup<'a, LogCommand>, Failure> {
+    let mut startup = Startup::open_log(config).map_err(refused)?;
     if *first == FirstStart::BootstrapOnce {
-        startup = startup.refuse_second_bootstrap()?;
+        startup = startup.refuse_second_bootstrap().map_err(refused)?;
     }
     let Recovered { term, log, notes, is_started, .. } = startup.recovered();
     if let Some(warning) = uncertifiable(&config.cluster).filter(|_| !is_started) {
         tracing::warn!("{warning}");
     }
-    if *first == FirstStart::Bootstrap && !is_started && config.peers.is_empty() {
-        tracing::warn!(
-            "--init-if-empty: begins a new cluster of one server; no other server can tell a first \
-             start from a lost disk"
-        );
-    }
+    first.check_single_bootstrap(config, startup.recovered())?;
     if let Some(trimmed) = &notes.trimmed {
         let (file, offset) = (trimmed.file.display(), trimmed.offset);
         tracing::warn!("trimmed a torn write: {file}, offset {offset}");
@@ -313,33 +330,7 @@ fn progress_log(config: &Config, clients: &ClientSettings) -> impl Fn(Progress<'
             "bootstraps the cluster {cluster}, which starts when all of its servers are connected"
         ),
         Progress::Connection(event) => log_connection(event),
+        Progress::Addresses(text) => tracing::warn!("{text}"),
         _ => {}
     }
-}
-
-/// Returns the exit of a server that has not reached its cluster. A signal is no failure.
-fn not_connected(error: OpenError) -> Result<Exit, Failure> {
-    match error {
-        OpenError::Membership(MembershipError::Founding(FoundingError::Stopped)) => {
-            tracing::info!("stops before the cluster has started");
-            Ok(Exit::Holds)
-        }
-        OpenError::Membership(MembershipError::Founding(FoundingError::Log(error))) => {
-            Err(refused(error))
-        }
-        OpenError::Membership(MembershipError::OtherServers { .. }) => Err(Failure::usage(error)),
-        OpenError::Mesh(_) => Err(Failure::new(Exit::Failed, error)),
-        _ => Err(Failure::new(Exit::BadData, error)),
-    }
-}
-
-/// Returns the failure for a log that does not open.
-pub(crate) fn refused(error: WalError) -> Failure {
-    let exit = match &error {
-        WalError::NotInitialised { .. } => Exit::NoInput,
-        WalError::Locked { .. } => Exit::Unavailable,
-        WalError::Io { .. } | WalError::AlreadyInitialised { .. } => Exit::CannotWrite,
-        _ => Exit::BadData,
-    };
-    Failure::new(exit, error)
 }

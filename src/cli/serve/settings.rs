@@ -37,6 +37,9 @@ pub(crate) struct Settings {
     /// one
     #[arg(long = "peer", value_name = "ID=ADDRESS[,CLIENTS]", value_parser = peer)]
     pub(crate) peers: Vec<Peer>,
+    /// Peer address of a running server; at the first start, create the log and join its cluster
+    #[arg(long, value_name = "ADDRESS", value_parser = peer_address)]
+    pub(super) join: Option<String>,
     /// Address to listen on for peers
     #[arg(long, value_name = "ADDRESS", value_parser = listener(7379), default_value = "127.0.0.1:7379")]
     pub(crate) peer_listen: String,

@@ -5,7 +5,8 @@
 
 use super::run;
 use crate::harness::HARNESS;
-use quorate_support::{Process, wait_for};
+use crate::systemd::block;
+use quorate_support::{Process, wait_for, wait_until};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -16,10 +17,12 @@ const PAGE: &str = include_str!("../../../src/guide/run_as_a_service.md");
 const WITH_HOSTS: [&str; 6] =
     ["unshare", "--mount", "sh", "-c", "mount --bind hosts /etc/hosts && exec \"$@\"", "sh"];
 
-/// Three pods, with their volumes and secrets in one directory.
+/// Up to five pods, with their volumes and secrets in one directory.
 struct Pods {
     directory: PathBuf,
-    processes: [Option<Process>; 3],
+    /// The arguments in the applied manifest, without their dashes.
+    arguments: Vec<String>,
+    processes: Vec<Option<Process>>,
 }
 
 impl Pods {
@@ -27,7 +30,7 @@ impl Pods {
     fn new() -> Pods {
         run("ip link add name pods type bridge && ip link set pods up && \
              ip addr add 10.1.0.100/24 dev pods");
-        for n in 0..3 {
+        for n in 0..5 {
             run(&format!(
                 "ip netns add pod{n} && ip link add pod{n} type veth peer name eth0 netns pod{n} && \
                  ip link set pod{n} master pods up && ip -n pod{n} link set eth0 up && \
@@ -37,12 +40,13 @@ impl Pods {
         let directory = HARNESS.directory("stateful_set");
         fs::create_dir(directory.join("secrets")).expect("created");
         fs::write(directory.join("hosts"), "").expect("written");
-        Pods { directory, processes: [None, None, None] }
+        fs::write(directory.join("quorate.yaml"), block("Kubernetes", "yaml")).expect("written");
+        Pods { directory, arguments: Vec::new(), processes: Vec::new() }
     }
 
     /// Kills all pods, and starts them with these last bytes of their addresses.
-    fn schedule(&mut self, addresses: [u8; 3]) {
-        self.processes = [None, None, None];
+    fn schedule(&mut self, addresses: [u8; 5]) {
+        self.processes.fill_with(|| None);
         let mut hosts = format!("127.0.0.1 localhost\n10.1.0.{} quorate\n", addresses[0]);
         for (n, address) in addresses.into_iter().enumerate() {
             // An IP address keeps its MAC address, so no ARP cache is stale.
@@ -54,13 +58,35 @@ impl Pods {
             hosts += &format!("10.1.0.{address} quorate-{n}.peers\n");
         }
         fs::write(self.directory.join("hosts"), hosts).expect("written");
-        (0..3).for_each(|n| self.start(n));
+        (0..self.processes.len()).for_each(|n| self.start(n));
     }
 
-    /// Starts a pod with the arguments of the page. Its volumes are directories.
+    /// Applies the manifest: starts the missing pods, and restarts those with other arguments.
+    fn apply(&mut self) {
+        let manifest = fs::read_to_string(self.directory.join("quorate.yaml")).expect("the file");
+        let values = |key: &str| -> Vec<String> {
+            let values = manifest.lines().filter_map(|line| line.trim().strip_prefix(key));
+            values.map(String::from).collect()
+        };
+        let is_changed = self.arguments != values("- --");
+        self.arguments = values("- --");
+        self.processes.resize_with(values("replicas: ")[0].parse().expect("a number"), || None);
+        for n in (0..self.processes.len()).rev() {
+            assert!(manifest.contains(&format!("mountPath: /secrets/quorate-{n}")));
+            if self.processes[n].is_none() {
+                self.start(n);
+            } else if is_changed {
+                self.start(n);
+                self.probe(n);
+            }
+        }
+    }
+
+    /// Starts or restarts a pod. Its volumes are directories.
     fn start(&mut self, n: usize) {
-        let arguments = PAGE.lines().filter_map(|line| line.trim().strip_prefix("- --"));
-        let arguments = arguments.map(|argument| {
+        self.processes[n] = None;
+        fs::create_dir_all(self.directory.join(format!("data-quorate-{n}"))).expect("created");
+        let arguments = self.arguments.iter().map(|argument| {
             let argument = argument.replace("=/data", "=data-$(POD)").replace("=/", "=");
             format!("--{}", argument.replace("$(POD)", &format!("quorate-{n}")))
         });
@@ -76,6 +102,10 @@ impl Pods {
 
     fn log(&self, n: usize) -> PathBuf {
         self.directory.join(format!("quorate-{n}.log"))
+    }
+
+    fn lines(&self, n: usize) -> String {
+        fs::read_to_string(self.log(n)).expect("a log")
     }
 
     /// Repeats a command of the operator until it succeeds, and returns its output.
@@ -98,10 +128,9 @@ impl Pods {
         })
     }
 
-    /// Executes the commands in a `sh` block of the page, with the effects of `kubectl`.
-    fn follow(&mut self, block: usize) {
-        let block = PAGE.split("```sh\n").nth(block + 1).and_then(|rest| rest.split("```").next());
-        for line in block.expect("a block").lines() {
+    /// Executes the commands in a section of the page, with the effects of `kubectl`.
+    fn follow(&mut self, heading: &str) {
+        for line in block(heading, "sh").lines() {
             match line.splitn(9, ' ').collect::<Vec<_>>()[..] {
                 ["kubectl", "create", "secret", "generic", name, _, files, _, literal] => {
                     let (file, text) = literal.split_once('=').expect("a key and a value");
@@ -113,7 +142,21 @@ impl Pods {
                     self.operate(&format!("rm -r secrets/{name}"));
                 }
                 ["kubectl", "delete", "pvc/data-quorate-2", "pod/quorate-2"] => self.wipe(2),
-                ["quorate", ..] => drop(self.operate(line)),
+                ["kubectl", "delete", "statefulset/quorate", _] => self.processes.clear(),
+                ["kubectl", "apply", "-f", "quorate.yaml"] => self.apply(),
+                ["kubectl", "rollout", "status", _] => {
+                    (0..self.processes.len()).for_each(|n| self.probe(n));
+                }
+                ["kubectl", "cp", file, target] => {
+                    self.operate(&format!("cp {file} data-{}", target.replace(":/data", "")));
+                }
+                ["kubectl", "exec", pod, "--", ..] => {
+                    let url = format!("https://{pod}.peers:8080/healthz");
+                    self.operate(&format!("curl --noproxy '*' --silent --fail --insecure {url}"));
+                    let (_, command) = line.split_once(" -- ").expect("a command");
+                    self.operate(&command.replace(" /data", &format!(" data-{pod}")));
+                }
+                ["quorate" | "sed", ..] => drop(self.operate(line)),
                 _ => panic!("an unknown command: {line}"),
             }
         }
@@ -126,21 +169,37 @@ impl Pods {
         self.start(n);
     }
 
-    /// Waits until all pods pass the probes of the page, and the counter has this value on each.
-    fn expect(&self, counter: u32) {
+    /// Wipes a pod, and checks that the cluster refuses its server.
+    fn lose_volume(&mut self, n: usize, server: &str) {
+        self.wipe(n);
+        let code = self.processes[n].as_mut().expect("it was started").wait().code();
+        let (lines, refusal) =
+            (self.lines(n), "has a new log and cannot take the place of the old one");
+        assert!(code == Some(65) && lines.contains(&format!("{server} {refusal}")), "{lines}");
+        assert!(PAGE.contains(refusal));
+    }
+
+    /// Waits until a pod passes the probes of the page.
+    fn probe(&self, n: usize) {
         let paths = PAGE.split("scheme: HTTPS, port: 8080, path: ").skip(1);
         let paths: Vec<&str> = paths.filter_map(|rest| rest.split(' ').next()).collect();
         assert_eq!(paths, ["/healthz", "/readyz"]);
-        for n in 0..3 {
-            for path in &paths {
-                let url = format!("https://quorate-{n}.peers:8080{path}");
-                self.operate(&format!("curl --noproxy '*' --silent --fail --insecure {url}"));
-            }
+        for path in paths {
+            let url = format!("https://quorate-{n}.peers:8080{path}");
+            self.operate(&format!("curl --noproxy '*' --silent --fail --insecure {url}"));
+        }
+    }
+
+    /// Waits until all pods are ready voters, and the counter has this value on each.
+    fn expect(&self, counter: u32) {
+        let pods = self.processes.len();
+        for n in 0..pods {
+            self.probe(n);
             self.redis(&format!("quorate-{n}.peers"), "GET counter", &counter.to_string());
         }
         let table = "quorate status --all quorate:6379";
         let row = r"'quorate-.\.peers:6379 .* voter$'";
-        self.operate(&format!("{table}; test $({table} | grep --count {row}) = 3"));
+        self.operate(&format!("{table}; test $({table} | grep --count {row}) = {pods}"));
     }
 
     /// Repeats a command until it gets this reply.
@@ -153,24 +212,38 @@ impl Pods {
 
 #[test]
 #[ignore = "needs a network of its own"]
-fn pods_change_their_addresses_and_replace_a_lost_volume() {
+fn pods_move_and_are_replaced_restored_and_added() {
     let mut pods = Pods::new();
-    pods.follow(0);
-    pods.schedule([1, 2, 3]);
+    pods.schedule([1, 2, 3, 11, 12]);
+    pods.follow("Kubernetes");
+    pods.follow("Start the pods");
     pods.redis("quorate", "SET counter 1", "OK");
     pods.expect(1);
     // Two pods take over the addresses of others.
-    pods.schedule([2, 3, 4]);
+    pods.schedule([2, 3, 4, 11, 12]);
     pods.expect(1);
 
-    pods.wipe(2);
-    let code = pods.processes[2].as_mut().expect("it was started").wait().code();
-    let lines = fs::read_to_string(pods.log(2)).expect("a log");
-    let refusal = "n3 has a new log and cannot take the place of the old one";
-    assert!(code == Some(65) && lines.contains(refusal) && PAGE.contains(refusal), "{lines}");
+    pods.lose_volume(2, "n3");
     pods.redis("quorate", "SET counter 2", "OK");
-    pods.follow(1);
+    pods.follow("Replace the disk of a pod");
     pods.expect(2);
-    pods.schedule([5, 6, 7]);
+    pods.schedule([5, 6, 7, 11, 12]);
     pods.expect(2);
+
+    pods.operate("quorate backup quorate:6379 orders.backup");
+    pods.redis("quorate", "SET counter 3", "OK");
+    pods.lose_volume(2, "n4");
+    pods.follow("Restore the pods");
+    pods.follow("Start the pods");
+    pods.expect(2);
+    pods.follow("Add pods");
+    pods.expect(2);
+
+    // Without any volume, the pods wait instead of serving an empty store.
+    pods.processes.fill_with(|| None);
+    for n in 0..5 {
+        let before = pods.lines(n).len();
+        pods.wipe(n);
+        wait_until("the pod waits", || pods.lines(n)[before..].contains("cannot join at"));
+    }
 }
