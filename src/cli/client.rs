@@ -86,7 +86,8 @@ impl Connection {
 
     /// Asks the server for its state.
     pub(crate) fn info(&mut self) -> Result<Facts, ClientError> {
-        let text = match self.request(&["INFO", "server", "clients", "replication", "quorate"])? {
+        let request = ["INFO", "server", "clients", "replication", "quorate", "health"];
+        let text = match self.request(&request)? {
             Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
             Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
             other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),

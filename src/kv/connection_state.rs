@@ -42,6 +42,12 @@ pub trait Host {
         Usage::default()
     }
 
+    /// Returns the names and values for `INFO health`. By default, there are none.
+    #[doc(hidden)]
+    fn health_fields(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
     /// Returns the times of the connection with this id, if they are known.
     fn client_times(&self, _id: u64) -> Option<ClientTimes> {
         None

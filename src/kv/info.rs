@@ -71,7 +71,10 @@ pub(crate) fn info(
         let lines = lines.into_iter().map(|(key, value)| format!("{key}:{value}\r\n"));
         format!("# {name}\r\n{}", lines.collect::<String>())
     };
-    let sections = sections.into_iter().filter(|(name, _)| is_wanted(name)).map(section);
+    // Libraries parse the values of the usual sections, so sentences appear only on request.
+    let wants_health = request.iter().skip(1).any(|word: &[u8]| is(word, "Health"));
+    let sections = sections.into_iter().filter(|(name, _)| is_wanted(name));
+    let sections = sections.chain(wants_health.then(|| ("Health", health(host)))).map(section);
     Ok(Parsed::Reply(Value::Text(sections.collect::<Vec<_>>().join("\r\n"))))
 }
 
@@ -91,6 +94,11 @@ fn server(info: &Info) -> Vec<Line> {
         line("tcp_port", info.port),
         line("uptime_in_seconds", info.uptime),
     ]
+}
+
+fn health(host: &dyn Host) -> Vec<Line> {
+    let fields = host.health_fields().into_iter();
+    fields.map(|(name, text)| (name, text.replace(char::is_control, " "))).collect()
 }
 
 /// The store has no blocking commands.

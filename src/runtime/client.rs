@@ -4,6 +4,7 @@ use crate::changes::{Answer, ChangeError, ChangeResult, MemberChange, OperatorRe
 use crate::combiner::{Combiner, SHUT_DOWN};
 use crate::error::Error;
 use crate::events::ServerEvent;
+use crate::leader_view::LeaderView;
 use crate::machine::StateMachine;
 use crate::mailbox::Closed;
 use crate::problem::Problem;
@@ -166,6 +167,18 @@ impl<M: StateMachine> Client<M> {
     /// Returns the current problems of the server and, on a leader, those of its followers.
     pub fn problems(&self) -> Vec<Problem> {
         self.status.problems()
+    }
+
+    /// Returns what the messages of the leader have revealed about its log.
+    #[doc(hidden)]
+    pub fn leader_view(&self) -> LeaderView {
+        self.status.leader_view()
+    }
+
+    /// Makes the driver run a batch, which tells an idle driver from a hung one. Does not wait.
+    #[doc(hidden)]
+    pub fn wake(&self) {
+        self.combiner.wake();
     }
 
     /// Returns the current lengths of the server's queues.

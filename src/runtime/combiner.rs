@@ -141,6 +141,12 @@ impl<M: StateMachine> Combiner<M> {
         self.push(may_run, |inbox| inbox.add_requests(requests, self.limits.client_mailbox))
     }
 
+    /// Makes the driver run a batch, even without input.
+    pub(crate) fn wake(&self) {
+        // A server that has stopped runs no batch.
+        let _ = self.push(false, |_| {});
+    }
+
     /// Hands an operator's request to the driver.
     pub(crate) fn operate(&self, request: OperatorRequest, answer: Answer) {
         // If the mailbox is closed, the answer is dropped, which tells the operator.

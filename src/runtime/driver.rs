@@ -21,6 +21,7 @@ use crate::detector::Detector;
 use crate::error::Error;
 use crate::events::EventRecorder;
 use crate::inbox::{DiskReport, Inbox};
+use crate::leader_view::LeaderView;
 use crate::log_writer::WriteQueue;
 use crate::machine::StateMachine;
 use crate::mailbox::Mailbox;
@@ -35,8 +36,8 @@ use crate::status::{LogState, StatusWatch};
 use crate::timers::TimerSet;
 use crate::transport::{Delivery, Transport};
 use quorate_core::{
-    Applied, ChangeRefusal, Effects, Event, Input, LogPosition, Message, Outcome, Parameters,
-    Proposal, Role, ServerId, Snapshot, State, StepDown, Term, step_into,
+    Applied, ChangeRefusal, Effects, Envelope, Event, Input, LogPosition, Message, Outcome,
+    Parameters, Proposal, Role, ServerId, Snapshot, State, StepDown, Term, step_into,
 };
 use std::mem;
 use std::sync::Arc;
@@ -160,9 +161,22 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                     self.detector.note_postponed_snapshot(&self.state);
                 }
             } else {
-                self.detector.note_received(&self.state, &delivery.message, || self.timers.now());
-                self.step(Input::Receive(delivery.message));
+                self.step_message(delivery.message);
             }
+        }
+    }
+
+    /// Steps the core with a message other than a snapshot.
+    fn step_message(&mut self, envelope: Envelope<M::Command>) {
+        self.detector.note_received(&self.state, &envelope, || self.timers.now());
+        let repeats_round = self.counters.leader_view.note(&self.state, &envelope);
+        let (last_index, sent) = (self.state.log.last_index(), self.batch.messages.len());
+        self.step(Input::Receive(envelope));
+        // After one read, such as a readiness probe, the core would answer new entries twice for
+        // the rest of the term: at once to echo the round, and when they are durable. The repeated
+        // echo is dropped, as a network may do. Each heartbeat still gets one.
+        if repeats_round && self.state.log.last_index() > last_index {
+            self.batch.messages.truncate(sent);
         }
     }
 
@@ -414,6 +428,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             self.status.publish_problems(problems);
         }
         self.counters.metrics.requests = *self.applier.metrics();
+        self.counters.leader_view.batches += 1;
         let new_cluster = self.operator.new_status(&self.state);
         if let Some(cluster) = &new_cluster {
             self.transport.cluster_changed(cluster);
@@ -423,7 +438,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         let waiting_requests = self.applier.pending().count();
         let (refuses_writes, snapshot) = (self.refuses_writes(), self.snapshots.status());
         let log_state = LogState::of(log_bytes, self.limits.max_log_bytes);
-        self.status.publish(&mut self.events.events, |status| {
+        self.status.publish(&mut self.events.events, counters.leader_view, |status| {
             status.update(state);
             if let Some(cluster) = new_cluster {
                 status.cluster = cluster;
@@ -531,6 +546,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drop for Dri
 #[derive(Default)]
 pub(crate) struct Counters {
     metrics: Metrics,
+    leader_view: LeaderView,
     messages_lost: u64,
     messages_refused: u64,
     stepped_down: Option<StepDown>,

@@ -3,6 +3,7 @@
 use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
 use crate::events::{EventQueue, ServerEvent};
+use crate::leader_view::LeaderView;
 use crate::metrics::Metrics;
 use crate::problem::Problem;
 use crate::snapshots::SnapshotStatus;
@@ -259,11 +260,17 @@ struct Inner {
     status: Status,
     events: EventQueue,
     problems: Vec<Problem>,
+    leader_view: LeaderView,
 }
 
 impl StatusWatch {
     pub(crate) fn new(status: Status) -> StatusWatch {
-        let inner = Inner { status, events: EventQueue::default(), problems: Vec::new() };
+        let inner = Inner {
+            status,
+            events: EventQueue::default(),
+            problems: Vec::new(),
+            leader_view: LeaderView::default(),
+        };
         StatusWatch { inner: Mutex::new(inner), changed: Condvar::new() }
     }
 
@@ -277,15 +284,25 @@ impl StatusWatch {
         self.inner.lock().problems.clone()
     }
 
+    pub(crate) fn leader_view(&self) -> LeaderView {
+        self.inner.lock().leader_view
+    }
+
     /// Replaces the problems.
     pub(crate) fn publish_problems(&self, problems: Vec<Problem>) {
         self.inner.lock().problems = problems;
     }
 
     /// Changes the status, and moves the events out of the vector.
-    pub(crate) fn publish(&self, events: &mut Vec<ServerEvent>, change: impl FnOnce(&mut Status)) {
+    pub(crate) fn publish(
+        &self,
+        events: &mut Vec<ServerEvent>,
+        leader_view: LeaderView,
+        change: impl FnOnce(&mut Status),
+    ) {
         let mut inner = self.inner.lock();
         change(&mut inner.status);
+        inner.leader_view = leader_view;
         let has_events = inner.events.add(events);
         drop(inner);
         if has_events {

@@ -2,6 +2,7 @@
 
 use crate::clients::{ClientRegistry, ClientSettings, PollThread, Server};
 use crate::cluster_clock::ClusterClock;
+use crate::health::Watchdog;
 use crate::latest_state::LatestState;
 use crate::metrics::Watcher;
 use crate::proposer::StoreProposer;
@@ -65,6 +66,7 @@ pub struct KvServer {
     replica: Option<Replica<SharedStore>>,
     registry: Arc<ClientRegistry>,
     threads: ClientThreads,
+    watchdog: Watchdog,
     limits: Limits,
 }
 
@@ -87,6 +89,7 @@ impl KvServer {
     {
         let Environment { storage, recovered, clock, connect, incarnation, recorder } = environment;
         let (id, limits, timeout) = (config.id, config.limits, config.timing.request_timeout);
+        let heartbeat = config.timing.heartbeat;
         let address = listener.local_addr().map_err(StartError::Clients)?;
         let store = SharedStore::default();
         let latest = LatestState::new(store.clone());
@@ -103,7 +106,10 @@ impl KvServer {
         let registry = Arc::new(ClientRegistry::new(server, settings, Instant::now()));
         let threads = ClientThreads::start(&replica, &registry, listener, timeout)
             .map_err(StartError::Clients)?;
-        Ok(KvServer { replica: Some(replica), registry, threads, limits })
+        let (router, findings) = (replica.router(|_| {}), Arc::clone(&registry.findings));
+        let watchdog = Watchdog::start(replica.client().clone(), router, findings, heartbeat)
+            .map_err(StartError::Clients)?;
+        Ok(KvServer { replica: Some(replica), registry, threads, watchdog, limits })
     }
 
     /// Limits the memory for the commands of all clients that send a pipeline before they read, in
@@ -138,6 +144,7 @@ impl KvServer {
     /// The server had already stopped, for this reason.
     pub fn shutdown(mut self) -> Result<(), Error> {
         self.threads.stop();
+        self.watchdog.stop();
         self.replica.take().map_or(Ok(()), Replica::shutdown)
     }
 }
@@ -146,6 +153,7 @@ impl Drop for KvServer {
     fn drop(&mut self) {
         // Clients still need the replica.
         self.threads.stop();
+        self.watchdog.stop();
     }
 }
 

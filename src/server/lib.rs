@@ -12,12 +12,14 @@
 //! 5. `latest_state`: the data of a backup.
 //! 6. [`Users`]: the passwords and rights of clients and operators. [`Strangers`]: the counters of
 //!    refused connections.
-//! 7. [`Report`]: the metrics of a server. [`http`]: the HTTP port, which exposes them.
+//! 7. [`Report`]: the metrics of a server. `health`: its readiness and its problems. [`http`]: the
+//!    HTTP port, which exposes them.
 //! 8. [`simulation`]: a server without threads.
 
 mod clients;
 mod cluster_clock;
 mod deprecated;
+mod health;
 pub mod http;
 mod kv_server;
 mod latest_state;
@@ -34,6 +36,8 @@ mod users;
 
 pub use clients::ClientSettings;
 pub use deprecated::*;
+#[doc(hidden)]
+pub use health::Health;
 pub use kv_server::{Environment, KvServer, StartError};
 pub use metrics::{ClientMetrics, Report, Watcher};
 pub use rate_limit::RateLimit;

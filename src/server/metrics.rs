@@ -2,6 +2,7 @@
 
 use crate::clients::ClientRegistry;
 use crate::cluster_clock::unix_time;
+use crate::health::Health;
 use crate::strangers::Port;
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{Limits, Problem, QueueLengths, Status};
@@ -89,10 +90,16 @@ impl Watcher {
         self.registry.server.client.problems()
     }
 
+    /// Returns the readiness of the server, and all of its problems.
+    #[doc(hidden)]
+    pub fn health(&self) -> Health {
+        self.registry.health()
+    }
+
     /// Returns how far this server's clock is behind the latest timestamp that a command has
     /// carried. Anything more than a moment indicates clock skew between the servers.
     pub fn clock_behind(&self) -> Duration {
-        let time = self.registry.server.store.time();
+        let time = self.registry.store_gauges.read(&self.registry.server.store).time;
         Duration::from_millis(time.saturating_sub(unix_time()))
     }
 }

@@ -39,6 +39,11 @@ impl SharedStore {
         self.store.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Locks the store for reading, unless that would block or the driver has panicked.
+    pub(crate) fn try_lock(&self) -> Option<RwLockReadGuard<'_, Store>> {
+        self.store.try_read().ok()
+    }
+
     /// Returns a copy of the store for a new cluster, as in a backup.
     #[must_use]
     pub fn for_new_cluster(&self) -> SharedStore {

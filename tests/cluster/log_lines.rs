@@ -1,8 +1,6 @@
 //! The log messages of a server, as text and as JSON.
 
-use crate::harness::{HARNESS, ONE_LEADER};
-use quorate_cluster::notation::Notation;
-use quorate_core::AbstractAction;
+use crate::harness::{HARNESS, ONE_LEADER, run};
 use quorate_support::{Cluster, wait_until};
 use serde_json::Value;
 
@@ -17,19 +15,35 @@ fn elections_and_connections_are_logged() {
     let first = cluster.lines(leader);
     let begins = format!(" INFO  {name} quorate {} serves clients on ", env!("CARGO_PKG_VERSION"));
     assert!(first.contains(&begins), "{first}");
-    tells(&cluster, leader, &format!("INFO  {name} become_candidate({name},{term})"));
-    tells(&cluster, leader, &format!("INFO  {name} become_leader({name},{term},{{n"));
+    tells(&cluster, leader, &format!("INFO  {name} starts an election for term {term}"));
+    tells(&cluster, leader, &format!("INFO  {name} leads in term {term}, elected by n"));
     let follows = format!("INFO  n{} follower term={term} leader={name}", follower + 1);
     tells(&cluster, follower, &follows);
     tells(&cluster, follower, &format!(" connected to {name}, "));
     cluster.kill(leader);
     tells(&cluster, follower, &format!("WARN  n{} lost the connection to {name}: ", follower + 1));
     let (next, term) = cluster.leader_after(term);
-    tells(&cluster, next, &format!("become_leader(n{},{term},", next + 1));
+    tells(&cluster, next, &format!("n{} leads in term {term},", next + 1));
     cluster.stop(next);
     let lines = cluster.lines(next);
     let last = lines.lines().last().expect("a line");
     assert!(last.ends_with(&format!("INFO  n{} has stopped", next + 1)), "{last}");
+}
+
+#[test]
+fn every_server_logs_membership_changes() {
+    let mut cluster = HARNESS.start("membership_lines", 3);
+    let new = cluster.join();
+    let (server, at) = (cluster.server_at(new), cluster.ports[0].clients.to_string());
+    for (verb, argument, line) in [
+        ("add", server.as_str(), "n4 was added as a learner; n4 is at peers="),
+        ("promote", "4", "n4 became a voter; voters: n1, n2, n3, n4"),
+        ("remove", "4", "n4 was removed; voters: n1, n2, n3"),
+    ] {
+        let (code, _, stderr) = run(&["member", verb, argument, "--at", &at]);
+        assert_eq!(code, Some(0), "{stderr}");
+        wait_until(line, || (0..3).all(|index| cluster.lines(index).contains(line)));
+    }
 }
 
 #[test]
@@ -39,7 +53,7 @@ fn json_logs_contain_only_json() {
     let leader = cluster.leader();
     cluster.stop(1 - leader);
     cluster.stop(leader);
-    let (mut messages, mut actions) = (Vec::new(), 0);
+    let mut messages = Vec::new();
     for index in 0..2 {
         for line in cluster.lines(index).lines() {
             let value: Value = serde_json::from_str(line).unwrap_or_else(|e| panic!("{e}: {line}"));
@@ -48,15 +62,18 @@ fn json_logs_contain_only_json() {
             assert!(timestamp.len() == 24 && timestamp.ends_with('Z'), "{line}");
             assert!(["ERROR", "WARN", "INFO", "DEBUG"].contains(&text("level")), "{line}");
             assert_eq!(text("server"), format!("n{}", index + 1));
-            actions += usize::from(AbstractAction::from_notation(text("message")).is_ok());
             messages.push(text("message").to_owned());
         }
     }
-    // The election has a candidate, a leader, and the vote of the other server.
-    assert!(actions >= 3, "{messages:?}");
-    for part in
-        ["2 servers: a majority is 2", "serves clients on", "accepted a client", "has stopped"]
-    {
+    for part in [
+        "2 servers: a majority is 2",
+        "serves clients on",
+        "starts an election",
+        "votes for n",
+        "leads in term",
+        "accepted a client",
+        "has stopped",
+    ] {
         assert!(messages.iter().any(|message| message.contains(part)), "{part}: {messages:?}");
     }
     // Fatal errors have the same format.

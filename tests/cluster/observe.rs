@@ -97,6 +97,11 @@ fn all_metrics_are_documented() {
     let (leader, follower) = (cluster.leader(), (cluster.leader() + 1) % 3);
     let documented = documented();
     assert!(documented.len() > 40, "too few metrics in the table");
+    for index in [leader, follower] {
+        wait_until("the clock of a peer is known", || {
+            !metrics(cluster.http_port(index)).0["quorate_clock_offset_seconds"].samples.is_empty()
+        });
+    }
     assert_eq!(shown(&metrics(cluster.http_port(leader))), documented);
     // Only leaders report the progress of followers.
     for (name, row) in shown(&metrics(cluster.http_port(follower))) {
@@ -170,13 +175,15 @@ fn metrics_count_requests() {
         after[index].value(name, suffix, labels) - before[index].value(name, suffix, labels)
     };
     assert_eq!(grown(0, "quorate_requests", "_total", &done), 30.0);
-    assert_eq!(grown(0, "quorate_requests", "_total", &[("kind", "read"), done[1]]), 7.0);
+    // The readiness probes of the followers are reads, too.
+    let reads = grown(0, "quorate_requests", "_total", &[("kind", "read"), done[1]]);
+    assert!(reads >= 7.0, "{reads}");
     assert_eq!(grown(0, "quorate_commit_latency_seconds", "_count", &[]), 30.0);
-    assert_eq!(grown(0, "quorate_read_latency_seconds", "_count", &[]), 7.0);
+    assert_eq!(grown(0, "quorate_read_latency_seconds", "_count", &[]), reads);
     assert_eq!(grown(0, "quorate_commit_index", "", &[]), 30.0);
     assert_eq!(grown(0, "quorate_entries_applied", "_total", &[]), 30.0);
-    assert_eq!(grown(0, "quorate_requests_executed_for_peers", "_total", &[]), 10.0);
-    assert_eq!(grown(1, "quorate_requests_forwarded", "_total", &[]), 10.0);
+    assert!(grown(0, "quorate_requests_executed_for_peers", "_total", &[]) >= 10.0);
+    assert!(grown(1, "quorate_requests_forwarded", "_total", &[]) >= 10.0);
     assert!(after[1].value("quorate_clients_accepted", "_total", &[]) >= 1.0);
     let (sum, syncs) = ("quorate_commit_latency_seconds", "quorate_sync_latency_seconds");
     assert!(grown(0, sum, "_sum", &[]) > 0.0 && grown(0, sum, "_sum", &[]) < 60.0);
@@ -262,6 +269,7 @@ fn a_server_without_a_majority_is_healthy_but_not_ready() {
     let mut cluster = HARNESS.concurrent().start_with("readiness", 3, &ONE_LEADER);
     let leader = cluster.leader();
     let port = cluster.http_port(leader);
+    wait_until("the server is ready", || get(port, "/readyz").code == 200);
     let ready = get(port, "/readyz");
     let name = format!("n{}", leader + 1);
     assert_eq!(ready.code, 200);

@@ -1,15 +1,17 @@
-//! Logs events of a running server: elections, connections, and problems with its disk, log or
-//! clock.
+//! Logs events of a running server: elections, membership changes, connections, and problems with
+//! its disk, its log or the clocks.
 //!
-//! Election events use the notation of the abstract protocol, as checks and scenarios do. The disk,
-//! the log, snapshots and the clock are polled.
+//! Elections and connections arrive as events. Everything else is polled.
+
+mod membership_log;
 
 use crate::cli::serve::credentials::Credentials;
-use quorate_cluster::notation::Written;
-use quorate_core::{Refusal, StepDown};
+use membership_log::{MembershipLog, names};
+use quorate_core::{AbstractAction, Refusal, ServerId, StepDown};
 use quorate_peers::network;
 use quorate_runtime::{Client, LogState, Problem, ServerEvent, SnapshotProgress, SnapshotStatus};
-use quorate_server::{KvServer, Machine, Port, RateLimit, Strangers};
+use quorate_server::{Health, KvServer, Machine, Port, RateLimit, Strangers};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
@@ -45,7 +47,17 @@ pub(crate) fn log_events(client: Client<Machine>) -> io::Result<JoinHandle<()>> 
 
 fn log_event(event: &ServerEvent, refusals: &RateLimit) {
     match event {
-        ServerEvent::Performs(action) => tracing::info!("{}", Written(action)),
+        ServerEvent::Performs(AbstractAction::BecomeCandidate { term, .. }) => {
+            tracing::info!("starts an election for term {term}");
+        }
+        ServerEvent::Performs(AbstractAction::GrantVote { candidate, term, .. }) => {
+            tracing::info!("votes for {candidate} in term {term}");
+        }
+        ServerEvent::Performs(AbstractAction::BecomeLeader { term, votes, .. }) => {
+            tracing::info!("leads in term {term}, elected by {}", names(*votes));
+        }
+        // The runtime reports only the actions of elections.
+        ServerEvent::Performs(_) => {}
         ServerEvent::Follows { term, leader: Some(leader) } => {
             tracing::info!("follower term={term} leader={leader}");
         }
@@ -113,7 +125,8 @@ pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiv
     let (mut log_state, mut disk) = (LogState::Ok, Disk::new(Instant::now()));
     let (mut clock, watcher) = (Clock::default(), node.watcher());
     let mut snapshots = Snapshots { before: node.client().status().snapshot, reported: None };
-    let mut problems = Vec::new();
+    let (mut problems, mut membership) = (Problems::default(), MembershipLog::default());
+    membership.update(&node.client().status().cluster);
     while stop.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
         let status = node.client().status();
         if let Some(why) = &status.stopped {
@@ -134,7 +147,8 @@ pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiv
             );
         }
         snapshots.update(status.snapshot, Instant::now());
-        log_problems(&mut problems, watcher.problems());
+        membership.update(&status.cluster);
+        problems.update(&watcher.health(), Instant::now());
         let syncs = status.metrics.disk.sync_latency.count();
         disk.update(syncs, status.pending_writes, Instant::now());
         clock.update(watcher.clock_behind(), Instant::now());
@@ -142,14 +156,32 @@ pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiv
     }
 }
 
-/// Logs each problem once, when it begins. Snapshots and a slow disk have lines of their own.
-fn log_problems(known: &mut Vec<Problem>, current: Vec<Problem>) {
-    for problem in current.iter().filter(|problem| !known.contains(problem)) {
-        if !matches!(problem, Problem::NeedsSnapshot | Problem::DiskHung) {
+/// Logs each problem once, when it begins.
+#[derive(Default)]
+struct Problems {
+    known: Vec<String>,
+    /// The last time at which the clock of each peer was ahead.
+    fast_clocks: BTreeMap<ServerId, Instant>,
+}
+
+impl Problems {
+    fn update(&mut self, health: &Health, now: Instant) {
+        // Snapshots and a slow disk have lines of their own.
+        let has_no_line =
+            |problem: &&Problem| !matches!(problem, Problem::NeedsSnapshot | Problem::DiskHung);
+        let runtime = health.runtime.iter().filter(has_no_line).map(Problem::to_string);
+        let current: Vec<String> = runtime.chain(health.processes.iter().cloned()).collect();
+        for problem in current.iter().filter(|problem| !self.known.contains(problem)) {
             tracing::warn!("{problem}");
         }
+        self.known = current;
+        self.fast_clocks.retain(|_, last| now.saturating_duration_since(*last) < CLOCK_INTERVAL);
+        for (peer, problem) in health.fast_clocks() {
+            if self.fast_clocks.insert(peer, now).is_none() {
+                tracing::warn!("{problem}");
+            }
+        }
     }
-    *known = current;
 }
 
 /// Logs new snapshots, the progress of an incoming one, and failures to save or fetch one.
@@ -271,7 +303,7 @@ fn progress_of_a_snapshot_is_reported_every_ten_seconds() {
     let begun = Instant::now();
     let mut snapshots = Snapshots { before: SnapshotStatus::default(), reported: None };
     let mut update = |seconds, bytes: Option<u64>, length| {
-        let from = quorate_core::ServerId::new(1);
+        let from = ServerId::new(1);
         let progress = bytes.map(|bytes| SnapshotProgress { from, bytes, length });
         let status = SnapshotStatus { progress, ..SnapshotStatus::default() };
         snapshots.update(status, begun + Duration::from_secs(seconds))

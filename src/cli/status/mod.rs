@@ -1,6 +1,8 @@
 //! `quorate status`: shows the state of a running server, or of its whole cluster.
 
+mod check;
 mod overview;
+mod reply;
 
 use crate::cli::client::{Facts, TIMEOUT, info};
 use crate::cli::exit::{Exit, Failure};
@@ -26,15 +28,27 @@ pub(crate) struct StatusArguments {
     /// Client address (--client-listen) of the server; a bare port means localhost
     #[arg(value_name = "ADDRESS", value_parser = client_address, default_value = "127.0.0.1:6379")]
     address: String,
-    /// Show all servers of its cluster in one table, including those that are down
+    /// Show all servers of its cluster and their problems, including those that are down
     #[arg(long)]
     all: bool,
+    /// Like --all, but exit with 1 unless any one server may be stopped now
+    #[arg(long)]
+    check: bool,
 }
 
 pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
     let address = &arguments.address;
-    if arguments.all {
-        print(&overview::table(&Contact::with_member(address)?))?;
+    if arguments.all || arguments.check {
+        let named = Contact::with_member(address)?;
+        let replies = overview::ask_all(&named);
+        let states = overview::rows(&named.members, &replies);
+        print(&format!("{states}\n{}", overview::health_rows(&named.members, &replies)))?;
+        if arguments.check {
+            if let Some(why) = check::obstacle(&named, &replies) {
+                return Err(Failure::new(Exit::Violated, format_args!("not healthy: {why}")));
+            }
+            print("\nhealthy: any one server may be stopped\n")?;
+        }
         return Ok(Exit::Holds);
     }
     let facts = info(address, TIMEOUT).map_err(|error| {

@@ -1,6 +1,6 @@
-//! The table of `quorate status --all`: one line for each server of a cluster.
+//! The tables of `quorate status --all`: the state and the health of each server of a cluster.
 
-use crate::cli::client::Facts;
+use super::reply::{Reply, committed};
 use crate::cli::known_cluster::{Contact, KnownCluster, Miss};
 use crate::cli::members::{Member, Members};
 use crate::cli::text;
@@ -10,30 +10,9 @@ use std::thread;
 
 const HEAD: [&str; 8] = ["SERVER", "ROLE", "TERM", "COMMIT", "LAG", "ADDRESS", "VERSION", "STATE"];
 
-/// The answer of one server.
-#[derive(Default)]
-struct Reply {
-    facts: Facts,
-    /// The address at which it has answered.
-    address: Option<String>,
-    /// The reason why the server does not answer.
-    down: Option<String>,
-    /// Whether its cluster is unknown.
-    is_unconfirmed: bool,
-}
-
-impl Reply {
-    fn of(contact: Contact, is_unconfirmed: bool) -> Reply {
-        Reply { facts: contact.facts, address: Some(contact.address), down: None, is_unconfirmed }
-    }
-
-    fn missing(why: String) -> Reply {
-        Reply { down: Some(why), ..Reply::default() }
-    }
-}
-
-/// Queries all servers in the cluster of `named` concurrently, and returns the table.
-pub(super) fn table(named: &Contact) -> String {
+/// Queries all servers in the cluster of `named` concurrently. The replies have the order of its
+/// list of members.
+pub(super) fn ask_all(named: &Contact) -> Vec<Reply> {
     let (cluster, members) = (KnownCluster::of(named), &named.members);
     let listed = members.server(named.name()).and_then(|server| server.address("clients"));
     let port = listed.and_then(host_and_port).map(|(_, port)| port.to_string());
@@ -58,30 +37,40 @@ pub(super) fn table(named: &Contact) -> String {
             Err(miss) => Reply::missing(miss.to_string()),
         }
     };
-    let replies = thread::scope(|scope| {
+    thread::scope(|scope| {
         let threads: Vec<_> =
             members.servers.iter().map(|server| scope.spawn(move || ask(server))).collect();
         let failed = |_| Reply::missing("the query failed".into());
         threads.into_iter().map(|thread| thread.join().unwrap_or_else(failed)).collect()
-    });
-    rows(members, replies)
+    })
+}
+
+/// Formats the health of each server. It is a table of its own, because scripts read the state
+/// from the end of a line of the first one.
+pub(super) fn health_rows(members: &Members, replies: &[Reply]) -> String {
+    let mut rows =
+        vec![["SERVER", "READY", "NEWEST-CLUSTER-VERSION", "PROBLEMS"].map(String::from)];
+    for (server, reply) in members.servers.iter().zip(replies) {
+        let (ready, version) = (reply.fact("ready"), reply.fact("newest_cluster_version"));
+        let mut problems = reply.problems().into_iter();
+        let first = problems.next().unwrap_or(if ready == "-" { "-" } else { "none" });
+        rows.push([server.name.as_str(), ready, version, first].map(String::from));
+        rows.extend(problems.map(|problem| ["", "", "", problem].map(String::from)));
+    }
+    text::table(&rows)
 }
 
 /// Formats the servers with the facts that they report, or the reasons why they do not.
-fn rows(members: &Members, replies: Vec<Reply>) -> String {
-    let number = |facts: &Facts, name: &str| facts.get(name)?.parse::<u64>().ok();
-    let committed = replies.iter().filter_map(|reply| number(&reply.facts, "commit_index"));
-    let committed = committed.max().unwrap_or(0);
+pub(super) fn rows(members: &Members, replies: &[Reply]) -> String {
+    let committed = committed(replies);
     let mut rows = vec![HEAD.map(String::from)];
-    for (server, Reply { facts, address, down, is_unconfirmed }) in
-        members.servers.iter().zip(replies)
-    {
-        let fact = |name: &str| facts.get(name).map_or("-", String::as_str).to_owned();
-        let applied = number(&facts, "last_applied");
+    for (server, reply) in members.servers.iter().zip(replies) {
+        let fact = |name: &str| reply.fact(name).to_owned();
+        let applied = reply.number("last_applied");
         let lag = applied.map(|applied| committed.saturating_sub(applied).to_string());
-        let state = match down {
+        let state = match &reply.down {
             Some(why) => format!("{}, DOWN: {why}", server.vote),
-            None if is_unconfirmed => format!("{}, cluster not confirmed", server.vote),
+            None if reply.is_unconfirmed => format!("{}, cluster not confirmed", server.vote),
             None => server.vote.clone(),
         };
         rows.push([
@@ -90,7 +79,7 @@ fn rows(members: &Members, replies: Vec<Reply>) -> String {
             fact("term"),
             fact("commit_index"),
             lag.unwrap_or_else(|| "-".into()),
-            address.as_deref().or(server.address("clients")).unwrap_or("-").to_owned(),
+            reply.address.as_deref().or(server.address("clients")).unwrap_or("-").to_owned(),
             fact("quorate_version"),
             state,
         ]);
@@ -108,6 +97,11 @@ fn servers_that_are_down_keep_their_line() {
         ("commit_index", "12"),
         ("last_applied", "10"),
         ("quorate_version", "0.1.0"),
+        ("newest_cluster_version", "2"),
+        ("ready", "no"),
+        ("not_ready", "n1 leads, but it hangs"),
+        ("problem0", "it hangs"),
+        ("problem1", "a clock is ahead"),
     ];
     let facts = facts.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let expected = "\
@@ -116,5 +110,13 @@ n1      leader  3     12      2    a:1      0.1.0    voter
 n2      -       -     -       -    b:2      -        learner, DOWN: no answer in time
 ";
     let down = Reply::missing("no answer in time".into());
-    assert_eq!(rows(&members, vec![Reply { facts, ..Reply::default() }, down]), expected);
+    let replies = [Reply { facts, ..Reply::default() }, down];
+    assert_eq!(rows(&members, &replies), expected);
+    let expected = "\
+SERVER  READY  NEWEST-CLUSTER-VERSION  PROBLEMS
+n1      no     2                       n1 leads, but it hangs
+                                       a clock is ahead
+n2      -      -                       -
+";
+    assert_eq!(health_rows(&members, &replies), expected);
 }

@@ -5,6 +5,7 @@ use crate::clients::backlog::InputBudget;
 use crate::clients::inbox::NewConnection;
 use crate::clients::settings::ClientSettings;
 use crate::cluster_clock::ClusterClock;
+use crate::health::{Findings, Health, StoreGauges};
 use crate::member_list::MemberList;
 use crate::rate_limit::RateLimit;
 use crate::stale_reads::StaleReads;
@@ -17,7 +18,7 @@ use quorate_kv::{
     resp,
 };
 use quorate_peers::forwarding::PeerLinks;
-use quorate_runtime::{Client, FollowerStatus, RoleName, Status};
+use quorate_runtime::{Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Write;
@@ -63,6 +64,8 @@ pub(crate) struct ClientRegistry {
     open: Mutex<Open>,
     pub(crate) counters: Counters,
     pub(crate) input: Arc<InputBudget>,
+    pub(crate) findings: Arc<Findings>,
+    pub(crate) store_gauges: StoreGauges,
     overflows: RateLimit,
     refusals: RateLimit,
     timeouts: RateLimit,
@@ -86,6 +89,8 @@ impl ClientRegistry {
             open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
             input: Arc::default(),
+            findings: Arc::default(),
+            store_gauges: StoreGauges::default(),
             overflows: RateLimit::new(LOG_INTERVAL),
             refusals: RateLimit::new(LOG_INTERVAL),
             timeouts: RateLimit::new(LOG_INTERVAL),
@@ -215,6 +220,11 @@ impl ClientRegistry {
         self.lock().admission.clients()
     }
 
+    /// Returns the readiness and the problems of the server.
+    pub(crate) fn health(&self) -> Health {
+        Health::of(&self.server.client, &self.server.links, &self.findings)
+    }
+
     /// Returns the time since the start.
     pub(crate) fn uptime(&self) -> Duration {
         self.started.elapsed()
@@ -310,6 +320,19 @@ impl Host for ClientRegistry {
         usage.buffered_input = self.input.used() as u64;
         usage.commands = self.counters.commands.load(Ordering::Relaxed);
         usage
+    }
+
+    fn health_fields(&self) -> Vec<(String, String)> {
+        let health = self.health();
+        let problems = health.problems().into_iter().enumerate();
+        let ready = if health.readiness.is_ok() { "yes" } else { "no" };
+        let mut fields = vec![
+            ("newest_cluster_version".to_owned(), NEWEST_VERSION.to_string()),
+            ("ready".to_owned(), ready.to_owned()),
+        ];
+        fields.extend(health.readiness.err().map(|why| ("not_ready".to_owned(), why)));
+        fields.extend(problems.map(|(place, text)| (format!("problem{place}"), text)));
+        fields
     }
 
     fn client_times(&self, id: u64) -> Option<ClientTimes> {

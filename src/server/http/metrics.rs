@@ -3,13 +3,15 @@
 //! Each component keeps its own counters. This module adds names, units and labels when the metrics
 //! are scraped.
 
-use crate::metrics::Report;
+use crate::health::Health;
+use crate::metrics::{Report, Watcher};
 use crate::strangers::Port;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 use quorate_core::ServerSet;
+use quorate_kv::Host;
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{
     ClusterStatus, FollowerStatus, Histogram, OutcomeCounts, RoleName, StepDowns,
@@ -17,9 +19,14 @@ use quorate_runtime::{
 use std::fmt;
 
 /// All metrics of a server.
-pub(super) fn text(report: Report) -> Result<String, fmt::Error> {
+pub(super) fn text(watcher: &Watcher) -> Result<String, fmt::Error> {
     let mut registry = Registry::with_prefix("quorate");
-    registry.register_collector(Box::new(Metrics(report)));
+    registry.register_collector(Box::new(Metrics(watcher.report())));
+    registry.register_collector(Box::new(HealthMetrics {
+        health: watcher.health(),
+        keys: watcher.registry.store_gauges.read(&watcher.registry.server.store).keys,
+        memory: watcher.registry.usage().memory,
+    }));
     let mut out = String::new();
     text::encode(&mut out, &registry)?;
     Ok(out)
@@ -238,6 +245,40 @@ impl Metrics {
         out.counter("clients_given_up", help, clients.timed_out)?;
         let help = "Deprecated: use quorate_requests_executed_for_peers.";
         out.counter("requests_taken_over", help, clients.executed_for_peers)
+    }
+}
+
+/// The health of a server, and the size of its data.
+#[derive(Debug)]
+struct HealthMetrics {
+    health: Health,
+    keys: u64,
+    /// In bytes.
+    memory: u64,
+}
+
+impl Collector for HealthMetrics {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let (mut out, health) = (Out(encoder), &self.health);
+        let help = "1 if the server is ready, otherwise 0.";
+        out.gauge("ready", help, u64::from(health.readiness.is_ok()))?;
+        out.gauge(
+            "problems",
+            "The number of problems in /status.",
+            health.problems().len() as u64,
+        )?;
+        out.gauge("keys", "Keys in the store, including expired ones not yet freed.", self.keys)?;
+        let help = "The resident memory of the process, or its peak on systems without /proc.";
+        out.gauge_with_unit("resident_memory", help, Unit::Bytes, self.memory as f64)?;
+        let help = "The clock of the peer minus that of this server. Network delay lowers it.";
+        let unit = Unit::Seconds;
+        let mut offsets =
+            out.0.encode_descriptor("clock_offset", help, Some(&unit), MetricType::Gauge)?;
+        for (peer, milliseconds) in &health.clock_offsets {
+            let labels: Labels = vec![("peer", peer.to_string())];
+            offsets.encode_family(&labels)?.encode_gauge(&(*milliseconds as f64 / 1000.0))?;
+        }
+        Ok(())
     }
 }
 

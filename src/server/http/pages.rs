@@ -6,12 +6,12 @@
 use super::format::Format;
 use super::metrics;
 use super::response::{Code, Response, TEXT};
+use crate::health::liveness;
 use crate::metrics::{Report, Watcher};
 use quorate_core::{ServerId, ServerSet};
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{
-    ClusterStatus, FollowerStatus, Histogram, LogTerm, OutcomeCounts, Problem, SnapshotStatus,
-    Status,
+    ClusterStatus, FollowerStatus, Histogram, LogTerm, OutcomeCounts, SnapshotStatus, Status,
 };
 use serde_json::{Value, json};
 
@@ -39,14 +39,14 @@ pub(super) fn page(path: &str, format: Format, watcher: Option<&Watcher>) -> Res
     };
     match path {
         "/" => Response::new(OK, TEXT, INDEX),
-        "/healthz" => verdict(is_healthy(&watcher.report())),
-        "/readyz" => verdict(is_ready(&watcher.report(), &watcher.problems())),
+        "/healthz" => verdict(liveness(&watcher.registry.server.client.status())),
+        "/readyz" => verdict(watcher.health().readiness),
         "/status" => {
-            let status = status(&watcher.report(), &watcher.problems());
+            let status = status(&watcher.report(), &watcher.health().problems());
             let text = format!("{:#}\n", with_cluster_id(status, watcher));
             Response::new(OK, "application/json", text)
         }
-        "/metrics" => match metrics::text(watcher.report()) {
+        "/metrics" => match metrics::text(watcher) {
             Ok(text) => Response::new(OK, format.content(), format.convert(text)),
             Err(error) => {
                 Response::error((500, "Internal Server Error"), format!("metrics: {error}"))
@@ -66,48 +66,8 @@ fn verdict(verdict: Result<String, String>) -> Response {
     }
 }
 
-/// Returns a text if the server runs, and the reason otherwise.
-fn is_healthy(report: &Report) -> Result<String, String> {
-    let status = &report.status;
-    match &status.stopped {
-        None => Ok(format!("{} runs", status.id)),
-        Some(why) => Err(format!("{} has stopped: {why}", status.id)),
-    }
-}
-
-/// Returns a text if the server can execute requests, and the reason otherwise.
-fn is_ready(report: &Report, problems: &[Problem]) -> Result<String, String> {
-    is_healthy(report)?;
-    let status = &report.status;
-    let (id, term) = (status.id, status.term);
-    if let Some(index) = status.removed {
-        return Err(format!("{id} was removed, see the configuration at index {index}"));
-    }
-    let Some(leader) = status.leader else {
-        return Err(format!("{id} is {} in term {term} and knows no leader", status.role));
-    };
-    let role = match leader == id {
-        true => format!("{id} leads in term {term}"),
-        false => format!("{id} follows {leader} in term {term}"),
-    };
-    if let Some(why) = status.refuses_writes.as_ref().filter(|_| leader == id) {
-        return Err(format!("{role} and refuses writes: {why}"));
-    }
-    // A connection carries one direction, so a follower can hear a leader that it cannot reach.
-    if leader != id && !report.peers.iter().any(|peer| peer.peer == leader && peer.is_connected) {
-        return Err(format!("{role}, but cannot send requests to it: there is no connection"));
-    }
-    match (problems.iter().find(|problem| problem.prevents_service()), &status.snapshot.failure) {
-        (Some(problem @ Problem::NeedsSnapshot), Some(failure)) => {
-            Err(format!("{role}, but {problem}; the last attempt has failed: {failure}"))
-        }
-        (Some(problem), _) => Err(format!("{role}, but {problem}")),
-        (None, _) => Ok(role),
-    }
-}
-
 /// Returns the state of a server.
-fn status(report: &Report, problems: &[Problem]) -> Value {
+fn status(report: &Report, problems: &[String]) -> Value {
     let Report { status, queues, limits, peers, clients, uptime, clock_behind } = report;
     let metrics = &status.metrics;
     json!({
@@ -170,7 +130,7 @@ fn status(report: &Report, problems: &[Problem]) -> Value {
             "given_up": clients.timed_out,
             "taken_over": clients.executed_for_peers,
         },
-        "problems": problems.iter().map(Problem::to_string).collect::<Vec<String>>(),
+        "problems": problems,
         "stopped": status.stopped.as_deref(),
     })
 }

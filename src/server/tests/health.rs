@@ -1,10 +1,13 @@
-//! Tests the HTTP health endpoints of a server whose disk fails.
+//! Tests the HTTP health endpoints of a server whose disk fails or whose driver hangs.
 
 use crate::common::{Cluster, encode, wait_until};
+use quorate_core::Successor;
+use quorate_runtime::OperatorRequest;
 use quorate_server::ClientSettings;
 use quorate_server::http::Http;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::mpsc::channel;
 
 /// Returns the status code and the body.
 fn get(address: SocketAddr, path: &str) -> (String, String) {
@@ -30,6 +33,7 @@ fn failed_disk_is_reported() {
         assert_eq!(get(http.address(), path), (code.into(), waits.into()), "{path}");
     }
     http.show(server.watcher());
+    wait_until("it is ready", || get(http.address(), "/readyz").0 == "200");
     for (path, body) in [("/healthz", "n70000 runs\n"), ("/readyz", "n70000 leads in term 1\n")] {
         assert_eq!(get(http.address(), path), ("200".into(), body.into()));
     }
@@ -45,4 +49,32 @@ fn failed_disk_is_reported() {
     // The client gets an error.
     let reply = connection.receive();
     assert!(matches!(&reply, Some(quorate_kv::resp::Value::Error(_))), "{reply:?}");
+}
+
+#[test]
+fn a_hung_driver_makes_a_server_unready_but_an_idle_one_does_not() {
+    let (idle, cluster) = (Cluster::start(1), Cluster::start(1));
+    idle.leader();
+    let server = cluster.servers[0].as_ref().expect("it runs");
+    let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
+    let http = Http::start(listener, &ClientSettings::default()).expect("it starts");
+    http.show(server.watcher());
+    wait_until("it is ready", || get(http.address(), "/readyz").0 == "200");
+    // The driver calls the closure, which blocks until the sender is dropped.
+    let (release, released) = channel::<()>();
+    let request = OperatorRequest::Transfer(Successor::Any);
+    server.client().submit_operator_request(request, move |_| _ = released.recv());
+    wait_until("it is not ready", || server.watcher().health().readiness.is_err());
+    for (path, code, part) in [
+        ("/readyz", "503", "the main loop hangs"),
+        ("/status", "200", "the main loop hangs"),
+        ("/metrics", "200", "\nquorate_ready 0\n"),
+    ] {
+        let (found, body) = get(http.address(), path);
+        assert!(found == code && body.contains(part), "{path}: {body}");
+    }
+    drop(release);
+    wait_until("it is ready again", || get(http.address(), "/readyz").0 == "200");
+    let health = idle.servers[0].as_ref().expect("it runs").watcher().health();
+    assert!(health.readiness.is_ok(), "{health:?}");
 }

@@ -1,6 +1,6 @@
 //! Tests password authentication on the client port and the HTTP port.
 
-use crate::common::{Cluster, Connection, encode};
+use crate::common::{Cluster, Connection, encode, wait_until};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use quorate_kv::resp::Value;
 use quorate_server::http::Http;
@@ -151,6 +151,7 @@ fn probes_need_no_password_and_learn_only_the_status_code() {
     expect("GET /healthz", None, 200, "OK\n");
     expect("GET /readyz", None, 503, "Service Unavailable\n");
     http.show(cluster.servers[0].as_ref().expect("it runs").watcher());
+    wait_until("it is ready", || request(http.address(), "GET /readyz", None).ends_with("OK\n"));
     expect("GET /readyz?verbose", None, 200, "OK\n");
     expect("HEAD /healthz", None, 200, "");
     expect("GET /readyz", Some("report:two"), 200, "n70000 leads in term 1\n");
