@@ -144,7 +144,7 @@ impl<M: StateMachine> Combiner<M> {
     /// Makes the driver run a batch, even without input.
     pub(crate) fn wake(&self) {
         // A server that has stopped runs no batch.
-        let _ = self.push(false, |_| {});
+        let _ = self.push(false, |inbox| inbox.wake = true);
     }
 
     /// Hands an operator's request to the driver.

@@ -77,6 +77,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
         if let Some(reason) = inbox.failure.take() {
             return Some(reason);
         }
+        inbox.wake = false;
         self.count_arrivals(inbox);
         self.step_disk(inbox);
         self.step_snapshots(inbox);

@@ -43,6 +43,8 @@ pub(crate) struct Inbox<M: StateMachine> {
     pub(crate) timers: [Option<u64>; Timer::COUNT],
     /// Whether the server is to shut down.
     pub(crate) shutdown: bool,
+    /// Whether the driver should run a batch, even without input.
+    pub(crate) wake: bool,
 }
 
 /// The state of the log, as the log writer reports it.
@@ -67,6 +69,7 @@ impl<M: StateMachine> Default for Inbox<M> {
             removed: None,
             timers: [None; Timer::COUNT],
             shutdown: false,
+            wake: false,
         }
     }
 }
@@ -104,5 +107,6 @@ impl<M: StateMachine> Content for Inbox<M> {
             && self.removed.is_none()
             && self.timers.iter().all(Option::is_none)
             && !self.shutdown
+            && !self.wake
     }
 }

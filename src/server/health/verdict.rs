@@ -49,8 +49,8 @@ impl Health {
         Health { readiness, runtime, processes, clock_offsets }
     }
 
-    /// Describes each peer whose clock is ahead. A delayed sample looks like a slow clock, but never
-    /// like a fast one. So of two servers that disagree, the one that is behind reports it.
+    /// Describes each peer whose clock is ahead. A delayed sample looks like a slow clock, but
+    /// never like a fast one. So of two servers that disagree, the slower one reports it.
     pub fn fast_clocks(&self) -> impl Iterator<Item = (ServerId, String)> {
         let fast = self.clock_offsets.iter().filter(|(_, offset)| *offset > MAX_CLOCK_LEAD);
         fast.map(|&(peer, offset)| {
