@@ -68,7 +68,9 @@ macro_rules! guide {
 }
 
 guide! {
+    alerts,
     change_the_servers,
+    move_and_copy,
     check_a_large_model,
     check_a_variant,
     check_every_pull_request,

@@ -66,6 +66,7 @@ impl World {
     /// Records that the conditions of the cluster change now.
     pub(crate) fn note_change(&mut self) {
         self.changed_at = self.now;
+        self.copies.clear();
         self.note_change_for_clocks();
     }
 
@@ -145,6 +146,8 @@ impl World {
             }
             FaultKind::SlowLinks => return self.slow_links.is_none(),
             FaultKind::WrongClock => return self.tolerates_wrong_clock(),
+            // The original must be able to answer in time.
+            FaultKind::Copy => self.is_calm_for(2 * SECOND) && self.plan.loss == 0,
             _ => true,
         };
         is_tolerable && machine.fault.is_none() && machine.process.is_some()
@@ -173,6 +176,7 @@ impl World {
             // These excuse no server, and other faults can come on top.
             FaultKind::SlowLinks => self.begin_slow_links(fault),
             FaultKind::WrongClock => self.begin_wrong_clock(fault),
+            FaultKind::Copy => self.begin_copy(fault),
             _ => self.begin_fault_of_machine(fault)?,
         }
         Ok(())
@@ -212,7 +216,9 @@ impl World {
                 self.start_wrongly(server, kind)?;
             }
             FaultKind::RolledBackDisk => self.copy_disk(server),
-            FaultKind::SlowLinks | FaultKind::WrongClock => unreachable!("{fault} has no machine"),
+            FaultKind::SlowLinks | FaultKind::WrongClock | FaultKind::Copy => {
+                unreachable!("{fault} has no machine")
+            }
         }
         self.disturb(server);
         self.add(self.now + length, Event::End { machine: server });
@@ -402,7 +408,9 @@ impl World {
         }
         for event in events {
             tracing::info!("{}: {event}", server_id(number));
-            self.check_event(number, &event)?;
+            if !self.check_copies(&event)? {
+                self.check_event(number, &event)?;
+            }
         }
         // The models have no disk that goes back in time, so the audit ends with the first one.
         if let Some(finding) = self.audit.as_ref().and_then(quorate_audit::LiveAudit::finding)
@@ -440,7 +448,7 @@ impl World {
             |machine: usize| self.places.contains(&machine) && !self.operator.changes(machine);
         if !has_place(number)
             || peer.is_some_and(|peer| !has_place(peer))
-            || why.contains("removed")
+            || why.contains("its id is retired")
         {
             return Ok(());
         }

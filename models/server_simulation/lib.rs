@@ -84,6 +84,7 @@
 //!   these transfers are interrupted, and some find a damaged file.
 //! - The thread that updates the addresses in the log does not run, because it blocks. So servers
 //!   move only in runs without membership changes, and restart with the addresses of their peers.
+//! - A second process of a server only sends its hello. No copy of a whole cluster runs.
 //! - A server on an old copy of its disk is killed before it writes, which could break safety.
 //! - Thresholds that depend on the size of a frame keep their defaults, and so do the constants of
 //!   timers and retries.
@@ -97,7 +98,7 @@
 //!    the functions of its threads.
 //! 3. `clock` and `network`: the surroundings of a server. Its files come from
 //!    `quorate_wal`. `delivery`: the time at which bytes arrive.
-//! 4. `faults`: their beginning and their end. `rollbacks`, `slow_links`, `wrong_clocks` and
+//! 4. `faults`: their beginning and their end. `rollbacks`, `slow_links`, `wrong_clocks`, `copies` and
 //!    `damaged_snapshots`: faults with checks of their own, and `fault_states`: their data.
 //!    `upgrade`: the version of the cluster.
 //! 5. `changes` and `operator`: new servers take the places of others. `members`: the
@@ -117,6 +118,7 @@ mod checks;
 mod client;
 mod clock;
 mod committed;
+mod copies;
 mod damaged_snapshots;
 mod delivery;
 #[cfg(test)]

@@ -157,6 +157,8 @@ pub(crate) enum FaultKind {
     SlowLinks,
     /// The system clock is ahead or behind, by up to a year.
     WrongClock,
+    /// A second process connects to the peers with the identity of the server.
+    Copy,
 }
 
 impl FaultKind {
@@ -167,7 +169,7 @@ impl FaultKind {
     }
 }
 
-const KINDS: [FaultKind; 19] = [
+const KINDS: [FaultKind; 20] = [
     FaultKind::Kill,
     FaultKind::PowerFailure,
     FaultKind::Hang,
@@ -187,6 +189,7 @@ const KINDS: [FaultKind; 19] = [
     FaultKind::NewAddress,
     FaultKind::SlowLinks,
     FaultKind::WrongClock,
+    FaultKind::Copy,
 ];
 
 impl fmt::Display for Fault {
@@ -211,6 +214,7 @@ impl fmt::Display for Fault {
             FaultKind::NewAddress => "is down, and moves to a new address",
             FaultKind::SlowLinks => "gets a large write while all links are slow",
             FaultKind::WrongClock => "has a wrong clock",
+            FaultKind::Copy => "runs a second time, from a copy of its disk",
         };
         let Fault { number, length, server, .. } = self;
         let seconds = *length as f64 / SECOND as f64;
@@ -340,7 +344,7 @@ fn faults(seed: u64, random: &mut fastrand::Rng, servers: usize, end: Time) -> V
         let length = match kind {
             // These take some time to show.
             FaultKind::RolledBackDisk | FaultKind::WrongClock => length + 3 * SECOND,
-            FaultKind::SlowLinks => 2 * SECOND,
+            FaultKind::SlowLinks | FaultKind::Copy => 2 * SECOND,
             _ => length,
         };
         let server = random.usize(..servers);

@@ -18,6 +18,7 @@ use quorate_peers::network::{Connect, Event, Handlers};
 use quorate_peers::sender::Sender;
 use quorate_peers::socket::Readiness;
 use quorate_peers::turn::{Messages, Received};
+use quorate_replica::address_history::{AddressHistory, Start, memberships};
 use quorate_replica::membership::{self, Settings};
 use quorate_runtime::{Config, Error, Recorder, ReplySink, Timing};
 use quorate_server::simulation::ManualKvServer;
@@ -150,6 +151,10 @@ impl Process {
         }
         let opened = Log::open(files(), directory, &owner, options);
         let (mut wal, held) = opened.map_err(|why| why.to_string())?;
+        let start = Start { id, peers, join: None, is_own: &|at| at == addresses.peers };
+        let history = AddressHistory::read(&files(), directory).map_err(|why| why.to_string())?;
+        let history = history.after(&start, &memberships(&held));
+        history.write(&files(), directory).map_err(|why| why.to_string())?;
         let incarnation = random.u64(..);
         let addresses = addresses.clone();
         let settings = Settings { cluster, id, addresses, peers, incarnation };
@@ -165,7 +170,8 @@ impl Process {
         config.max_unsent = thresholds.max_unsent.unwrap_or(config.max_unsent);
         let sockets = SimulatedSockets { network: around.network.clone(), owner: around.owners[0] };
         let shown = around.speed.shown(now);
-        let peers_loop = EventLoop::new(config, sockets, around.instants.at(shown))?;
+        let mut peers_loop = EventLoop::new(config, sockets, around.instants.at(shown))?;
+        peers_loop.set_overrides(history.overrides);
         let voters = peers.iter().map(|(peer, _)| *peer).chain([id]).collect();
         let configuration = Configuration::new(voters).map_err(|why| why.to_string())?;
         let mut config = Config::new(id, configuration);

@@ -71,6 +71,8 @@ pub(crate) const ROLLBACKS_ARE_REPORTED: &str = "RollbacksAreReported";
 pub(crate) const LOAD_IS_NO_FAILURE: &str = "LoadIsNoFailure";
 /// A minority of wrong clocks does not advance the time of the store.
 pub(crate) const TIME_IS_NOT_AHEAD: &str = "TimeIsNotAhead";
+/// A second process does not displace a server that answers.
+pub(crate) const COPIES_ARE_REFUSED: &str = "CopiesAreRefused";
 
 /// The names of all checks, with a sentence about each.
 pub const ALL_CHECKS: &[(&str, &str)] = &[
@@ -98,6 +100,7 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (ROLLBACKS_ARE_REPORTED, "a leader reports a disk that went back in time, and no other"),
     (LOAD_IS_NO_FAILURE, "a large write on slow links causes no election"),
     (TIME_IS_NOT_AHEAD, "a minority of wrong clocks does not advance the time of the store"),
+    (COPIES_ARE_REFUSED, "a second process does not displace a server that answers"),
 ];
 
 /// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.

@@ -11,7 +11,7 @@ use crate::fault_states::{Rollback, SlowLinks, WrongClock};
 use crate::history::Recorder;
 use crate::machine::Machine;
 use crate::members::Members;
-use crate::network::{Direction, Network, SimulatedSockets};
+use crate::network::{Direction, Network, SimulatedSockets, SimulatedStream};
 use crate::operator::SimulatedOperator;
 use crate::plan::{Plan, SECOND};
 use crate::process::ServerSettings;
@@ -55,6 +55,8 @@ pub(crate) enum Event {
     RollBack,
     /// The links between servers are fast again.
     EndSlowLinks,
+    /// The second processes of servers stop.
+    EndCopies,
     /// A server restarts without `--hold-version`.
     Upgrade,
     /// The operator acts.
@@ -111,6 +113,8 @@ pub(crate) struct World {
     pub(crate) rollback: Option<Rollback>,
     pub(crate) slow_links: Option<SlowLinks>,
     pub(crate) wrong_clocks: Vec<WrongClock>,
+    /// The connections of second processes, each with its incarnation.
+    pub(crate) copies: Vec<(u64, SimulatedStream)>,
     /// Whether clients send random requests.
     pub(crate) has_load: bool,
     /// A hash of the times and positions at which bytes have arrived.
@@ -167,6 +171,7 @@ impl World {
             rollback: None,
             slow_links: None,
             wrong_clocks: Vec::new(),
+            copies: Vec::new(),
             has_load: true,
             checksum: 0,
             events: 0,
@@ -278,6 +283,7 @@ impl World {
             Event::End { machine } => self.end_fault(machine)?,
             Event::RollBack => _ = self.roll_back(),
             Event::EndSlowLinks => self.end_slow_links()?,
+            Event::EndCopies => self.copies.clear(),
             Event::Upgrade => self.upgrade()?,
             Event::Operate => self.operate()?,
             Event::Lose { machine } => drop(self.lose(machine)),

@@ -37,7 +37,9 @@ impl Contact {
     pub(crate) fn with_member(address: &str) -> Result<Contact, Failure> {
         let contact = Contact::with_any(address)?;
         match contact.members.facts.get("removed") {
-            Some(index) => Err(no_answer(address, &format_args!("it was removed, index {index}"))),
+            Some(index) => {
+                Err(no_answer(address, &format_args!("its id is retired, index {index}")))
+            }
             None => Ok(contact),
         }
     }
@@ -290,7 +292,9 @@ impl KnownCluster {
 /// Returns the addresses at which a member may be, if its client address does not name its machine.
 fn guesses(member: &Member, contact: &Contact) -> Vec<String> {
     let is_vague = |address: &&str| is_wildcard(address) || is_loopback(address);
-    let Some(clients) = member.address("clients").filter(is_vague) else { return Vec::new() };
+    let Some(clients) = member.usable_address("clients").filter(is_vague) else {
+        return Vec::new();
+    };
     let hosts = member.addresses("peers").chain([contact.address.clone()]);
     let mut guesses: Vec<String> = hosts.map(|host| with_host_of(clients, &host)).collect();
     if is_wildcard(clients) {

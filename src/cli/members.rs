@@ -76,11 +76,17 @@ impl Member {
         address.filter(|address| !["", "-"].contains(address))
     }
 
-    /// Returns all addresses of the port `peers` or `clients`, first the one in the log.
+    /// Returns an address in the log, unless the settings of the asked server have replaced it. In a
+    /// copy of a cluster, it would lead to the original.
+    pub(crate) fn usable_address(&self, kind: &str) -> Option<&str> {
+        self.address(kind).filter(|_| self.address("replaced").is_none())
+    }
+
+    /// Returns the usable addresses of the port `peers` or `clients`, first the one in the log.
     pub(crate) fn addresses(&self, kind: &str) -> impl Iterator<Item = String> {
         let others = self.address(&format!("other_{kind}")).into_iter();
         let others = others.flat_map(|others| others.split(','));
-        self.address(kind).into_iter().chain(others).map(String::from)
+        self.usable_address(kind).into_iter().chain(others).map(String::from)
     }
 }
 

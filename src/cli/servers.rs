@@ -10,6 +10,7 @@ pub(crate) mod known_cluster;
 pub(crate) mod log;
 pub(crate) mod marker;
 pub(crate) mod member;
+pub(crate) mod member_checks;
 pub(crate) mod members;
 pub(crate) mod operation;
 pub(crate) mod operator;

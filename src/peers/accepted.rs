@@ -5,6 +5,7 @@
 //! keeps reading for a moment: if unread bytes were left, the system would reset the connection,
 //! and the peer could lose the reason.
 
+use crate::duplicates::Process;
 use crate::frame::{self, Decoder};
 use crate::handshake::{self, LIMIT, Refusal, Supplement};
 use crate::introduction::reachable;
@@ -19,6 +20,7 @@ use crate::socket::{Next, ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial, NewPeer, Received};
 use quorate_core::{Index, ServerId, Stage};
 use quorate_runtime::Origin;
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -28,6 +30,8 @@ pub(crate) struct Accepted<S> {
     pub(crate) socket: Socket<S>,
     address: SocketAddr,
     input: Decoder,
+    /// The payload of the hello, while its answer waits for probes.
+    hello: Vec<u8>,
     phase: Phase,
     sign_of_life: SignOfLife,
     /// Exists while the connection is open, if the peer reads packets on it.
@@ -42,6 +46,8 @@ pub(crate) struct Accepted<S> {
 enum Phase {
     /// The hello must arrive before the deadline.
     Greeting,
+    /// This process waits while probes look for another one with its identity.
+    Probing(Process),
     /// Packets of this server arrive.
     Open(ServerId, Origin),
     /// The other side has asked who this server is. It may request a snapshot.
@@ -54,15 +60,25 @@ impl<S: Stream> Accepted<S> {
     pub(crate) fn new(stream: S, address: SocketAddr, deadline: Instant) -> Accepted<S> {
         let (socket, input) = (Socket::new(stream), Decoder::new(LIMIT));
         let (phase, sign_of_life) = (Phase::Greeting, SignOfLife::default());
-        let (reverse, admission) = (None, None);
-        Accepted { socket, address, input, phase, sign_of_life, reverse, admission, deadline }
+        let (hello, reverse, admission) = (Vec::new(), None, None);
+        Accepted {
+            socket,
+            address,
+            input,
+            hello,
+            phase,
+            sign_of_life,
+            reverse,
+            admission,
+            deadline,
+        }
     }
 
     /// Returns the server that sends packets on this connection.
     pub(crate) fn peer(&self) -> Option<ServerId> {
         match self.phase {
             Phase::Open(peer, _) => Some(peer),
-            Phase::Greeting | Phase::Asked | Phase::Lingering => None,
+            Phase::Greeting | Phase::Probing(_) | Phase::Asked | Phase::Lingering => None,
         }
     }
 
@@ -73,7 +89,7 @@ impl<S: Stream> Accepted<S> {
             context,
             match self.phase {
                 Phase::Open(..) => format!("silent for {silence:?}"),
-                Phase::Greeting | Phase::Asked | Phase::Lingering => "no handshake in time".into(),
+                _ => "no handshake in time".into(),
             },
         )
     }
@@ -101,10 +117,7 @@ impl<S: Stream> Accepted<S> {
             Err(error) => return self.close(context, error.to_string()),
         };
         let handled = match self.phase {
-            Phase::Greeting => self.greet(context).map_err(|why| {
-                let _ = self.refuse(&why.to_string(), context);
-                self.report_refusal(&why, context);
-            }),
+            Phase::Greeting => self.greet(context).map_err(|why| self.refuse_hello(&why, context)),
             Phase::Open(peer, origin) => {
                 self.decode(peer, origin, context, received).map_err(|why| {
                     let _ = self.refuse(&why, context);
@@ -116,7 +129,7 @@ impl<S: Stream> Accepted<S> {
                 context.requested = request.and_then(snapshots::requested);
                 Ok(())
             }
-            Phase::Lingering => {
+            Phase::Probing(_) | Phase::Lingering => {
                 self.input = Decoder::new(LIMIT);
                 Ok(())
             }
@@ -131,11 +144,38 @@ impl<S: Stream> Accepted<S> {
     /// Answers the hello when it has arrived.
     fn greet<D: Dial>(&mut self, context: &mut Context<'_, D>) -> Result<(), Refusal> {
         let Some(hello) = handshake::read_hello(&mut self.input)? else { return Ok(()) };
+        let hello = hello.to_vec();
+        self.answer(&hello, context)
+    }
+
+    /// Answers the hello of a process that has waited for probes.
+    pub(crate) fn on_probed<D: Dial>(
+        &mut self,
+        who: Process,
+        context: &mut Context<'_, D>,
+    ) -> Next {
+        if self.phase == Phase::Probing(who) {
+            let hello = std::mem::take(&mut self.hello);
+            self.answer(&hello, context).unwrap_or_else(|why| self.refuse_hello(&why, context));
+        }
+        Next::Wait
+    }
+
+    /// Admits or refuses the sender of a hello, or lets it wait for probes.
+    fn answer<D: Dial>(
+        &mut self,
+        hello: &[u8],
+        context: &mut Context<'_, D>,
+    ) -> Result<(), Refusal> {
         let Context { local, peers, now, .. } = context;
         let who = handshake::check_hello(&local.me, hello)?;
         let Supplement { dialed, reads_packets, .. } = Supplement::of_hello(hello);
         local.me.check_certificate(&who, &self.socket.stream)?;
         let (peer, incarnation) = (who.id(), who.incarnation);
+        let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
+        if self.phase == Phase::Greeting {
+            peers.duplicates().hear(&local.me, &who, &announced, *now);
+        }
         let heard = local.hear(&who);
         if let (Ok(true), Some(index)) = (&heard, local.removal_of(peer)) {
             self.answer_last(handshake::removal(peer, index), context);
@@ -145,15 +185,27 @@ impl<S: Stream> Accepted<S> {
         }
         match heard {
             Ok(true) => {
+                let process = Process::of(&who);
+                let original = peers.duplicates().original_of(process);
+                if let Some(original) = original {
+                    self.refuse_hello(&handshake::duplicate_reason(peer, &original), context);
+                    return Ok(());
+                }
+                let places = places_of_original(process, &announced, local, peers);
+                if self.phase == Phase::Greeting && !places.is_empty() {
+                    (self.phase, self.hello) = (Phase::Probing(process), hello.to_vec());
+                    self.deadline = *now + peers.config.timings.handshake;
+                    context.newcomer = Some((who, places));
+                    return Ok(());
+                }
                 self.admission = Some(local.admit(peer, incarnation)?);
                 self.phase = Phase::Open(peer, who.origin());
                 self.deadline = *now + peers.config.timings.silence;
                 self.input.set_limit(peers.config.max_frame);
                 let supplement = supplement_for(peer, local, peers);
                 self.socket.out = handshake::welcome_with(&local.me, peer, &supplement);
-                let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
                 self.reverse = reads_packets.then(|| peers.reverse.open(peer));
-                context.new_peer = Some(NewPeer { id: peer, announced, dialed });
+                context.new_peer = Some(NewPeer { id: peer, incarnation, announced, dialed });
                 context.events.push(Event::Accepted { peer, incarnation });
             }
             Err(why) if who.has_started() && local.me.has_started() => return Err(why),
@@ -267,9 +319,15 @@ impl<S: Stream> Accepted<S> {
         if self.socket.write().is_err() { Next::Close } else { Next::Wait }
     }
 
+    /// Refuses a hello, and tells both sides why.
+    fn refuse_hello<D: Dial>(&mut self, why: &dyn Display, context: &mut Context<'_, D>) {
+        let _ = self.refuse(&why.to_string(), context);
+        self.report_refusal(why, context);
+    }
+
     /// Reports that this side refuses the server that has connected.
-    fn report_refusal<D: Dial>(&self, why: &Refusal, context: &mut Context<'_, D>) {
-        let (address, why) = (self.address, format!("refused: {why}"));
+    fn report_refusal<D: Dial>(&self, why: &dyn Display, context: &mut Context<'_, D>) {
+        let (address, why) = (self.address, format!("refused: {why}").replace('\0', " "));
         context.events.push(Event::NotAdmitted { address, why });
     }
 
@@ -290,13 +348,36 @@ impl<S: Stream> Accepted<S> {
     pub(crate) fn close<D: Dial>(&mut self, context: &mut Context<'_, D>, why: String) -> Next {
         match self.phase {
             Phase::Open(peer, _) => context.events.push(Event::Ended { peer, why }),
-            Phase::Greeting => {
+            Phase::Greeting | Phase::Probing(_) => {
                 context.events.push(Event::NotAdmitted { address: self.address, why });
             }
             Phase::Asked | Phase::Lingering => {}
         }
         self.phase = Phase::Lingering;
         Next::Close
+    }
+}
+
+/// Returns the addresses at which another process may run with the identity of a newcomer. There are
+/// none after an ordinary restart, so that needs no probe.
+fn places_of_original<S>(
+    Process { id, incarnation }: Process,
+    announced: &String,
+    local: &Local,
+    peers: &Peers<S>,
+) -> Vec<String> {
+    let admitted = local.last_admitted(id);
+    let is_known = admitted.is_some_and(|(last, _)| last == incarnation);
+    let Some(peer) = peers.get(id).filter(|_| !is_known) else { return Vec::new() };
+    let is_other_connected = admitted.is_some_and(|(_, is_connected)| is_connected);
+    let (reached, book) = (peer.announcement(), peer.addresses());
+    match reached {
+        Some(other) if other.incarnation != incarnation => other.reached_at,
+        _ if is_other_connected => Vec::from_iter(book.announced.clone()),
+        // A copy that has kept the advertised address of its original would lead this server there.
+        _ if peers.overrides().replaces(id, announced) => vec![announced.clone()],
+        None if !book.candidates().contains(announced) => book.candidates(),
+        _ => Vec::new(),
     }
 }
 

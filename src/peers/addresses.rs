@@ -1,10 +1,13 @@
 //! The addresses of servers: those that they announce, and those at which their peers try them.
 //!
 //! Any source of an address can be out of date, and another server may listen there now. So a
-//! server tries all addresses that it knows for a peer, and the handshake decides.
+//! server tries all addresses that it knows for a peer, and the handshake decides. The handshake
+//! cannot tell a server from a copy of its directory, so addresses that the operator has replaced
+//! are never tried.
 
 use crate::introduction::reachable;
 use quorate_core::{Addresses, ServerId};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 /// The addresses that a running server announces, and those at which it is connected.
@@ -23,6 +26,26 @@ pub struct Announcement {
     pub reached_at: Vec<String>,
     /// Whether this server is connected to the peer at the address in its settings.
     pub is_reached_as_configured: bool,
+    /// The start of the server that makes this announcement.
+    #[doc(hidden)]
+    pub incarnation: u64,
+}
+
+/// The effect of changed settings on the addresses in the log.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Overrides {
+    /// The peer addresses that the operator has replaced, each with its server.
+    pub replaced: BTreeSet<(ServerId, String)>,
+    /// The address of some member, which is tried instead of each replaced one.
+    pub seed: Option<String>,
+}
+
+impl Overrides {
+    /// Returns whether the operator has replaced this peer address of a server.
+    pub fn replaces(&self, server: ServerId, address: &str) -> bool {
+        self.replaced.contains(&(server, address.to_owned()))
+    }
 }
 
 /// Returns whether an address is a wildcard, such as `0.0.0.0:7379`, and so names no machine.
@@ -83,6 +106,7 @@ pub(crate) struct Answer {
     pub(crate) announced: Addresses,
     /// See [`Announcement::is_advertised`].
     pub(crate) is_advertised: bool,
+    pub(crate) incarnation: u64,
 }
 
 impl AddressBook {
@@ -142,7 +166,7 @@ mod tests {
         assert_eq!(book.candidates(), ["b:1", "c:1", "a:1"]);
         // The machine of the peer is switched off.
         let (address, announced) = ("c:1".into(), Default::default());
-        book.answered = Some(Answer { address, announced, is_advertised: false });
+        book.answered = Some(Answer { address, announced, is_advertised: false, incarnation: 1 });
         book.note_attempt("b:1", true);
         book.note_attempt("c:1", true);
         assert_eq!(book.candidates(), ["c:1", "a:1", "b:1"]);

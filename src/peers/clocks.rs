@@ -81,6 +81,14 @@ impl Clocks {
         }
     }
 
+    /// Returns how far the clock of each recently heard peer is ahead of `own`, in milliseconds.
+    pub(crate) fn offsets(&self, own: u64, now: Instant) -> Vec<(ServerId, i64)> {
+        let signed = |time: u128| i64::try_from(time).unwrap_or(i64::MAX);
+        let recent = self.samples.iter().filter(|(_, sample)| sample.age(now) < MAX_AGE);
+        let offset = |sample: &Sample| signed(sample.at(now).as_millis()) - signed(own.into());
+        recent.map(|(peer, sample)| (*peer, offset(sample))).collect()
+    }
+
     /// Returns the cluster clock, given that of the server `me`, and a time that the cluster has
     /// `reached` before. All are in milliseconds since 1970.
     pub(crate) fn time(&mut self, me: ServerId, own: u64, reached: u64, now: Instant) -> u64 {
@@ -183,6 +191,15 @@ mod tests {
         let now = start + Duration::from_secs(5);
         clocks.note(id(3), NOW + YEAR, now);
         assert_eq!(clocks.time(id(0), NOW + YEAR + 5000, NOW, now), NOW + 5000);
+    }
+
+    #[test]
+    fn offsets_are_those_of_recent_samples() {
+        let now = Instant::now();
+        let clocks = clocks(&[NOW, NOW + 70, NOW - 5], now);
+        let later = now + Duration::from_secs(1);
+        assert_eq!(clocks.offsets(NOW + 1000, later), [(id(1), 70), (id(2), -5)]);
+        assert_eq!(clocks.offsets(NOW, now + MAX_AGE), []);
     }
 
     #[test]

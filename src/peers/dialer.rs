@@ -8,6 +8,7 @@
 use crate::addresses::Answer;
 use crate::backoff::Backoff;
 use crate::clocks::CLOCKS_VERSION;
+use crate::duplicates::Process;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
 use crate::message::PACKET;
@@ -160,9 +161,9 @@ impl Dialer {
         }
         match self.phase {
             Phase::Waiting => {
-                let next = self.untried(peer).or_else(|| {
+                let next = self.untried(peer, context).or_else(|| {
                     self.failed.clear();
-                    self.untried(peer)
+                    self.untried(peer, context)
                 });
                 // A dialer without an address waits for `redial`.
                 self.deadline = None;
@@ -186,9 +187,12 @@ impl Dialer {
     }
 
     /// Returns the next address of the current round.
-    fn untried<S>(&self, peer: &Peer<S>) -> Option<String> {
+    fn untried<D: Dial>(&self, peer: &Peer<D::Stream>, context: &Context<'_, D>) -> Option<String> {
         let candidates = peer.addresses().candidates();
-        candidates.into_iter().find(|address| !self.failed.contains(address))
+        let duplicates = context.peers.duplicates();
+        let is_open =
+            |address: &String| !self.failed.contains(address) && duplicates.may_dial(address);
+        candidates.into_iter().find(is_open)
     }
 
     /// Sends the clock, or else a keepalive if the connection is idle. Returns the time of the last
@@ -331,6 +335,9 @@ impl Dialer {
                 None => "protocol error: the acceptor sent an unknown frame".into(),
             }));
         }
+        if let Some(original) = handshake::original_in(answer) {
+            context.peers.duplicates().note_refusal(&self.address, original, context.now);
+        }
         let who = handshake::check_answer(&context.local.me, peer.id, answer)?;
         if let Some(socket) = &output.socket {
             let checked = context.local.me.check_certificate(&who, &socket.stream);
@@ -340,12 +347,17 @@ impl Dialer {
             let has_started = context.local.me.has_started();
             return Err(if has_started { End::NotStarted } else { End::Exchanged });
         }
+        if context.peers.duplicates().original_of(Process::of(&who)).is_some() {
+            return Err(End::Failed(format!("a second process runs there as {}", peer.id)));
+        }
+        context.peers.duplicates().was_admitted = true;
         let Supplement { is_advertised, relayed, .. } = Supplement::of_welcome(answer);
         context.relayed = relayed;
         self.origin = Some(who.origin());
         self.answers.set_limit(reverse_channel::MAX_FRAME);
         let (address, announced) = (self.address.clone(), who.member.addresses);
-        peer.addresses().answered = Some(Answer { address, announced, is_advertised });
+        let incarnation = who.incarnation;
+        peer.addresses().answered = Some(Answer { address, announced, is_advertised, incarnation });
         peer.addresses().note_attempt(&self.address, false);
         let (now, timings) = (context.now, &context.peers.config.timings);
         self.phase = Phase::Open { since: now, last_progress: now };
@@ -357,8 +369,20 @@ impl Dialer {
         }
         output.open();
         peer.counters.is_connected.store(true, Ordering::Relaxed);
-        context.events.push(Event::Dialed { peer: peer.id, incarnation: who.incarnation });
+        context.events.push(Event::Dialed { peer: peer.id, incarnation });
         Ok(())
+    }
+
+    /// Connects again if the connection leads to an incarnation that `is_wrong`.
+    pub(crate) fn leave_if<D: Dial>(
+        &mut self,
+        peer: &Peer<D::Stream>,
+        context: &mut Context<'_, D>,
+        is_wrong: impl FnOnce(u64) -> bool,
+    ) {
+        if peer.announcement().is_some_and(|reached| is_wrong(reached.incarnation)) {
+            self.end(peer, context, End::Failed(format!("another process runs as {}", peer.id)));
+        }
     }
 
     /// Ends the connection permanently.
@@ -411,7 +435,7 @@ impl Dialer {
             self.failed.push(self.address.clone());
         }
         let mut delay = Duration::ZERO;
-        if has_answered || self.must_redial || self.untried(peer).is_none() {
+        if has_answered || self.must_redial || self.untried(peer, context).is_none() {
             self.failed.clear();
             delay = self.backoff.next();
         }

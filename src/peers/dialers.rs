@@ -84,7 +84,8 @@ impl<S> Dialers<S> {
         let guest_from = now + 2 * (timings.connect + timings.handshake);
         let entry = self.entry(id, Some(guest_from), peers, now);
         let mut book = entry.peer.addresses();
-        if !book.candidates().contains(&address) {
+        let is_replaced = book.configured.is_some() && peers.overrides().replaces(id, &address);
+        if !is_replaced && !book.candidates().contains(&address) {
             book.relayed = Some(address);
             entry.dialer.redial(now);
         }
@@ -109,6 +110,9 @@ impl<S> Dialers<S> {
             if listed.is_none_or(String::is_empty) && self.slot_of(id).is_none() {
                 continue;
             }
+            let overrides = peers.overrides();
+            let listed =
+                listed.filter(|at| !overrides.replaces(id, at)).or(overrides.seed.as_ref());
             let entry = self.entry(id, None, peers, now);
             let mut book = entry.peer.addresses();
             if book.listed.as_ref() != listed {
@@ -135,7 +139,13 @@ impl<S> Dialers<S> {
         self.publish(peers);
     }
 
-    fn slot_of(&self, id: ServerId) -> Option<usize> {
+    /// Returns a slot for a dialer or a probe.
+    pub(crate) fn new_slot(&mut self) -> usize {
+        self.next_slot += 2;
+        self.next_slot - 2
+    }
+
+    pub(crate) fn slot_of(&self, id: ServerId) -> Option<usize> {
         self.all.iter().find(|(_, entry)| entry.peer.id == id).map(|(slot, _)| *slot)
     }
 
@@ -148,13 +158,12 @@ impl<S> Dialers<S> {
         now: Instant,
     ) -> &mut DialerEntry<S> {
         let slot = self.slot_of(id).unwrap_or_else(|| {
-            let (slot, config) = (self.next_slot, &peers.config);
+            let (slot, config) = (self.new_slot(), &peers.config);
             let dialer = Dialer::new(slot, id, config.me.incarnation, &config.timings, now);
             let peer = Arc::new(Peer::new(id));
             let configured = config.peers.iter().find(|(known, _)| *known == id);
             peer.addresses().configured = configured.map(|(_, address)| address.clone());
             self.all.insert(slot, DialerEntry { peer, dialer, guest_from });
-            self.next_slot += 2;
             self.publish(peers);
             slot
         });

@@ -13,6 +13,7 @@
 //! ([`EventLoop::found`]).
 
 use crate::accepted::Accepted;
+use crate::addresses::Overrides;
 use crate::dialer::Dialer;
 use crate::dialers::Dialers;
 use crate::handshake::Identity;
@@ -20,6 +21,7 @@ use crate::local::Local;
 use crate::message::PeerMessage;
 use crate::network::Event;
 use crate::peer::{Config, Peer};
+use crate::probes::Probes;
 use crate::sender::Peers;
 use crate::snapshots::SnapshotRequest;
 use crate::socket::{Next, Readiness};
@@ -70,7 +72,8 @@ pub struct EventLoop<D: Dial> {
     peers: Arc<Peers<D::Stream>>,
     local: Local,
     dialers: Dialers<D::Stream>,
-    /// Accepted connections. Their slots are the odd numbers, and those of dialers the even ones.
+    probes: Probes<D::Stream>,
+    /// Accepted connections. Their slots are odd, and those of dialers and probes even.
     accepted: Vec<Option<Accepted<D::Stream>>>,
     /// The slots of connections that can continue without an event, each with an empty readiness.
     unfinished: Vec<(usize, Readiness)>,
@@ -108,12 +111,19 @@ impl<D: Dial> EventLoop<D> {
             peers,
             local,
             dialers,
+            probes: Probes::new(),
             accepted: Vec::new(),
             unfinished: Vec::new(),
             turns: Vec::new(),
             buffer: vec![0; READ],
             events: Vec::new(),
         })
+    }
+
+    /// Sets the addresses that the operator has replaced. Must precede the first turn.
+    #[doc(hidden)]
+    pub fn set_overrides(&mut self, overrides: Overrides) {
+        self.peers.overrides.get_or_init(|| overrides);
     }
 
     /// Returns the peers, to which other threads send packets.
@@ -157,7 +167,9 @@ impl<D: Dial> EventLoop<D> {
     /// Returns the time at which the next turn must begin, if no event comes earlier.
     pub fn next_deadline(&self) -> Option<Instant> {
         let accepted = self.accepted.iter().flatten().map(|accepted| accepted.deadline);
-        self.dialers.next_deadline().into_iter().chain(accepted).min()
+        let notice = self.peers.duplicates().next_notice();
+        let outbound = [self.dialers.next_deadline(), self.probes.next_deadline(), notice];
+        outbound.into_iter().flatten().chain(accepted).min()
     }
 
     /// Sets the system clock for the next turn, in milliseconds since 1970. Without it, the peers
@@ -205,6 +217,10 @@ impl<D: Dial> EventLoop<D> {
             self.accepted.iter_mut().flatten().for_each(Accepted::write_reverse);
         }
         for (slot, dialed) in messages.dialed.drain(..) {
+            if self.probes.contains(slot) {
+                self.probe(now, |probes, context| probes.on_dialed(slot, dialed, context));
+                continue;
+            }
             self.dial(slot, now, |dialer, peer, context| dialer.on_dialed(peer, context, dialed));
         }
         // Each connection reads once in a turn, so a busy one cannot keep the others waiting.
@@ -224,6 +240,9 @@ impl<D: Dial> EventLoop<D> {
         for (stream, address) in messages.accepted.drain(..) {
             self.accept(stream, address, now);
         }
+        self.answer_newcomers(now);
+        let notices = self.peers.duplicates().take_notices(now);
+        self.begin_probes(notices, None, now);
         self.dial_all(now, Dialer::tick);
         for slot in 0..self.accepted.len() {
             let is_due = |accepted: &Accepted<_>| accepted.deadline <= now;
@@ -257,6 +276,9 @@ impl<D: Dial> EventLoop<D> {
         now: Instant,
         received: &mut Received<P>,
     ) {
+        if self.probes.contains(slot) {
+            return self.probe(now, |probes, context| probes.on_ready(slot, readiness, context));
+        }
         if slot.is_multiple_of(2) {
             let act = |dialer: &mut Dialer, peer: &_, context: &mut Context<'_, D>| {
                 dialer.on_ready(peer, context, readiness);
@@ -270,10 +292,54 @@ impl<D: Dial> EventLoop<D> {
                 accepted.on_ready(readiness, context, received)
             })
         });
-        // The peer is up, so the next attempt to dial it may begin at once.
         if let Some(peer) = peer {
-            self.replace_earlier(peer.id, accepted, now);
-            self.dialers.on_connection(peer, &self.peers, now);
+            self.on_admitted(peer, accepted, now);
+        }
+    }
+
+    /// Ends the connections with other processes of a peer that has just connected.
+    fn on_admitted(&mut self, new: NewPeer, accepted: usize, now: Instant) {
+        self.replace_earlier(new.id, accepted, now);
+        self.leave_if(new.id, now, |incarnation| incarnation != new.incarnation);
+        // The peer is up, so the next attempt to dial it may begin at once.
+        self.dialers.on_connection(new, &self.peers, now);
+    }
+
+    /// Dials a peer again if its connection leads to an incarnation that `is_wrong`.
+    fn leave_if(&mut self, id: ServerId, now: Instant, is_wrong: impl FnOnce(u64) -> bool) {
+        if let Some(slot) = self.dialers.slot_of(id) {
+            self.dial(slot, now, |dialer, peer, context| dialer.leave_if(peer, context, is_wrong));
+        }
+    }
+
+    /// Gives the probes a turn.
+    fn probe<T>(
+        &mut self,
+        now: Instant,
+        act: impl FnOnce(&mut Probes<D::Stream>, &mut Context<'_, D>) -> T,
+    ) -> T {
+        let EventLoop { sockets, peers, local, probes, buffer, events, .. } = self;
+        act(probes, &mut Context::new(sockets, peers, local, now, buffer, events))
+    }
+
+    fn begin_probes(&mut self, addresses: Vec<String>, newcomer: Option<&Identity>, now: Instant) {
+        for address in addresses {
+            let (slot, newcomer) = (self.dialers.new_slot(), newcomer.cloned());
+            self.probe(now, |probes, context| probes.begin(slot, address, newcomer, context));
+        }
+    }
+
+    /// Admits or refuses the processes whose probes have ended.
+    fn answer_newcomers(&mut self, now: Instant) {
+        for who in self.probe(now, Probes::finish) {
+            let is_refused = self.peers.duplicates().original_of(who).is_some();
+            self.leave_if(who.id, now, |incarnation| is_refused && incarnation == who.incarnation);
+            for slot in 0..self.accepted.len() {
+                let new = self.serve(slot, now, |waiting, context| waiting.on_probed(who, context));
+                if let Some(new) = new {
+                    self.on_admitted(new, slot, now);
+                }
+            }
         }
     }
 
@@ -317,9 +383,7 @@ impl<D: Dial> EventLoop<D> {
     ) {
         let EventLoop { sockets, peers, local, dialers, buffer, events, .. } = self;
         let Some((dialer, peer)) = dialers.get_mut(slot) else { return };
-        let (new_peer, relayed, requested) = (None, Vec::new(), None);
-        let mut context =
-            Context { sockets, peers, local, now, buffer, events, new_peer, relayed, requested };
+        let mut context = Context::new(sockets, peers, local, now, buffer, events);
         act(dialer, peer, &mut context);
         for (id, address) in context.relayed {
             if id != local.me.id() && local.removal_of(id).is_none() {
@@ -362,11 +426,9 @@ impl<D: Dial> EventLoop<D> {
         let EventLoop { sockets, peers, local, accepted, buffer, events, .. } = self;
         let place = accepted.get_mut(slot)?;
         let connection = place.as_mut()?;
-        let (new_peer, relayed, requested) = (None, Vec::new(), None);
-        let mut context =
-            Context { sockets, peers, local, now, buffer, events, new_peer, relayed, requested };
+        let mut context = Context::new(sockets, peers, local, now, buffer, events);
         let next = act(connection, &mut context);
-        let (peer, requested) = (context.new_peer, context.requested);
+        let Context { new_peer, newcomer, requested, .. } = context;
         if let Some((last, known)) = requested {
             self.sockets.deregister(&mut connection.socket.stream);
             let stream = place.take().map(|connection| connection.socket.stream);
@@ -383,7 +445,10 @@ impl<D: Dial> EventLoop<D> {
                 *place = None;
             }
         }
-        peer
+        if let Some((who, addresses)) = newcomer {
+            self.begin_probes(addresses, Some(&who), now);
+        }
+        new_peer
     }
 
     /// Adds an inbound connection, which may come from any program.

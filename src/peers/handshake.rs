@@ -364,6 +364,18 @@ pub fn refusal(reason: &str) -> Vec<u8> {
     control(REFUSED, &reason.as_bytes()[..length])
 }
 
+/// Returns the reason for refusing a second process of a server. The zero byte marks the address of
+/// the original for [`original_in`]. Releases that do not know it show a space.
+pub(crate) fn duplicate_reason(server: ServerId, original: &str) -> String {
+    format!("two processes run as {server}; stop the second; the first answered at\0{original}")
+}
+
+/// Returns the address of the original, if the payload of a frame refuses a second process.
+pub(crate) fn original_in(payload: &[u8]) -> Option<String> {
+    let (_, address) = str::from_utf8(payload.strip_prefix(&[REFUSED])?).ok()?.split_once('\0')?;
+    Some(address.escape_debug().to_string())
+}
+
 /// Returns the reason in the payload of a frame, if it is a refusal.
 pub fn reason(payload: &[u8]) -> Option<String> {
     let text = match payload.split_first()? {
@@ -373,7 +385,9 @@ pub fn reason(payload: &[u8]) -> Option<String> {
     };
     // The text will be a log line, so control characters are replaced.
     let plain = |c: char| if c.is_control() { ' ' } else { c };
-    Some(String::from_utf8_lossy(text).chars().map(plain).collect())
+    // Earlier releases also tell a server whose id was skipped that it was removed.
+    let text = String::from_utf8_lossy(text).replace("was removed", error::RETIRED);
+    Some(text.chars().map(plain).collect())
 }
 
 fn control(kind: u8, content: &[u8]) -> Vec<u8> {

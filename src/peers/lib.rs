@@ -14,6 +14,7 @@
 //!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
 //!    each peer at one of its [`addresses`]. On slow links, `sign_of_life` prevents elections,
 //!    and `reverse_channel` lets reads overtake large writes. `clocks` agrees on the time.
+//!    `probes` and `duplicates` keep out a second process with the identity of a server.
 //! 5. [`mesh`]: the event loop on a thread, with the sockets of the operating system. [`network`]:
 //!    its interface.
 //! 6. [`snapshots`]: snapshot transfers, on dedicated connections.
@@ -34,6 +35,7 @@ mod connect;
 mod deprecated;
 mod dialer;
 mod dialers;
+mod duplicates;
 pub mod event_loop;
 pub mod forwarding;
 pub mod frame;
@@ -47,6 +49,7 @@ mod output;
 mod peer;
 mod pem;
 pub mod poll;
+mod probes;
 mod replicated;
 mod reverse_channel;
 pub mod sender;

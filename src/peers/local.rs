@@ -101,6 +101,12 @@ impl Local {
         self.removed_at.is_some()
     }
 
+    /// Returns the incarnation of a peer that has connected last, and whether it is still connected.
+    pub(crate) fn last_admitted(&self, peer: ServerId) -> Option<(u64, bool)> {
+        let (incarnation, connection) = self.newest.get(&peer)?;
+        Some((*incarnation, connection.strong_count() > 0))
+    }
+
     /// Admits an incarnation of a peer, which replaces earlier ones.
     ///
     /// Connections do not always arrive in the order in which their processes started: an earlier

@@ -11,7 +11,7 @@
 //! handshake, which state each server's bootstrap stage ([`MeshThread::found`]).
 //! [`quorate_core::Founding`] decides the next stage.
 
-use crate::addresses::Announcement;
+use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
 use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
@@ -199,6 +199,12 @@ impl MeshThread {
         self.event_loop.me()
     }
 
+    /// Sets the addresses that the operator has replaced. Must precede all other calls.
+    #[doc(hidden)]
+    pub fn set_overrides(&mut self, overrides: Overrides) {
+        self.event_loop.set_overrides(overrides);
+    }
+
     /// Takes part in bootstrapping the cluster, until this server may start.
     ///
     /// `record` makes a stage durable in the log. `observer` is called with each event of a
@@ -384,6 +390,22 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
 
     fn announcements(&self) -> Vec<Announcement> {
         self.sender.announcements()
+    }
+
+    fn clock_offsets(&self, now: Instant, unix_time: u64) -> Vec<(ServerId, i64)> {
+        self.sender.clock_offsets(now, unix_time)
+    }
+
+    fn duplicates(&self, now: Instant) -> Vec<String> {
+        self.sender.duplicates(now)
+    }
+
+    fn is_duplicate(&self) -> bool {
+        self.sender.is_duplicate()
+    }
+
+    fn overrides(&self) -> Overrides {
+        self.sender.overrides()
     }
 
     fn is_receiving(&self, peer: ServerId) -> bool {

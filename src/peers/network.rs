@@ -2,7 +2,7 @@
 //!
 //! The mesh implements [`Network`] on sockets. A simulation can implement it in memory.
 
-use crate::addresses::Announcement;
+use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
 use crate::handshake::Identity;
 use quorate_core::{Index, ServerId};
@@ -40,6 +40,30 @@ pub trait Network<P>: Send + Sync {
     /// Returns the addresses that this server and its connected peers announce.
     fn announcements(&self) -> Vec<Announcement> {
         Vec::new()
+    }
+
+    /// Returns how far the clock of each recently heard peer is ahead of `unix_time`, in milliseconds.
+    #[doc(hidden)]
+    fn clock_offsets(&self, _now: Instant, _unix_time: u64) -> Vec<(ServerId, i64)> {
+        Vec::new()
+    }
+
+    /// Describes the processes that run with the identity of another server, first this one.
+    #[doc(hidden)]
+    fn duplicates(&self, _now: Instant) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns whether the peers refuse this process, because another one has its identity.
+    #[doc(hidden)]
+    fn is_duplicate(&self) -> bool {
+        false
+    }
+
+    /// Returns the addresses in the log that the settings have replaced.
+    #[doc(hidden)]
+    fn overrides(&self) -> Overrides {
+        Overrides::default()
     }
 
     /// Returns whether a long packet from this peer has begun to arrive.
@@ -172,7 +196,8 @@ impl fmt::Display for Event {
             }
             Event::Removed { peer, index } => write!(
                 f,
-                "was removed from the cluster, see the configuration at index {index} on {peer}"
+                "is not a member, and its id is retired, see the configuration at index {index} on \
+                 {peer}; to join, it needs a new log and an id greater than all earlier ones"
             ),
             Event::Unsendable { peer, why } => write!(f, "dropped a message for {peer}: {why}"),
             Event::CannotSend { why } => write!(f, "cannot send a snapshot: {why}"),

@@ -1,8 +1,9 @@
 //! The sending half of the network, which any thread can call.
 
-use crate::addresses::Announcement;
+use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
 use crate::clocks::Clocks;
+use crate::duplicates::Duplicates;
 use crate::handshake::Identity;
 use crate::message::PeerMessage;
 use crate::network::{Event, Handlers, Network, PeerStatus};
@@ -13,7 +14,7 @@ use crate::socket::Stream;
 use quorate_core::ServerId;
 use quorate_runtime::{ClusterStatus, SnapshotSource};
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 use std::time::Instant;
 
 /// The peers of a server, shared by its event loop and the sending threads.
@@ -27,13 +28,25 @@ pub struct Peers<S> {
     /// The members of the cluster, if the event loop has not seen them.
     new_cluster: Mutex<Option<Arc<ClusterStatus>>>,
     clocks: Mutex<Clocks>,
+    duplicates: Mutex<Duplicates>,
+    pub(crate) overrides: OnceLock<Overrides>,
 }
 
 impl<S> Peers<S> {
     pub(crate) fn new(config: Config, is_advertised: bool) -> Peers<S> {
         let (all, new_cluster) = (RwLock::new(Arc::default()), Mutex::default());
         let (reverse, clocks) = (ReverseChannels::default(), Mutex::default());
-        Peers { config, is_advertised, reverse, all, new_cluster, clocks }
+        let (duplicates, overrides) = (Mutex::default(), OnceLock::new());
+        Peers { config, is_advertised, reverse, all, new_cluster, clocks, duplicates, overrides }
+    }
+
+    /// No code panics or takes another lock while it holds this one.
+    pub(crate) fn duplicates(&self) -> MutexGuard<'_, Duplicates> {
+        self.duplicates.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn overrides(&self) -> &Overrides {
+        self.overrides.get_or_init(Overrides::default)
     }
 
     pub(crate) fn clocks(&self) -> MutexGuard<'_, Clocks> {
@@ -58,7 +71,7 @@ impl<S> Peers<S> {
         self.new_cluster.lock().unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
-    fn get(&self, id: ServerId) -> Option<Arc<Peer<S>>> {
+    pub(crate) fn get(&self, id: ServerId) -> Option<Arc<Peer<S>>> {
         self.all().iter().find(|peer| peer.id == id).cloned()
     }
 
@@ -170,8 +183,25 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
             is_advertised: self.peers.is_advertised,
             reached_at: connected.filter_map(|peer| peer.addresses().dials.clone()).collect(),
             is_reached_as_configured: false,
+            incarnation: me.incarnation,
         };
         all.iter().filter_map(|peer| peer.announcement()).chain([own]).collect()
+    }
+
+    fn clock_offsets(&self, now: Instant, unix_time: u64) -> Vec<(ServerId, i64)> {
+        self.peers.clocks().offsets(unix_time, now)
+    }
+
+    fn duplicates(&self, now: Instant) -> Vec<String> {
+        self.peers.duplicates().problems(self.me().id(), now)
+    }
+
+    fn is_duplicate(&self) -> bool {
+        self.peers.duplicates().is_locked_out()
+    }
+
+    fn overrides(&self) -> Overrides {
+        self.peers.overrides().clone()
     }
 
     fn is_receiving(&self, peer: ServerId) -> bool {

@@ -1,5 +1,6 @@
 //! The inputs and outputs of one turn of the event loop.
 
+use crate::handshake::Identity;
 use crate::local::Local;
 use crate::network::{Event, Handlers};
 use crate::sender::Peers;
@@ -74,6 +75,7 @@ impl<P> Default for Received<P> {
 /// A peer that has connected to this server.
 pub(crate) struct NewPeer {
     pub(crate) id: ServerId,
+    pub(crate) incarnation: u64,
     /// The peer address that it announces. The source of the connection replaces a wildcard.
     pub(crate) announced: String,
     /// The address at which it has reached this server, if it names that.
@@ -91,8 +93,36 @@ pub(crate) struct Context<'a, D: Dial> {
     pub(crate) events: &'a mut Vec<Event>,
     /// The peer that has just connected.
     pub(crate) new_peer: Option<NewPeer>,
+    /// A process that waits for its admission, and the addresses at which to look for its original.
+    pub(crate) newcomer: Option<(Identity, Vec<String>)>,
     /// The addresses of other members that the dialed peer has relayed.
     pub(crate) relayed: Vec<(ServerId, String)>,
     /// The end of the snapshot that the other side has requested, and the part that it has.
     pub(crate) requested: Option<(LogPosition, Part)>,
+}
+
+impl<'a, D: Dial> Context<'a, D> {
+    /// Creates the context of a turn without results.
+    pub(crate) fn new(
+        sockets: &'a mut D,
+        peers: &'a Peers<D::Stream>,
+        local: &'a mut Local,
+        now: Instant,
+        buffer: &'a mut [u8],
+        events: &'a mut Vec<Event>,
+    ) -> Context<'a, D> {
+        let (new_peer, newcomer, relayed, requested) = (None, None, Vec::new(), None);
+        Context {
+            sockets,
+            peers,
+            local,
+            now,
+            buffer,
+            events,
+            new_peer,
+            newcomer,
+            relayed,
+            requested,
+        }
+    }
 }

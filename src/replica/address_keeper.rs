@@ -76,9 +76,11 @@ fn next_change<M: Replicated>(
         let member = membership.member(announcement.server)?;
         let basis = (member.clone(), announcement);
         if choices.get(&member.id).is_none_or(|choice| choice.basis != basis) {
+            let (_, Announcement { addresses, is_advertised, reached_at, incarnation, .. }) =
+                &basis;
+            // In a copy of a cluster, the original answers at the old address with the same log.
             let answers =
-                |address: &str| links.ask(address).is_ok_and(|who| who.member.log == member.log);
-            let (_, Announcement { addresses, is_advertised, reached_at, .. }) = &basis;
+                |address: &str| links.ask(address).is_ok_and(|who| who.incarnation == *incarnation);
             let server = Server { announced: &addresses.peers, is_advertised: *is_advertised };
             let is_alone = membership.configuration.voters().len() == 1;
             // Behind NAT, a server may not reach itself. So it relies on its peers.

@@ -41,7 +41,8 @@
 //! 2. [`startup`]: the steps of each start, from the log to the connections.
 //! 3. [`membership`]: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
 //! 4. [`Operator`]: adds, replaces and removes servers while the cluster runs.
-//! 5. `address_keeper`: records the addresses of servers that have moved.
+//! 5. `address_keeper`: records the addresses of servers that have moved. `address_history`: keeps a
+//!    copy of a cluster away from the addresses of its original.
 //!
 //! # Limitations
 //! - A state machine without [snapshots](StateMachine::freeze) needs the whole log, which has a
@@ -51,6 +52,8 @@
 //! - Without [certificates](Config::certificates), only servers of the cluster may be able to reach
 //!   the port.
 
+#[doc(hidden)]
+pub mod address_history;
 mod address_keeper;
 mod config;
 mod error;

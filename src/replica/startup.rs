@@ -8,10 +8,12 @@
 //! and [`Replica::start`](crate::Replica::start) to report progress, to cancel a start that waits
 //! for other servers, or to announce more addresses.
 
+use crate::address_history::{AddressHistory, Start, leads_to, memberships};
 use crate::config::{Config, random_id, random_log_id};
 use crate::error::OpenError;
 use crate::membership::{self, Settings};
-use quorate_core::{Addresses, Membership};
+use quorate_core::{Addresses, Member, Membership};
+use quorate_peers::addresses::Overrides;
 use quorate_peers::mesh::MeshThread;
 use quorate_peers::network::Event;
 use quorate_wal::{Owner, RealFiles, Recovered, Wal, WalError};
@@ -40,6 +42,8 @@ pub enum Progress<'a> {
     Bootstrapping,
     /// A connection to a peer has changed during the bootstrap.
     Connection(&'a Event),
+    /// A warning about the addresses in the settings.
+    Addresses(&'a str),
 }
 
 /// A server of a cluster that has started, with everything that its runtime needs.
@@ -121,6 +125,8 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         let incarnation = random_id();
         let settings = Settings { cluster, id: config.id, addresses, peers, incarnation };
         let mut me = settings.identity(&recovered).map_err(OpenError::Membership)?;
+        let overrides = remember_addresses(config, &memberships(&recovered), &listener, &observer)
+            .map_err(OpenError::Log)?;
         if let Some(address) = config.join.as_deref().filter(|_| !me.has_started()) {
             observer(Progress::Joining);
             let report = |reason: &str| observer(Progress::JoinDelayed(reason));
@@ -134,10 +140,33 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         mesh_config.certificates = certificates.clone();
         let mut mesh = MeshThread::announcing(mesh_config, is_advertised, listener)
             .map_err(OpenError::Mesh)?;
+        mesh.set_overrides(overrides);
         let report = |event: &Event| observer(Progress::Connection(event));
         membership::found(&mut wal, &mut mesh, report, is_stopped)
             .map_err(OpenError::Membership)?;
         let founders = mesh.me().first_membership().map_err(OpenError::Configuration)?;
         Ok(Connected { wal, recovered, mesh, founders, incarnation })
     }
+}
+
+/// Records the addresses in the settings, and returns those that they replace.
+fn remember_addresses(
+    config: &Config,
+    memberships: &[&[Member]],
+    listener: &TcpListener,
+    observer: &dyn Fn(Progress<'_>),
+) -> Result<Overrides, WalError> {
+    let is_own = &|address: &str| listener.local_addr().is_ok_and(|own| leads_to(address, own));
+    let start = Start { id: config.id, peers: &config.peers, join: config.join.as_deref(), is_own };
+    let before = AddressHistory::read(&RealFiles, &config.data)?;
+    let history = before.after(&start, memberships);
+    let mut warnings = history.warnings(&start, memberships.last().copied().unwrap_or_default());
+    // A full disk must not prevent an upgrade. The next start finds the same changes again.
+    if history != before
+        && let Err(error) = history.write(&RealFiles, &config.data)
+    {
+        warnings.push(error.to_string());
+    }
+    warnings.iter().for_each(|warning| observer(Progress::Addresses(warning)));
+    Ok(history.overrides)
 }

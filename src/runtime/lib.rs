@@ -80,7 +80,8 @@
 //! 5. Membership changes: `cluster_status`, `changes`, `operator`, `removal`. Snapshots:
 //!    `snapshot_store`, `snapshots`.
 //! 6. Settings, startup and shutdown: `config`, `server`, `error`. Without threads: [`simulation`].
-//! 7. Observability: `status`, `metrics`, `events`, `recorder`, `problem` with `detector`.
+//! 7. Observability: `status`, `metrics`, `events`, `recorder`, `problem` with `detector`,
+//!    `leader_view`.
 //! 8. An in-memory disk, network and clock: [`memory`].
 //!
 //! # Limitations
@@ -102,6 +103,7 @@ mod driver;
 mod error;
 mod events;
 mod inbox;
+mod leader_view;
 mod log_writer;
 mod machine;
 pub mod mailbox;
@@ -136,6 +138,8 @@ pub use config::{Config, InvalidConfig, Limits, NEWEST_VERSION, Timing};
 pub use deprecated::*;
 pub use error::Error;
 pub use events::ServerEvent;
+#[doc(hidden)]
+pub use leader_view::{Evidence, LeaderView};
 pub use machine::{Frozen, StateMachine};
 pub use metrics::{DiskMetrics, Histogram, Metrics, OutcomeCounts, RequestMetrics, StepDowns};
 pub use problem::Problem;

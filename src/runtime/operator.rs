@@ -6,7 +6,7 @@ use crate::changes::{
     check_version, next_membership,
 };
 use crate::cluster_status::ClusterStatus;
-use crate::error::Error;
+use crate::error::{Error, NEWER_RELEASE};
 use crate::problem::Problem;
 use crate::transport::{Delivery, Origin};
 use quorate_core::{
@@ -213,8 +213,8 @@ impl OperatorState {
         let theirs = self.membership(state).version;
         (theirs > self.version).then(|| {
             format!(
-                "the cluster has version {theirs}, and this release knows only version {}; start a newer \
-                 release",
+                "the cluster has version {theirs}, and this release knows only version {}; \
+                 {NEWER_RELEASE}",
                 self.version
             )
         })

@@ -2,7 +2,7 @@
 //! the client addresses of other servers.
 
 use quorate_core::ServerId;
-use quorate_peers::addresses::{Announcement, is_wildcard};
+use quorate_peers::addresses::{Announcement, Overrides, is_wildcard};
 use quorate_peers::handshake::Identity;
 use quorate_peers::introduction::reachable;
 use quorate_runtime::{ClusterStatus, Status};
@@ -13,6 +13,7 @@ pub(crate) struct MemberList<'a> {
     /// This server, while it runs.
     pub(crate) me: Option<Identity>,
     pub(crate) announcements: Vec<Announcement>,
+    pub(crate) overrides: Overrides,
     /// The client hosts and ports in the settings.
     pub(crate) configured: &'a [(ServerId, String, u16)],
 }
@@ -55,12 +56,20 @@ impl MemberList<'_> {
         let announcement = self.announcement(id).into_iter();
         let announced = announcement.clone().map(|known| known.addresses.peers.clone());
         let reached = announcement.flat_map(|known| known.reached_at.clone());
-        let other_peers = others("other_peers", &peers, announced.chain(reached));
+        let is_replaced = self.is_replaced(id);
+        let usable = |listed| if is_replaced { "" } else { listed };
+        let other_peers = others("other_peers", usable(peers.as_str()), announced.chain(reached));
         let other_clients = self.announced_clients(id).into_iter().chain(self.configured(id));
-        let other_clients = others("other_clients", &clients, other_clients);
-        format!(
-            "{id} {vote} peers={peers} clients={clients} http={http}{other_peers}{other_clients}"
-        )
+        let other_clients = others("other_clients", usable(clients.as_str()), other_clients);
+        let listed = format!("peers={peers} clients={clients} http={http}");
+        let replaced = if is_replaced { " replaced=yes" } else { "" };
+        format!("{id} {vote} {listed}{other_peers}{other_clients}{replaced}")
+    }
+
+    /// Returns whether the addresses of a server in the log may lead to the original of this cluster.
+    fn is_replaced(&self, id: ServerId) -> bool {
+        let listed = self.status.cluster.membership.member(id);
+        listed.is_some_and(|member| self.overrides.replaces(id, &member.addresses.peers))
     }
 
     /// Returns the client address of a server.
@@ -69,7 +78,7 @@ impl MemberList<'_> {
     /// server has moved: its peer address in the settings is out of date, or they merely repeat the
     /// client address from the bootstrap.
     pub(crate) fn client_address(&self, id: ServerId) -> Option<String> {
-        let listed = self.status.cluster.membership.member(id);
+        let listed = self.status.cluster.membership.member(id).filter(|_| !self.is_replaced(id));
         let listed = listed.map(|member| member.addresses.clients.clone());
         let current = self.announced_clients(id).or(listed).filter(|address| !address.is_empty());
         let Some(configured) = self.configured(id) else { return current };

@@ -206,6 +206,9 @@ impl WalError {
     /// Returns what the operator of a server can do, unless the fault says it.
     fn remedy(&self) -> Option<&'static str> {
         Some(match self {
+            WalError::Io { source, .. } if source.kind() == io::ErrorKind::InvalidData => {
+                return None;
+            }
             WalError::Io { source, .. } => hint(source),
             WalError::NotInitialised { .. } => {
                 "check the path; if this server has never run, create an empty log with --init or \

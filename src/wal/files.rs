@@ -348,7 +348,8 @@ pub(crate) fn read_all<F: Files>(
 
 /// Writes all bytes at an offset. A short write is not an error: the next call continues it or
 /// returns the cause.
-pub(crate) fn write_all<F: Files>(
+#[doc(hidden)]
+pub fn write_all<F: Files>(
     files: &F,
     file: &F::File,
     mut offset: u64,

@@ -59,7 +59,7 @@ pub mod testing;
 mod wal;
 
 pub use error::WalError;
-pub use files::{Aside, Files, RealFiles, RealLock};
+pub use files::{Aside, Files, RealFiles, RealLock, write_all};
 pub use format_1::Format1Log;
 pub use identity::Owner;
 pub use inspect::{Verdict, inspect};

@@ -52,7 +52,7 @@ pub(crate) fn status_of_all(cluster: &Cluster, index: usize) -> String {
 }
 
 /// Waits until the log of each running server has the ports of all of them, on this host.
-fn wait_until_listed(cluster: &Cluster, host: &str) {
+pub(crate) fn wait_until_listed(cluster: &Cluster, host: &str) {
     for (asked, index) in cluster.running().flat_map(|a| cluster.running().map(move |b| (a, b))) {
         let Ports { peers, clients } = cluster.ports[index];
         let line = format!("n{} voter peers={host}:{peers} clients={host}:{clients} ", index + 1);

@@ -4,6 +4,7 @@ mod addresses;
 mod backups;
 mod cluster_command;
 mod commands;
+mod copies;
 mod faults;
 mod full_disk;
 mod guide;
@@ -16,6 +17,7 @@ mod membership;
 mod observe;
 mod open_metrics;
 mod operators;
+mod readiness;
 mod recordings;
 mod redis_crate;
 mod redis_programs;
@@ -29,6 +31,7 @@ mod security;
 mod service;
 mod slow_links;
 mod snapshots;
+mod systemd;
 mod torture;
 #[path = "../../models/server_simulation/history/workload/mod.rs"]
 #[allow(dead_code, reason = "only the simulation reads some fields")]

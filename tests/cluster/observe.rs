@@ -210,6 +210,30 @@ fn metrics_count_requests() {
     });
 }
 
+/// Each follower sends a readiness probe every second, so the test looks for a moment without one.
+#[test]
+fn metrics_count_each_read_and_each_forwarded_request_once() {
+    let cluster = HARNESS.start("metrics_exact", 3);
+    wait_for(|| {
+        let leader = cluster.leader();
+        let servers = [leader, (leader + 1) % 3];
+        let counts = || {
+            let [here, there] = servers.map(|index| metrics(cluster.http_port(index)));
+            [
+                here.value("quorate_requests", "_total", &[("kind", "read"), ("outcome", "done")]),
+                here.value("quorate_requests_executed_for_peers", "_total", &[]),
+                there.value("quorate_requests_forwarded", "_total", &[]),
+            ]
+        };
+        let ([mut here, mut there], before) =
+            (servers.map(|index| cluster.connect(index)), counts());
+        (0..7).for_each(|_| drop(here.request(&["GET", "a"]).expect("a reply")));
+        (0..10).for_each(|_| drop(there.request(&["SET", "a", "1"]).expect("a reply")));
+        let grown: Vec<f64> = counts().iter().zip(before).map(|(new, old)| new - old).collect();
+        if grown == [7.0, 10.0, 10.0] { Ok(()) } else { Err(format!("{grown:?}")) }
+    });
+}
+
 /// Returns the status page of a server once it agrees with INFO, and shows a leader whose first
 /// entry has arrived. The two reads are not atomic, so an election or a sync may separate them.
 fn status_that_agrees_with_info(cluster: &Cluster, index: usize) -> serde_json::Value {

@@ -104,6 +104,7 @@ fn status_shows_all_servers_also_when_some_are_down() {
     let down = (leader + 1) % 3;
     cluster.kill(down);
     let table = must_succeed(&["status", "--all", &port(&cluster, leader)]);
+    let (table, _health) = table.split_once("\n\n").expect("two tables");
     let rows: Vec<Vec<&str>> = table.lines().map(|row| row.split_whitespace().collect()).collect();
     let head = ["SERVER", "ROLE", "TERM", "COMMIT", "LAG", "ADDRESS", "VERSION", "STATE"];
     assert_eq!((rows.len(), rows[0].as_slice()), (4, head.as_slice()));

@@ -49,7 +49,7 @@ fn cluster_with_certificates_serves_users_and_operators_only() {
     let port = cluster.ports[0].clients.to_string();
     wait_until("an operator sees a leader", || {
         let output = operate(&folder, &["status", "--all", &port]);
-        String::from_utf8_lossy(&output.stdout).contains("leader")
+        String::from_utf8_lossy(&output.stdout).contains("  leader  ")
     });
     let mut client = cluster.connect(1);
     let refused = |value: Value, why: &str| match value {

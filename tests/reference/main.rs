@@ -5,6 +5,7 @@
 
 #![cfg(feature = "servers")]
 
+mod alerts;
 mod command_line;
 mod commands;
 mod fields;

@@ -10,7 +10,7 @@ pub(crate) const PAGE: Page = Page(include_str!("../../src/guide/reference_setti
 /// Returns the keys and values in a part of the example file.
 fn assignments(text: &str) -> impl Iterator<Item = (&str, &str)> {
     let assignments = text.lines().filter_map(|line| line.split_once(" = "));
-    assignments.map(|(key, value)| (key, value.trim_matches('"')))
+    assignments.map(|(key, value)| (key.trim_start_matches("# "), value.trim_matches('"')))
 }
 
 #[test]

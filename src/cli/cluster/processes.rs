@@ -42,9 +42,13 @@ impl Process {
         let config = directory.join(format!("n{number}.toml"));
         let log = directory.join(format!("n{number}.log"));
         let lines = File::options().create(true).append(true).open(&log)?;
+        // A single server needs permission to bootstrap from its prepared log. A lost log stays an error.
+        let files = directory.join(format!("n{number}")).read_dir().into_iter().flatten();
+        let has_log = files.flatten().any(|file| file.path().extension() == Some("wal".as_ref()));
         let process = program::command()?
             .args(["serve", "--stop-on-eof", "--config"])
             .arg(&config)
+            .args(has_log.then_some("--init-if-empty"))
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(lines)

@@ -12,12 +12,14 @@ use quorate_replica::OpenError;
 use quorate_replica::membership::MembershipError;
 use quorate_server::StartError;
 use quorate_wal::WalError;
+use std::io::ErrorKind;
 
 /// Returns the failure for a log that does not open.
 pub(crate) fn refused(error: WalError) -> Failure {
     let exit = match &error {
         WalError::NotInitialised { .. } => Exit::NoInput,
         WalError::Locked { .. } => Exit::Unavailable,
+        WalError::Io { source, .. } if source.kind() == ErrorKind::InvalidData => Exit::BadData,
         WalError::Io { .. } | WalError::AlreadyInitialised { .. } => Exit::CannotWrite,
         _ => Exit::BadData,
     };

@@ -1,7 +1,7 @@
 //! The links from one server to its peers, which carry both protocol messages and forwarded
 //! requests.
 
-use crate::addresses::Announcement;
+use crate::addresses::{Announcement, Overrides};
 use crate::forwarding::packet::{BatchId, Packet, PacketOf, RequestError, RequestResult, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Forwarded;
@@ -128,6 +128,33 @@ impl<M: Replicated> PeerLinks<M> {
             .map_or(unix_time, |network| network.cluster_time(now, unix_time, reached))
     }
 
+    /// Returns how far the clock of each recently heard peer is ahead of `unix_time`, in milliseconds.
+    #[doc(hidden)]
+    pub fn clock_offsets(&self, now: Instant, unix_time: u64) -> Vec<(ServerId, i64)> {
+        self.network()
+            .as_ref()
+            .map(|network| network.clock_offsets(now, unix_time))
+            .unwrap_or_default()
+    }
+
+    /// Describes the processes that run with the identity of another server, first this one.
+    #[doc(hidden)]
+    pub fn duplicates(&self, now: Instant) -> Vec<String> {
+        self.network().as_ref().map(|network| network.duplicates(now)).unwrap_or_default()
+    }
+
+    /// Returns whether the peers refuse this process, because another one has its identity.
+    #[doc(hidden)]
+    pub fn is_duplicate(&self) -> bool {
+        self.network().as_ref().is_some_and(|network| network.is_duplicate())
+    }
+
+    /// Returns the addresses in the log that the settings have replaced.
+    #[doc(hidden)]
+    pub fn overrides(&self) -> Overrides {
+        self.network().as_ref().map(|network| network.overrides()).unwrap_or_default()
+    }
+
     /// Returns the metrics of each peer.
     pub fn status(&self) -> Vec<PeerStatus> {
         self.network().as_ref().map(|network| network.status()).unwrap_or_default()
@@ -166,7 +193,7 @@ impl<M: Replicated> PeerLinks<M> {
         is_refused: bool,
     ) -> Result<Route, RequestError> {
         if let Some(index) = self.removed_at.get() {
-            let why = "this server was removed from the cluster, see the configuration at index";
+            let why = "this server is not a member, and its id is retired, see index";
             return Err(RequestError::Unavailable(format!("{why} {index}; use another server")));
         }
         let is_connected = |leader| self.is_connected(leader);

@@ -5,6 +5,9 @@ use crate::frame::FrameError;
 use quorate_core::{Conflict, Index, ServerId};
 use std::fmt;
 
+/// The words for a server that was removed or whose id was skipped. Peers cannot tell which.
+pub(super) const RETIRED: &str = "is not a member, and its id is retired";
+
 /// The reason why a server refuses another one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Refusal {
@@ -39,7 +42,7 @@ pub enum Refusal {
     DuplicateId(ServerId),
     /// The cluster lists another log for this server.
     OtherLog(ServerId),
-    /// The other side was removed from the cluster.
+    /// The other side was removed from the cluster, or its id was skipped.
     Removed {
         /// The removed server.
         server: ServerId,
@@ -97,7 +100,7 @@ impl fmt::Display for Refusal {
                  replace {server} by it"
             ),
             Refusal::Removed { server, index } => {
-                write!(f, "{server} was removed, see the configuration at index {index}")
+                write!(f, "{server} {RETIRED}, see the configuration at index {index}")
             }
             Refusal::Conflict(conflict) => write!(f, "{conflict}"),
             Refusal::Superseded(server) => write!(

@@ -125,7 +125,9 @@ fn removed_server_learns_the_index() {
     let payload = &frame[frame::HEADER..];
     assert_eq!(payload[..9], *b"\x05\x2c\x03\0\0\0\0\0\0");
     assert_eq!(removed_at(payload), Some(Index(812)));
-    let text = "n3 was removed, see the configuration at index 812";
+    let text = "n3 is not a member, and its id is retired, see the configuration at index 812";
+    let earlier = [&payload[..9], &b"n3 was removed, see the configuration at index 812"[..]];
+    assert_eq!(reason(&earlier.concat()).as_deref(), Some(text));
     assert_eq!(reason(payload).as_deref(), Some(text));
     assert_eq!((removed_at(b"\x05short"), reason(b"\x05short")), (None, None));
     assert_eq!(removed_at(&refusal("12345678")[frame::HEADER..]), None);

@@ -217,15 +217,15 @@ fn server_follows_the_changes_of_the_cluster() {
 
     first.mesh.follow(&cluster(&[(1, first_address), (3, third_address)], 3));
     first.wait_for_line("lost the connection to n2: it is no server of the cluster");
-    first.wait_for_line("the connection from n2 ended: n2 was removed");
-    second.wait_for_line("was removed from the cluster, see the configuration at index 9 on n1");
+    first.wait_for_line("the connection from n2 ended: n2 is not a member");
+    second.wait_for_line("its id is retired, see the configuration at index 9 on n1");
     let status = first.mesh.status();
     assert_eq!(status.iter().map(|peer| peer.peer).collect::<Vec<_>>(), [server(3)]);
     assert!(first.send(vote(1, 3, 2)));
     third.received.wait_for("another vote", |packet| *packet == vote(1, 3, 2));
     let mut again = TcpStream::connect(first.mesh.address()).expect("it listens");
     let error = connect(&mut again, &identity(2), server(1)).expect_err("removed").to_string();
-    assert!(error.contains("n2 was removed, see the configuration at index 9"), "{error}");
+    assert!(error.contains("id is retired, see the configuration at index 9"), "{error}");
 }
 
 #[test]

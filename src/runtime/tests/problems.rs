@@ -138,7 +138,7 @@ fn leader_reports_a_follower_whose_disk_went_back_in_time() {
     assert_eq!(simulation.transfer_to(3), Err(ChangeError::Refused(text)));
     let remove = |number| OperatorRequest::Change(MemberChange::Remove(id(number)));
     let refusal = simulation.operate(remove(2)).expect_err("n1 and n3 could commit nothing");
-    assert!(refusal.to_string().ends_with("n3, whose disk went back in time; remove it first"));
+    assert!(refusal.to_string().ends_with("n3, whose disk went back in time; replace it first"));
     assert!(matches!(simulation.operate(remove(3)), Ok(ChangeProgress::Begun(_))));
     simulation.send_heartbeats(1);
     assert_eq!(simulation.problems()[0], []);

@@ -246,6 +246,7 @@ impl ClientRegistry {
             status: client.status(),
             me,
             announcements,
+            overrides: links.overrides(),
             configured: &self.settings.servers,
         }
     }

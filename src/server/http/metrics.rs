@@ -104,7 +104,7 @@ impl Metrics {
         out.gauge("configuration_committed", help, u64::from(*is_committed))?;
         let help = "The version of records and commands that all servers use.";
         out.gauge("cluster_version", help, u64::from(membership.version))?;
-        let help = "1 if the server was removed from the cluster, otherwise 0.";
+        let help = "1 if the server's id is retired (removed or skipped), otherwise 0.";
         out.gauge("removed", help, u64::from(status.removed.is_some()))?;
         out.gauge("last_index", "The last index of the log.", status.last_index.0)?;
         out.gauge("durable_index", "The last durable index of the log.", status.durable_index.0)?;
