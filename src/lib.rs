@@ -70,7 +70,6 @@ macro_rules! guide {
 guide! {
     alerts,
     change_the_servers,
-    move_and_copy,
     check_a_large_model,
     check_a_variant,
     check_every_pull_request,
@@ -79,6 +78,7 @@ guide! {
     glossary,
     learn_the_protocol,
     lock_a_resource,
+    move_and_copy,
     other_tools,
     protect_a_cluster,
     questions,

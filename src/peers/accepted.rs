@@ -173,8 +173,12 @@ impl<S: Stream> Accepted<S> {
         local.me.check_certificate(&who, &self.socket.stream)?;
         let (peer, incarnation) = (who.id(), who.incarnation);
         let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
-        if self.phase == Phase::Greeting {
-            peers.duplicates().hear(&local.me, &who, &announced, *now);
+        if self.phase == Phase::Greeting && dialed.is_some() {
+            peers.duplicates().hear(&local.me, &who, self.address.ip(), *now);
+        }
+        if peers.is_duplicate() {
+            // A peer that has restarted would take this process for the original.
+            return Err(Refusal::Superseded(local.me.id()));
         }
         let heard = local.hear(&who);
         if let (Ok(true), Some(index)) = (&heard, local.removal_of(peer)) {
@@ -358,11 +362,11 @@ impl<S: Stream> Accepted<S> {
     }
 }
 
-/// Returns the addresses at which another process may run with the identity of a newcomer. There are
-/// none after an ordinary restart, so that needs no probe.
+/// Returns the addresses at which another process may run with the identity of a newcomer. After an
+/// ordinary restart, the newcomer itself answers there.
 fn places_of_original<S>(
     Process { id, incarnation }: Process,
-    announced: &String,
+    announced: &str,
     local: &Local,
     peers: &Peers<S>,
 ) -> Vec<String> {
@@ -375,9 +379,9 @@ fn places_of_original<S>(
         Some(other) if other.incarnation != incarnation => other.reached_at,
         _ if is_other_connected => Vec::from_iter(book.announced.clone()),
         // A copy that has kept the advertised address of its original would lead this server there.
-        _ if peers.overrides().replaces(id, announced) => vec![announced.clone()],
-        None if !book.candidates().contains(announced) => book.candidates(),
-        _ => Vec::new(),
+        _ if peers.overrides().replaces(id, announced) => vec![announced.to_owned()],
+        None => book.candidates(),
+        Some(_) => Vec::new(),
     }
 }
 

@@ -5,13 +5,14 @@
 //! (see `probes`). If another process answers there, the new one is a *duplicate*.
 //!
 //! The refusal lasts as long as the duplicate runs. Otherwise it would take over at the next restart
-//! of the original, without the entries and votes since the copy was made. A duplicate stops dialing,
-//! and instead sends a regular *notice* to the original and to the servers that have refused it.
-//! They report it for as long as notices arrive.
+//! of the original, without the entries and votes since the copy was made. A duplicate makes and
+//! accepts no more connections. It only sends a regular *notice* to the original and to the servers
+//! that have refused it. They report it for as long as notices arrive.
 
 use crate::handshake::Identity;
 use quorate_core::ServerId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 /// The number of refused processes that are remembered.
@@ -41,8 +42,8 @@ impl Process {
 pub(crate) struct Duplicates {
     /// The processes that this server refuses, each with the address of its original.
     refused: VecDeque<(Process, String)>,
-    /// The time of the last notice of each duplicate, by its id and its address.
-    heard: BTreeMap<(ServerId, String), Instant>,
+    /// The time of the last notice of each duplicate, by its id, its host and its announced address.
+    heard: BTreeMap<(ServerId, IpAddr, String), Instant>,
     /// Set once a peer has refused this process.
     own: Option<OwnRefusal>,
     /// Whether any peer has ever admitted this process.
@@ -70,14 +71,15 @@ impl Duplicates {
         self.refused.iter().find(|(known, _)| *known == process).map(|(_, at)| at.clone())
     }
 
-    /// Notes a hello from `address`, if it comes from a duplicate of `me` or of a peer.
-    pub(crate) fn hear(&mut self, me: &Identity, who: &Identity, address: &str, now: Instant) {
+    /// Notes a hello from `host`, if it comes from a duplicate of `me` or of a peer.
+    pub(crate) fn hear(&mut self, me: &Identity, who: &Identity, host: IpAddr, now: Instant) {
         let is_own_copy = (who.id(), who.member.log) == (me.id(), me.member.log)
             && who.incarnation != me.incarnation;
         if is_own_copy || self.original_of(Process::of(who)).is_some() {
             self.heard.retain(|_, last| now < *last + MAX_SILENCE);
             if self.heard.len() < MAX_REFUSED {
-                self.heard.insert((who.id(), address.escape_debug().to_string()), now);
+                let announced = who.member.addresses.peers.escape_debug().to_string();
+                self.heard.insert((who.id(), host, announced), now);
             }
         }
     }
@@ -88,13 +90,13 @@ impl Duplicates {
         self.own.get_or_insert(first).refused_at.insert(address.to_owned());
     }
 
-    /// Returns whether this process was refused before any peer admitted it. It then dials no peer,
-    /// because one that has just restarted may not find the original.
-    pub(crate) fn is_locked_out(&self) -> bool {
-        self.own.is_some() && !self.was_admitted
+    /// Returns whether any peer has refused this process.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.own.is_some()
     }
 
-    /// Returns whether this process may connect to a peer at this address.
+    /// Returns whether this process may connect to a peer at this address. If it was refused before
+    /// any peer admitted it, it dials none, because one that restarts may not find the original.
     pub(crate) fn may_dial(&self, address: &str) -> bool {
         self.own.as_ref().is_none_or(|own| self.was_admitted && !own.refused_at.contains(address))
     }
@@ -121,8 +123,11 @@ impl Duplicates {
             )
         });
         let running = self.heard.iter().filter(|(_, last)| now < **last + MAX_SILENCE);
-        let others = running.map(|((id, address), _)| {
-            format!("a second process runs as {id} at {address}, from a copied directory; stop it")
+        let others = running.map(|((id, host, address), _)| {
+            format!(
+                "a second process runs as {id} on the host {host}, and announces {address}; stop \
+                 the one that logs a refusal"
+            )
         });
         own.chain(others).collect()
     }
@@ -139,9 +144,11 @@ mod tests {
         let (me, now, mut known) =
             (identity(&ids, ids[0], 1), Instant::now(), Duplicates::default());
         known.refuse(Process { id: ids[1], incarnation: 2 }, "b:1".into());
-        ids.iter().for_each(|id| known.hear(&me, &identity(&ids, *id, 1), "a:1", now));
+        ids.iter()
+            .for_each(|id| known.hear(&me, &identity(&ids, *id, 1), [127, 0, 0, 1].into(), now));
         assert_eq!(known.problems(ids[0], now), [""; 0]);
-        ids.iter().for_each(|id| known.hear(&me, &identity(&ids, *id, 2), "copy:1", now));
+        ids.iter()
+            .for_each(|id| known.hear(&me, &identity(&ids, *id, 2), [127, 0, 0, 2].into(), now));
         assert_eq!(known.problems(ids[0], now).len(), 2);
         assert_eq!(known.problems(ids[0], now + MAX_SILENCE), [""; 0]);
     }

@@ -6,7 +6,7 @@
 
 use crate::duplicates::Process;
 use crate::frame::Decoder;
-use crate::handshake::{self, Hello, Identity, LIMIT};
+use crate::handshake::{self, Hello, Identity, LIMIT, Supplement};
 use crate::socket::{ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial};
 use quorate_core::Stage;
@@ -69,7 +69,10 @@ impl<S: Stream> Probes<S> {
         let sent = dialed.and_then(|mut stream| {
             context.sockets.register(&mut stream, slot)?;
             let socket = probe.socket.insert(Socket::new(stream));
-            socket.out = Hello { from: asking(context), to: context.local.me.id() }.encode();
+            let hello = Hello { from: asking(context), to: context.local.me.id() };
+            // The dialed address tells a notice from a mere question.
+            let dialed = probe.newcomer.is_none().then(|| probe.address.clone());
+            socket.out = hello.encode_with(&Supplement { dialed, ..Supplement::default() });
             socket.write()
         });
         probe.has_ended = sent.is_err();

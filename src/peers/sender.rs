@@ -45,6 +45,12 @@ impl<S> Peers<S> {
         self.duplicates.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns whether a peer has refused this process as a duplicate, and no other one admits it.
+    pub(crate) fn is_duplicate(&self) -> bool {
+        let is_refused = self.duplicates().is_refused();
+        is_refused && !self.all().iter().any(|peer| peer.is_connected())
+    }
+
     pub(crate) fn overrides(&self) -> &Overrides {
         self.overrides.get_or_init(Overrides::default)
     }
@@ -197,7 +203,7 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     }
 
     fn is_duplicate(&self) -> bool {
-        self.peers.duplicates().is_locked_out()
+        self.peers.is_duplicate()
     }
 
     fn overrides(&self) -> Overrides {

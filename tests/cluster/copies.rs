@@ -72,6 +72,7 @@ fn a_copied_cluster_stays_apart(name: &str, has_history: bool) {
     wait_until_listed(&copy, "127.0.0.1");
     members.into_iter().for_each(|index| assert_value(&original, index, "original"));
     wait_until_listed(&original, "127.0.0.1");
+    assert!(members.iter().all(|index| !original.lines(*index).contains("second process")));
 }
 
 #[test]
@@ -89,7 +90,10 @@ fn a_second_process_displaces_only_a_server_that_does_not_answer() {
     let mut original = HARNESS.start("duplicated", 3);
     let mut copy = copy_of(&mut original, "duplicated_copy");
     let second = |cluster: &Cluster| {
-        format!("a second process runs as n3 at 127.0.0.1:{}", cluster.ports[2].peers)
+        format!(
+            "runs as n3 on the host 127.0.0.1, and announces 127.0.0.1:{};",
+            cluster.ports[2].peers
+        )
     };
     let refused = "this process is refused";
     copy.start_server_alone(2);
@@ -121,6 +125,22 @@ fn a_second_process_displaces_only_a_server_that_does_not_answer() {
     wait_until("the frozen process is the second one now", || {
         reports(&original, 2, refused) && reports(&moved, 2, &second(&original))
     });
+
+    // Restarted peers try the refused process first, because their settings name its address.
+    wait_until("both peers have refused it", || {
+        (0..2).all(|peer| reports(&original, peer, &second(&original)))
+    });
+    for index in 0..2 {
+        original.kill(index);
+        original.start_server(index, &[]);
+        wait_until_serving(&original, index);
+        let address = format!("127.0.0.1:{}", moved.ports[2].peers);
+        wait_until("the peer finds the moved server", || {
+            let link = &status(&original, index)["peers"][1];
+            link["connected"] == true && link["address"] == address
+        });
+    }
+    assert!(!moved.lines(2).contains(refused), "{}", moved.lines(2));
 }
 
 #[test]

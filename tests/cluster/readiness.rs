@@ -6,7 +6,7 @@ use quorate_kv::resp::Value;
 use quorate_support::{Cluster, wait_for, wait_until};
 
 /// Waits until `status --check` ends with this code, and prints this text.
-fn wait_for_check(cluster: &Cluster, index: usize, code: i32, text: &str) {
+pub(crate) fn wait_for_check(cluster: &Cluster, index: usize, code: i32, text: &str) {
     let port = cluster.ports[index].clients.to_string();
     wait_for(|| {
         let (ended, stdout, stderr) = run(&["status", "--all", "--check", &port]);

@@ -11,6 +11,7 @@ use crate::backups::assert_equal_data;
 use crate::harness::HARNESS;
 use crate::membership::complete;
 use crate::observe::status;
+use crate::readiness::wait_for_check;
 use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
 use quorate_support::{Cluster, wait_until};
@@ -139,6 +140,7 @@ impl Torture {
             };
             self.cluster.start_server(index, options);
             self.recover();
+            wait_for_check(&self.cluster, index, 0, "any one server may be stopped");
             complete(&self.cluster, &format!("TRANSFER {}", index + 1));
             self.load().wait_for(30);
             self.add_session(sessions);
