@@ -19,8 +19,12 @@ impl Machine {
         use FaultKind::{CannotReceive, CannotSend, CutOff, Unplugged};
         let is_isolated = matches!(kind, CutOff | CannotSend | CannotReceive | Unplugged);
         let started = self.elections_started().saturating_sub(self.elections_before);
+        // The only voter is a majority by itself, so it needs no answer.
+        let is_alone = self.status().is_some_and(|status| {
+            status.cluster.membership.configuration.has_majority(|voter| voter == status.id)
+        });
         // The last pre-votes before the fault can lead to an election.
-        if !is_isolated || started <= 1 {
+        if !is_isolated || is_alone || started <= 1 {
             return Ok(());
         }
         let why = format!("{} has started {started} elections while no peer answered", self.id);
