@@ -34,7 +34,7 @@ impl World {
         self.add(self.now + length, Event::EndCopies);
     }
 
-    /// Checks that an event admits no copy. Returns whether it refuses one.
+    /// Checks that an event admits no copy. Returns whether it ends the handshake of one.
     pub(crate) fn check_copies(&self, event: &PeerEvent) -> Result<bool, Violation> {
         match event {
             PeerEvent::Accepted { peer, incarnation }

@@ -20,7 +20,6 @@ use crate::socket::{Next, ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial, NewPeer, Received};
 use quorate_core::{Index, ServerId, Stage};
 use quorate_runtime::Origin;
-use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -173,7 +172,7 @@ impl<S: Stream> Accepted<S> {
         local.me.check_certificate(&who, &self.socket.stream)?;
         let (peer, incarnation) = (who.id(), who.incarnation);
         let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
-        if self.phase == Phase::Greeting && dialed.is_some() {
+        if self.phase == Phase::Greeting && (dialed.is_some() || who.has_started()) {
             peers.duplicates().hear(&local.me, &who, self.address.ip(), *now);
         }
         if peers.is_duplicate() {
@@ -192,7 +191,8 @@ impl<S: Stream> Accepted<S> {
                 let process = Process::of(&who);
                 let original = peers.duplicates().original_of(process);
                 if let Some(original) = original {
-                    self.refuse_hello(&handshake::duplicate_reason(peer, &original), context);
+                    // This may be the late hello of an earlier start, so only a notice is reported.
+                    let _ = self.refuse(&handshake::duplicate_reason(peer, &original), context);
                     return Ok(());
                 }
                 let places = places_of_original(process, &announced, local, peers);
@@ -324,14 +324,14 @@ impl<S: Stream> Accepted<S> {
     }
 
     /// Refuses a hello, and tells both sides why.
-    fn refuse_hello<D: Dial>(&mut self, why: &dyn Display, context: &mut Context<'_, D>) {
+    fn refuse_hello<D: Dial>(&mut self, why: &Refusal, context: &mut Context<'_, D>) {
         let _ = self.refuse(&why.to_string(), context);
         self.report_refusal(why, context);
     }
 
     /// Reports that this side refuses the server that has connected.
-    fn report_refusal<D: Dial>(&self, why: &dyn Display, context: &mut Context<'_, D>) {
-        let (address, why) = (self.address, format!("refused: {why}").replace('\0', " "));
+    fn report_refusal<D: Dial>(&self, why: &Refusal, context: &mut Context<'_, D>) {
+        let (address, why) = (self.address, format!("refused: {why}"));
         context.events.push(Event::NotAdmitted { address, why });
     }
 
@@ -375,14 +375,16 @@ fn places_of_original<S>(
     let Some(peer) = peers.get(id).filter(|_| !is_known) else { return Vec::new() };
     let is_other_connected = admitted.is_some_and(|(_, is_connected)| is_connected);
     let (reached, book) = (peer.announcement(), peer.addresses());
-    match reached {
+    let mut places = match reached {
         Some(other) if other.incarnation != incarnation => other.reached_at,
         _ if is_other_connected => Vec::from_iter(book.announced.clone()),
         // A copy that has kept the advertised address of its original would lead this server there.
         _ if peers.overrides().replaces(id, announced) => vec![announced.to_owned()],
         None => book.candidates(),
         Some(_) => Vec::new(),
-    }
+    };
+    places.retain(|address| !book.vacant.contains(address));
+    places
 }
 
 /// Returns the supplement of the welcome for a peer.

@@ -94,6 +94,9 @@ pub(crate) struct AddressBook {
     pub(crate) answered: Option<Answer>,
     /// The address at which the peer has last connected to this server.
     pub(crate) dials: Option<String>,
+    /// The addresses that have accepted no connection at the last attempt, since the peer has last
+    /// connected to this server.
+    pub(crate) vacant: BTreeSet<String>,
     /// The addresses at which the last attempt has failed slowly.
     slow: Vec<String>,
 }

@@ -242,6 +242,10 @@ impl Dialer {
         context: &mut Context<'_, D>,
         dialed: io::Result<D::Stream>,
     ) {
+        match dialed {
+            Ok(_) => peer.addresses().vacant.remove(&self.address),
+            Err(_) => peer.addresses().vacant.insert(self.address.clone()),
+        };
         let begun = dialed.and_then(|mut stream| {
             context.sockets.register(&mut stream, self.slot)?;
             self.answers = Decoder::new(LIMIT);

@@ -68,6 +68,7 @@ impl<S> Dialers<S> {
         let entry = self.entry(new.id, Some(now), peers, now);
         let mut book = entry.peer.addresses();
         (book.announced, book.relayed, book.dials) = (announced, None, new.dialed);
+        book.vacant.clear();
         entry.dialer.redial(now);
     }
 

@@ -97,7 +97,14 @@ impl<S: Stream> Probes<S> {
     ) -> Vec<Process> {
         let mut decided = Vec::new();
         let now = context.now;
-        let is_over = |_: &usize, probe: &mut Probe<S>| probe.has_ended || probe.deadline <= now;
+        // A server that has moved need not wait for a second timeout at its old address.
+        let is_vacant = |probe: &Probe<S>| {
+            let peer = probe.newcomer.as_ref().and_then(|who| context.peers.get(who.id()));
+            peer.is_some_and(|peer| peer.addresses().vacant.contains(&probe.address))
+        };
+        let is_over = |_: &usize, probe: &mut Probe<S>| {
+            probe.has_ended || probe.deadline <= now || (probe.socket.is_none() && is_vacant(probe))
+        };
         for (_, mut probe) in Vec::from_iter(self.0.extract_if(.., is_over)) {
             if let Some(socket) = &mut probe.socket {
                 context.sockets.deregister(&mut socket.stream);
