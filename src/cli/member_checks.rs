@@ -105,8 +105,8 @@ impl<'a> MemberChecks<'a> {
         self.removable = self.removable.filter(|id| before.server(&id.to_string()).is_none());
     }
 
-    /// Returns the command that undoes the steps so far, if there is one. It has no effect if the
-    /// new server has a vote by the time it runs.
+    /// Returns the command that undoes the steps so far, if there is one. It refuses if the leader
+    /// lists the new server with a vote just before the request.
     pub(crate) fn undo(&self, at: &str) -> Option<String> {
         Some(format!("quorate member remove {} --if-learner --at {at}", self.removable?.get()))
     }

@@ -70,11 +70,11 @@ groups:
       - alert: QuoratePeerUnreachable
         expr: |
           quorate_peer_connected == 0
-          and on (job, instance) quorate_role{role="leader"} == 1
+          and on (job, instance) (quorate_role{role="leader"} == 1 or quorate_ready == 1)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The leader {{ $labels.instance }} has no connection to {{ $labels.peer }}.'
+          summary: '{{ $labels.instance }} has no connection to {{ $labels.peer }}.'
           description: Start or replace that server. If it runs, check the network, its address and its certificate.
 
       - alert: QuorateFollowerBehind

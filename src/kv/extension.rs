@@ -73,6 +73,8 @@ pub(crate) enum Question {
     Watch(Vec<Bytes>),
     /// A transaction without writes.
     Transaction(Transaction),
+    /// See [`Query::last_index`].
+    LastIndex,
 }
 
 /// A reply that old servers do not know. Sessions keep it, so it is part of the snapshot format.
@@ -186,6 +188,13 @@ impl From<Question> for Query {
 }
 
 impl Query {
+    /// Returns the query for the log index of the last applied command. Only a server knows that:
+    /// a bare store, or an earlier release, answers with something other than an integer.
+    #[doc(hidden)]
+    pub fn last_index() -> Query {
+        Question::LastIndex.into()
+    }
+
     /// Returns whether this is the envelope of TYPE, WATCH or a transaction without writes.
     pub fn is_envelope(&self) -> bool {
         matches!(self, Query::Scan { cursor: ENVELOPE, pattern: Some(_), count: 0 })

@@ -23,6 +23,8 @@ pub type LogCommand = Arc<SessionCommand<Command>>;
 #[derive(Clone, Debug, Default)]
 pub struct SharedStore {
     store: Arc<RwLock<Store>>,
+    /// The index of the last command that this clone has applied since it read a snapshot.
+    last_index: Option<Index>,
 }
 
 impl SharedStore {
@@ -80,7 +82,8 @@ impl StateMachine for SharedStore {
     type Query = Query;
     type Reply = Reply;
 
-    fn apply(&mut self, _: Index, command: &Command) -> Reply {
+    fn apply(&mut self, index: Index, command: &Command) -> Reply {
+        self.last_index = Some(index);
         let mut store = self.store.write().unwrap_or_else(PoisonError::into_inner);
         let before = (command.is_envelope() && store.len() > MAX_FREED).then(|| store.clone());
         let reply = store.apply(command);
@@ -92,7 +95,12 @@ impl StateMachine for SharedStore {
     }
 
     fn query(&self, query: &Query) -> Reply {
-        self.lock().query(query)
+        match self.last_index {
+            Some(index) if query.is_envelope() && *query == Query::last_index() => {
+                Reply::Integer(index.0.cast_signed())
+            }
+            _ => self.lock().query(query),
+        }
     }
 
     fn wants_snapshot(&self) -> bool {
@@ -105,12 +113,21 @@ impl StateMachine for SharedStore {
     }
 
     fn read(data: &mut dyn Read) -> io::Result<SharedStore> {
-        Ok(SharedStore { store: Arc::new(RwLock::new(Store::read(data)?)) })
+        Ok(SharedStore { store: Arc::new(RwLock::new(Store::read(data)?)), last_index: None })
     }
 
     fn replace(&mut self, state: SharedStore) -> SharedStore {
         let mut old = state.copy().with_thresholds(self.copy().thresholds());
         mem::swap(&mut *self.store.write().unwrap_or_else(PoisonError::into_inner), &mut old);
-        SharedStore { store: Arc::new(RwLock::new(old)) }
+        SharedStore { store: Arc::new(RwLock::new(old)), last_index: self.last_index.take() }
     }
+}
+
+#[test]
+fn the_last_index_is_unknown_after_a_snapshot() {
+    let mut store = SharedStore::default();
+    store.apply(Index(7), &Command::Expire { now: 1 });
+    assert_eq!(store.query(&Query::last_index()), Reply::Integer(7));
+    store.replace(SharedStore::default());
+    assert!(!matches!(store.query(&Query::last_index()), Reply::Integer(_)));
 }

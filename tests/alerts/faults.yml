@@ -104,12 +104,15 @@ tests:
       - { series: 'quorate_peer_connected{job="quorate-a", instance="db1", peer="n3"}', values: 1x4 0x25 }
       - { series: 'quorate_role{job="quorate-a", instance="db2", role="leader"}', values: 0x30 }
       - { series: 'quorate_peer_connected{job="quorate-a", instance="db2", peer="n3"}', values: 0x30 }
+      - { series: 'quorate_ready{job="quorate-a", instance="db4"}', values: 1x30 }
+      - { series: 'quorate_peer_connected{job="quorate-a", instance="db4", peer="n2"}', values: 1x4 0x25 }
     promql_expr_test:
       - { expr: *firing, eval_time: 9m, exp_samples: [] }
       - expr: *firing
         eval_time: 10m
         exp_samples:
           - { labels: '{alertname="QuoratePeerUnreachable", job="quorate-a", instance="db1", peer="n3"}', value: 1 }
+          - { labels: '{alertname="QuoratePeerUnreachable", job="quorate-a", instance="db4", peer="n2"}', value: 1 }
 
   - name: QuorateFollowerBehind
     interval: 1m

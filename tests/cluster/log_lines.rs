@@ -33,6 +33,8 @@ fn elections_and_connections_are_logged() {
 #[test]
 fn every_server_logs_membership_changes() {
     let mut cluster = HARNESS.start("membership_lines", 3);
+    let has_version = |index| cluster.lines(index).contains("the cluster version is now");
+    wait_until("all have logged the version", || (0..3).all(has_version));
     let new = cluster.join();
     let (server, at) = (cluster.server_at(new), cluster.ports[0].clients.to_string());
     for (verb, argument, line) in [

@@ -13,6 +13,10 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// Returns the first reason why the cluster of `named` is not healthy, with its remedy.
 pub(super) fn obstacle(named: &Contact, replies: &[Reply]) -> Option<String> {
+    // A learner that lags may not know all voters.
+    if let Some(why) = named.facts.get("not_ready") {
+        return Some(format!("{} reports: {why}", named.name()));
+    }
     reported_obstacle(&named.members, replies).or_else(|| {
         // Earlier releases do not report their readiness, and under load no lag is ever 0.
         let index = committed(replies);
@@ -42,6 +46,13 @@ fn reported_obstacle(members: &Members, replies: &[Reply]) -> Option<String> {
         }
         if let Some(problem) = reply.problems().first() {
             return Some(format!("{name} reports: {problem}"));
+        }
+    }
+    // Without the leader, the others must reach each other.
+    for (name, reply) in &voters {
+        let is_voter = |peer: &&str| voters.iter().any(|(voter, _)| voter == peer);
+        if let Some(peer) = reply.fact("unconnected").split(',').find(is_voter) {
+            return Some(format!("{name} has no connection to {peer}; its log names the reason"));
         }
     }
     // The list of a server that is cut off or was removed may lack voters.
@@ -88,6 +99,8 @@ fn only_three_voters_without_problems_are_healthy() {
     assert_eq!(obstacle("n3 voter", "ready", "yes"), "");
     assert_eq!(obstacle("n3 voter", "not_ready", "it lags"), "n3 reports: it lags");
     assert_eq!(obstacle("n3 voter", "problem0", "a clock"), "n3 reports: a clock");
+    assert_eq!(obstacle("n3 voter", "unconnected", "n4"), "");
+    assert!(obstacle("n3 voter", "unconnected", "n2,n4").contains("no connection to n2"));
     assert!(obstacle("n3 voter", "leader", "none").contains("do not agree"));
     assert!(obstacle("n3 outgoing", "ready", "yes").contains("under way"));
     assert!(obstacle("n3 learner", "ready", "yes").contains("fewer than 3"));

@@ -44,6 +44,7 @@ impl Store {
                 }
                 Some(Question::Watch(keys)) => keys.iter().any(is_due),
                 Some(Question::Type(key)) => is_due(&key),
+                Some(Question::LastIndex) => false,
                 Some(Question::Transaction(_)) | None => self.has_due_keys(now),
             },
         };
@@ -88,7 +89,7 @@ impl<'a> View<'a> {
                 let buckets = keys.iter().map(|key| bucket(Place::of(key).hash));
                 Answer::Watched(buckets.collect(), changes.count)
             }
-            (Question::Watch(_), None) => Answer::OldVersion,
+            (Question::Watch(_), None) | (Question::LastIndex, _) => Answer::OldVersion,
             (Question::Transaction(transaction), _) if self.store.is_unchanged(transaction) => {
                 Answer::of_steps(transaction.steps.iter().map(|step| self.step(step)))
             }

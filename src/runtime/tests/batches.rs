@@ -4,7 +4,7 @@ use crate::common::{
     Gate, Journal, config, id, parts, start_single, start_with_gated_disk, wait_until,
     without_pre_vote,
 };
-use quorate_core::{Envelope, Index, LogPosition, Message, Round, Term};
+use quorate_core::{Entry, Envelope, Index, LogPosition, Message, Payload, Round, Term};
 use quorate_runtime::memory::{Disk, ManualClock, Network};
 use quorate_runtime::{
     Clock, Error, Operation, ReplySink, Request, Server, Timer, TimerSink, Transport,
@@ -75,6 +75,31 @@ fn timer_that_the_same_batch_restarts_has_not_expired() {
     });
     assert_eq!(server.propose(1), Err(Error::NotLeader { hint: Some(id(2)) }));
     assert_eq!(server.status().term, Term(1), "it started an election despite the heartbeat");
+}
+
+#[test]
+fn only_new_rounds_and_heartbeats_are_answered_before_the_sync() {
+    let (network, disk) = (Network::new(), Disk::new());
+    let parts = parts(&Journal::default(), &disk, network.transport(id(1)), ManualClock::new());
+    let server = Server::start(config(1, 3), parts).expect("the settings are valid");
+    let mut previous = LogPosition::default();
+    let mut replies = |count: usize, round| {
+        let before = server.status().metrics;
+        let entries = vec![Entry { term: Term(1), payload: Payload::Command(7) }; count];
+        let (commit_index, round) = (Index::ZERO, Round(round));
+        let message = Message::AppendEntries { previous, entries, commit_index, round };
+        previous = LogPosition { term: Term(1), index: previous.index.plus(count as u64) };
+        let envelope = Envelope { from: id(2), to: id(1), term: Term(1), message };
+        network.transport(id(2)).send(&mut vec![envelope]);
+        wait_until("the entries are durable", || {
+            let now = server.status();
+            now.metrics.messages_received > before.messages_received
+                && now.durable_index == previous.index
+        });
+        server.status().metrics.messages_sent - before.messages_sent
+    };
+    replies(1, 0);
+    assert_eq!([replies(1, 1), replies(1, 1), replies(0, 1), replies(1, 2)], [2, 1, 1, 2]);
 }
 
 /// A clock whose sink the test calls with any epoch.

@@ -333,6 +333,9 @@ impl Host for ClientRegistry {
         ];
         fields.extend(health.readiness.err().map(|why| ("not_ready".to_owned(), why)));
         fields.extend(problems.map(|(place, text)| (format!("problem{place}"), text)));
+        let lost = self.server.links.status().into_iter().filter(|peer| !peer.is_connected);
+        let lost: Vec<String> = lost.map(|peer| peer.peer.to_string()).collect();
+        fields.push(("unconnected".to_owned(), lost.join(",")));
         fields
     }
 

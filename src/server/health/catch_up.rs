@@ -1,15 +1,16 @@
 //! Decides whether a follower has applied what was committed a moment ago.
 //!
 //! No message tells a follower that, and messages can wait in socket buffers for seconds. So the
-//! follower forwards a read, the *probe*. The leader confirms it by a new round [Ongaro14 §6.4],
-//! which it sends to this follower before the result. A message with that round or a later one was
-//! therefore sent after the probe began. It bounds the leader's commit index in two cases:
+//! follower forwards a read, the *probe*, and waits until it has applied the index in the reply.
+//!
+//! A leader names no index if it runs an earlier release, or has applied no command since it loaded
+//! its snapshot. It still confirms the read by a new round [Ongaro14 §6.4], which it sends to this
+//! follower before the result. A message with that round or a later one was therefore sent after the
+//! probe began. It bounds the leader's commit index in two cases:
 //!
 //! - Its commit index is less than its last index, and so is not capped. This happens under load.
 //! - It is a heartbeat at an index that the follower had acknowledged before the probe. The leader
 //!   would have sent any later entry first. This happens in an idle cluster.
-//!
-//! The leader only answers an ordinary read, so it may run an earlier release.
 
 use quorate_core::{Index, Round, Term};
 use quorate_runtime::{Evidence, LeaderView};
@@ -84,7 +85,12 @@ impl CatchUp {
         Probe { begun: now, before: *view, acknowledged: settled.map(|((_, index), _)| index) }
     }
 
-    /// Notes the result of a probe. `view` was read after the result.
+    /// Notes the index with which the leader has answered a probe.
+    pub(super) fn answer_with(&mut self, probe: Probe, index: Index) {
+        self.answered.push(Answered { probe, is_busy: false, awaits: Awaits::Applied(index) });
+    }
+
+    /// Notes a result without an index. `view` was read after the result.
     pub(super) fn answer(&mut self, probe: Probe, is_busy: bool, view: &LeaderView) {
         // The current batch may have begun before the round arrived.
         self.answered.push(Answered { probe, is_busy, awaits: Awaits::Batches(view.batches + 2) });
@@ -160,6 +166,18 @@ mod tests {
         follower.view.commit = follower.evidence(300, 1);
         assert!(follower.is_ready_after(100, 213), "later commits do not move the goal");
         assert!(!follower.is_ready_after(5000, 213));
+    }
+
+    /// Under full load, a follower can stay so far behind that each commit index is capped.
+    #[test]
+    fn a_follower_that_trails_by_a_moment_stays_ready() {
+        let mut follower = Follower::new();
+        for index in (1..20).map(|second| second * 40_000) {
+            let probe = follower.catch_up.begin(&follower.view, follower.now);
+            follower.catch_up.answer_with(probe, Index(index));
+            assert_eq!(follower.is_ready_after(500, index - 1), index > 40_000);
+            assert!(follower.is_ready_after(500, index));
+        }
     }
 
     #[test]

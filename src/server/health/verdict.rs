@@ -60,6 +60,13 @@ impl Health {
         })
     }
 
+    /// Returns the number of problems that need an operator at once. A snapshot transfer is routine,
+    /// and clocks have a gauge of their own.
+    pub(crate) fn faults(&self) -> usize {
+        let runtime = self.runtime.iter().filter(|problem| **problem != Problem::NeedsSnapshot);
+        runtime.count() + self.processes.len()
+    }
+
     /// Returns all problems.
     pub(crate) fn problems(&self) -> Vec<String> {
         let runtime = self.runtime.iter().map(Problem::to_string);
@@ -127,4 +134,6 @@ fn a_fast_clock_is_a_problem_but_a_late_sample_is_not() {
     let expected =
         "the clock of n3 is 31536000.0 s ahead of this server's clock; run NTP on all servers";
     assert_eq!(health.problems(), [expected]);
+    let runtime = vec![Problem::NeedsSnapshot, Problem::DiskHung];
+    assert_eq!(Health { runtime, ..health }.faults(), 1);
 }

@@ -5,8 +5,9 @@
 
 use super::catch_up::{CatchUp, Probe};
 use crate::state_machine::{Machine, SharedStore};
-use quorate_kv::Query;
-use quorate_peers::forwarding::{PendingBatch, RequestError, Requests, Router};
+use quorate_core::Index;
+use quorate_kv::{Query, Reply};
+use quorate_peers::forwarding::{PendingBatch, RequestError, Requests, Router, SessionReply};
 use quorate_runtime::{Client, RoleName, Status};
 use std::io;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -19,7 +20,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// The time for which a finding counts, unless [`MAX_LAG_HEARTBEATS`] take longer.
 const MAX_LAG: Duration = Duration::from_secs(5);
 const MAX_LAG_HEARTBEATS: u32 = 20;
-/// The interval between the probes of a follower that has caught up, and of one that has not.
+/// The interval between the probes of a follower whose last success is recent, and of any other.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -135,14 +136,14 @@ impl Watch {
             self.client.wake();
         }
         self.catch_up.update(&view, status.last_applied, now);
-        let interval = if now < self.catch_up.until { PROBE_INTERVAL } else { RETRY_INTERVAL };
+        let is_recent = now + self.max_lag / 2 < self.catch_up.until;
+        let interval = if is_recent { PROBE_INTERVAL } else { RETRY_INTERVAL };
         let is_due = self.probe.is_none() && now >= self.last_probe + interval;
         if status.leader.is_some() && has_applied_its_term(&status) {
             if status.role == RoleName::Leader {
                 self.catch_up.until = self.last_batch + self.max_lag;
             } else if is_due {
-                // A query without keys never makes the leader append its time to the log.
-                let read = Requests::Reads(vec![Query::Exists(Vec::new())]);
+                let read = Requests::Reads(vec![Query::last_index()]);
                 let probe = self.catch_up.begin(&view, now);
                 self.probe = Some((probe, PendingBatch::start(read, 0, now, &mut self.router)));
                 self.last_probe = now;
@@ -157,6 +158,9 @@ impl Watch {
         let Some((probe, mut read)) = self.probe.take() else { return };
         match read.poll(now, &mut self.router).as_deref() {
             None => self.probe = Some((probe, read)),
+            Some([Ok(SessionReply::Reply(Reply::Integer(index)))]) => {
+                self.catch_up.answer_with(probe, Index(index.cast_unsigned()));
+            }
             Some([result @ (Ok(_) | Err(RequestError::Busy))]) => {
                 self.catch_up.answer(probe, result.is_err(), &self.client.leader_view());
             }

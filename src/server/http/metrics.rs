@@ -264,8 +264,8 @@ impl Collector for HealthMetrics {
         out.gauge("ready", help, u64::from(health.readiness.is_ok()))?;
         out.gauge(
             "problems",
-            "The number of problems in /status.",
-            health.problems().len() as u64,
+            "The number of problems in /status, except wrong clocks and a snapshot in transit.",
+            health.faults() as u64,
         )?;
         out.gauge("keys", "Keys in the store, including expired ones not yet freed.", self.keys)?;
         let help = "The resident memory of the process, or its peak on systems without /proc.";

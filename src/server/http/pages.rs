@@ -21,7 +21,7 @@ const UNAVAILABLE: Code = (503, "Service Unavailable");
 /// The content of `/`.
 const INDEX: &str = "\
 /healthz   200 while the server runs, 503 with the reason when it has stopped
-/readyz    200 while it can serve requests, 503 with the reason otherwise
+/readyz    200 while it has caught up and can serve requests, 503 with the reason otherwise
 /status    its state as JSON
 /metrics   its metrics in OpenMetrics or the Prometheus text format, as the header Accept asks
 ";
