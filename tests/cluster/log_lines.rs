@@ -36,6 +36,7 @@ fn every_server_logs_membership_changes() {
     let has_version = |index| cluster.lines(index).contains("the cluster version is now");
     wait_until("all have logged the version", || (0..3).all(has_version));
     let new = cluster.join();
+    wait_until("n4 has joined", || cluster.info(new).is_some());
     let (server, at) = (cluster.server_at(new), cluster.ports[0].clients.to_string());
     for (verb, argument, line) in [
         ("add", server.as_str(), "n4 was added as a learner; n4 is at peers="),

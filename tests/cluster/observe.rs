@@ -53,7 +53,7 @@ pub(crate) fn status(cluster: &Cluster, index: usize) -> serde_json::Value {
 pub(crate) fn readiness(cluster: &Cluster, index: usize) -> (u16, String) {
     match try_exchange(cluster.http_port(index), b"GET /readyz HTTP/1.0\r\n\r\n") {
         Ok(answer) => (answer.code, answer.body),
-        // A server that restarts has not logged its new port yet.
+        // The server may have stopped.
         Err(error) => (0, error.to_string()),
     }
 }

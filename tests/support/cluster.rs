@@ -41,6 +41,8 @@ pub struct Cluster {
     initial_members: usize,
     /// The data directories that are not in `directory`.
     data_directories: BTreeMap<usize, PathBuf>,
+    /// The length of the log messages of each server at its last start, in bytes.
+    earlier_lines: BTreeMap<usize, usize>,
     /// The last field, so that it is released after the servers have been killed.
     pub(crate) lock: Option<File>,
 }
@@ -61,6 +63,7 @@ impl Cluster {
             links: None,
             initial_members: count,
             data_directories: BTreeMap::new(),
+            earlier_lines: BTreeMap::new(),
             lock: None,
         }
     }
@@ -174,6 +177,7 @@ impl Cluster {
         let path = self.log_file(index);
         let unwritable = |error: io::Error| format!("{}: {error}", path.display());
         let file = File::options().create(true).append(true).open(&path).map_err(unwritable)?;
+        self.earlier_lines.insert(index, file.metadata().map_err(unwritable)?.len() as usize);
         let child = command.stdout(file.try_clone().map_err(unwritable)?).stderr(file).spawn();
         let child =
             child.map_err(|error| format!("{}: {error}", command.get_program().display()))?;
@@ -309,11 +313,12 @@ impl Cluster {
         or_panic(self.try_wait("the server accepts connections", connect))
     }
 
-    /// Waits until a server has logged its HTTP port, and returns the latest one.
+    /// Waits until a server has logged its HTTP port since its last start, and returns the port.
     #[track_caller]
     pub fn http_port(&self, index: usize) -> u16 {
         or_panic(self.try_wait("the server logs its HTTP port", || {
             let lines = self.lines(index);
+            let lines = lines.get(self.earlier_lines.get(&index).copied().unwrap_or(0)..)?;
             lines.rsplit_once("http on 127.0.0.1:")?.1.split_once(',')?.0.parse().ok()
         }))
     }
