@@ -107,7 +107,7 @@ pub(crate) struct Process {
     has_begun_job: bool,
     /// Whether the storage has failed, so that the server will stop.
     pub(crate) disk_has_failed: bool,
-    /// Whether the last sync had no writes, and so has sealed the log.
+    /// Whether the last sync found the storage idle, and so has sealed the log.
     is_sealed: bool,
     pub(crate) events: Events,
     pub(crate) unanswered: Arc<Unanswered>,
@@ -336,7 +336,8 @@ impl Process {
                     self.disk_has_failed = !server.runtime.finish_writes(time);
                 }
                 None => {
-                    self.is_sealed = server.runtime.take_writes().is_empty();
+                    server.runtime.take_writes();
+                    self.is_sealed = server.runtime.ends_idle();
                     let (least, most) = around.sync;
                     self.sync = Some((now, now + self.random.u64(least..=most)));
                 }

@@ -86,6 +86,11 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> LogWriter<M, S> {
         &self.batch.writes
     }
 
+    /// Returns whether the taken work ends by telling the storage that it is idle.
+    pub(crate) fn ends_idle(&self) -> bool {
+        self.batch.is_idle
+    }
+
     /// Makes the taken writes durable and reports them to the driver. `sync_time` returns how long
     /// this took. Returns false if the storage has failed.
     pub(crate) fn finish_writes(&mut self, sync_time: impl FnOnce() -> Duration) -> bool {

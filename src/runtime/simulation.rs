@@ -126,6 +126,12 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> ManualServer<M, S> {
         self.log_writer.take_writes()
     }
 
+    /// Returns whether the taken work ends by telling the storage that it is idle.
+    #[doc(hidden)]
+    pub fn ends_idle(&self) -> bool {
+        self.log_writer.ends_idle()
+    }
+
     /// Makes the taken writes durable and reports them to the driver. `sync_time` is the simulated
     /// duration. Returns false if the storage has failed. The driver then stops the server.
     pub fn finish_writes(&mut self, sync_time: Duration) -> bool {
