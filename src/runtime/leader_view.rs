@@ -15,6 +15,8 @@ pub struct LeaderView {
     pub term: Term,
     /// The newest read round, which may have overtaken entries.
     pub round: Round,
+    /// The newest read round that has overtaken nothing.
+    pub ordered_round: Round,
     /// The last commit index that was not capped.
     pub commit: Option<Evidence>,
     /// The end of the durable log, if the last message was a heartbeat that named it.
@@ -53,6 +55,7 @@ impl LeaderView {
         }
         // The heartbeat of an overtaking read names index 0, and says nothing about the log.
         if last > Index::ZERO {
+            self.ordered_round = self.ordered_round.max(round);
             let is_quiet = entries.is_empty()
                 && state.durable.index == last
                 && state.log.last_position() == previous;

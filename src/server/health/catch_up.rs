@@ -57,7 +57,9 @@ impl Answered {
                 self.awaits = Awaits::Applied(bound.index);
             }
         }
-        matches!(self.awaits, Awaits::Applied(index) if applied >= index)
+        // The reply can overtake a backlog of repeated entries, which would delay the next write.
+        let is_link_clear = self.is_busy || view.ordered_round > before.round;
+        is_link_clear && matches!(self.awaits, Awaits::Applied(index) if applied >= index)
     }
 }
 
@@ -140,6 +142,7 @@ mod tests {
         fn probe(&mut self, is_busy: bool) {
             let probe = self.catch_up.begin(&self.view, self.now);
             self.view.round.0 += u64::from(!is_busy);
+            self.view.ordered_round = self.view.round;
             self.catch_up.answer(probe, is_busy, &self.view);
             self.view.batches += 2;
         }
@@ -175,6 +178,9 @@ mod tests {
         for index in (1..20).map(|second| second * 40_000) {
             let probe = follower.catch_up.begin(&follower.view, follower.now);
             follower.catch_up.answer_with(probe, Index(index));
+            follower.view.round.0 += 1;
+            assert_eq!(follower.is_ready_after(0, index), index > 40_000, "the link has a backlog");
+            follower.view.ordered_round = follower.view.round;
             assert_eq!(follower.is_ready_after(500, index - 1), index > 40_000);
             assert!(follower.is_ready_after(500, index));
         }
