@@ -9,6 +9,7 @@ pub use crate::deprecated::prove::*;
 use crate::queries::{About, Query, with_few_elements};
 use crate::solver::{Answer, Attempt, Limits, Solver, ask};
 use crate::structure::{Structure, structure};
+use quorate_cluster::cold_sort;
 use std::path::PathBuf;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -98,7 +99,7 @@ pub fn prove(
         }
     });
     let mut results = results.into_inner().map(|(results, _)| results).unwrap_or_default();
-    results.sort_by_key(|result| result.query);
+    cold_sort(&mut results, |result| result.query);
     Ok(results)
 }
 

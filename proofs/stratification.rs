@@ -154,7 +154,9 @@ impl Graph<'_> {
         let dependencies = dependencies(body, scope);
         for variable in variables {
             let sorts = if is_universal {
-                BTreeSet::from([variable.sort.clone()])
+                let mut own = BTreeSet::new();
+                own.insert(variable.sort.clone());
+                own
             } else {
                 dependencies.iter().for_each(|from| self.add(from, &variable.sort));
                 dependencies.clone()

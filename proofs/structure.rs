@@ -8,7 +8,7 @@ use crate::ast::{Description, Sort, Symbol};
 use crate::queries::{About, GOAL, Query};
 use crate::reader::{Kind, Node};
 use crate::solver;
-use quorate_cluster::CollectMap;
+use quorate_cluster::{CollectMap, cold_sort};
 use std::collections::BTreeMap;
 
 /// A finite structure: one state, or the states before and after a step.
@@ -197,7 +197,7 @@ impl Structure {
             if let Some(order) = order {
                 let pairs = self.rows(&order.name);
                 let before = |a: &String| pairs.iter().filter(|pair| pair[1] == *a).count();
-                ordered.sort_by_key(before);
+                cold_sort(&mut ordered, before);
             }
             // Numbers start at 0 if a constant names the first element.
             let is_first =
@@ -215,7 +215,7 @@ impl Structure {
                 .iter()
                 .map(|(row, value)| (row.iter().map(name).collect(), name(value)))
                 .collect();
-            rows.sort();
+            cold_sort(&mut rows, Clone::clone);
             rows
         };
         Structure {

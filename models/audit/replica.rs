@@ -5,10 +5,8 @@
 
 use crate::recording::reader::Beginning;
 use crate::recording::record::Reason;
-use quorate_cluster::{ActionResult, Disk, Effects, Server, ServerStep, State};
-use quorate_core::{
-    Configuration, Follower, Input, Log, Parameters, Role, ServerId, Term, step_into,
-};
+use quorate_cluster::{ActionResult, Disk, Effects, Server, ServerStep, State, step_into};
+use quorate_core::{Configuration, Follower, Input, Log, Parameters, Role, ServerId, Term};
 use quorate_specification::guarded;
 use std::fmt::Debug;
 

@@ -101,6 +101,11 @@ impl History {
         servers: &[Server],
         committed_in: impl Fn(&State) -> Option<Term>,
     ) -> History {
+        History::assumed(servers, &committed_in)
+    }
+
+    /// The body of [`History::assumed_of`]. It is not generic, so that it is compiled once.
+    fn assumed(servers: &[Server], committed_in: &dyn Fn(&State) -> Option<Term>) -> History {
         let mut history = History::default();
         let mut servers: Vec<&Server> = servers.iter().collect();
         servers.sort_by_key(|server| server.state.log.snapshot().last.index);

@@ -31,6 +31,7 @@ pub mod notation;
 mod server;
 mod setup;
 mod snapshots;
+mod sort;
 mod symmetry;
 
 pub use action::{Action, ActionKind, InvalidAction};
@@ -44,9 +45,13 @@ pub use disk::Disk;
 pub use enabled_actions::{Choices, SyncGranularity};
 pub use history::{Committed, History};
 pub use network::{Network, NetworkKind};
+#[doc(hidden)]
+pub use server::step_into;
 pub use server::{ActionResult, Server, ServerStep};
 pub use setup::Setup;
 pub use snapshots::Snapshots;
+#[doc(hidden)]
+pub use sort::cold_sort;
 pub use symmetry::{Permutation, Permute};
 
 /// A log entry.

@@ -1,7 +1,7 @@
 //! A server of the cluster, and the result of its steps.
 
-use crate::{Disk, Effects, State};
-use quorate_core::{AbstractAction, ServerId};
+use crate::{Command, Disk, Effects, State};
+use quorate_core::{AbstractAction, Input, Parameters, ServerId};
 
 /// A server and its disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -10,6 +10,17 @@ pub struct Server {
     pub state: State,
     /// Its disk.
     pub disk: Disk,
+}
+
+/// Calls [`quorate_core::step_into`]. It is not generic, so that the models compile the core once.
+#[doc(hidden)]
+pub fn step_into(
+    parameters: &Parameters,
+    state: &mut State,
+    input: Input<Command>,
+    effects: &mut Effects,
+) {
+    quorate_core::step_into(parameters, state, input, effects);
 }
 
 /// The result of one action.

@@ -29,10 +29,12 @@ pub(crate) struct BreadthFirst<'a> {
 
 impl BreadthFirst<'_> {
     pub(crate) fn new(search: &Search) -> BreadthFirst<'_> {
+        let mut known = BTreeSet::new();
+        known.insert(fingerprint(search.start()));
         BreadthFirst {
             search,
             choices: choices(),
-            known: BTreeSet::from([fingerprint(search.start())]),
+            known,
             arrivals: Vec::new(),
             waiting: VecDeque::from([(search.start().clone(), None, 0)]),
             enabled: Vec::new(),

@@ -6,7 +6,7 @@
 use crate::live::{Known, Status};
 use crate::run::Run;
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{CollectMap, Command, Disk, Entry, Log, Server, Setup, State};
+use quorate_cluster::{CollectMap, Command, Disk, Entry, Log, Server, Setup, State, cold_sort};
 use quorate_core::{
     Candidate, Configuration, Flow, Follower, Index, Leader, Payload, Progress, Role, Round,
     ServerId, ServerSet, Term,
@@ -30,7 +30,7 @@ const EXPLANATION: &str = "\
 pub(crate) fn scenario(known: &str) -> Result<String, String> {
     let mut known: Vec<Known> = serde_json::from_str(known)
         .map_err(|error| format!("the states of the servers: {error}"))?;
-    known.sort_by_key(|live| id(&live.status.server).ok());
+    cold_sort(&mut known, |live| id(&live.status.server).ok());
     let setup = setup(&known)?;
     let servers = servers(&known)?;
     let lines: String = servers.iter().map(|server| format!("{server}\n")).collect();

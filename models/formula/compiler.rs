@@ -13,6 +13,7 @@ use crate::syntax::{Binder, Bounds, Definition, Expression, Form, Name, too_deep
 use crate::types::Type;
 use crate::value::ROLES;
 use crate::variables::{HISTORIES, Reads, VARIABLES};
+use quorate_cluster::cold_sort;
 use std::collections::BTreeSet;
 
 /// What the code of a formula uses.
@@ -493,7 +494,7 @@ impl<'f> Compiler<'f> {
 
     fn record(&mut self, fields: &'f [(Name, Expression)], scope: Scope) -> Typed {
         let mut sorted: Vec<_> = fields.iter().collect();
-        sorted.sort_by_key(|(name, _)| &name.text);
+        cold_sort(&mut sorted, |(name, _)| &name.text);
         let (mut codes, mut types) = (Vec::new(), Vec::<(String, Type)>::new());
         for (Name { text, position }, value) in sorted {
             if types.last().is_some_and(|(previous, _)| previous == text) {

@@ -48,9 +48,11 @@ pub(crate) struct CommittedEntry {
 
 impl SharedLog {
     pub(crate) fn new(founders: Configuration) -> SharedLog {
+        let mut memberships = BTreeMap::new();
+        memberships.insert(Index::ZERO, founders.into());
         SharedLog(Arc::new(Mutex::new(CommittedLog {
             entries: Vec::new(),
-            memberships: [(Index::ZERO, founders.into())].into(),
+            memberships,
             appended: Index::ZERO,
             term: Term::ZERO,
             has_new_leader: false,

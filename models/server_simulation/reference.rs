@@ -65,8 +65,10 @@ impl Reference {
     pub(crate) fn new(thresholds: &Thresholds) -> Reference {
         let store = Store::new().with_thresholds(thresholds.store);
         let machine = thresholds.with_sessions(ReferenceStore { store, written: None });
+        let mut earlier = BTreeMap::new();
+        earlier.insert(Index::ZERO, machine.clone());
         Reference {
-            earlier: [(Index::ZERO, machine.clone())].into(),
+            earlier,
             machine,
             applied: Index::ZERO,
             written: BTreeMap::new(),

@@ -222,7 +222,7 @@ pub struct AbridgedFrame {
 /// messages. [`abridged_frames`] has no such limit.
 pub fn frames(scenario: &Scenario) -> Result<Vec<Frame>, ScenarioError> {
     let (mut frames, mut items) = (Vec::new(), 0);
-    Recorder::new(scenario, None).run(scenario, |AbridgedFrame { frame, .. }| {
+    Recorder::new(scenario, None).run(scenario, &mut |AbridgedFrame { frame, .. }| {
         let logs =
             frame.servers.iter().flatten().map(|server| server.log.len() + server.disk.len());
         items += logs.sum::<usize>() + frame.committed.len() + frame.messages.len();
@@ -243,10 +243,10 @@ pub fn frames(scenario: &Scenario) -> Result<Vec<Frame>, ScenarioError> {
 /// Returns the first line that is impossible, or whose frame `visit` refuses.
 pub fn abridged_frames(
     scenario: &Scenario,
-    visit: impl FnMut(AbridgedFrame) -> Result<(), String>,
+    mut visit: impl FnMut(AbridgedFrame) -> Result<(), String>,
 ) -> Result<Vec<ServerFrame>, ScenarioError> {
     let mut recorder = Recorder::new(scenario, Some(KEPT));
-    recorder.run(scenario, visit)?;
+    recorder.run(scenario, &mut visit)?;
     let possible = recorder.possible();
     let whole = |server| ServerFrame {
         can: actions_of(server, &possible),
@@ -284,7 +284,7 @@ impl Recorder {
     fn run(
         &mut self,
         scenario: &Scenario,
-        mut visit: impl FnMut(AbridgedFrame) -> Result<(), String>,
+        visit: &mut dyn FnMut(AbridgedFrame) -> Result<(), String>,
     ) -> Result<(), ScenarioError> {
         let mut visit = |abridged: AbridgedFrame| {
             let line = abridged.frame.line;

@@ -3,6 +3,7 @@
 use crate::json::{Field, Fields};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
+use quorate_cluster::cold_sort;
 use quorate_core::{Configuration, ServerId, ServerSet};
 
 const EXAMPLE: &str = r#"{"format":"raft-trace","version":1,"voters":["a","b","c"]}"#;
@@ -40,7 +41,7 @@ impl Header {
         }
         let sorted = |field: &Field<'_>, name| {
             let mut names = field.names().ok_or_else(|| field.refused(name, "a list of names"))?;
-            names.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+            cold_sort(&mut names, |name| (name.len(), name.clone()));
             Ok::<_, Refusal>(names)
         };
         let mut names = sorted(&fields.voters, "voters")?;

@@ -14,6 +14,7 @@ use crate::report::{Finding, Report, ServerSummary};
 use crate::server::{Server, Stored};
 use crate::source::{Source, Unreadable};
 use crate::step::Step;
+use quorate_cluster::cold_sort;
 use quorate_core::{Index, ServerId};
 use quorate_specification::custom::Properties;
 use std::collections::VecDeque;
@@ -321,7 +322,7 @@ impl<'a, 'b> Merge<'a, 'b> {
     /// missing line could have let them pass.
     fn judge(&mut self, mut waiting: Vec<(usize, Broken)>) -> Result<(), Unreadable> {
         // The cause is most likely in the earliest term, whose followers wait for their leader.
-        waiting.sort_by_key(|(lane, _)| {
+        cold_sort(&mut waiting, |(lane, _)| {
             let Lane { current, steps, .. } = &self.lanes[*lane];
             let term = current.as_ref().map(|line| self.servers[place_of(line.server)].memory.term);
             (term, !matches!(steps.front(), Some(Step::Lead { .. } | Step::Commit { .. })))

@@ -16,6 +16,7 @@ use crate::cli::terminal::{note, print};
 use crate::cli::text::{count, shell_word, shown};
 use crate::cli::text_file::TextFile;
 use crate::cli::values::{Expected, host_and_port, number, server};
+use quorate_cluster::cold_sort;
 use quorate_core::ServerId;
 use quorate_peers::certificates::{
     ANY_SERVER, Certificates, FILES, certified_name, expiry, is_certifiable, operator_name,
@@ -27,7 +28,6 @@ use rcgen::{
 };
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::{self, OpenOptions};
 use std::io::Write;
@@ -118,8 +118,10 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
         let folder = directory.join(id.to_string());
         let name = certified_name(*id, cluster);
         let local = ["localhost", "127.0.0.1", "::1", ANY_SERVER, &name].map(str::to_owned);
-        let names: BTreeSet<String> = hosts.iter().cloned().chain(local).collect();
-        authority.issue(&folder, names.into_iter().collect(), *days)?;
+        let mut names: Vec<String> = hosts.iter().cloned().chain(local).collect();
+        cold_sort(&mut names, String::clone);
+        names.dedup();
+        authority.issue(&folder, names, *days)?;
         // The server runs the same check at startup.
         Certificates::default()
             .load(&folder, Some(&name))

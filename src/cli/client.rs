@@ -2,6 +2,7 @@
 
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::operator::OperatorCredentials;
+use quorate_cluster::CollectMap;
 use quorate_kv::resp::{self, Value, decode};
 use quorate_peers::tls_stream::MaybeTlsStream;
 use std::collections::BTreeMap;
@@ -93,7 +94,7 @@ impl Connection {
             other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
         };
         let pairs = text.lines().filter_map(|line| line.split_once(':'));
-        let facts: Facts = pairs.map(|(name, value)| (name.into(), value.into())).collect();
+        let facts: Facts = pairs.map(|(name, value)| (name.into(), value.into())).collect_map();
         if facts.contains_key("quorate_version") && facts.contains_key("commit_index") {
             Ok(facts)
         } else {

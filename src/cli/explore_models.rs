@@ -3,8 +3,8 @@
 
 use crate::cli::memory;
 use crate::cli::terminal::{BUILD_HINT, note};
-use quorate_cluster::Action;
 use quorate_cluster::notation::Notation;
+use quorate_cluster::{Action, cold_sort};
 use quorate_explorer::Search;
 use quorate_models::{
     Bounds, Counterexample, Limits, NAMED, Named, Options, Progress, Search as Order, Verdict,
@@ -32,7 +32,7 @@ pub(crate) fn search_models(search: &Search) {
     let (setup, goal) = (search.setup(), search.goal());
     let has_size = |model: &&Named| model.bounds.servers == setup.servers;
     let mut models: Vec<&Named> = NAMED.iter().filter(has_size).collect();
-    models.sort_by_key(|model| {
+    cold_sort(&mut models, |model| {
         let is_required = model.required.contains(&goal.name);
         let size = (model.covers_by_default(), model.recorded_by_default());
         (!is_required, model.bounds.setup() != *setup, size)

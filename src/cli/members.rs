@@ -1,6 +1,7 @@
 //! Fetches and parses a server's reply to `MEMBER LIST`.
 
 use crate::cli::client::{ClientError, Connection};
+use quorate_cluster::CollectMap;
 use quorate_kv::resp::Value;
 use std::collections::BTreeMap;
 
@@ -92,7 +93,7 @@ impl Member {
 
 fn pairs<'a>(words: impl Iterator<Item = &'a str>) -> BTreeMap<String, String> {
     let pairs = words.filter_map(|word| word.split_once('='));
-    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map()
 }
 
 #[test]

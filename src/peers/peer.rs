@@ -98,9 +98,9 @@ impl Config {
 /// # Errors
 /// Returns a message that describes the problem and its remedy.
 pub fn validate_peers(me: ServerId, peers: &[(ServerId, String)]) -> Result<(), String> {
-    let mut seen = BTreeSet::from([me]);
+    let mut seen = BTreeSet::new();
     for (peer, address) in peers {
-        if !seen.insert(*peer) {
+        if *peer == me || !seen.insert(*peer) {
             return Err(format!("server id {peer} is given twice; each server needs its own"));
         }
         let port = address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());

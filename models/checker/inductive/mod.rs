@@ -103,3 +103,10 @@ impl fmt::Display for Failure {
 }
 
 impl core::error::Error for Failure {}
+
+/// Returns the names of the lemmas. A crate that reads the table itself compiles each lemma again.
+#[doc(hidden)]
+pub fn lemma_names() -> Vec<&'static str> {
+    let lemmas = quorate_specification::Abstract::<quorate_cluster::Command>::INVARIANT;
+    lemmas.iter().map(|lemma| lemma.name).collect()
+}

@@ -1,10 +1,9 @@
 //! The steps of a schedule. Each gives one server an input, and lets its disk finish at once.
 
 use super::status::{Places, Status, place_of};
-use quorate_cluster::{Command, Effects, Envelope, State};
+use quorate_cluster::{Command, Effects, Envelope, State, step_into};
 use quorate_core::{
     Index, Input, Outcome, Parameters, Proposal, RequestId, Role, ServerId, ServerSet, Successor,
-    step_into,
 };
 use std::collections::VecDeque;
 

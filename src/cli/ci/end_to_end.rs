@@ -4,6 +4,7 @@ use crate::cli::ci::model::cost;
 use crate::cli::ci::outcome::Outcome;
 use crate::cli::end_to_end::{EndToEnd, is_local, line};
 use crate::cli::memory;
+use quorate_cluster::cold_sort;
 use quorate_models::{Limits, NAMED, Options, Stopper};
 use quorate_specification::properties::END_TO_END;
 use std::time::Duration;
@@ -23,7 +24,7 @@ pub(super) fn add_verdict(
     let limits = Limits { time: Some(time), memory, ..Limits::default() };
     let options = Options { threads, limits, stopper: stopper.clone(), ..Options::default() };
     let mut models: Vec<_> = NAMED.iter().collect();
-    models.sort_by_key(|model| cost(model));
+    cold_sort(&mut models, |model| cost(model));
     let open = models.iter().enumerate().find_map(|(held, model)| {
         let verdict = EndToEnd::search(&model.bounds, &options, time);
         let (text, name, all) = (verdict.text(), model.name, NAMED.len());

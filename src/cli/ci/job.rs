@@ -5,6 +5,7 @@ use crate::cli::ci::model;
 use crate::cli::ci::outcome::{Kind, Outcome};
 use crate::cli::inductive::render::trace;
 use crate::cli::simulate::minimise::minimise;
+use quorate_cluster::cold_sort;
 use quorate_models::inductive::{self, States, induct};
 use quorate_models::simulation::{self, Checks, Faults, simulate_with};
 use quorate_models::{NAMED, Named, Stopper};
@@ -61,7 +62,7 @@ impl Job {
             work: Work::Model(named),
         });
         let mut jobs: Vec<Job> = OTHERS.iter().cloned().chain(models).collect();
-        jobs.sort_by_key(|job| job.cost);
+        cold_sort(&mut jobs, |job| job.cost);
         jobs
     }
 

@@ -4,6 +4,7 @@ use crate::cli::ci::context::Context;
 use crate::cli::ci::outcome::Outcome;
 use crate::cli::simulate_servers::minimise::minimise;
 use crate::cli::simulate_servers::render::repeat;
+use quorate_cluster::cold_sort;
 use quorate_simulation::{Choices, Failure, Goal, Total, run_series};
 use quorate_specification::Violation;
 use std::ops::Range;
@@ -36,7 +37,7 @@ fn violated(Failure { plan, outcome }: Failure, runs: u64) -> Option<Outcome> {
     let changes = plan.changes.iter().map(|change| (change.at(), change.to_string()));
     let mut events: Vec<_> = faults.chain(changes).collect();
     events.push((outcome.simulated, format!("seed {} violates {}", plan.seed, found.check)));
-    events.sort();
+    cold_sort(&mut events, Clone::clone);
     let lines = events.iter().map(|(at, event)| format!("{:.3} s: {event}\n", at.as_secs_f64()));
     let violation = Violation { property: found.check, why: found.why };
     Some(Outcome::violated(&violation, runs, &repeat(&plan), &lines.collect::<String>()))

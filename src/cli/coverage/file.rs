@@ -8,6 +8,7 @@
 use super::version_1;
 use crate::cli::exit::{Exit, Failure};
 use crate::cli::text_file::TextFile;
+use quorate_cluster::CollectMap;
 use quorate_models::{Coverage, Item, Kind};
 use serde_json::{Map, Value, json};
 use std::fs::{self, File};
@@ -101,7 +102,7 @@ fn items(lists: &Value, has_witnesses: bool) -> Result<Vec<Item>, String> {
 /// Returns an object with a list of names for each kind.
 pub(super) fn lists(of: impl Fn(Kind) -> Vec<Item>) -> Map<String, Value> {
     let names = |kind| of(kind).iter().map(|item| item.name).collect::<Value>();
-    Kind::ALL.into_iter().map(|kind| (kind.name().to_owned(), names(kind))).collect()
+    Kind::ALL.into_iter().map(|kind| (kind.name().to_owned(), names(kind))).collect_map()
 }
 
 /// Returns the text of a file.

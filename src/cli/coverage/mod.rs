@@ -11,6 +11,7 @@ use crate::cli::output_file::must_be_writable;
 use crate::cli::terminal::{Colour, coloured, print};
 use crate::cli::text::{count, labelled, shell_word, shown, wrapped};
 use crate::cli::values::{self, Format};
+use quorate_cluster::CollectMap;
 use quorate_core::AbstractAction;
 use quorate_models::{Coverage, Item, Kind};
 use quorate_specification::{Exercised, GUARDS};
@@ -207,7 +208,7 @@ fn json_without(coverage: &Coverage, unknown: &[Item]) -> Value {
         "compared": coverage.compared,
         "happened": object(&|kind| coverage.happened(kind)),
         "never": object(&|kind| coverage.never(kind)),
-        "explained": explained.collect::<Map<String, Value>>(),
+        "explained": explained.collect_map::<Map<String, Value>>(),
         "missing": missing.iter().map(|item| item.name).collect::<Vec<&str>>(),
     })
 }

@@ -5,6 +5,7 @@
 //! merges all of these into one state, so it visits sets of appends instead of their orders.
 
 use super::register::{Function, Operation, Value};
+use quorate_cluster::cold_sort;
 use quorate_linearizability::{Access, Effect, History, Object, OperationId, Refutation, Verdict};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -79,7 +80,7 @@ fn check_key(operations: &[Operation], initial: &Value, budget: u64) -> Verdict 
 fn refuted<'a>(key: &'a Value, operations: &'a [Operation], found: &Refutation) -> Refuted<'a> {
     let operation = |id: &OperationId| operations.get(id.0.checked_sub(1)?);
     let mut open: Vec<&Operation> = found.open.iter().filter_map(operation).collect();
-    open.sort_by_key(|operation| operation.invoked.time);
+    cold_sort(&mut open, |operation| operation.invoked.time);
     Refuted {
         key,
         unexplained: operation(&found.unexplained).expect("the initial write is possible"),
@@ -107,7 +108,7 @@ enum State {
 #[derive(Default, Debug)]
 struct Observed<'a> {
     strings: Vec<&'a [u8]>,
-    others: Vec<&'a str>,
+    others: Vec<&'a [u8]>,
 }
 
 impl<'a> Observed<'a> {
@@ -117,7 +118,7 @@ impl<'a> Observed<'a> {
             match value {
                 Value::Nil => {}
                 Value::Text(text) => observed.strings.push(text.as_bytes()),
-                Value::Other(text) => observed.others.push(text),
+                Value::Other(text) => observed.others.push(text.as_bytes()),
             }
         }
         observed.strings.sort_unstable();
@@ -132,7 +133,7 @@ impl<'a> Observed<'a> {
             Value::Nil => State::Nil,
             Value::Text(text) => self.appended(State::Nil, text),
             Value::Other(text) => {
-                self.others.binary_search(&text.as_str()).map_or(State::Unobserved, State::Other)
+                self.others.binary_search(&text.as_bytes()).map_or(State::Unobserved, State::Other)
             }
         }
     }

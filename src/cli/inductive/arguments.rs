@@ -3,9 +3,7 @@
 use crate::cli::command_line::CommandLine;
 use crate::cli::exit::Failure;
 use crate::cli::values::{self, Expected, Format, number, one_of};
-use quorate_cluster::Command;
-use quorate_models::inductive::{Plan, States};
-use quorate_specification::Abstract;
+use quorate_models::inductive::{Plan, States, lemma_names};
 
 /// Test the inductive invariant: take one step from random states that satisfy it
 #[derive(clap::Args, Clone, Debug)]
@@ -26,7 +24,7 @@ pub(crate) struct InductiveArguments {
     #[arg(long, value_name = "N|all", value_parser = states, default_value = "10_000")]
     states: States,
     /// Omit one lemma from the invariant, and generate states that violate it
-    #[arg(long, value_name = "LEMMA", value_parser = one_of(Abstract::<Command>::INVARIANT.map(|lemma| (lemma.name, lemma.name))), hide_possible_values = true)]
+    #[arg(long, value_name = "LEMMA", value_parser = one_of(lemma_names().into_iter().map(|name| (name, name))), hide_possible_values = true)]
     without: Option<&'static str>,
     /// Use only the state with this index, counted from 0
     #[arg(long, value_name = "N", value_parser = number::<u64>(0..=u64::MAX, 0))]

@@ -6,6 +6,7 @@ use crate::cli::prove::arguments::ProveArguments;
 use crate::cli::text::shown;
 use crate::cli::text_file::TextFile;
 use crate::cli::values::{find_name, nearest_name};
+use quorate_cluster::cold_sort;
 use quorate_proofs::ast::Description;
 use quorate_proofs::queries::Query;
 use quorate_proofs::solver::{Attempt, Solver};
@@ -93,7 +94,7 @@ pub(crate) fn task(arguments: &ProveArguments, line: &CommandLine) -> Result<Tas
     }
     if !expected.is_empty() {
         // A mutation has small counterexamples, which cvc5 finds faster.
-        attempts.sort_by_key(|attempt| attempt.solver == Solver::Z3);
+        cold_sort(&mut attempts, |attempt| attempt.solver == Solver::Z3);
     }
     Ok(Task { name, description, queries, whole, not_asked, assumed, missing, attempts })
 }

@@ -213,9 +213,11 @@ fn progress(follower: &FollowerStatus) -> Value {
 }
 
 fn ended(ended: &OutcomeCounts) -> Value {
-    Value::Object(
-        metrics::outcomes(ended).map(|(name, count)| (name.into(), count.into())).collect(),
-    )
+    let mut counts = serde_json::Map::new();
+    for (name, count) in metrics::outcomes(ended) {
+        counts.insert(name.into(), count.into());
+    }
+    Value::Object(counts)
 }
 
 /// Returns the mean of a histogram of nanoseconds, in seconds.
