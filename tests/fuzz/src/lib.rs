@@ -10,6 +10,8 @@
 //! Some parsers are private modules. This crate includes their files, so that they can stay
 //! private.
 
+#![allow(unreachable_pub, reason = "the included files have items that their own crates export")]
+
 mod clients;
 mod core;
 mod formula;
@@ -40,6 +42,7 @@ mod message;
 mod rate_limit;
 #[path = "../../../src/server/http/request.rs"]
 mod request;
+#[allow(dead_code, reason = "the targets answer no request")]
 #[path = "../../../src/server/http/response.rs"]
 mod response;
 #[allow(dead_code, reason = "only a server counts refused logins")]
@@ -89,8 +92,11 @@ impl Numbers<'_> {
     }
 }
 
+/// A function that accepts any bytes.
+pub type Target = fn(&[u8]);
+
 /// All targets with their names.
-pub const TARGETS: [(&str, fn(&[u8])); 8] = [
+pub const TARGETS: [(&str, Target); 8] = [
     ("peers", peers),
     ("clients", clients),
     ("trace", trace),

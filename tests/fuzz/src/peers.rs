@@ -31,7 +31,7 @@ pub fn peers(bytes: &[u8]) {
         0 => shake_hands(rest),
         1 => frames(rest, size),
         2 => frames(&framed(rest), size),
-        _ => drop(payload(rest)),
+        _ => payload(rest),
     }
 }
 

@@ -25,6 +25,7 @@ fn changed(seed: &[u8], random: &mut fastrand::Rng) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "takes long; run cargo xtask test seeds"]
 fn targets_accept_seeds_and_random_changes() {
     for (name, target) in TARGETS {
         let seeds = seeds::of(name);

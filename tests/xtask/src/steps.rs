@@ -16,7 +16,7 @@ const LINT: &[&str] = &[
     "clippy",
     "--workspace",
     "--all-targets",
-    "--all-features",
+    "--features=distributed",
     "--locked",
     "--",
     "-D",
@@ -39,9 +39,19 @@ const LINT_CHECKER: &[&str] = &[
     "warnings",
 ];
 
-/// The fuzzer is another workspace.
-const FUZZ_FORMAT: Line =
-    line(&["cargo", "fmt", "--manifest-path", "tests/fuzz/Cargo.toml", "--check"]);
+/// Documents all crates. As in [`LINT_CHECKER`], the examples keep the features of the dependencies.
+const DOCS: &[&str] = &[
+    "cargo",
+    "doc",
+    "--workspace",
+    "--lib",
+    "--bin=quorate-bench",
+    "--bin=xtask",
+    "--examples",
+    "--exclude=quorate-fuzz",
+    "--no-deps",
+    "--locked",
+];
 
 /// The text of the core's proof is interpreted, so `cargo fmt` does not find it.
 const HARNESS_FORMAT: Line =
@@ -99,6 +109,7 @@ const WITHOUT_PROC: &[&str] = &[
     "--workspace",
     "--locked",
     UNOPTIMISED,
+    "--exclude=quorate-fuzz",
     "--lib",
     "--test=command_line",
     "without_proc",
@@ -107,12 +118,10 @@ const WITHOUT_PROC: &[&str] = &[
 ];
 
 /// Runs the targets of the fuzzer with their seeds and random changes of them.
-const SEEDS: Line = Line {
-    words: &["cargo", "test", "--manifest-path", "tests/fuzz/Cargo.toml", "--locked"],
-    environment: &[("CARGO_TARGET_DIR", "target/fuzz"), ("CARGO_PROFILE_TEST_DEBUG", "false")],
-};
+const SEEDS: Line =
+    line(&["cargo", "test", "--workspace", "--locked", "--test=seeds", "--", "--ignored"]);
 
-/// The driver of raft-rs is another workspace too. Its tests run the command on its traces.
+/// The driver of raft-rs is another workspace. Its tests run the command on its traces.
 const RAFT_RS: &str = "--manifest-path=tests/raft-rs/Cargo.toml";
 const RAFT_RS_FOLDER: &[(&str, &str)] = &[("CARGO_TARGET_DIR", "target/raft-rs")];
 const RAFT_RS_LINES: &[Line] = &[
@@ -215,11 +224,7 @@ pub(crate) const CI: &[Step] = &[
     Step {
         name: "format",
         needs: &[CARGO, RUSTFMT],
-        work: Work::Lines(&[
-            line(&["cargo", "fmt", "--all", "--check"]),
-            FUZZ_FORMAT,
-            HARNESS_FORMAT,
-        ]),
+        work: Work::Lines(&[line(&["cargo", "fmt", "--all", "--check"]), HARNESS_FORMAT]),
     },
     Step {
         name: "lint",
@@ -234,7 +239,7 @@ pub(crate) const CI: &[Step] = &[
         name: "docs",
         needs: &[CARGO],
         work: Work::Lines(&[Line {
-            words: &["cargo", "doc", "--workspace", "--no-deps", "--locked"],
+            words: DOCS,
             environment: &[("RUSTDOCFLAGS", "-D warnings"), LINT_FOLDER],
         }]),
     },
@@ -314,7 +319,7 @@ pub(crate) const CI: &[Step] = &[
 
 /// The steps that compile in target directories of their own. They run beside the other steps, many
 /// of which wait, or use only one core.
-pub(crate) const INDEPENDENT: [&str; 6] = ["lint", "docs", "loom", "seeds", "patches", "mutations"];
+pub(crate) const INDEPENDENT: [&str; 5] = ["lint", "docs", "loom", "patches", "mutations"];
 
 /// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
 pub(crate) const FULL: &[Step] = &[

@@ -18,13 +18,23 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Checks the packages that have the program [`EMPTY_PROGRAM`]. With `--package`, dependencies
-/// would have other features than in the step `docs`, and would be compiled again.
-const CHECK: [&str; 6] =
-    ["check", "--quiet", "--locked", "--workspace", "--bin=patched", "--message-format=short"];
+/// Checks the packages that have a [`PROGRAM`]. With `--package`, or without an example,
+/// dependencies would have other features than in the step `docs`, and would be compiled again.
+const CHECK: [&str; 7] = [
+    "check",
+    "--quiet",
+    "--locked",
+    "--workspace",
+    "--bin=patched",
+    "--example=patched",
+    "--message-format=short",
+];
 
-/// The path in a package and the text of a program that does nothing.
-const EMPTY_PROGRAM: (&str, &str) = ("src/bin/patched.rs", "//! Does nothing.\nfn main() {}\n");
+/// The path of an empty program in a package.
+const PROGRAM: &str = "src/bin/patched.rs";
+
+/// The path of an empty example, in a package that no patch affects.
+const EXAMPLE: &str = "src/text/examples/patched.rs";
 
 /// Checks all patches. Each is one test.
 pub(crate) fn run() -> Tally {
@@ -119,10 +129,10 @@ pub(super) fn find_broken(
 
 /// Checks some packages of the copy. Returns the errors of the compiler.
 fn cargo_check(tree: &Tree, build: &Path, packages: &BTreeSet<PathBuf>) -> Result<(), String> {
-    let (program, text) = EMPTY_PROGRAM;
-    for file in packages.iter().map(|package| tree.path().join(package).join(program)) {
+    let programs = packages.iter().map(|package| tree.path().join(package).join(PROGRAM));
+    for file in programs.chain([tree.path().join(EXAMPLE)]) {
         let folder = file.parent().map_or(Ok(()), fs::create_dir_all);
-        let written = folder.and_then(|()| fs::write(&file, text));
+        let written = folder.and_then(|()| fs::write(&file, "//! Does nothing.\nfn main() {}\n"));
         written.map_err(|error| format!("{}: {error}", file.display()))?;
     }
     let mut cargo = Command::new("cargo");
