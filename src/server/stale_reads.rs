@@ -7,7 +7,7 @@ use crate::cluster_clock::ClusterClock;
 use crate::state_machine::SharedStore;
 use quorate_core::{Index, LogPosition, ServerId};
 use quorate_kv::{Query, Reply};
-use quorate_runtime::{ClusterStatus, Status};
+use quorate_runtime::{ClusterStatus, LogTerm, Status};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The reply to a stale read before the store is rebuilt.
@@ -34,7 +34,7 @@ impl StaleReads {
         if !self.is_rebuilt.load(Ordering::Acquire) {
             let status = status();
             has_joined(status.id, &status.cluster, status.last_applied).then_some(())?;
-            self.has_caught_up(&status).then_some(())?;
+            has_caught_up(self.start, &status.log_terms, status.last_applied).then_some(())?;
             self.is_rebuilt.store(true, Ordering::Release);
         }
         let store = self.store.lock();
@@ -45,15 +45,13 @@ impl StaleReads {
         query.set_clock(now);
         Some(store.query_at(&query, now))
     }
+}
 
-    /// Returns whether the server has applied all that it may have applied before its start: its
-    /// whole log, or an entry of a later leader, which may have replaced the end of that log.
-    fn has_caught_up(&self, status: &Status) -> bool {
-        let Status { last_applied, term, log_terms, .. } = status;
-        let current = log_terms.last().filter(|last| last.term == *term && *term > self.start.term);
-        (self.start.index > Index::ZERO && *last_applied >= self.start.index)
-            || current.is_some_and(|current| *last_applied >= current.first_index)
-    }
+/// Returns whether a server has applied all that it may have applied before its start: its whole
+/// log, or an entry of any later leader, which may have replaced the end of that log.
+fn has_caught_up(start: LogPosition, terms: &[LogTerm], last_applied: Index) -> bool {
+    (start.index > Index::ZERO && last_applied >= start.index)
+        || terms.iter().any(|later| later.term > start.term && last_applied >= later.first_index)
 }
 
 /// Returns whether a server has applied a membership that knows it. A new server thus has all that
@@ -67,7 +65,20 @@ fn has_joined(id: ServerId, cluster: &ClusterStatus, last_applied: Index) -> boo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_core::{Configuration, Membership, ServerSet};
+    use quorate_core::{Configuration, Membership, ServerSet, Term};
+
+    #[test]
+    fn a_store_stays_rebuilt_through_later_elections() {
+        let terms = [(1, 1), (2, 5), (3, 8)]
+            .map(|(term, first)| LogTerm { term: Term(term), first_index: Index(first) });
+        for (term, index, needed) in [(0, 0, 1), (1, 3, 3), (1, 9, 5), (3, 9, 9)] {
+            let start = LogPosition { term: Term(term), index: Index(index) };
+            for applied in 0..10 {
+                let is_rebuilt = has_caught_up(start, &terms, Index(applied));
+                assert_eq!(is_rebuilt, applied >= needed, "{start:?}, {applied}");
+            }
+        }
+    }
 
     #[test]
     fn a_new_server_waits_for_the_entry_that_adds_it() {

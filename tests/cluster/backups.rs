@@ -47,7 +47,7 @@ fn data_of(cluster: &Cluster, index: usize) -> Data {
     };
     let mut cursor = "0".to_owned();
     loop {
-        let reply = client.request(&["SCAN", &cursor, "COUNT", "1000"]).expect("a reply");
+        let reply = client.request_until_done(&["SCAN", &cursor, "COUNT", "1000"], &["TRYAGAIN"]);
         let Value::Array(reply) = reply else { panic!("{reply:?}") };
         let Ok([next, Value::Array(keys)]) = <[Value; 2]>::try_from(reply) else {
             panic!("no keys")

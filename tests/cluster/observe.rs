@@ -322,7 +322,7 @@ fn a_full_log_is_announced_and_makes_the_leader_unready() {
             client.request(&["SET", "k", &value]).expect("a reply");
             let status = get(port, "/status").body;
             let status: serde_json::Value = serde_json::from_str(&status).expect("valid JSON");
-            let info = cluster.info(0).expect("a reply");
+            let Some(info) = cluster.info(0) else { return false };
             status["disk"]["log_state"] == expected && info["log_state"] == expected
         });
     };

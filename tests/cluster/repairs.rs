@@ -167,6 +167,7 @@ fn a_damaged_server_is_replaced_although_the_snapshot_of_the_leader_is_damaged_t
 
     let new = replace(&mut cluster, broken);
     assert!(cluster.lines(leader).contains("a leader saves a new snapshot"));
+    cluster.wait_until_caught_up(new);
     let mut client = cluster.connect(new);
     assert_eq!(client.request(&["READONLY"]).expect("a reply"), Value::OK);
     assert_eq!(client.request(&["GET", "key"]).expect("a reply"), Value::bulk(value.as_str()));

@@ -1,6 +1,6 @@
 //! Snapshots keep the log short, and let a server catch up after a long outage.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::observe::status;
 use quorate_kv::resp::Value;
 use quorate_support::{Client, Cluster, wait_until};
@@ -32,7 +32,8 @@ fn must_have_all_values(client: &mut Client, writes: usize) {
 fn servers_live_longer_than_their_logs() {
     const WRITES: usize = 500;
     // The writes are three times as long as the limit.
-    let mut cluster = HARNESS.start_with("snapshots", 3, &["--max-log-bytes", "8M"]);
+    let options = [["--max-log-bytes", "8M"], LONG_REQUESTS].concat();
+    let mut cluster = HARNESS.start_with("snapshots", 3, &options);
     let leader = cluster.leader();
     let away = (leader + 1) % 3;
     cluster.kill(away);

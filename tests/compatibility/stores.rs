@@ -115,7 +115,7 @@ fn the_cluster_command_opens_its_directory() {
         let port = wait_for(|| {
             let lines = cluster.lines(0);
             let port =
-                lines.rsplit_once("redis-cli -p ").and_then(|(_, rest)| rest.split_once('\n'));
+                lines.split_once("n1  redis-cli -p ").and_then(|(_, rest)| rest.split_once('\n'));
             let leads =
                 |port: &u16| info(*port).is_some_and(|info| info["quorate_role"] == "leader");
             let port = port.and_then(|(port, _)| port.parse().ok()).filter(leads);

@@ -298,12 +298,17 @@ impl Cluster {
         self.info(server).and_then(|info| info.number("last_applied")) >= Some(index)
     }
 
-    /// Waits until a server has applied all entries that are committed now.
+    /// Waits until a server has applied all entries that the leader has now. The commit index would
+    /// not do: that of a new leader is outdated until it commits an entry of its term.
     #[track_caller]
     pub fn wait_until_caught_up(&self, index: usize) {
-        let committed = or_panic(self.try_commit_index(self.leader()));
-        let has_applied = || self.has_applied(index, committed).then_some(());
-        or_panic(self.try_wait("the server has caught up", has_applied));
+        // Each term has its own target, because the next leader may have a shorter log.
+        let mut targets = BTreeMap::new();
+        or_panic(self.try_wait("the server has caught up", || {
+            let (leader, term) = self.leader_after(0);
+            let last_index = self.info(leader)?.number("last_index")?;
+            self.has_applied(index, *targets.entry(term).or_insert(last_index)).then_some(())
+        }));
     }
 
     /// Connects to a server, as soon as it accepts connections.
