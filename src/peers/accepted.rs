@@ -195,8 +195,11 @@ impl<S: Stream> Accepted<S> {
                     let _ = self.refuse(&handshake::duplicate_reason(peer, &original), context);
                     return Ok(());
                 }
-                let places = places_of_original(process, &announced, local, peers);
-                if self.phase == Phase::Greeting && !places.is_empty() {
+                let places = match self.phase {
+                    Phase::Greeting => places_of_original(process, &announced, local, peers),
+                    _ => Vec::new(),
+                };
+                if !places.is_empty() {
                     (self.phase, self.hello) = (Phase::Probing(process), hello.to_vec());
                     self.deadline = *now + peers.config.timings.handshake;
                     context.newcomer = Some((who, places));

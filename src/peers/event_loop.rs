@@ -73,6 +73,8 @@ pub struct EventLoop<D: Dial> {
     local: Local,
     dialers: Dialers<D::Stream>,
     probes: Probes<D::Stream>,
+    /// The time of the next notice, if this process is refused as a duplicate.
+    next_notice: Option<Instant>,
     /// Accepted connections. Their slots are odd, and those of dialers and probes even.
     accepted: Vec<Option<Accepted<D::Stream>>>,
     /// The slots of connections that can continue without an event, each with an empty readiness.
@@ -112,6 +114,7 @@ impl<D: Dial> EventLoop<D> {
             local,
             dialers,
             probes: Probes::new(),
+            next_notice: None,
             accepted: Vec::new(),
             unfinished: Vec::new(),
             turns: Vec::new(),
@@ -167,8 +170,8 @@ impl<D: Dial> EventLoop<D> {
     /// Returns the time at which the next turn must begin, if no event comes earlier.
     pub fn next_deadline(&self) -> Option<Instant> {
         let accepted = self.accepted.iter().flatten().map(|accepted| accepted.deadline);
-        let notice = self.peers.duplicates().next_notice();
-        let outbound = [self.dialers.next_deadline(), self.probes.next_deadline(), notice];
+        let outbound =
+            [self.dialers.next_deadline(), self.probes.next_deadline(), self.next_notice];
         outbound.into_iter().flatten().chain(accepted).min()
     }
 
@@ -241,7 +244,10 @@ impl<D: Dial> EventLoop<D> {
             self.accept(stream, address, now);
         }
         self.answer_newcomers(now);
-        let notices = self.peers.duplicates().take_notices(now);
+        let mut duplicates = self.peers.duplicates();
+        let notices = duplicates.take_notices(now);
+        self.next_notice = duplicates.next_notice();
+        drop(duplicates);
         self.begin_probes(notices, None, now);
         self.dial_all(now, Dialer::tick);
         for slot in 0..self.accepted.len() {

@@ -30,6 +30,7 @@ mod error;
 mod tests;
 mod version_0;
 
+pub(crate) use error::RETIRED;
 pub use error::{HandshakeError, Refusal};
 
 use crate::certificates::{certified_name, operator_name};
@@ -379,14 +380,15 @@ pub(crate) fn original_in(payload: &[u8]) -> Option<String> {
 /// Returns the reason in the payload of a frame, if it is a refusal.
 pub fn reason(payload: &[u8]) -> Option<String> {
     let text = match payload.split_first()? {
-        (&REFUSED, text) => text,
-        (&REMOVED, content) => content.get(8..)?,
+        (&REFUSED, text) => String::from_utf8_lossy(text).into_owned(),
+        // Earlier releases also tell a server whose id was skipped that it was removed.
+        (&REMOVED, content) => {
+            String::from_utf8_lossy(content.get(8..)?).replace("was removed", RETIRED)
+        }
         _ => return None,
     };
     // The text will be a log line, so control characters are replaced.
     let plain = |c: char| if c.is_control() { ' ' } else { c };
-    // Earlier releases also tell a server whose id was skipped that it was removed.
-    let text = String::from_utf8_lossy(text).replace("was removed", error::RETIRED);
     Some(text.chars().map(plain).collect())
 }
 

@@ -4,7 +4,7 @@
 
 use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
-use crate::handshake::Identity;
+use crate::handshake::{Identity, RETIRED};
 use quorate_core::{Index, ServerId};
 use quorate_runtime::{ClusterStatus, Origin, SnapshotSource, SnapshotStore};
 use std::fmt;
@@ -196,8 +196,8 @@ impl fmt::Display for Event {
             }
             Event::Removed { peer, index } => write!(
                 f,
-                "is not a member, and its id is retired, see the configuration at index {index} on \
-                 {peer}; to join, it needs a new log and an id greater than all earlier ones"
+                "{RETIRED}, see the configuration at index {index} on {peer}; to join, it needs a \
+                 new log and an id greater than all earlier ones"
             ),
             Event::Unsendable { peer, why } => write!(f, "dropped a message for {peer}: {why}"),
             Event::CannotSend { why } => write!(f, "cannot send a snapshot: {why}"),

@@ -5,7 +5,7 @@ use crate::addresses::{Announcement, Overrides};
 use crate::forwarding::packet::{BatchId, Packet, PacketOf, RequestError, RequestResult, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Forwarded;
-use crate::handshake::{HandshakeError, Identity};
+use crate::handshake::{HandshakeError, Identity, RETIRED};
 use crate::introduction::{self, IntroductionError};
 use crate::network::{Connect, Event, Handlers, Network, PeerStatus};
 use crate::replicated::Replicated;
@@ -193,8 +193,8 @@ impl<M: Replicated> PeerLinks<M> {
         is_refused: bool,
     ) -> Result<Route, RequestError> {
         if let Some(index) = self.removed_at.get() {
-            let why = "this server is not a member, and its id is retired, see index";
-            return Err(RequestError::Unavailable(format!("{why} {index}; use another server")));
+            let why = format!("this server {RETIRED}, see index {index}; use another server");
+            return Err(RequestError::Unavailable(why));
         }
         let is_connected = |leader| self.is_connected(leader);
         let are_writes = requests.are_writes();
