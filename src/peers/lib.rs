@@ -13,7 +13,8 @@
 //! 4. [`event_loop`]: the connections between all servers, without threads. `dialer` and `accepted`
 //!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
 //!    each peer at one of its [`addresses`]. On slow links, `sign_of_life` prevents elections,
-//!    and `reverse_channel` lets reads overtake large writes. `clocks` agrees on the time.
+//!    and `reverse_channel` lets reads overtake large writes. `clocks` bounds the true time
+//!    with the samples of `clock_exchange`.
 //!    `probes` and `duplicates` keep out a second process with the identity of a server.
 //! 5. [`mesh`]: the event loop on a thread, with the sockets of the operating system. [`network`]:
 //!    its interface.
@@ -30,6 +31,7 @@ mod accepted;
 pub mod addresses;
 mod backoff;
 pub mod certificates;
+mod clock_exchange;
 mod clocks;
 mod connect;
 mod deprecated;
@@ -61,6 +63,8 @@ pub mod testing;
 pub mod tls_stream;
 pub mod turn;
 
+#[doc(hidden)]
+pub use clocks::{ClockBounds, ClockReading};
 pub use deprecated::*;
 pub use message::{MessageKind, Overtaking, PeerMessage};
 pub use peer::{Config, Timings, validate_peers};

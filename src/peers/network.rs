@@ -4,6 +4,7 @@
 
 use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
+use crate::clocks::{ClockBounds, ClockReading};
 use crate::handshake::{Identity, RETIRED};
 use quorate_core::{Index, ServerId};
 use quorate_runtime::{ClusterStatus, Origin, SnapshotSource, SnapshotStore};
@@ -40,6 +41,12 @@ pub trait Network<P>: Send + Sync {
     /// Returns the addresses that this server and its connected peers announce.
     fn announcements(&self) -> Vec<Announcement> {
         Vec::new()
+    }
+
+    /// Returns the bounds of the true time, given the clocks of this server.
+    #[doc(hidden)]
+    fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
+        ClockBounds::exactly(self.cluster_time(now.monotonic, now.unix_time(), 0))
     }
 
     /// Returns how far the clock of each recently heard peer is ahead of `unix_time`, in milliseconds.
