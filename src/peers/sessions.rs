@@ -195,6 +195,14 @@ impl<R: Clone> Table<R> {
         }
     }
 
+    /// Returns whether a command would be executed now.
+    fn is_new(&self, id: &RequestId) -> bool {
+        self.sessions.get(&id.session).is_some_and(|session| {
+            id.number > session.received.max(id.received)
+                && !session.replies.contains_key(&id.number)
+        })
+    }
+
     /// Returns the reply to a command that must not be executed now.
     fn reply(&mut self, id: &RequestId) -> Option<SessionReply<R>> {
         let Some(session) = self.sessions.get_mut(&id.session) else {
@@ -331,6 +339,21 @@ impl<M: Replicated> StateMachine for Sessions<M> {
         SessionReply::Reply(reply)
     }
 
+    fn may_be_long(command: &Self::Command) -> bool {
+        matches!(&**command, SessionCommand::Once(_, command) | SessionCommand::Always(command)
+            if M::may_be_long(command))
+    }
+
+    fn work_ahead(&mut self, index: Index, command: &Self::Command) -> bool {
+        match &**command {
+            SessionCommand::Always(command) => self.machine.work_ahead(index, command),
+            SessionCommand::Once(id, command) => {
+                self.table.is_new(id) && self.machine.work_ahead(index, command)
+            }
+            SessionCommand::Register | SessionCommand::RegisterClient => false,
+        }
+    }
+
     fn query(&self, query: &Self::Query) -> Self::Reply {
         SessionReply::Reply(self.machine.query(query))
     }
@@ -435,6 +458,10 @@ mod tests {
 
         fn apply(&mut self, _: Index, (): &()) {}
 
+        fn work_ahead(&mut self, _: Index, (): &()) -> bool {
+            true
+        }
+
         fn query(&self, (): &()) {}
 
         fn freeze(&self) -> Option<Frozen> {
@@ -500,6 +527,20 @@ mod tests {
             if step % 100 == 0 {
                 sessions = through_snapshot(&sessions);
             }
+        }
+    }
+
+    #[test]
+    fn only_commands_that_will_be_executed_get_slices() {
+        let (mut sessions, mut random) = (Sessions::new(Empty), fastrand::Rng::with_seed(1));
+        let known = register(&mut sessions);
+        for step in 0..500 {
+            let [number, received] = [8, 3].map(|spread| step / 4 + random.u64(..spread));
+            let id = RequestId { session: known + random.u64(..2), number, received };
+            let command = Arc::new(SessionCommand::Once(id, ()));
+            let has_worked = sessions.work_ahead(Index(1), &command);
+            sessions.apply(Index(1), &command);
+            assert_eq!(has_worked, sessions.is_executed, "{id:?}");
         }
     }
 

@@ -75,7 +75,7 @@
 //! # Reading order
 //! 1. The environment: `machine`, `storage`, `transport`, `clock`.
 //! 2. Between threads: [`sync`], [`mailbox`], `inbox`, `combiner`.
-//! 3. The threads: `driver` with `batch`, `log_writer`, `system_clock`.
+//! 3. The threads: `driver` with `batch` and `backlog`, `log_writer`, `system_clock`.
 //! 4. Requests: `request`, `pending_requests`, `applier`, `client`.
 //! 5. Membership changes: `cluster_status`, `changes`, `operator`, `removal`. Snapshots:
 //!    `snapshot_store`, `snapshots`.
@@ -90,6 +90,7 @@
 //! - A follower does not forward requests. It names the leader.
 
 mod applier;
+mod backlog;
 mod batch;
 mod changes;
 mod client;
