@@ -1,14 +1,13 @@
 //! The commands that a connection has queued after MULTI, and the keys that it watches.
 
-use crate::extension::{Question, Step, encode};
-use crate::limits::TooLarge;
-use crate::parse::{Parsed, Problem};
+use crate::parse::{Parsed, Problem, Typed, check_length};
+use crate::request::{Answer, Question, Step};
 use crate::resp::{Protocol, Value};
 use crate::{Extension, Query};
 use std::collections::BTreeMap;
 
 pub(crate) const NOT_ALLOWED: Problem =
-    Problem::Borrowed("ERR Command not allowed inside a transaction");
+    Problem::new("ERR Command not allowed inside a transaction");
 
 /// The queued commands and the watched keys of a connection.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -54,56 +53,57 @@ impl TransactionState {
     /// the queue in bytes.
     pub(crate) fn push(
         &mut self,
-        parsed: Result<Parsed, Problem>,
+        typed: Result<Typed, Problem>,
         protocol: Protocol,
         limit: usize,
-    ) -> Result<Parsed, Problem> {
-        let step = encode(&step_of(parsed, protocol)?);
+    ) -> Result<(), Problem> {
+        let step = postcard::to_allocvec(&step_of(typed, protocol)?).unwrap_or_default();
         let queue = self.queue.get_or_insert_default();
-        let length = queue.steps.len() + step.len();
-        if length > limit {
-            return Err(TooLarge { what: "transaction", length, limit }.to_string().into());
-        }
+        check_length("transaction", queue.steps.len() + step.len(), limit)?;
         if !queue.has_failed {
             queue.steps.extend_from_slice(&step);
         }
         queue.count += 1;
-        Ok(Parsed::Reply(Value::Simple("QUEUED".into())))
+        Ok(())
+    }
+
+    /// Takes note of the answer to a WATCH.
+    pub(crate) fn on_watched(&mut self, answer: Answer) {
+        // UNWATCH may have been parsed meanwhile.
+        if let Answer::Watched(buckets, changes) = answer
+            && self.unanswered > 0
+        {
+            self.unanswered -= 1;
+            for bucket in buckets {
+                self.watched.entry(bucket).or_insert(changes);
+            }
+        }
     }
 }
 
 /// Converts a command to a step. The steps of a transaction have no clocks of their own.
-fn step_of(parsed: Result<Parsed, Problem>, protocol: Protocol) -> Result<Step, Problem> {
-    let value = match parsed {
-        Ok(Parsed::Write(mut command)) => {
+fn step_of(typed: Result<Typed, Problem>, protocol: Protocol) -> Result<Step, Problem> {
+    match typed {
+        Ok(Typed::Plain(Parsed::Write(mut command))) => {
             command.set_clock(0);
-            return match command.extension() {
-                None => Ok(Step::Write(command)),
-                Some(Extension::Flush) => Ok(Step::Flush),
-                Some(_) => Err(NOT_ALLOWED),
-            };
+            Ok(Step::Write(command))
         }
-        Ok(Parsed::Read(mut query)) => {
+        Ok(Typed::Plain(Parsed::Read(Query::Keys(_) | Query::Scan { .. }))) => Err(NOT_ALLOWED),
+        Ok(Typed::Plain(Parsed::Read(mut query))) => {
             query.set_clock(0);
-            return match (query.open(), query) {
-                (Some(Question::Type(key)), _) => Ok(Step::Type(key)),
-                (_, Query::Keys(_) | Query::Scan { .. }) => Err(NOT_ALLOWED),
-                (_, query) => Ok(Step::Read(query)),
-            };
+            Ok(Step::Read(query))
         }
-        Ok(Parsed::Reply(value)) => value,
-        Ok(_) => return Err(NOT_ALLOWED),
-        Err(problem) if is_found_when_queued(&problem) => return Err(problem),
-        Err(problem) => Value::Error(problem),
-    };
-    let mut reply = Vec::new();
-    value.write(protocol, &mut reply);
-    Ok(Step::Answered(reply.into()))
+        Ok(Typed::Plain(Parsed::Reply(value))) => Ok(answered(&value, protocol)),
+        Ok(Typed::Write(Extension::Flush)) => Ok(Step::Flush),
+        Ok(Typed::Read(Question::Type(key))) => Ok(Step::Type(key)),
+        Ok(_) => Err(NOT_ALLOWED),
+        Err(problem) if problem.aborts => Err(problem),
+        Err(problem) => Ok(answered(&Value::Error(problem.text), protocol)),
+    }
 }
 
-/// Returns whether an error discards the whole transaction. Redis looks up subcommands and their
-/// arities when it queues them, and reads the arguments only during EXEC.
-fn is_found_when_queued(problem: &str) -> bool {
-    let is_arity = problem.starts_with("ERR wrong number of arguments") && problem.contains('|');
-    is_arity || problem.starts_with("ERR unknown subcommand") || TooLarge::describes(problem)
+fn answered(value: &Value, protocol: Protocol) -> Step {
+    let mut reply = Vec::new();
+    value.write(protocol, &mut reply);
+    Step::Answered(reply.into())
 }

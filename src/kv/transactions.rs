@@ -7,15 +7,15 @@
 //! WATCH is a linearizable read of the store's number of changes, which EXEC carries back.
 
 use crate::connection_state::{ConnectionState, Host};
-use crate::extension::{Answer, Question};
-use crate::parse::{self, Parsed, Problem};
+use crate::parse::{self, Parsed, Problem, Typed};
+use crate::request::Question;
 use crate::resp::{Request, Value};
 use crate::transaction_state::{Queue, TransactionState};
-use crate::{Extension, Query, Reply, Transaction};
+use crate::{Extension, Transaction};
 use std::mem;
 
 const EARLIER_ERRORS: Problem =
-    Problem::Borrowed("EXECABORT Transaction discarded because of previous errors.");
+    Problem::new("EXECABORT Transaction discarded because of previous errors.");
 
 pub(crate) fn multi(
     state: &mut ConnectionState,
@@ -39,15 +39,13 @@ pub(crate) fn discard(
     Ok(Parsed::Reply(Value::OK))
 }
 
-/// `EXEC`, as a query if no step writes. `now` is the clock in milliseconds since 1970.
-pub(crate) fn exec(state: &mut ConnectionState, now: u64) -> Result<Parsed, Problem> {
+/// `EXEC`, as a query if no step writes.
+pub(crate) fn exec(state: &mut ConnectionState) -> Result<Typed, Problem> {
     let transaction = take(state)?;
     if transaction.commands().next().is_some() || transaction.flushes() {
-        return Ok(Parsed::Write(Extension::Transaction(transaction).at(now)));
+        return Ok(Typed::Write(Extension::Transaction(transaction)));
     }
-    let mut query = Query::from(Question::Transaction(transaction));
-    query.set_clock(now);
-    Ok(Parsed::Read(query))
+    Ok(Typed::Read(Question::Transaction(transaction)))
 }
 
 /// Ends the transaction of a connection, and returns it.
@@ -70,16 +68,12 @@ pub(crate) fn take(state: &mut ConnectionState) -> Result<Transaction, Problem> 
 }
 
 /// `WATCH key [key ...]`.
-pub(crate) fn watch(
-    state: &mut ConnectionState,
-    request: &Request<'_>,
-    _: &dyn Host,
-) -> Result<Parsed, Problem> {
+pub(crate) fn watch(state: &mut ConnectionState, request: &Request<'_>) -> Result<Typed, Problem> {
     if state.transaction.queue.is_some() {
         return Err("ERR WATCH inside MULTI is not allowed".into());
     }
     state.transaction.unanswered += 1;
-    Ok(Parsed::Read(Question::Watch(parse::keys(request, &state.limits)?).into()))
+    Ok(Typed::Read(Question::Watch(parse::keys(request, &state.limits)?)))
 }
 
 pub(crate) fn unwatch(
@@ -90,28 +84,6 @@ pub(crate) fn unwatch(
     state.transaction.watched.clear();
     state.transaction.unanswered = 0;
     Ok(Parsed::Reply(Value::OK))
-}
-
-impl ConnectionState {
-    /// Takes note of the store's reply to a query, and returns the reply for the client.
-    ///
-    /// Only a query that [is an envelope](Query::is_envelope) needs this call. The caller makes it
-    /// before it parses a request behind one that was answered at once, such as MULTI or UNWATCH.
-    pub fn on_reply(&mut self, query: &Query, reply: Reply) -> Reply {
-        let transaction = &mut self.transaction;
-        match reply.open() {
-            None if query.is_envelope() => return Answer::OldVersion.into(),
-            // UNWATCH may have been parsed meanwhile.
-            Some(Answer::Watched(buckets, changes)) if transaction.unanswered > 0 => {
-                transaction.unanswered -= 1;
-                for bucket in buckets {
-                    transaction.watched.entry(bucket).or_insert(changes);
-                }
-            }
-            _ => {}
-        }
-        reply
-    }
 }
 
 #[cfg(test)]

@@ -267,7 +267,7 @@ fn map(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
 
 /// Returns the keys of a command. The errors are those of Redis.
 fn keys_of(mut request: Option<Request<'_>>) -> Result {
-    const INVALID: Problem = Problem::Borrowed("ERR Invalid command specified");
+    const INVALID: Problem = Problem::new("ERR Invalid command specified");
     loop {
         let outer = request.ok_or(INVALID)?;
         let (command, Row(_, _, keys, ..)) = find(argument(&outer, 0)).ok_or(INVALID)?;

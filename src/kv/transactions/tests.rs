@@ -101,7 +101,8 @@ fn queued_commands_take_effect_together_at_exec() {
 #[test]
 fn an_error_while_queueing_aborts_all_and_one_while_executing_nothing() {
     let (mut server, large) = (Server::new(), format!("SET b {}", "x".repeat((1 << 20) + 1)));
-    let refused = ["NOSUCH", "GET", "MULTI x", "CLIENT NOSUCH", "KEYS *", "SCAN 0", "SESSION"];
+    let refused =
+        ["NOSUCH", "GET", "MULTI x", "CLIENT NOSUCH", "CLIENT ID x", "KEYS *", "SCAN 0", "SESSION"];
     let local = ["HELLO", "AUTH p", "READONLY", "CLIENT SETNAME n", "MEMBER LIST", "TRANSFER"];
     for line in refused.iter().chain(&local).chain(&["ONCE 1 1 0 DEL a", "RESETTIME", &large]) {
         assert!(server.ask(&format!("MULTI; SET a 1; {line}")).starts_with("-ERR"), "{line:.20}");

@@ -1,27 +1,12 @@
-//! The commands, queries and replies of cluster version 2, and their envelopes.
+//! The writes, reads and answers that are newer than [`Command`], [`Query`] and [`Reply`].
 //!
-//! [`Command`], [`Query`] and [`Reply`] get no new variants, because programs and old servers match
-//! them exhaustively. A newer kind travels in `postcard` inside an *envelope*: a value of the old
-//! type that no client can cause, and that an old server executes without an effect.
-//!
-//! | kind | envelope | an old server |
-//! |---|---|---|
-//! | [`Extension`] | an APPEND that exceeds its own limit of 0 bytes | fails it |
-//! | `Question` | a SCAN of 0 keys from the last cursor | finds no keys |
-//! | `Answer` | a page of SCAN with the last cursor | never gets one |
-//!
-//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. Without a stamp the
-//! command fails on new servers too. Only a leader at version 2 stamps it, so all replicas decide
-//! alike.
+//! A new command is a new variant at the end of one of these types. `compat/envelope.rs` encodes
+//! them for the log and for other servers.
 
 use crate::resp::{self, Protocol};
-use crate::{Bytes, Command, Failure, Query, Reply};
+use crate::{Bytes, Command, Query, Reply};
 use postcard::ser_flavors::Size;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-/// The cursor of an envelope. Real ones have 48 bits.
-const ENVELOPE: u64 = u64::MAX;
 
 /// The maximum size of the reply to a transaction, in bytes.
 const MAX_REPLY: usize = 4 * 1024 * 1024;
@@ -102,22 +87,6 @@ pub(crate) enum StepReply {
     Encoded(Bytes),
 }
 
-/// Encodes a value. No type of this module can fail to be encoded.
-pub(crate) fn encode(value: &impl Serialize) -> Bytes {
-    postcard::to_allocvec(value).unwrap_or_default().into()
-}
-
-fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes).ok()
-}
-
-impl Extension {
-    /// Returns the envelope, stamped with a time in milliseconds since 1970.
-    pub fn at(&self, now: u64) -> Command {
-        Command::Append { key: now.to_le_bytes()[..].into(), value: encode(self), max_length: 0 }
-    }
-}
-
 impl Transaction {
     /// Returns its commands that write, in order, except FLUSHDB.
     pub fn commands(&self) -> impl Iterator<Item = &Command> {
@@ -133,105 +102,17 @@ impl Transaction {
     }
 }
 
-impl Command {
-    /// Returns whether this is the envelope of an [`Extension`], with or without a stamp.
-    pub fn is_envelope(&self) -> bool {
-        matches!(self, Command::Append { key, value, max_length: 0 }
-            if matches!(key.len(), 0 | 8) && !value.is_empty())
-    }
-
-    /// Returns the content of a stamped envelope.
-    pub fn extension(&self) -> Option<Extension> {
-        self.open().map(|(extension, _)| extension)
-    }
-
-    /// Returns the content of an envelope, and its stamp.
-    pub(crate) fn open(&self) -> Option<(Extension, u64)> {
-        let Command::Append { key, value, max_length: 0 } = self else { return None };
-        let now = u64::from_le_bytes(key[..].try_into().ok()?);
-        Some((decode(value)?, now))
-    }
-
-    /// Replaces the clock in a command that sets a deadline, or the stamp of an envelope.
-    pub fn set_clock(&mut self, now: u64) {
-        let is_envelope = self.is_envelope();
-        match self {
-            Command::SetExpiring { deadline: Some(deadline), .. }
-            | Command::SetDeadline { deadline: Some(deadline), .. } => deadline.now = now,
-            Command::Append { key, .. } if is_envelope => *key = now.to_le_bytes()[..].into(),
-            _ => {}
-        }
-    }
-
-    /// Removes the stamp of an envelope, which an old server may then append to its log.
-    pub fn remove_stamp(&mut self) {
-        if self.is_envelope()
-            && let Command::Append { key, .. } = self
-        {
-            *key = "".into();
-        }
-    }
-
-    /// Returns the reply for the client. An envelope without a stamp gets an error with the remedy.
-    pub fn explain(&self, reply: Reply) -> Reply {
-        match reply {
-            Reply::Failed(Failure::TooLong(0)) if self.is_envelope() => Answer::OldVersion.into(),
-            reply => reply,
-        }
-    }
-}
-
-impl From<Question> for Query {
-    fn from(question: Question) -> Query {
-        Query::Scan { cursor: ENVELOPE, pattern: Some(encode(&question)), count: 0 }
-    }
-}
-
-impl Query {
-    /// Returns the query for the log index of the last applied command. Only a server knows that:
-    /// a bare store, or an earlier release, answers with something other than an integer.
-    #[doc(hidden)]
-    pub fn last_index() -> Query {
-        Question::LastIndex.into()
-    }
-
-    /// Returns whether this is the envelope of TYPE, WATCH or a transaction without writes.
-    pub fn is_envelope(&self) -> bool {
-        matches!(self, Query::Scan { cursor: ENVELOPE, pattern: Some(_), count: 0 })
-    }
-
-    pub(crate) fn open(&self) -> Option<Question> {
-        match self {
-            Query::Scan { pattern: Some(content), .. } if self.is_envelope() => decode(content),
-            _ => None,
-        }
-    }
-
-    /// Replaces the clock by which the query counts the time to live.
-    pub fn set_clock(&mut self, time: u64) {
-        if let Query::TimeToLive { now, .. } = self {
-            *now = time;
-        } else if let Some(Question::Transaction(mut transaction)) = self.open() {
-            for step in &mut transaction.steps {
-                if let Step::Read(Query::TimeToLive { now, .. }) = step {
-                    *now = time;
-                }
+impl Question {
+    /// Replaces the clock by which its steps count the time to live. Returns whether any does.
+    pub(crate) fn set_clock(&mut self, time: u64) -> bool {
+        let Question::Transaction(transaction) = self else { return false };
+        let mut has_clock = false;
+        for step in &mut transaction.steps {
+            if let Step::Read(Query::TimeToLive { now, .. }) = step {
+                (*now, has_clock) = (time, true);
             }
-            *self = Question::Transaction(transaction).into();
         }
-    }
-}
-
-impl From<Answer> for Reply {
-    fn from(answer: Answer) -> Reply {
-        Reply::Scanned { cursor: ENVELOPE, keys: vec![encode(&answer)] }
-    }
-}
-
-impl Reply {
-    pub(crate) fn open(&self) -> Option<Answer> {
-        let Reply::Scanned { cursor: ENVELOPE, keys } = self else { return None };
-        decode(keys.first()?)
+        has_clock
     }
 }
 
