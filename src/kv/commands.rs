@@ -5,14 +5,13 @@ use crate::connection_commands as connection;
 use crate::connection_state::{ConnectionState, Host};
 use crate::expiry_commands as expiry;
 use crate::parse::{self, Parsed, Problem, Typed, argument, shown};
+use crate::request::Question;
 use crate::resp::{Request, Value};
 use crate::session_commands as session;
 use crate::set_command;
 use crate::transaction_state::{NOT_ALLOWED, TransactionState};
 use crate::transactions;
-use crate::{
-    Command, Extension, Limits, Query, client_command, info, member_commands, subcommands,
-};
+use crate::{Command, Limits, Query, client_command, info, member_commands, subcommands};
 use std::mem;
 
 mod description;
@@ -125,6 +124,8 @@ pub static COMMANDS: &[ClientCommand] = &[
     timed("getdel", 2, expiry::getdel),
     typed("type", 2, parse::key_type),
     typed("flushdb", -1, parse::flushdb),
+    typed("flushall", -1, parse::flushdb),
+    typed("time", 1, |_, _| Ok(Typed::Time)),
     typed("resettime", 1, expiry::resettime),
     read("dbsize", 1, parse::dbsize),
     read("keys", 2, parse::keys_command),
@@ -183,6 +184,8 @@ pub fn parse(
         Some(_) => parse_in_transaction(request, state, host, now),
         None => parse_command(request, state, host, now),
     };
+    state.transaction.watches.may_retry &=
+        matches!(parsed, Ok(Typed::Read(Question::Watch(_)) | Typed::Plain(Parsed::Reply(_))));
     let problem = match parsed {
         Ok(typed) if is_permitted(&typed, state.access.right) => return seal(typed, now),
         Ok(_) => READ_ONLY,
@@ -195,7 +198,8 @@ pub fn parse(
 fn seal(typed: Typed, now: u64) -> Parsed {
     match typed {
         Typed::Plain(parsed) => parsed,
-        Typed::Write(extension) => Parsed::Write(extension.at(now)),
+        Typed::Time => Parsed::Reply(parse::time_reply(now)),
+        Typed::Write(extension) | Typed::LoggedRead(extension) => Parsed::Write(extension.at(now)),
         Typed::Read(mut question) => {
             question.set_clock(now);
             Parsed::Read(question.into())
@@ -206,7 +210,10 @@ fn seal(typed: Typed, now: u64) -> Parsed {
 /// Returns whether a client with this right, who has logged in, may send a request.
 fn is_permitted(typed: &Typed, right: Right) -> bool {
     match typed {
-        Typed::Plain(Parsed::Reply(_) | Parsed::Read(_) | Parsed::Quit(_)) | Typed::Read(_) => true,
+        Typed::Plain(Parsed::Reply(_) | Parsed::Read(_) | Parsed::Quit(_))
+        | Typed::Read(_)
+        | Typed::LoggedRead(_)
+        | Typed::Time => true,
         Typed::Plain(_) | Typed::Write(_) => right == Right::Write,
     }
 }
@@ -287,7 +294,7 @@ fn parse_command(
         Parser::Once => session::once(request, |request| parse_write(request, state, now)),
         Parser::Local(run) => run(state, request, host),
         Parser::Typed(parse) => return parse(request, &state.limits),
-        Parser::Exec => return transactions::exec(state),
+        Parser::Exec => return transactions::exec(state, host, now),
         Parser::Watch => return transactions::watch(state, request),
     };
     parsed.map(Typed::Plain)
@@ -314,7 +321,10 @@ fn parse_write(
         Parser::Write(parse) => return parse(request, &state.limits),
         Parser::Timed(parse) => Typed::Plain(parse(request, &state.limits, now)?),
         Parser::Typed(parse) => parse(request, &state.limits)?,
-        Parser::Exec => Typed::Write(Extension::Transaction(transactions::take(state)?)),
+        Parser::Exec => {
+            let (keys, transaction) = transactions::take(state, now)?;
+            Typed::Write(transaction.into_write(keys))
+        }
         Parser::Read(_) | Parser::Once | Parser::Watch | Parser::Local(_) => {
             return Err(session::NOT_A_WRITE);
         }

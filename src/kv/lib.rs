@@ -39,6 +39,7 @@ mod thresholds;
 mod transaction_state;
 mod transactions;
 mod usage;
+mod watch_state;
 
 pub use access::{Access, Right};
 pub use bytes::Bytes;
@@ -48,8 +49,11 @@ pub use connection_state::{ConnectionState, Connections, Follower, Host, Info};
 pub use limits::Limits;
 pub use parse::Parsed;
 pub use reply::{Failure, Reply};
-use request as extension;
+#[doc(hidden)]
+pub use request::Stamp;
 pub use request::{Extension, Transaction};
+#[doc(hidden)]
+pub use store::Execution;
 pub use store::Store;
 pub use thresholds::Thresholds;
 pub use usage::{ClientTimes, Usage};

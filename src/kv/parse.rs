@@ -41,6 +41,10 @@ pub(crate) enum Typed {
     Plain(Parsed),
     Write(Extension),
     Read(Question),
+    /// A transaction without writes that goes through the log.
+    LoggedRead(Extension),
+    /// TIME, which a transaction answers only at EXEC.
+    Time,
 }
 
 /// An error reply.
@@ -159,13 +163,19 @@ pub(crate) fn key_type(request: &Request<'_>, limits: &Limits) -> Result<Typed, 
     Ok(Typed::Read(Question::Type(key(request, limits)?)))
 }
 
-/// `FLUSHDB [ASYNC | SYNC]`.
+/// `FLUSHDB [ASYNC | SYNC]`, and the same for FLUSHALL.
 pub(crate) fn flushdb(request: &Request<'_>, _: &Limits) -> Result<Typed, Problem> {
     let is_mode = |option: &[u8]| is(option, "async") || is(option, "sync");
     match request.len() <= 2 && request.iter().skip(1).all(is_mode) {
         true => Ok(Typed::Write(Extension::Flush)),
         false => Err(SYNTAX),
     }
+}
+
+/// Returns the seconds and microseconds of a clock in milliseconds, as TIME does.
+pub(crate) fn time_reply(now: u64) -> Value {
+    let parts = [now / 1000, now % 1000 * 1000];
+    Value::Array(parts.map(|part| Value::bulk(part.to_string())).into())
 }
 
 pub(crate) fn dbsize(_: &Request<'_>, _: &Limits) -> Result<Query, Problem> {

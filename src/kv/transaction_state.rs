@@ -1,10 +1,10 @@
 //! The commands that a connection has queued after MULTI, and the keys that it watches.
 
-use crate::parse::{Parsed, Problem, Typed, check_length};
-use crate::request::{Answer, Question, Step};
+use crate::parse::{Parsed, Problem, Typed, check_length, time_reply};
+use crate::request::{Question, Step};
 use crate::resp::{Protocol, Value};
+use crate::watch_state::WatchState;
 use crate::{Extension, Query};
-use std::collections::BTreeMap;
 
 pub(crate) const NOT_ALLOWED: Problem =
     Problem::new("ERR Command not allowed inside a transaction");
@@ -14,10 +14,7 @@ pub(crate) const NOT_ALLOWED: Problem =
 pub(crate) struct TransactionState {
     /// `Some` between MULTI and EXEC or DISCARD.
     pub(crate) queue: Option<Queue>,
-    /// The buckets of the watched keys, each with the number of changes at its first WATCH.
-    pub(crate) watched: BTreeMap<u16, u64>,
-    /// The number of WATCH commands that are under way or have failed.
-    pub(crate) unanswered: usize,
+    pub(crate) watches: WatchState,
     /// Whether the last command was EXEC.
     pub(crate) has_executed: bool,
 }
@@ -27,6 +24,8 @@ pub(crate) struct Queue {
     /// The steps in `postcard`, so that the queue takes no more memory than its log entry.
     pub(crate) steps: Vec<u8>,
     count: usize,
+    /// The positions of TIME among the steps.
+    times: Vec<usize>,
     /// Whether a command was refused, so that EXEC must fail.
     pub(crate) has_failed: bool,
 }
@@ -39,13 +38,19 @@ impl TransactionState {
 
     /// Returns whether reads must be linearizable. A stale value could be older than a WATCH.
     pub(crate) fn needs_leader(&self) -> bool {
-        self.has_executed || self.unanswered > 0 || !self.watched.is_empty()
+        self.has_executed || !self.watches.is_empty()
+    }
+
+    /// Returns the estimated memory in bytes.
+    pub(crate) fn memory(&self) -> usize {
+        let of_queue = |queue: &Queue| queue.steps.capacity() + size_of_val(&queue.times[..]);
+        self.queue.as_ref().map_or(0, of_queue) + self.watches.memory()
     }
 
     /// Makes the next EXEC fail, if the client has sent MULTI.
     pub(crate) fn fail(&mut self) {
         if let Some(queue) = &mut self.queue {
-            (queue.steps, queue.has_failed) = (Vec::new(), true);
+            *queue = Queue { count: queue.count, has_failed: true, ..Queue::default() };
         }
     }
 
@@ -57,27 +62,33 @@ impl TransactionState {
         protocol: Protocol,
         limit: usize,
     ) -> Result<(), Problem> {
+        let is_time = matches!(typed, Ok(Typed::Time));
         let step = postcard::to_allocvec(&step_of(typed, protocol)?).unwrap_or_default();
         let queue = self.queue.get_or_insert_default();
         check_length("transaction", queue.steps.len() + step.len(), limit)?;
         if !queue.has_failed {
             queue.steps.extend_from_slice(&step);
+            queue.times.extend(is_time.then_some(queue.count));
         }
         queue.count += 1;
         Ok(())
     }
+}
 
-    /// Takes note of the answer to a WATCH.
-    pub(crate) fn on_watched(&mut self, answer: Answer) {
-        // UNWATCH may have been parsed meanwhile.
-        if let Answer::Watched(buckets, changes) = answer
-            && self.unanswered > 0
-        {
-            self.unanswered -= 1;
-            for bucket in buckets {
-                self.watched.entry(bucket).or_insert(changes);
-            }
+impl Queue {
+    /// Returns the steps for an EXEC at this time, in milliseconds since 1970.
+    pub(crate) fn steps_at(&self, now: u64, protocol: Protocol) -> Vec<Step> {
+        let mut rest = &self.steps[..];
+        let steps = std::iter::from_fn(|| {
+            let step;
+            (step, rest) = postcard::take_from_bytes(rest).ok()?;
+            Some(step)
+        });
+        let mut steps: Vec<Step> = steps.collect();
+        for &place in &self.times {
+            steps[place] = answered(&time_reply(now), protocol);
         }
+        steps
     }
 }
 
@@ -96,6 +107,8 @@ fn step_of(typed: Result<Typed, Problem>, protocol: Protocol) -> Result<Step, Pr
         Ok(Typed::Plain(Parsed::Reply(value))) => Ok(answered(&value, protocol)),
         Ok(Typed::Write(Extension::Flush)) => Ok(Step::Flush),
         Ok(Typed::Read(Question::Type(key))) => Ok(Step::Type(key)),
+        // This reserves room for the reply, which EXEC fills in.
+        Ok(Typed::Time) => Ok(answered(&time_reply(u64::MAX), protocol)),
         Ok(_) => Err(NOT_ALLOWED),
         Err(problem) if problem.aborts => Err(problem),
         Err(problem) => Ok(answered(&Value::Error(problem.text), protocol)),

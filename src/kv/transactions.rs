@@ -4,18 +4,30 @@
 //! one log entry, is forwarded and retried like any write, and has no effect if the connection is
 //! lost before EXEC. A transaction without writes is one query.
 //!
-//! WATCH is a linearizable read of the store's number of changes, which EXEC carries back.
+//! WATCH is a linearizable read of a mark for each key, which EXEC carries back.
 
+use crate::Transaction;
 use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{self, Parsed, Problem, Typed};
-use crate::request::Question;
+use crate::request::{Marked, Question};
 use crate::resp::{Request, Value};
 use crate::transaction_state::{Queue, TransactionState};
-use crate::{Extension, Transaction};
+use crate::watch_state::WatchState;
+use postcard::ser_flavors::Size;
 use std::mem;
 
 const EARLIER_ERRORS: Problem =
     Problem::new("EXECABORT Transaction discarded because of previous errors.");
+const FAILED_WATCH: Problem = Problem::new(
+    "EXECABORT Transaction discarded because a WATCH on this connection has failed; start it again",
+);
+
+/// The maximum number of steps in a query, which the driver answers without a break. It applies a
+/// log entry in slices instead, and sends heartbeats between them.
+const MAX_QUERY_STEPS: usize = 10_000;
+
+/// The bytes by which watched keys may make a transaction exceed the limit of a command.
+const ROOM_FOR_WATCHES: usize = 512 * 1024;
 
 pub(crate) fn multi(
     state: &mut ConnectionState,
@@ -39,32 +51,45 @@ pub(crate) fn discard(
     Ok(Parsed::Reply(Value::OK))
 }
 
-/// `EXEC`, as a query if no step writes.
-pub(crate) fn exec(state: &mut ConnectionState) -> Result<Typed, Problem> {
-    let transaction = take(state)?;
-    if transaction.commands().next().is_some() || transaction.flushes() {
-        return Ok(Typed::Write(Extension::Transaction(transaction)));
-    }
-    Ok(Typed::Read(Question::Transaction(transaction)))
+/// `EXEC`, as a query if no step writes. `now` is the clock in milliseconds since 1970.
+pub(crate) fn exec(
+    state: &mut ConnectionState,
+    host: &dyn Host,
+    now: u64,
+) -> Result<Typed, Problem> {
+    let (keys, transaction) = take(state, now)?;
+    Ok(if transaction.commands().next().is_some() || transaction.flushes() {
+        Typed::Write(transaction.into_write(keys))
+    } else if transaction.steps.len() > MAX_QUERY_STEPS && host.cluster_version() >= 2 {
+        Typed::LoggedRead(transaction.into_write(keys))
+    } else {
+        Typed::Read(transaction.into_read(keys))
+    })
 }
 
-/// Ends the transaction of a connection, and returns it.
-pub(crate) fn take(state: &mut ConnectionState) -> Result<Transaction, Problem> {
+/// Ends the transaction of a connection, and returns it with its watched keys.
+pub(crate) fn take(
+    state: &mut ConnectionState,
+    now: u64,
+) -> Result<(Marked, Transaction), Problem> {
     let queue = state.transaction.queue.take().ok_or("ERR EXEC without MULTI")?;
-    let TransactionState { watched, unanswered, .. } = mem::take(&mut state.transaction);
+    let watches = mem::take(&mut state.transaction).watches;
     if queue.has_failed {
         return Err(EARLIER_ERRORS);
     }
+    if !watches.is_complete() {
+        return Err(FAILED_WATCH);
+    }
+    let keys: Marked = watches.marks.into_iter().collect();
+    let size: usize = postcard::serialize_with_flavor(&keys, Size::default()).unwrap_or_default();
+    let limit = state.limits.command.saturating_add(ROOM_FOR_WATCHES);
+    if queue.steps.len() + size > limit {
+        let why = format!("it has over {limit} bytes with its watched keys; watch fewer keys");
+        return Err(format!("EXECABORT Transaction discarded because {why}").into());
+    }
     state.transaction.has_executed = true;
-    // A library may not look at the reply to WATCH. No bucket is unchanged since change 0.
-    let watched = if unanswered > 0 { vec![(0, 0)] } else { watched.into_iter().collect() };
-    let mut rest = &queue.steps[..];
-    let steps = std::iter::from_fn(|| {
-        let step;
-        (step, rest) = postcard::take_from_bytes(rest).ok()?;
-        Some(step)
-    });
-    Ok(Transaction { watched, steps: steps.collect() })
+    let watched = watches.buckets.into_iter().collect();
+    Ok((keys, Transaction { watched, steps: queue.steps_at(now, state.protocol) }))
 }
 
 /// `WATCH key [key ...]`.
@@ -72,8 +97,10 @@ pub(crate) fn watch(state: &mut ConnectionState, request: &Request<'_>) -> Resul
     if state.transaction.queue.is_some() {
         return Err("ERR WATCH inside MULTI is not allowed".into());
     }
-    state.transaction.unanswered += 1;
-    Ok(Typed::Read(Question::Watch(parse::keys(request, &state.limits)?)))
+    let watches = &mut state.transaction.watches;
+    let keys = parse::keys(request, &state.limits).inspect_err(|_| watches.refuse())?;
+    watches.on_request(&keys);
+    Ok(Typed::Read(Question::Watch(keys)))
 }
 
 pub(crate) fn unwatch(
@@ -81,8 +108,7 @@ pub(crate) fn unwatch(
     _: &Request<'_>,
     _: &dyn Host,
 ) -> Result<Parsed, Problem> {
-    state.transaction.watched.clear();
-    state.transaction.unanswered = 0;
+    state.transaction.watches = WatchState::default();
     Ok(Parsed::Reply(Value::OK))
 }
 

@@ -10,16 +10,16 @@
 //! | `Question` | a SCAN of 0 keys from the last cursor | finds no keys |
 //! | `Answer` | a page of SCAN with the last cursor | never gets one |
 //!
-//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. Without a stamp the
-//! command fails on new servers too. A leader stamps only what the cluster version allows, so all
-//! replicas decide alike.
+//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. From version 3 on, it may
+//! have 16 bytes: the earliest and the latest time. Without a stamp the command fails on new servers
+//! too. A leader stamps only what the cluster version allows, so all replicas decide alike.
 //!
 //! A server *prepares* each command for a cluster version, and *finishes* each reply. Neither
 //! operation decodes a transaction.
 
 use crate::request::{Answer, Question};
 use crate::resp::Protocol;
-use crate::{Bytes, Command, ConnectionState, Extension, Failure, Query, Reply};
+use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::ops::DerefMut;
@@ -31,6 +31,8 @@ const ENVELOPE: u64 = u64::MAX;
 const WATCH: u8 = 1;
 /// The only byte of `Question::LastIndex`.
 const LAST_INDEX: u8 = 3;
+/// The first byte of the first [`Extension`] of version 3.
+const TRACK_KEYS: u8 = 4;
 
 /// Encodes the content of an envelope, which cannot fail.
 fn encode(value: &impl Serialize) -> Bytes {
@@ -54,7 +56,8 @@ impl Command {
     pub fn version(&self) -> u16 {
         let Command::Append { key, value, max_length: 0 } = self else { return 1 };
         match (key.len(), value.first()) {
-            (0 | 8, Some(_)) => 2,
+            (0 | 8, Some(0..TRACK_KEYS)) => 2,
+            (0 | 8 | 16, Some(_)) => 3,
             _ => 1,
         }
     }
@@ -62,8 +65,35 @@ impl Command {
     /// Prepares the command for the log of a cluster with this version, at the leader's time. If it
     /// needs a later version, it will fail without an effect.
     #[doc(hidden)]
-    pub fn prepare(&mut self, version: u16, now: u64) {
-        if version < self.version() { self.prepare_to_forward() } else { self.set_clock(now) }
+    pub fn prepare(&mut self, version: u16, stamp: Stamp) {
+        let Stamp { earliest, latest } = stamp;
+        if version < self.version() {
+            self.prepare_to_forward();
+        } else if version < 3 || latest <= earliest {
+            self.set_clock(earliest);
+        } else if let Command::SetExpiring { deadline: Some(deadline), .. }
+        | Command::SetDeadline { deadline: Some(deadline), .. } = self
+        {
+            // A longer lifetime stands for the second time. An envelope would copy the value.
+            deadline.now = earliest;
+            if let Expiry::After(lifetime @ 1..) = deadline.expiry {
+                deadline.expiry = Expiry::After(lifetime.saturating_add(latest - earliest));
+            }
+        } else {
+            self.replace_stamp([earliest, latest].map(u64::to_le_bytes).as_flattened());
+        }
+    }
+
+    /// Returns whether the effect depends on [`Stamp::latest`]. This decodes a transaction.
+    #[doc(hidden)]
+    pub fn needs_latest_time(&self) -> bool {
+        match self.unprepared_extension() {
+            None => self.sets_lifetime(),
+            Some(Extension::ResetTime) => true,
+            Some(extension) => extension
+                .transaction()
+                .is_some_and(|transaction| transaction.commands().any(Command::sets_lifetime)),
+        }
     }
 
     /// Prepares the command for a leader of any version. One of version 1 would append a stamp as
@@ -104,11 +134,20 @@ impl Command {
         self.open().map(|(extension, _)| extension)
     }
 
+    /// Returns the content of an envelope, even if the leader has not stamped it yet.
+    pub(crate) fn unprepared_extension(&self) -> Option<Extension> {
+        match self {
+            Command::Append { value, .. } if self.version() > 1 => decode(value),
+            _ => None,
+        }
+    }
+
     /// Returns the content of an envelope, and its stamp.
-    pub(crate) fn open(&self) -> Option<(Extension, u64)> {
-        let Command::Append { key, value, max_length: 0 } = self else { return None };
-        let now = u64::from_le_bytes(key[..].try_into().ok()?);
-        Some((decode(value)?, now))
+    pub(crate) fn open(&self) -> Option<(Extension, Stamp)> {
+        let Command::Append { key, max_length: 0, .. } = self else { return None };
+        let earliest = u64::from_le_bytes(*key.first_chunk()?);
+        let latest = u64::from_le_bytes(*key.last_chunk()?);
+        Some((self.unprepared_extension()?, Stamp { earliest, latest }))
     }
 }
 
@@ -162,9 +201,10 @@ impl Query {
         if reply.content().is_none() {
             *reply = Answer::OldVersion.into();
         } else if matches!(content, [WATCH, ..])
+            && let Some(Question::Watch(keys)) = self.open()
             && let Some(answer) = reply.open()
         {
-            state().transaction.on_watched(answer);
+            state().transaction.watches.on_answer(keys, answer);
         }
     }
 

@@ -49,3 +49,32 @@ fn the_bytes_of_version_2_are_stable() {
     assert_answer(Answer::OldVersion, b"\x05");
     assert_answer(Answer::TooCostly, b"\x06");
 }
+
+#[test]
+fn the_bytes_of_version_3_are_stable() {
+    let keys = || vec![(Bytes::from("w"), 9)];
+    let guarded =
+        |kind: u8| [&[kind][..], &b"\x01\x01w\x09"[..], &encode(&transaction())[..]].concat();
+    assert_write(Extension::TrackKeys, 3, b"\x04");
+    assert_write(transaction().into_write(keys()), 3, &guarded(5));
+    assert_write(Extension::Refusal("no".into()), 3, b"\x06\x02no");
+    assert_read(transaction().into_read(keys()), &guarded(4));
+    assert_answer(Answer::Marks(vec![9]), b"\x07\x01\x09");
+}
+
+#[test]
+fn a_prepared_command_has_only_what_its_cluster_version_knows() {
+    let stamp = Stamp { earliest: 1, latest: 3 };
+    let prepared = |extension: Extension, version| {
+        let mut command = extension.at(9);
+        command.prepare(version, stamp);
+        command
+    };
+    assert_eq!(prepared(Extension::Flush, 1).open(), None);
+    assert_eq!(prepared(Extension::TrackKeys, 2).open(), None);
+    assert_eq!(prepared(Extension::Flush, 2), Extension::Flush.at(1));
+    let key = "\x01\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0".into();
+    let flush = Command::Append { key, value: "\x01".into(), max_length: 0 };
+    assert_eq!(prepared(Extension::Flush, 3), flush);
+    assert_eq!((flush.open(), flush.version()), (Some((Extension::Flush, stamp)), 3));
+}
