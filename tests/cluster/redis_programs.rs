@@ -200,7 +200,7 @@ fn ioredis_works_with_its_defaults() {
     let libraries = std::path::absolute(libraries).expect("a path");
     let mut node = Command::new("node");
     node.env("NODE_PATH", libraries);
-    assert_eq!(run_script("ioredis", node, "ioredis.js"), 11);
+    assert_eq!(run_script("ioredis", node, "ioredis.js"), 14);
 }
 
 /// Runs a script as a client of a cluster. Returns the number of its checks.
