@@ -73,7 +73,9 @@ fn text_of(command: &Command) -> String {
             format!("DEL{}", keys.iter().map(|key| format!(" {}", text(key))).collect::<String>())
         }
         Command::Add { key, amount } => format!("INCRBY {} {amount}", text(key)),
-        Command::Append { .. } if command.is_envelope() => "refused at version 1".into(),
+        Command::Append { .. } if command.version() > 1 => {
+            format!("refused at version {}", command.version() - 1)
+        }
         Command::Append { key, value, .. } => format!("APPEND {} {}", text(key), text(value)),
         Command::SetExpiring { key, value, condition, get, deadline } => {
             let option = deadline.map_or_else(|| "KEEPTTL".into(), expiry_option);
@@ -94,17 +96,18 @@ fn text_of(command: &Command) -> String {
     }
 }
 
-/// Formats a command of version 2. A transaction shows its writes.
+/// Formats a command of version 2 or later. A transaction shows its writes.
 fn extension_text(extension: &Extension) -> String {
     match extension {
-        Extension::Transaction(transaction) => {
+        Extension::Transaction(transaction) | Extension::Guarded(_, transaction) => {
             let writes = transaction.commands().map(|command| format!("{}; ", text_of(command)));
             let flush = if transaction.flushes() { " with FLUSHDB" } else { "" };
             format!("MULTI; {}EXEC{flush}", writes.collect::<String>())
         }
         Extension::Flush => "FLUSHDB".into(),
         Extension::ResetTime => "RESETTIME".into(),
-        Extension::TrackChanges => "first WATCH".into(),
+        Extension::TrackChanges | Extension::TrackKeys => "first WATCH".into(),
+        Extension::Refusal(error) => format!("refused with {error:?}"),
         other => format!("{other:?}"),
     }
 }

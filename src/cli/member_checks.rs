@@ -3,7 +3,7 @@
 //! The leader may run an earlier release, which accepts a server that is too old, and a replacement
 //! that only removes a voter. So the program makes these checks too.
 
-use crate::cli::members::Members;
+use crate::cli::members::{Members, names};
 use crate::cli::operator::OperatorCredentials;
 use crate::cli::text::count;
 use crate::cli::values::ServerAt;
@@ -113,15 +113,10 @@ impl<'a> MemberChecks<'a> {
 
     /// Describes the fault tolerance after a complete change, if the command can change the voters.
     pub(crate) fn tolerance(&self) -> Option<String> {
-        let names: Vec<String> = self.voters.iter().map(|id| id.to_string()).collect();
-        let failures = count(names.len().saturating_sub(1) / 2, "failure");
+        let voters = names(self.voters.iter());
+        let failures = count(self.voters.len().saturating_sub(1) / 2, "failure");
         matches!(self.intent, Intent::Promote(_) | Intent::Replace(..) | Intent::Remove).then(
-            || {
-                format!(
-                    "voters: {}; if all are running, the cluster survives {failures}",
-                    names.join(", ")
-                )
-            },
+            || format!("voters: {voters}; if all are running, the cluster survives {failures}"),
         )
     }
 }

@@ -6,7 +6,8 @@
 //! # Reading order
 //! 1. [`KvServer`]: starts and stops a server.
 //! 2. `state_machine`: the store, as the runtime sees it. `proposer` brings it the time of the
-//!    `cluster_clock`. `stale_reads` reads it without the leader.
+//!    `cluster_clock`. `stale_reads` reads it without the leader. `quota` and `log_memory` bound
+//!    its memory.
 //! 3. `clients`: the connections of clients, and the threads that serve them.
 //! 4. `operator`, `member_list`: membership changes and leadership transfers.
 //! 5. `latest_state`: the data of a backup.
@@ -23,10 +24,12 @@ mod health;
 pub mod http;
 mod kv_server;
 mod latest_state;
+mod log_memory;
 mod member_list;
 mod metrics;
 mod operator;
 mod proposer;
+mod quota;
 mod rate_limit;
 pub mod simulation;
 mod stale_reads;

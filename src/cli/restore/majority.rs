@@ -3,6 +3,7 @@
 //! The operator states the size of the cluster with `--servers`.
 
 use crate::cli::exit::{Exit, Failure};
+use crate::cli::members::names;
 use crate::cli::restore::survivor::Survivor;
 use quorate_core::ServerId;
 use std::collections::BTreeSet;
@@ -61,9 +62,4 @@ pub(super) fn loss(survivors: &[Survivor], servers: usize) -> String {
     format!(
         "no acknowledged write is lost: a majority of --servers {servers} has survived ({intact})"
     )
-}
-
-/// Lists servers.
-pub(super) fn names(servers: impl IntoIterator<Item = ServerId>) -> String {
-    servers.into_iter().map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
 }

@@ -6,7 +6,8 @@
 //! of them are applied.
 
 use crate::cli::exit::{Exit, Failure};
-use crate::cli::restore::majority::{self, names};
+use crate::cli::members::names;
+use crate::cli::restore::majority;
 use crate::cli::restore::survivor::{self, History, Survivor};
 use crate::cli::text::shown;
 use crate::cli::{escape, snapshot};

@@ -11,6 +11,7 @@ mod lost_log;
 mod monitor;
 mod relative_paths;
 pub(crate) mod settings;
+mod system_memory;
 
 pub(crate) use failures::refused;
 
@@ -33,7 +34,7 @@ use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
 use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
 use quorate_wal::Recovered;
-use settings::{Identity, Settings, even_number, uncertifiable};
+use settings::{Identity, MaxMemory, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
 use std::net::TcpListener;
@@ -208,7 +209,7 @@ fn serve(
     if let Some(http) = &http {
         http.show(node.watcher());
     }
-    watch(node, identity.id, credentials, &stop)?;
+    watch(node, identity.id, settings.max_memory, credentials, &stop)?;
     drop(http);
     lost_log.check()?;
     tracing::info!("has stopped");
@@ -235,11 +236,12 @@ fn connection_observer(
 fn watch(
     node: KvServer,
     id: ServerId,
+    max_memory: MaxMemory,
     credentials: Credentials,
     stop: &Receiver<()>,
 ) -> Result<(), Failure> {
     let events = monitor::log_events(node.client().clone()).map_err(|error| no_thread(&error))?;
-    monitor::watch(&node, credentials, stop);
+    monitor::watch(&node, max_memory, credentials, stop);
     tracing::info!("stops");
     node.client().hand_over();
     node.shutdown().map_err(|error| failures::stopped(id, &error))?;

@@ -1,12 +1,16 @@
 //! Logs events of a running server: elections, membership changes, connections, and problems with
-//! its disk, its log or the clocks.
+//! its disk, its log, its memory or the clocks.
 //!
 //! Elections and connections arrive as events. Everything else is polled.
 
 mod membership_log;
+mod memory;
 
+use crate::cli::members::names;
 use crate::cli::serve::credentials::Credentials;
-use membership_log::{MembershipLog, names};
+use crate::cli::serve::settings::MaxMemory;
+use membership_log::MembershipLog;
+use memory::MemoryMonitor;
 use quorate_core::{AbstractAction, Refusal, ServerId, StepDown};
 use quorate_peers::network;
 use quorate_runtime::{Client, LogState, Problem, ServerEvent, SnapshotProgress, SnapshotStatus};
@@ -54,7 +58,7 @@ fn log_event(event: &ServerEvent, refusals: &RateLimit) {
             tracing::info!("votes for {candidate} in term {term}");
         }
         ServerEvent::Performs(AbstractAction::BecomeLeader { term, votes, .. }) => {
-            tracing::info!("leads in term {term}, elected by {}", names(*votes));
+            tracing::info!("leads in term {term}, elected by {}", names(votes.iter()));
         }
         // The runtime reports only the actions of elections.
         ServerEvent::Performs(_) => {}
@@ -120,8 +124,14 @@ fn log_connection(event: &network::Event, strangers: &Strangers) {
 }
 
 /// Polls a server until a signal or an error stops it, and logs problems with the disk, the log and
-/// the clock. Also reloads changed certificates.
-pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiver<()>) {
+/// the clock. Also reloads changed certificates, and sets the memory limits.
+pub(crate) fn watch(
+    node: &KvServer,
+    max_memory: MaxMemory,
+    mut credentials: Credentials,
+    stop: &Receiver<()>,
+) {
+    let mut memory = MemoryMonitor::start(node, max_memory);
     let (mut log_state, mut disk) = (LogState::Ok, Disk::new(Instant::now()));
     let (mut clock, watcher) = (Clock::default(), node.watcher());
     let mut snapshots = Snapshots { before: node.client().status().snapshot, reported: None };
@@ -152,6 +162,9 @@ pub(crate) fn watch(node: &KvServer, mut credentials: Credentials, stop: &Receiv
         let syncs = status.metrics.disk.sync_latency.count();
         disk.update(syncs, status.pending_writes, Instant::now());
         clock.update(watcher.clock_behind(), Instant::now());
+        if let Some(memory) = &mut memory {
+            memory.update(node, status.cluster.membership.version, Instant::now());
+        }
         credentials.update(Instant::now());
     }
 }

@@ -95,6 +95,9 @@ pub(crate) struct Settings {
     /// Maximum size of the recording; the oldest files are deleted
     #[arg(long, value_name = "SIZE", value_parser = size_within::<u64>("1M", ""), default_value = "1G")]
     record_bytes: u64,
+    /// Store size at which growth is refused, or 0 for no limit
+    #[arg(long, value_name = "SIZE", value_parser = max_memory, default_value = "auto")]
+    pub(super) max_memory: MaxMemory,
     /// Maximum number of connected clients, up to 100000
     #[arg(long, value_name = "N", value_parser = number::<usize>(1..=100_000, 10_000), default_value = "10000")]
     max_clients: usize,
@@ -107,7 +110,7 @@ pub(crate) struct Settings {
     /// Maximum value size, up to 3M
     #[arg(long, value_name = "SIZE", value_parser = size_within::<usize>("1", "3M"), default_value = "1M")]
     max_value_bytes: usize,
-    /// Memory for the pipelines of all paused clients, 64K to 2G
+    /// Memory for pipelines, transactions and replies, 64K to 2G
     #[arg(long, value_name = "SIZE", value_parser = size_within::<usize>("64K", "2G"), default_value = "256M")]
     pub(crate) max_input_bytes: usize,
     /// Size of unread replies at which a client is paused, 1K to 64M
@@ -126,6 +129,24 @@ pub(crate) struct Peer {
     pub(crate) address: String,
     /// Its client address, if known.
     pub(crate) clients: Option<String>,
+}
+
+/// The quota of the store.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum MaxMemory {
+    Off,
+    /// It follows from the limits of the system.
+    Automatic,
+    Bytes(u64),
+}
+
+fn max_memory(text: &str) -> Result<MaxMemory, Expected> {
+    match size_within::<u64>("1M", "")(text) {
+        Ok(bytes) => Ok(MaxMemory::Bytes(bytes)),
+        Err(_) if text.trim() == "0" => Ok(MaxMemory::Off),
+        Err(_) if is_name(text, "auto") => Ok(MaxMemory::Automatic),
+        Err(Expected { what, correction }) => Err(Expected::new(what + ", auto or 0", correction)),
+    }
 }
 
 /// A setting that names a directory.

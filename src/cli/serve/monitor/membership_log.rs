@@ -1,6 +1,7 @@
 //! Logs committed membership changes in an operator's words.
 
-use quorate_core::{Addresses, Membership, ServerId, ServerSet};
+use crate::cli::members::names;
+use quorate_core::{Addresses, Membership, ServerId};
 use quorate_runtime::ClusterStatus;
 
 /// The last committed membership that was logged.
@@ -23,14 +24,9 @@ impl MembershipLog {
             ("learners", configuration.learners()),
         ];
         let groups = groups.into_iter().filter(|(_, servers)| !servers.is_empty());
-        parts.extend(groups.map(|(group, servers)| format!("{group}: {}", names(servers))));
+        parts.extend(groups.map(|(group, servers)| format!("{group}: {}", names(servers.iter()))));
         tracing::info!("membership at index {index}: {}", parts.join("; "));
     }
-}
-
-/// Returns a list like `n1, n2`.
-pub(super) fn names(servers: ServerSet) -> String {
-    servers.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
 }
 
 /// Describes each difference between two memberships.
