@@ -69,6 +69,11 @@ impl Deadlines {
         self.get(place).is_some_and(|deadline| deadline <= self.now)
     }
 
+    /// Returns the keys that have expired at this time, in the order of the store.
+    pub(super) fn expired(&self, now: u64) -> impl Iterator<Item = &Place> {
+        self.of_keys.iter().filter(move |(_, deadline)| **deadline <= now).map(|(place, _)| place)
+    }
+
     /// Returns the earliest deadline and its key.
     pub(super) fn first(&self) -> Option<&(u64, Place)> {
         self.in_order.get_min()

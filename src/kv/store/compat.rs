@@ -1,15 +1,16 @@
-//! Records when keys have last changed, for WATCH.
+//! Records when keys have last changed, for WATCH at cluster version 2.
 //!
-//! Comparing values would miss a key that changes and changes back, and watches in the replicated
-//! state would outlive their connections. So the store numbers its changes, and keeps the last
-//! number for each of 65,536 hash buckets. That also covers missing keys. A change of another key
-//! in the same bucket only costs a retry.
+//! The store numbers its changes, and keeps the last number for each of 65,536 hash buckets. That
+//! also covers missing keys. A change of another key in the same bucket aborts the transaction too.
 
 use std::fmt;
 use std::sync::Arc;
 
 /// The number of buckets in a chunk, and the number of chunks.
 const CHUNK: usize = 256;
+
+/// The number of keys above which FLUSHDB changes every bucket instead of looking at every key.
+const MAX_VISITED: usize = 100_000;
 
 /// The last change in each bucket. Clones share the chunks.
 #[derive(Clone, PartialEq, Eq)]
@@ -34,6 +35,15 @@ impl Changes {
     pub(super) fn record(&mut self, bucket: u16) {
         self.count += 1;
         self.set(bucket, self.count);
+    }
+
+    /// Records the removal of all keys. `living` has the hashes of those that have not expired.
+    pub(super) fn record_flush(&mut self, keys: usize, living: impl Iterator<Item = u64>) {
+        if keys > MAX_VISITED {
+            (0..=u16::MAX).for_each(|bucket| self.record(bucket));
+        } else {
+            living.for_each(|hash| self.record(bucket(hash)));
+        }
     }
 
     pub(super) fn set(&mut self, bucket: u16, change: u64) {
