@@ -105,7 +105,7 @@ impl StateMachine for SharedStore {
 
     fn apply(&mut self, index: Index, command: &Command) -> Reply {
         self.last_index = Some(index);
-        self.log_memory.record(command.size());
+        self.log_memory.record(command);
         self.begin(command);
         let mut store = self.store.write().unwrap_or_else(PoisonError::into_inner);
         let Some(mut execution) = self.execution.take() else { return store.apply(command) };
