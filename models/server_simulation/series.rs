@@ -90,7 +90,7 @@ pub fn run_series(
                 while let Some(seed) = take_seed(&state, goal, is_stopped) {
                     let plan = Plan::new(seed, choices);
                     let Some(outcome) = run_unless_stopped(plan.clone(), is_stopped) else { break };
-                    finish(&state, plan, outcome, show);
+                    finish(&state, goal, plan, outcome, show);
                 }
             });
         }
@@ -116,7 +116,7 @@ fn take_seed(
     Some(seed)
 }
 
-fn finish(state: &Mutex<State>, plan: Plan, outcome: Outcome, show: &dyn Fn(&Total)) {
+fn finish(state: &Mutex<State>, goal: Goal, plan: Plan, outcome: Outcome, show: &dyn Fn(&Total)) {
     let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
     let State { total, waiting, failure, .. } = &mut *state;
     let seed = plan.seed;
@@ -124,7 +124,10 @@ fn finish(state: &Mutex<State>, plan: Plan, outcome: Outcome, show: &dyn Fn(&Tot
         *failure = Some(Failure { plan, outcome: outcome.clone() });
     }
     waiting.insert(seed, outcome);
-    while let Some(outcome) = waiting.remove(&total.next_seed) {
+    // Other threads may have run beyond the goal, by a distance that depends on their speed.
+    while !goal.is_reached(total)
+        && let Some(outcome) = waiting.remove(&total.next_seed)
+    {
         total.runs += 1;
         total.simulated += outcome.simulated;
         total.requests += outcome.requests;
@@ -141,6 +144,15 @@ fn finish(state: &Mutex<State>, plan: Plan, outcome: Outcome, show: &dyn Fn(&Tot
 mod tests {
     use super::{Choices, Duration, Goal, Total, run_series};
     use crate::clock::simulated_time;
+
+    #[test]
+    fn runs_beyond_the_goal_do_not_count() {
+        let choices = Choices { duration: Some(Duration::from_secs(1)), ..Choices::default() };
+        let begin = Total { next_seed: 1, ..Total::default() };
+        let goal = Goal::Simulated(Duration::from_millis(1));
+        let (total, failure) = run_series(&choices, begin, goal, 3, &|| false, &|_| ());
+        assert_eq!((total.runs, total.next_seed, failure), (1, 2, None));
+    }
 
     #[test]
     fn stop_abandons_a_long_run() {
