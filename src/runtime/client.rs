@@ -175,6 +175,13 @@ impl<M: StateMachine> Client<M> {
         self.status.leader_view()
     }
 
+    /// Returns whether the server has applied a membership that knows it. A new server then has all
+    /// that was written before it was added, even if it has restarted while it caught up.
+    #[doc(hidden)]
+    pub fn has_joined(&self) -> bool {
+        self.status.has_joined()
+    }
+
     /// Makes the driver run a batch, which tells an idle driver from a hung one. Does not wait.
     #[doc(hidden)]
     pub fn wake(&self) {

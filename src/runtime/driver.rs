@@ -17,6 +17,7 @@ use crate::backlog::Backlog;
 use crate::batch::Batch;
 use crate::changes::{Answer, OperatorRequest};
 use crate::clock::{Clock, Timer};
+use crate::cluster_status::has_joined;
 use crate::combiner::{Drive, SHUT_DOWN};
 use crate::config::Limits;
 use crate::detector::Detector;
@@ -448,6 +449,10 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         if let Some(problems) = self.detector.new_problems(&self.state) {
             self.status.publish_problems(problems);
         }
+        if !self.counters.has_joined && !self.backlog.exists() && has_joined(&self.state) {
+            self.counters.has_joined = true;
+            self.status.publish_joined();
+        }
         self.counters.metrics.requests = *self.applier.metrics();
         self.counters.leader_view.batches += 1;
         let new_cluster = self.operator.new_status(&self.state);
@@ -576,6 +581,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drop for Dri
 pub(crate) struct Counters {
     metrics: Metrics,
     leader_view: LeaderView,
+    has_joined: bool,
     messages_lost: u64,
     messages_refused: u64,
     stepped_down: Option<StepDown>,

@@ -261,6 +261,7 @@ struct Inner {
     events: EventQueue,
     problems: Vec<Problem>,
     leader_view: LeaderView,
+    has_joined: bool,
 }
 
 impl StatusWatch {
@@ -270,6 +271,7 @@ impl StatusWatch {
             events: EventQueue::default(),
             problems: Vec::new(),
             leader_view: LeaderView::default(),
+            has_joined: false,
         };
         StatusWatch { inner: Mutex::new(inner), changed: Condvar::new() }
     }
@@ -286,6 +288,15 @@ impl StatusWatch {
 
     pub(crate) fn leader_view(&self) -> LeaderView {
         self.inner.lock().leader_view
+    }
+
+    pub(crate) fn has_joined(&self) -> bool {
+        self.inner.lock().has_joined
+    }
+
+    /// Notes that the server has applied a membership that knows it.
+    pub(crate) fn publish_joined(&self) {
+        self.inner.lock().has_joined = true;
     }
 
     /// Replaces the problems.

@@ -4,10 +4,10 @@
 //! what is committed. Until then the store may be older than one that clients have seen, or empty.
 
 use crate::cluster_clock::ClusterClock;
-use crate::state_machine::SharedStore;
-use quorate_core::{Index, LogPosition, ServerId};
+use crate::state_machine::{Machine, SharedStore};
+use quorate_core::{Index, LogPosition};
 use quorate_kv::{Query, Reply};
-use quorate_runtime::{ClusterStatus, LogTerm, Status};
+use quorate_runtime::{Client, LogTerm};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The reply to a stale read before the store is rebuilt.
@@ -30,10 +30,10 @@ impl StaleReads {
 
     /// Answers a query without the keys that are due, or returns `None` if the store is not
     /// rebuilt.
-    pub(crate) fn read(&self, query: &Query, status: impl FnOnce() -> Status) -> Option<Reply> {
+    pub(crate) fn read(&self, query: &Query, client: &Client<Machine>) -> Option<Reply> {
         if !self.is_rebuilt.load(Ordering::Acquire) {
-            let status = status();
-            has_joined(status.id, &status.cluster, status.last_applied).then_some(())?;
+            client.has_joined().then_some(())?;
+            let status = client.status();
             has_caught_up(self.start, &status.log_terms, status.last_applied).then_some(())?;
             self.is_rebuilt.store(true, Ordering::Release);
         }
@@ -54,18 +54,10 @@ fn has_caught_up(start: LogPosition, terms: &[LogTerm], last_applied: Index) -> 
         || terms.iter().any(|later| later.term > start.term && last_applied >= later.first_index)
 }
 
-/// Returns whether a server has applied a membership that knows it. A new server thus has all that
-/// was written before it was added, even if it restarts while it catches up.
-fn has_joined(id: ServerId, cluster: &ClusterStatus, last_applied: Index) -> bool {
-    let ClusterStatus { membership, index, .. } = cluster;
-    (membership.configuration.has_member(id) || membership.has_removed(id))
-        && last_applied >= *index
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_core::{Configuration, Membership, ServerSet, Term};
+    use quorate_core::Term;
 
     #[test]
     fn a_store_stays_rebuilt_through_later_elections() {
@@ -78,26 +70,5 @@ mod tests {
                 assert_eq!(is_rebuilt, applied >= needed, "{start:?}, {applied}");
             }
         }
-    }
-
-    #[test]
-    fn a_new_server_waits_for_the_entry_that_adds_it() {
-        let [founder, new] = [1, 2].map(|id| ServerId::new(id).unwrap());
-        let cluster = |ids: &[ServerId], index| ClusterStatus {
-            membership: Membership {
-                configuration: Configuration::new(ids.iter().copied().collect()).unwrap(),
-                members: Vec::new(),
-                greatest_id: ids.last().copied(),
-                version: 1,
-            },
-            index: Index(index),
-            is_committed: true,
-            leaving: ServerSet::default(),
-        };
-        assert!(has_joined(founder, &cluster(&[founder], 0), Index(1)));
-        assert!(!has_joined(new, &cluster(&[founder], 0), Index(50)));
-        assert!(!has_joined(new, &cluster(&[founder, new], 100), Index(99)));
-        assert!(has_joined(new, &cluster(&[founder, new], 100), Index(100)));
-        assert!(has_joined(founder, &cluster(&[new], 200), Index(200)), "it was removed");
     }
 }

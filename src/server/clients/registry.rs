@@ -214,7 +214,7 @@ impl ClientRegistry {
     /// Answers a query from the state of this server, which may lag behind. Returns `None` if that
     /// is not rebuilt yet.
     pub(crate) fn read_stale(&self, query: &Query) -> Option<Reply> {
-        self.server.stale.read(query, || self.server.client.status())
+        self.server.stale.read(query, &self.server.client)
     }
 
     /// Returns the number of connected clients.
