@@ -168,7 +168,7 @@ impl Process {
         let history = history.after(&start, &memberships(&held));
         history.write(&files(), directory).map_err(|why| why.to_string())?;
         let incarnation = random.u64(..);
-        let addresses = addresses.clone();
+        let (addresses, release) = (addresses.clone(), settings.release);
         let settings = Settings { cluster, id, addresses, peers, incarnation };
         let mut me = settings.identity(&held).map_err(|why| why.to_string())?;
         if let Some(founders) = founders.clone().filter(|_| !me.has_started()) {
@@ -189,8 +189,8 @@ impl Process {
         let mut config = Config::new(id, configuration);
         (config.seed, config.timing) = (Some(random.u64(..)), *timing);
         (config.limits, config.parameters) = (thresholds.limits, thresholds.parameters);
-        config.hold_version = settings.release == Release::Held;
-        config.version = if settings.release == Release::Previous { 2 } else { config.version };
+        config.hold_version = release == Release::Held;
+        config.version = if release == Release::Previous { 2 } else { config.version };
         Ok(Process {
             id,
             stage: Stage::Bootstrapping(Box::new((wal, held))),
@@ -210,7 +210,7 @@ impl Process {
             events: Events::default(),
             unanswered: Arc::default(),
             config,
-            release: settings.release,
+            release,
             thresholds: thresholds.clone(),
             incarnation,
         })

@@ -173,7 +173,7 @@ fn number_printed_by(command: &mut Command) -> Option<u64> {
 }
 
 /// Returns a size from a file of `/proc` in bytes.
-fn kibibytes_in(file: &str, name: &str) -> Option<u64> {
+pub fn kibibytes_in(file: &str, name: &str) -> Option<u64> {
     let text = std::fs::read_to_string(file).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix(name))?;
     let kibibytes: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;

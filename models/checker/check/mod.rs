@@ -54,12 +54,16 @@ mod status;
 pub(crate) mod symmetry;
 
 pub use bounds::{ANY, BOUNDS, Bound, Bounds, Domain, OutOfDomain};
+#[doc(hidden)]
+pub use control_group::memory_limit as control_group_limit;
 pub use counterexample::{Counterexample, Step};
 pub use coverage::{Coverage, EXPLAINED, Item, Kind};
 pub use covering::{
     CoveringCounts, CoveringError, CoveringPhase, CoveringProgress, CoveringReport, check_covering,
     check_covering_with, why_not_covering, why_not_covering_with,
 };
+#[doc(hidden)]
+pub use limits::kibibytes_in;
 pub use limits::{Limits, StopReason, Stopper, memory_available, memory_peak};
 pub use options::{Mode, Options, Search};
 pub use plain::{BudgetUse, PlainModel, PlainState};
