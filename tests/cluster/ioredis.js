@@ -21,12 +21,20 @@ async function request(action) {
   assert.equal((await answers.next()).value, "done");
 }
 
+// Repeats a command that a long election has interrupted.
+function retry(client, words, attempts = 10) {
+  return client.call(...words).catch((error) => {
+    if (attempts === 1 || !/^(TRYAGAIN|INDOUBT) /.test(error.message)) throw error;
+    return retry(client, words, attempts - 1);
+  });
+}
+
 // Sends writes in a session, several at a time. The library repeats them on a new connection.
 async function write(client, written) {
-  const session = await client.call("SESSION");
+  const session = await retry(client, ["SESSION"]);
   for (let number = 1; number <= WRITES; number += 3) {
     const some = [number, number + 1, number + 2];
-    await Promise.all(some.map((it) => client.call("ONCE", session, it, number - 1, "INCR", "counted")));
+    await Promise.all(some.map((it) => retry(client, ["ONCE", session, it, number - 1, "INCR", "counted"])));
     written.set(session, number + 2);
   }
 }
@@ -91,7 +99,7 @@ async function main(port) {
     await request("restart the killed server");
   }
   await all;
-  assert.equal(await clients[0].get("counted"), String(WRITES * WRITERS));
+  assert.equal(await retry(clients[0], ["GET", "counted"]), String(WRITES * WRITERS));
   assert.equal(await clients[0].set("k", "v"), "OK");
   assert.equal(await clients[0].get("k"), "v");
   await assert.rejects(clients[0].call("ONCE", 99999, 1, 0, "INCR", "counted"), /^ReplyError: NOSESSION /);

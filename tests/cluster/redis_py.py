@@ -261,7 +261,7 @@ def repeated_writes(port, protocol):
 
     def write():
         client = redis.Redis(port=port, protocol=protocol)
-        session = client.execute_command("SESSION")
+        session = retry(client.execute_command, "SESSION")
         for number in range(1, writes + 1):
             retry(client.execute_command, "ONCE", session, number, number - 1, "INCR", key)
             written[session] = number
@@ -272,7 +272,9 @@ def repeated_writes(port, protocol):
         thread.start()
     for least in (writes // 4, writes // 2):
         while len(written) < writers or min(written.values()) < least:
-            assert all(thread.is_alive() for thread in threads), "a client has failed"
+            # One client may finish while another still waits to reconnect.
+            ended = sum(not thread.is_alive() for thread in threads)
+            assert ended <= list(written.values()).count(writes), "a client has failed"
             time.sleep(0.001)
         request(f"kill {port}")
         request("restart the killed server")
