@@ -159,7 +159,8 @@ fn check_watch_and_deadlines(cluster: &Cluster) {
             wait_until("a leader answers the transaction", || {
                 if watch(&mut client, "key") {
                     if is_changed {
-                        set(cluster, (through + 1) % 3, "changed");
+                        let mut other = cluster.connect((through + 1) % 3);
+                        assert_eq!(ask(&mut other, "SET key changed"), Value::OK);
                     }
                     outcome = commits(&mut client);
                 }
