@@ -50,6 +50,8 @@ struct Tenure {
     waiting_since: Option<Instant>,
     /// The greatest time from which a deadline was counted.
     counted_from: u64,
+    /// A time that the store has reached by the end of the log.
+    reached: u64,
 }
 
 /// What the proposer knows about the current batch.
@@ -94,9 +96,9 @@ fn time_use(command: &Command) -> TimeUse {
     }
 }
 
-/// Returns whether this is the barrier of a WATCH at version 2. Decodes no long transaction.
-fn starts_old_watches(command: &Command) -> bool {
-    command.size() < 32 && command.extension() == Some(Extension::TrackChanges)
+/// Returns the content of a short stamped command. Decodes no long transaction.
+fn short_extension(command: &Command) -> Option<Extension> {
+    if command.size() < 32 { command.extension() } else { None }
 }
 
 /// Changes the command of an entry. Whoever may retry the entry keeps the original.
@@ -160,17 +162,22 @@ impl StoreProposer {
             self.tenure.waiting_since = None;
             self.tenure.counted_from = self.start_of_ttl();
             // The distance of the two times is added to the time of the store, which may lie
-            // between them. That time is certain unless a RESETTIME may be unapplied.
+            // between them. The applied time counts only if no RESETTIME can be unapplied.
             if !follows_deadline && !sets_deadline {
-                stamp.earliest = self.store.time().min(stamp.latest).max(stamp.earliest);
+                self.tenure.reached = self.store.time();
             }
+            self.tenure.reached = self.tenure.reached.max(now.earliest);
+            stamp.earliest = self.tenure.reached.min(now.latest).max(now.earliest);
         }
         change(entry, |command| {
             // The version may have risen since a WATCH asked for its barrier, as in a new cluster.
-            if version >= BOUNDED && starts_old_watches(command) {
+            if version >= BOUNDED && short_extension(command) == Some(Extension::TrackChanges) {
                 *command = Extension::TrackKeys.at(stamp.earliest);
             }
             command.prepare(version, stamp);
+            if short_extension(command) == Some(Extension::ResetTime) {
+                (self.tenure.reached, self.tenure.counted_from) = (0, 0);
+            }
         });
         if version < needed {
             // It will fail and move no time, but it may be the barrier of reads.

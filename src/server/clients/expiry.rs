@@ -60,13 +60,33 @@ impl ExpiryTimer {
     }
 
     fn warn_in_doubt(&mut self, server: &Server, bounds: ClockBounds, now: Instant) {
-        let is_in_doubt = bounds != ClockBounds::UNKNOWN && bounds.width() > DOUBT;
-        self.doubtful_checks = if is_in_doubt { self.doubtful_checks.saturating_add(1) } else { 0 };
-        if self.doubtful_checks >= DOUBTFUL_CHECKS && self.warnings.record(now).is_some() {
+        if self.is_warning_due(bounds, now) {
             let refusal =
                 if bounds.width() > MAX_WIDTH { " and new deadlines are refused" } else { "" };
             let why = server.clock.describe_doubt();
             tracing::warn!("keys may expire late{refusal}, because {why}");
         }
     }
+
+    /// Counts a check, and returns whether it must warn.
+    fn is_warning_due(&mut self, bounds: ClockBounds, now: Instant) -> bool {
+        let is_in_doubt = bounds != ClockBounds::UNKNOWN && bounds.width() > DOUBT;
+        self.doubtful_checks = if is_in_doubt { self.doubtful_checks.saturating_add(1) } else { 0 };
+        self.doubtful_checks >= DOUBTFUL_CHECKS && self.warnings.record(now).is_some()
+    }
+}
+
+#[test]
+fn only_a_lasting_doubt_warns_and_once_a_minute() {
+    let warnings = |width: fn(u32) -> u64| -> Vec<u32> {
+        let start = Instant::now();
+        let mut timer = ExpiryTimer::new(start);
+        let bounds = |check: u32| ClockBounds { earliest: 0, latest: width(check) };
+        let warns = |&check: &u32| timer.is_warning_due(bounds(check), start + INTERVAL * check);
+        (1..700).filter(warns).collect()
+    };
+    assert_eq!(warnings(|_| 1001), [10, 610]);
+    assert!(warnings(|_| 1000).is_empty());
+    assert!(warnings(|_| ClockBounds::UNKNOWN.latest).is_empty());
+    assert!(warnings(|check| u64::from(check % 10) * 2000).is_empty());
 }

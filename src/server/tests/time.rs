@@ -258,6 +258,16 @@ fn keys_expire_again_after_a_reset_of_the_time() {
 }
 
 #[test]
+fn a_deadline_behind_a_reset_does_not_count_from_the_old_time() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.unix_time += 5000;
+    single.ask("MULTI; SET lock 1 PX 500; EXEC");
+    single.unix_time = NOW;
+    assert_eq!(single.ask("RESETTIME; SET k 1 PX 700; PTTL k"), Value::Integer(700));
+    assert_eq!(single.ask("PTTL lock"), Value::Integer(500));
+}
+
+#[test]
 fn a_new_cluster_has_transactions_and_secret_sessions_at_once() {
     let first = |lines| Single::start(&Disk::new(), |_| {}).ask(lines);
     assert_eq!(first("MULTI; INCR n; EXEC"), Value::Array(vec![Value::Integer(1)]));
@@ -301,7 +311,8 @@ fn in_doubt_a_deadline_counts_from_the_later_clock_and_passes_by_the_earlier_one
             single.unix_time += 1000;
             single.ask("MULTI; MSET k 7 a 1 b 1; EXEC");
             single.set_clocks(own, other);
-            single.ask(command);
+            single.ask(&format!("SET unapplied 1 PX 500; {command}"));
+            assert_eq!(single.ask("PTTL unapplied"), Value::Integer(500));
             assert_eq!(single.ask("PTTL k"), Value::Integer(500), "{command}");
             assert_eq!(single.ask("PEXPIRE k 499 GT"), Value::Integer(0));
             assert_eq!(single.ask("EXPIRE a 0; EXPIRE b -1; EXISTS a b"), Value::Integer(0));
