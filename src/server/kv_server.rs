@@ -136,6 +136,12 @@ impl KvServer {
         self.registry.server.store.log_memory.set_limit(log_bytes);
     }
 
+    /// Sets whether memory is so short that writes must not outrun snapshots.
+    #[doc(hidden)]
+    pub fn set_short_of_memory(&self, is_short: bool) {
+        self.registry.server.store.log_memory.set_short(is_short);
+    }
+
     /// Returns the estimated memory of the store.
     #[doc(hidden)]
     pub fn store_bytes(&self) -> u64 {

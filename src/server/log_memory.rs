@@ -1,10 +1,12 @@
 //! Asks for an early snapshot when the log takes too much memory.
 //!
 //! The entries since the last snapshot stay in memory, where a small one takes ten times its size.
-//! Without early snapshots, even the refusals of a full store could exhaust the memory.
+//! Without early snapshots, even the refusals of a full store could exhaust the memory. Clients
+//! can also write faster than snapshots are saved, so a leader that is short of memory delays them.
 
 use quorate_kv::Command;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The memory of an entry besides its keys and values, in bytes.
 const ENTRY: usize = 200;
@@ -18,11 +20,19 @@ pub(crate) struct LogMemory {
     limit: AtomicU64,
     /// Only the driver changes it.
     used: AtomicU64,
+    /// Each snapshot in progress holds a clone.
+    snapshots: Arc<()>,
+    /// Whether the process is near a limit of the system.
+    is_short: AtomicBool,
 }
 
 impl LogMemory {
     pub(crate) fn set_limit(&self, bytes: u64) {
         self.limit.store(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn set_short(&self, is_short: bool) {
+        self.is_short.store(is_short, Ordering::Relaxed);
     }
 
     /// Counts an applied command.
@@ -36,12 +46,29 @@ impl LogMemory {
         self.used.store(self.used.load(Ordering::Relaxed) + bytes, Ordering::Relaxed);
     }
 
-    pub(crate) fn is_full(&self) -> bool {
+    pub(crate) fn wants_snapshot(&self) -> bool {
+        self.is_full() && !self.is_saving()
+    }
+
+    /// Returns whether writes must wait for the end of a snapshot, because the next one is due.
+    pub(crate) fn delays_writes(&self) -> bool {
+        self.is_short.load(Ordering::Relaxed) && self.is_full() && self.is_saving()
+    }
+
+    /// Records that a snapshot begins. It ends when the result is dropped.
+    pub(crate) fn begin_snapshot(&self) -> Arc<()> {
+        // The driver discards a second snapshot at the same time.
+        if !self.is_saving() {
+            self.used.store(0, Ordering::Relaxed);
+        }
+        Arc::clone(&self.snapshots)
+    }
+
+    fn is_full(&self) -> bool {
         (1..=self.used.load(Ordering::Relaxed)).contains(&self.limit.load(Ordering::Relaxed))
     }
 
-    /// Records that a snapshot begins.
-    pub(crate) fn reset(&self) {
-        self.used.store(0, Ordering::Relaxed);
+    fn is_saving(&self) -> bool {
+        Arc::strong_count(&self.snapshots) > 1
     }
 }

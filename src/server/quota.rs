@@ -15,6 +15,9 @@ use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+/// The number of keys of transactions that one batch looks up. Heartbeats wait meanwhile.
+const LOOKUPS: usize = 2000;
+
 /// The quota of a server in bytes, which other threads set and report. 0 means none.
 #[derive(Default)]
 pub(crate) struct MemoryLimit {
@@ -56,12 +59,15 @@ impl MemoryLimit {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Verdict {
     Admit,
-    /// The decision depends on entries that are not applied yet.
+    /// The decision depends on entries that are not applied yet, or a snapshot must end first.
     Wait,
+    /// The examination of a long transaction continues in the next batch.
+    Yield,
     Refuse,
 }
 
 /// The room in the store, as the proposer knows it. All sizes are in bytes.
+#[derive(Default)]
 pub(crate) struct Quota {
     store: SharedStore,
     limit: Arc<MemoryLimit>,
@@ -72,6 +78,25 @@ pub(crate) struct Quota {
     /// Whether the entries of earlier leaders are applied.
     is_current: bool,
     reserved: Reservations,
+    /// The number of keys of transactions that this batch has looked up.
+    lookups: usize,
+    unfinished: Option<Estimate>,
+}
+
+/// An upper bound on the growth of a transaction, which each lookup can lower.
+struct Estimate {
+    transaction: Command,
+    /// The writes whose keys still count as new.
+    unexamined: Vec<Command>,
+    growth: u64,
+}
+
+impl Estimate {
+    fn new(transaction: &Command) -> Estimate {
+        let unexamined = transaction.inner_writes();
+        let growth = unexamined.iter().map(Store::max_growth).sum();
+        Estimate { transaction: transaction.clone(), unexamined, growth }
+    }
 }
 
 /// The room for the admitted writes that are not applied yet.
@@ -104,24 +129,23 @@ impl Reservations {
 
 impl Quota {
     pub(crate) fn new(store: SharedStore, limit: Arc<MemoryLimit>) -> Quota {
-        let reserved = Reservations::default();
-        Quota { store, limit, footprint: None, inherited: None, is_current: false, reserved }
+        Quota { store, limit, ..Quota::default() }
     }
 
     /// Begins a batch.
     pub(crate) fn begin(&mut self, leadership: &Leadership) {
-        self.footprint = None;
+        (self.footprint, self.lookups) = (None, 0);
         self.is_current = leadership.first_index <= leadership.last_applied;
         self.reserved.update(leadership.last_applied, leadership.last_index);
     }
 
-    /// Decides about a write. Only near the quota does it look up keys.
+    /// Decides about a write.
     pub(crate) fn check(&mut self, command: &Command) -> Verdict {
         let mut limit = self.limit.effective();
         if limit == 0 {
             return Verdict::Admit;
         }
-        if !self.is_current || self.reserved.are_awaited {
+        if !self.is_current || self.reserved.are_awaited || self.store.log_memory.delays_writes() {
             return Verdict::Wait;
         }
         let footprint = *self.footprint.get_or_insert_with(|| self.store.lock().footprint());
@@ -132,10 +156,7 @@ impl Quota {
         }
         let room = limit.saturating_sub(footprint);
         let unreserved = room.saturating_sub(self.reserved.total);
-        let mut growth = Store::max_growth(command);
-        if growth > unreserved {
-            growth = self.store.lock().growth(command);
-        }
+        let Some(growth) = self.growth(command, unreserved) else { return Verdict::Yield };
         if growth > room {
             self.limit.refused.fetch_add(1, Ordering::Relaxed);
             Verdict::Refuse
@@ -147,6 +168,31 @@ impl Quota {
             self.reserved.total += growth;
             Verdict::Admit
         }
+    }
+
+    /// Returns an upper bound on the growth, and looks up keys only while that exceeds the room.
+    /// Returns `None` if the lookups must continue in the next batch.
+    fn growth(&mut self, command: &Command, room: u64) -> Option<u64> {
+        if command.version() == 1 {
+            let most = Store::max_growth(command);
+            return Some(if most > room { self.store.lock().growth(command) } else { most });
+        }
+        if self.lookups >= LOOKUPS {
+            return None;
+        }
+        let resumed = self.unfinished.take().filter(|estimate| estimate.transaction == *command);
+        let mut estimate = resumed.unwrap_or_else(|| Estimate::new(command));
+        while estimate.growth > room
+            && let Some(write) = estimate.unexamined.pop()
+        {
+            estimate.growth -= Store::max_growth(&write) - self.store.lock().growth(&write);
+            self.lookups += if let Command::SetMany(pairs) = &write { pairs.len() } else { 1 };
+            if self.lookups >= LOOKUPS {
+                self.unfinished = Some(estimate);
+                return None;
+            }
+        }
+        Some(estimate.growth)
     }
 }
 
@@ -172,6 +218,37 @@ mod tests {
         // The first write was truncated.
         quota.reserved.update(Index(3), Index(3));
         assert_eq!(quota.check(&write), Verdict::Admit);
+    }
+
+    #[test]
+    fn a_transaction_is_examined_in_slices() {
+        // The encoding of an EXEC with three times `MSET a ""`.
+        let value = [&[0_u8, 0, 3][..], &[0_u8, 2, 1, 1, b'a', 0].repeat(3)[..]].concat().into();
+        let exec = Command::Append { key: "".into(), value, max_length: 0 };
+        assert_eq!(exec.inner_writes(), vec![set("a", 0); 3]);
+        for (existing, verdict) in [("a", Verdict::Admit), ("b", Verdict::Refuse)] {
+            let mut quota = Quota { is_current: true, ..Quota::default() };
+            quota.store.apply(Index(1), &set(existing, 0));
+            quota.limit.set_max(1);
+            for expected in [Verdict::Yield, verdict] {
+                quota.lookups = LOOKUPS - 2;
+                assert_eq!(quota.check(&exec), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn writes_wait_for_a_slow_snapshot_only_if_memory_is_short() {
+        let (mut quota, write) = (Quota { is_current: true, ..Quota::default() }, set("a", 100));
+        quota.limit.set_automatic(10_000);
+        quota.store.log_memory.set_limit(100);
+        let snapshot = quota.store.freeze();
+        quota.store.apply(Index(1), &write);
+        assert_eq!(quota.check(&write), Verdict::Admit);
+        quota.store.log_memory.set_short(true);
+        assert_eq!((quota.check(&write), quota.store.wants_snapshot()), (Verdict::Wait, false));
+        drop(snapshot);
+        assert_eq!((quota.check(&write), quota.store.wants_snapshot()), (Verdict::Admit, true));
     }
 
     #[test]

@@ -4,6 +4,7 @@ use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::observe::metrics;
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, piped, wait_until};
+use std::io::Write;
 
 /// Writes 500 kB. Returns `false` if the store is full.
 fn fits(cluster: &Cluster, key: usize) -> bool {
@@ -38,6 +39,30 @@ fn an_old_version_only_warns_and_a_store_above_its_quota_opens() {
     assert!(fits(&cluster, 0) && !fits(&cluster, 4));
     let setting = cluster.connect(0).request(&["CONFIG", "GET", "maxmemory"]).expect("a reply");
     assert_eq!(setting, Value::Array(vec![Value::bulk("maxmemory"), Value::bulk("1048576")]));
+}
+
+#[test]
+fn followers_warn_too() {
+    let mut cluster = HARNESS.prepare("quota_warnings", 3, &LONG_REQUESTS);
+    (0..3).for_each(|server| cluster.start_server(server, &["--init", "--max-memory", "1M"]));
+    cluster.leader();
+    assert!((0..2).all(|key| fits(&cluster, key)));
+    let warns = |server| cluster.lines(server).contains("the store has reached 95 %");
+    wait_until("all servers warn", || (0..3).all(warns));
+}
+
+#[test]
+fn a_transaction_of_100_000_commands_fits_the_default_budget_and_a_small_quota() {
+    let mut cluster = HARNESS.prepare("long_transaction", 1, &LONG_REQUESTS);
+    cluster.start_server(0, &["--init", "--max-memory", "1M"]);
+    cluster.leader();
+    let mut client = cluster.connect(0);
+    client.request_until_done(&["SET", "n", "0"], &["TRYAGAIN", "INDOUBT"]);
+    let pipeline = format!("MULTI\r\n{}EXEC\r\n", "INCR n\r\n".repeat(100_000));
+    client.stream.write_all(pipeline.as_bytes()).expect("the server reads");
+    let reply = (0..100_002).fold(Value::Null, |_, _| client.receive().expect("a reply"));
+    let Value::Array(counts) = reply else { panic!("{reply:?}") };
+    assert_eq!(counts.last(), Some(&Value::Integer(100_000)));
 }
 
 #[test]

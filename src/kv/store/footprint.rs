@@ -4,6 +4,7 @@
 //! deleted, which the resident memory of a process does not.
 
 use super::Store;
+use crate::request::Step;
 use crate::{Bytes, Command, Extension};
 
 /// The memory of a key besides its name and value, in bytes: two allocations, and a place in a tree.
@@ -20,7 +21,7 @@ impl Store {
         self.size + KEY * self.len() as u64 + DEADLINE * self.expiring() as u64
     }
 
-    /// Returns the bytes that a command adds to the footprint if its conditions hold.
+    /// Returns the bytes that a plain command adds to the footprint if its conditions hold.
     ///
     /// INCR and EXPIRE of an existing key count as 0. They add little, and only once, and a full
     /// store needs both.
@@ -36,6 +37,22 @@ impl Store {
     }
 }
 
+impl Command {
+    /// Decodes the plain writes inside an EXEC. Other commands contain none.
+    #[doc(hidden)]
+    pub fn inner_writes(&self) -> Vec<Command> {
+        let steps = match self.unprepared_extension() {
+            Some(Extension::Transaction(inner) | Extension::Guarded(_, inner)) => inner.steps,
+            _ => Vec::new(),
+        };
+        let writes = steps.into_iter().filter_map(|step| match step {
+            Step::Write(command) => Some(command),
+            _ => None,
+        });
+        writes.collect()
+    }
+}
+
 fn footprint(key: &Bytes, length: usize, has_deadline: bool) -> u64 {
     KEY + (key.len() + length) as u64 + DEADLINE * u64::from(has_deadline)
 }
@@ -48,12 +65,6 @@ fn growth(store: Option<&Store>, command: &Command) -> u64 {
         let before = length(key).map_or(0, |old| footprint(key, old, expires(key)));
         footprint(key, new, has_deadline).saturating_sub(before)
     };
-    if command.version() > 1 {
-        let extension = command.unprepared_extension();
-        let transaction = extension.as_ref().and_then(Extension::transaction);
-        let Some(transaction) = transaction else { return 0 };
-        return transaction.commands().map(|write| growth(store, write)).sum();
-    }
     match command {
         Command::Set { key, value, .. } | Command::SetIfAbsent { key, value } => {
             set(key, value.len(), false)

@@ -3,7 +3,6 @@
 use crate::clients::info;
 use crate::common::{Cluster, Connection, encode, wait_until};
 use quorate_kv::resp::Value;
-use quorate_runtime::NEWEST_VERSION;
 use quorate_server::{ClientSettings, KvServer};
 use std::time::Duration;
 
@@ -12,8 +11,6 @@ fn start(configure: impl FnOnce(&KvServer)) -> Cluster {
     let output_timeout = Duration::from_secs(600);
     let cluster = Cluster::start_with(1, ClientSettings { output_timeout, ..Default::default() });
     let server = cluster.servers[cluster.leader()].as_ref().expect("it runs");
-    let version = || server.client().status().cluster.membership.version;
-    wait_until("the version has risen", || version() == NEWEST_VERSION);
     configure(server);
     cluster
 }

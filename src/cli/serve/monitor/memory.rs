@@ -24,6 +24,8 @@ pub(super) struct MemoryMonitor {
     system: SystemMemory,
     /// The memory that the machine had available at the start.
     machine: Option<u64>,
+    /// The largest heap that the system allows.
+    capacity: Option<u64>,
     /// The size that the store can safely have.
     safe: u64,
     /// The quota in effect.
@@ -48,6 +50,7 @@ impl MemoryMonitor {
             setting,
             system: SystemMemory::measure(),
             machine: memory_available(),
+            capacity: None,
             safe: u64::MAX,
             quota,
             tight_at: None,
@@ -65,6 +68,7 @@ impl MemoryMonitor {
             self.next_reading = now + INTERVAL;
             self.set_limits(node, store_bytes);
         }
+        node.set_short_of_memory(self.heap_exceeds(70));
         let limit = self.quota.map_or(self.safe, |quota| quota.min(self.safe));
         let is_reached = |percent: &u64| store_bytes >= limit / 100 * percent;
         let Some(percent) = [100, 95, 80].into_iter().find(is_reached) else { return };
@@ -86,9 +90,14 @@ impl MemoryMonitor {
         );
     }
 
+    fn heap_exceeds(&self, percent: u64) -> bool {
+        self.capacity.is_some_and(|most| heap().is_some_and(|heap| heap > most / 100 * percent))
+    }
+
     fn set_limits(&mut self, node: &KvServer, store_bytes: u64) {
         let capacity = self.system.capacity();
-        let is_tight = capacity.zip(heap()).is_some_and(|(most, heap)| heap > most / 10 * 9);
+        self.capacity = capacity;
+        let is_tight = self.heap_exceeds(90);
         // An empty store may still be replaying its log.
         self.tight_at = (is_tight && store_bytes > 0).then(|| self.tight_at.unwrap_or(store_bytes));
         let safe = |capacity| store_limit(capacity, self.tight_at);
@@ -109,10 +118,10 @@ fn store_limit(capacity: u64, tight_at: Option<u64>) -> u64 {
     tight_at.map_or(usual, |bytes| (bytes + bytes / 100).clamp(usual / 2, usual)).max(SMALLEST)
 }
 
-/// Returns the memory of new entries at which a snapshot is due. The log can hold several times
-/// that, because it grows during the snapshot, and keeps older entries for followers.
+/// Returns the memory of new entries at which a snapshot is due. The log must fit beside two
+/// stores. It grows during a snapshot, and spans up to six of them while a follower lags.
 fn log_limit(capacity: u64, store_bytes: u64) -> u64 {
-    (capacity.saturating_sub(store_bytes).max(capacity / 2) / 6).max(SMALLEST)
+    (capacity.saturating_sub(2 * store_bytes).max(capacity / 5) / 6).max(SMALLEST)
 }
 
 #[test]
@@ -120,7 +129,7 @@ fn two_stores_and_the_log_fit_into_the_memory() {
     let capacity = 1000 << 20;
     let limits = [None, Some(1), Some(300 << 20), Some(capacity)];
     assert_eq!(limits.map(|tight_at| store_limit(capacity, tight_at) >> 20), [400, 200, 303, 400]);
-    assert_eq!(log_limit(capacity, 400 << 20), 100 << 20);
+    assert_eq!([0, 400, 900].map(|store| log_limit(capacity, store << 20) >> 20), [166, 33, 33]);
     // 0 would turn a limit off.
     assert_eq!([store_limit(0, None), log_limit(0, 1)], [SMALLEST; 2]);
 }
