@@ -138,15 +138,16 @@ impl World {
             world.clients.iter().all(|client| client.pending.is_empty())
         })?;
         self.compare_acknowledged_writes()?;
-        self.is_undecided = !self.recorder.check(&|life| self.clock_errors(life))?;
+        let is_decided = self.recorder.check(&self.clock_errors())?;
+        self.is_undecided = !is_decided;
         self.check_clock_refusals()?;
         for client in &mut self.clients {
             client.leave(self.now, &mut self.recorder);
         }
-        let mut expired_at = self.now + MAX_TIME_TO_LIVE;
+        let (left_at, mut expired_at) = (self.now, self.now + MAX_TIME_TO_LIVE);
         self.run(expired_at + SECOND, |_| false)?;
         if self.has_deadlines() {
-            expired_at = expired_at.max(self.latest_doubtful_stamp() + MAX_TIME_TO_LIVE);
+            expired_at = self.clocks.latest_stamp(left_at) + MAX_TIME_TO_LIVE;
         }
         // The last messages can be lost, and are then resent.
         self.run(expired_at + 4 * SECOND + 20 * self.plan.sync.1, |_| false)?;

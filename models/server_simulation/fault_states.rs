@@ -1,10 +1,8 @@
 //! What a run remembers about the faults that have a check of their own.
 
-use crate::clock::Time;
 use crate::plan::Fault;
 use quorate_core::{Index, Term};
 use quorate_wal::testing::SimulatedFiles;
-use std::ops::Range;
 
 /// A disk that goes back in time. There is at most one.
 pub(crate) struct Rollback {
@@ -30,40 +28,4 @@ pub(crate) struct SlowLinks {
     /// The term, and the number of changes that the operator has begun, if nothing else can cause
     /// an election at the beginning.
     pub(crate) calm: Option<(Term, usize)>,
-}
-
-/// A period with one wrong clock.
-pub(crate) struct WrongClock {
-    pub(crate) from: Time,
-    /// The time at which all servers have forgotten the clock.
-    pub(crate) until: Time,
-    /// Whether another fault or a change has happened in this period.
-    pub(crate) is_disturbed: bool,
-}
-
-/// Everything that has disturbed the cluster clock.
-#[derive(Default)]
-pub(crate) struct ClockFaults {
-    pub(crate) wrong: Vec<WrongClock>,
-    /// The periods in which the answers of clocks may be delayed, or older than a step.
-    pub(crate) doubts: Vec<Range<Time>>,
-    /// The times at which a server may have fallen silent or returned, in order.
-    pub(crate) changes: Vec<Time>,
-}
-
-impl ClockFaults {
-    /// Returns the periods in which the bounds of the time may be far apart.
-    pub(crate) fn periods_of_doubt(&self) -> impl Iterator<Item = Range<Time>> {
-        let disturbed = self.wrong.iter().filter(|wrong| wrong.is_disturbed);
-        disturbed.map(|wrong| wrong.from..wrong.until).chain(self.doubts.iter().cloned())
-    }
-
-    pub(crate) fn has_doubt(&self, during: Range<Time>) -> bool {
-        self.periods_of_doubt().any(|doubt| doubt.start <= during.end && during.start <= doubt.end)
-    }
-
-    pub(crate) fn has_change(&self, during: Range<Time>) -> bool {
-        let first = self.changes.partition_point(|at| *at < during.start);
-        self.changes.get(first).is_some_and(|at| *at <= during.end)
-    }
 }

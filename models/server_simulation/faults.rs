@@ -7,7 +7,7 @@ use crate::address::{CLIENTS, DIRECTORY, address, machine_of, server_id};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::Direction;
-use crate::plan::{Fault, FaultKind, LEADER, SECOND};
+use crate::plan::{Fault, FaultKind, LEADER, RETRANSMISSION, SECOND};
 use crate::process::{Log, Process, ServerSettings};
 use crate::violation::{
     CORRECT_SERVERS_CONNECT, DAMAGE_IS_DETECTED, SERVERS_RUN, Violation, WRONG_SETTINGS_ARE_REFUSED,
@@ -67,7 +67,7 @@ impl World {
     pub(crate) fn note_change(&mut self) {
         self.changed_at = self.now;
         self.copies.clear();
-        self.note_change_for_clocks();
+        self.clocks.note_change(self.now);
     }
 
     /// Returns whether all servers work, and nothing has disturbed them for this time.
@@ -172,7 +172,6 @@ impl World {
         }
         tracing::info!("{fault}");
         self.faults += 1;
-        self.note_fault_for_clocks(fault);
         match fault.kind {
             // These excuse no server, and other faults can come on top.
             FaultKind::SlowLinks => self.begin_slow_links(fault),
@@ -193,7 +192,7 @@ impl World {
             FaultKind::Kill | FaultKind::DamagedDisk | FaultKind::NewAddress => self.kill(server),
             FaultKind::PowerFailure => self.lose_power(server),
             FaultKind::Hang => machine.is_hanging = true,
-            FaultKind::Stutter => self.add(self.now, Event::Stutter { machine: server }),
+            FaultKind::Stutter => self.begin_stutter(fault),
             FaultKind::SlowDisk => {
                 let (least, most) = self.plan.sync;
                 machine.around.sync = (least * SLOW, most * SLOW);
@@ -233,6 +232,10 @@ impl World {
         let Some(fault) = machine.fault.take() else { return Ok(()) };
         tracing::info!("fault {} ends", fault.number);
         machine.check_isolation(fault.kind)?;
+        if fault.kind.holds_bytes() {
+            let resent = if fault.kind == FaultKind::Hang { 0 } else { RETRANSMISSION.0 };
+            self.clocks.note_delay(self.now..self.now, self.now - fault.at + resent);
+        }
         if self.wrong_at.is_some_and(|at| fault.at < at + LATE_HELLO) {
             // A hello from the misconfigured server may have waited for the end of this fault.
             self.wrong_at = Some(self.now);

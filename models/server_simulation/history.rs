@@ -9,7 +9,9 @@ use crate::violation::{
 };
 use workload::Anomaly;
 
-pub(crate) use workload::{Call, ClockErrors, EPOCH, ExactWatches, MAX_TIME_TO_LIVE, Recorder};
+pub(crate) use workload::{
+    Call, ClockErrors, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Recorder,
+};
 
 impl Recorder {
     /// Creates the recorder of a run.

@@ -109,7 +109,7 @@
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
 //!    other applications. `bursts`: reads that fill the queues.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
-//!    of all checks.
+//!    of all checks. `doubts` and `deadlines`: how early and how late a key may expire.
 //! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores`,
 //!    `quota` and `reports`: the checks against them.
 //! 9. `series` and `minimise`: many runs, and the shortest failure.
@@ -123,7 +123,9 @@ mod clock;
 mod committed;
 mod copies;
 mod damaged_snapshots;
+mod deadlines;
 mod delivery;
+mod doubts;
 #[cfg(test)]
 mod expiry_tests;
 mod fault_states;

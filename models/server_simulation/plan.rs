@@ -9,10 +9,14 @@ use crate::clock::{MAX_DRIFT, Time};
 pub(crate) use crate::clock::{MILLISECOND, SECOND};
 use crate::random::between;
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
 /// The minimum and maximum retransmission timeout.
 pub(crate) const RETRANSMISSION: (Time, Time) = (200 * MILLISECOND, 800 * MILLISECOND);
+
+/// The pauses of a server that stutters. They are shorter than an election timeout.
+pub(crate) const PAUSES: Range<Time> = 5 * MILLISECOND..140 * MILLISECOND;
 
 /// The user's overrides. Everything else is derived from the seed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -172,11 +176,10 @@ impl FaultKind {
         matches!(self, OtherPeers | SwappedAddresses | ReplacedDisk)
     }
 
-    /// Returns whether bytes between servers can be held back, and be read later.
-    pub(crate) fn delays_bytes(self) -> bool {
-        use FaultKind::{CannotReceive, CannotSend, CutOff, Hang, SlowLinks, Stutter, Unplugged};
-        matches!(self, Hang | Stutter | CutOff | CannotSend | CannotReceive | Unplugged | SlowLinks)
-            || self == FaultKind::PowerFailure
+    /// Returns whether bytes between servers can be held back until the fault ends.
+    pub(crate) fn holds_bytes(self) -> bool {
+        use FaultKind::{CannotReceive, CannotSend, CutOff, Hang, PowerFailure, Unplugged};
+        matches!(self, Hang | CutOff | CannotSend | CannotReceive | Unplugged | PowerFailure)
     }
 }
 
@@ -328,6 +331,11 @@ impl Plan {
         if self.can_fill_log() { 0 } else { self.request_timeout / 10 * 9 }
     }
 
+    /// Returns the longest delay by a lost packet.
+    pub(crate) fn retransmission(&self) -> Time {
+        if self.loss > 0 { RETRANSMISSION.1 } else { 0 }
+    }
+
     pub(crate) fn can_fill_log(&self) -> bool {
         self.max_log_bytes < UNLIMITED
     }
@@ -335,8 +343,7 @@ impl Plan {
     /// Returns the maximum time without a successful request while a majority works. It covers a
     /// hung leader, some split votes, lost packets, and slow disks and networks.
     pub(crate) fn promise(&self) -> Time {
-        let lost = if self.loss > 0 { 4 * RETRANSMISSION.1 } else { 0 };
-        2_500 * MILLISECOND + 40 * (self.sync.1 + self.latency.1) + lost
+        2_500 * MILLISECOND + 40 * (self.sync.1 + self.latency.1) + 4 * self.retransmission()
     }
 }
 

@@ -5,10 +5,10 @@
 //! share.
 
 use crate::clock::{SECOND, Time};
+use crate::deadlines::check_time;
 use crate::quota::check_refused_keys;
 use crate::violation::{KEYS_EXPIRE, STORES_AGREE, Violation, WRITES_TAKE_EFFECT_ONCE};
 use crate::world::World;
-use crate::wrong_clocks::check_time;
 use quorate_core::{Index, ServerId};
 use quorate_kv::Store;
 

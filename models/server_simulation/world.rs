@@ -7,7 +7,8 @@ use crate::address::server_id;
 use crate::client::{Client, Connection};
 use crate::clock::{Instants, Time, set_simulated_time};
 use crate::committed::SharedLog;
-use crate::fault_states::{ClockFaults, Rollback, SlowLinks};
+use crate::doubts::ClockFaults;
+use crate::fault_states::{Rollback, SlowLinks};
 use crate::history::{ExactWatches, Recorder};
 use crate::machine::Machine;
 use crate::members::Members;
@@ -370,11 +371,11 @@ impl World {
         }
         self.observe(number, ended)?;
         self.watch_rollback(number)?;
-        self.follow_log()
+        self.follow_log(number)
     }
 
     /// Reacts to what a server has just done to its log.
-    fn follow_log(&mut self) -> Result<(), Violation> {
+    fn follow_log(&mut self, number: usize) -> Result<(), Violation> {
         let mut log = self.committed.lock();
         let has_new_leader = take(&mut log.has_new_leader);
         let has_new_membership = take(&mut log.has_new_membership);
@@ -389,6 +390,7 @@ impl World {
             self.note_members();
         }
         if has_new_leader {
+            self.clocks.note_leader(number, self.now);
             self.open_sessions();
         }
         Ok(())

@@ -17,7 +17,6 @@ use Anomaly::WrongReply;
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{Bytes, KeyValue, Request, Response, bytes};
 use quorate_linearizability::{BUDGET, History, Object, OperationId, Verdict, check};
-use std::ops::Range;
 use transactions::{TransactionCall, TransactionRecorder};
 
 /// Nanoseconds since the start of the run.
@@ -42,6 +41,22 @@ pub(crate) enum ExactWatches {
     None,
     OfExistingKeys,
     All,
+}
+
+/// The times of a request that sets a deadline.
+#[derive(Clone, Copy)]
+pub(crate) struct Lifetime {
+    pub(crate) sent: Time,
+    /// Without a reply, the request may take effect at any later time.
+    pub(crate) answered: Option<Time>,
+    pub(crate) time_to_live: Time,
+}
+
+impl Lifetime {
+    /// Returns the time by which exact clocks have ended the key.
+    pub(crate) fn end(self) -> Option<Time> {
+        self.answered.map(|at| at + self.time_to_live)
+    }
 }
 
 /// A request without a reply.
@@ -340,14 +355,11 @@ impl Recorder {
     }
 
     /// Searches for an order of all requests that explains their results. Returns false if the
-    /// search was too long. `clocks` returns the errors of a key that lives during some period.
+    /// search was too long. `clocks` returns the errors of a deadline.
     ///
     /// # Errors
     /// There is no such order.
-    pub(crate) fn check(
-        &self,
-        clocks: &dyn Fn(Range<Time>) -> ClockErrors,
-    ) -> Result<bool, Anomaly> {
+    pub(crate) fn check(&self, clocks: &dyn Fn(Lifetime) -> ClockErrors) -> Result<bool, Anomaly> {
         let is_decided = search::<KeyValue>(&self.history)?;
         Ok(self.transactions.check(clocks)? && is_decided)
     }

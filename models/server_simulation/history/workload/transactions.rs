@@ -8,7 +8,8 @@
 //! so each lease is checked on its own.
 
 use super::{
-    Anomaly, Call, Calls, EPOCH, ExactWatches, MAX_TIME_TO_LIVE, Time, may_grow, search, text,
+    Anomaly, Call, Calls, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Time, may_grow, search,
+    text,
 };
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{self as basic, Bytes, bytes};
@@ -17,7 +18,6 @@ use quorate_linearizability::transactions::{
 };
 use quorate_linearizability::{History, OperationId};
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 const MILLISECOND: Time = 1_000_000;
 
@@ -346,19 +346,16 @@ impl TransactionRecorder {
     }
 
     /// Adds the expiries to the history, and checks it. Returns false if the search was too long.
-    pub(super) fn check(
-        &self,
-        clocks: &dyn Fn(Range<Time>) -> ClockErrors,
-    ) -> Result<bool, Anomaly> {
+    pub(super) fn check(&self, clocks: &dyn Fn(Lifetime) -> ClockErrors) -> Result<bool, Anomaly> {
         let mut history = self.history.clone();
         for Lease { id, deadline, time_to_live, is_exact } in &self.leases {
             let Some(set) = self.history.get(*id) else { continue };
-            let end = set.completed.as_ref().map(|(at, _)| at + time_to_live);
-            // Without a reply, the request may take effect at any later time.
-            let ClockErrors { early, late } = clocks(set.invoked..end.unwrap_or(Time::MAX / 2));
+            let answered = set.completed.as_ref().map(|(at, _)| *at);
+            let life = Lifetime { sent: set.invoked, answered, time_to_live: *time_to_live };
+            let ClockErrors { early, late } = clocks(life);
             let lives = early.map_or(0, |early| time_to_live.saturating_sub(early));
             history.invoke(set.client, Request::Expire(deadline.clone()), set.invoked + lives);
-            if let Some((end, late)) = end.zip(late).filter(|_| *is_exact) {
+            if let Some((end, late)) = life.end().zip(late).filter(|_| *is_exact) {
                 let latest = end + late;
                 let passed =
                     history.invoke(set.client, Request::IsPending(deadline.clone()), latest);
