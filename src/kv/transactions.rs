@@ -22,12 +22,13 @@ const FAILED_WATCH: Problem = Problem::new(
     "EXECABORT Transaction discarded because a WATCH on this connection has failed; start it again",
 );
 
-/// The maximum number of steps in a query, which the driver answers without a break. It applies a
-/// log entry in slices instead, and sends heartbeats between them.
+/// The maximum number of steps and watched keys in a query, which the driver answers without a
+/// break. From cluster version 3 on, all servers apply a log entry in slices instead.
 const MAX_QUERY_STEPS: usize = 10_000;
 
-/// The bytes by which watched keys may make a transaction exceed the limit of a command.
-const ROOM_FOR_WATCHES: usize = 512 * 1024;
+/// The bytes by which watched keys may make a transaction exceed the limit of a command. It must
+/// still fit into a frame of 8 MiB, behind 1 MiB of pipelined commands.
+const ROOM_FOR_WATCHES: usize = 2560 * 1024;
 
 pub(crate) fn multi(
     state: &mut ConnectionState,
@@ -58,9 +59,10 @@ pub(crate) fn exec(
     now: u64,
 ) -> Result<Typed, Problem> {
     let (keys, transaction) = take(state, now)?;
+    let is_long = keys.len() + transaction.steps.len() > MAX_QUERY_STEPS;
     Ok(if transaction.commands().next().is_some() || transaction.flushes() {
         Typed::Write(transaction.into_write(keys))
-    } else if transaction.steps.len() > MAX_QUERY_STEPS && host.cluster_version() >= 2 {
+    } else if is_long && host.cluster_version() >= 3 {
         Typed::LoggedRead(transaction.into_write(keys))
     } else {
         Typed::Read(transaction.into_read(keys))

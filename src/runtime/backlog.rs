@@ -6,7 +6,7 @@
 //!
 //! Disks can be faster than the state machine, so the backlog needs backpressure:
 //!
-//! - A leader with a backlog keeps new requests waiting.
+//! - A leader with a backlog keeps new requests waiting, and refuses them once any request expires.
 //! - After a request timeout, the backlog is *overdue*. A leader then refuses requests. A follower
 //!   acknowledges no further entries, as if its disk were slow, but still answers heartbeats.
 

@@ -43,6 +43,16 @@ impl<C> Batch<C> {
         self.replies.extract_if(.., is_early).collect()
     }
 
+    /// Removes the requests that the core has not seen, and returns a refusal for each.
+    pub(crate) fn refuse_inputs(&mut self) -> Vec<Reply> {
+        let requests = self.inputs.drain(..).flat_map(|input| match input {
+            Input::Read(request) => vec![request],
+            Input::Propose(writes) => writes.iter().map(|write| write.request).collect(),
+            _ => Vec::new(),
+        });
+        requests.map(|request| Reply { request, outcome: Outcome::Busy }).collect()
+    }
+
     /// Adds the effects of the last step to those of the batch.
     pub(crate) fn add_effects(&mut self) {
         let effects = &mut self.effects;

@@ -350,11 +350,21 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                     self.step(Input::ElectionTimeout);
                 }
                 Timer::Heartbeat => self.step_heartbeat(),
-                Timer::Requests => self.applier.expire(self.timers.now()),
+                Timer::Requests => self.expire_requests(),
                 Timer::Idle => self.check_idle(),
             }
         }
         self.timers.restart(mem::take(&mut self.batch.timers), &self.state);
+    }
+
+    /// Completes expired requests. Those that wait behind a backlog are refused first. Otherwise, a
+    /// write could enter the log after its client was told that it is in doubt.
+    fn expire_requests(&mut self) {
+        let now = self.timers.now();
+        if self.applier.pending().next_deadline().is_some_and(|deadline| deadline <= now) {
+            self.applier.answer(&mut self.batch.refuse_inputs(), now);
+            self.applier.expire(now);
+        }
     }
 
     /// Steps the core with a heartbeat timeout, and does the periodic work of a leader.

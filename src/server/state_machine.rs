@@ -95,7 +95,7 @@ impl StateMachine for SharedStore {
     type Reply = Reply;
 
     fn may_be_long(command: &Command) -> bool {
-        command.version() > 1
+        Execution::is_needed(command)
     }
 
     fn work_ahead(&mut self, _: Index, command: &Command) -> bool {

@@ -9,8 +9,8 @@ use super::removals::Removals;
 use super::step_replies::StepReplies;
 use super::watches::Tracking;
 use super::{FREED_BY_OTHERS, Store};
-use crate::request::{Answer, MAX_COPIED, Step, StepReply};
-use crate::{Bytes, Command, Expiry, Extension, Query, Reply, Transaction};
+use crate::request::{Answer, MAX_COPIED, Marked, Step, StepReply};
+use crate::{Command, Expiry, Extension, Query, Reply, Transaction};
 use std::{mem, vec};
 
 /// The number of bytes that APPEND copies in the time of a step with one key.
@@ -26,6 +26,9 @@ pub struct Execution {
     size: usize,
     /// The time from which lifetimes count, in milliseconds since 1970.
     latest: u64,
+    watched: Marked,
+    /// The number of watched keys that were found unchanged. All are checked before the first step.
+    checked: usize,
     /// The remaining steps.
     steps: vec::IntoIter<Step>,
     replies: StepReplies,
@@ -53,6 +56,11 @@ impl Store {
 }
 
 impl Execution {
+    /// Returns whether [`Store::begin`] may return an execution. This decodes nothing.
+    pub fn is_needed(command: &Command) -> bool {
+        command.version() > 1
+    }
+
     /// Executes steps until the command ends or the slice is full, and returns whether it is full.
     /// `used` is the work in the current slice, which consecutive commands share.
     pub fn run_slice(&mut self, used: &mut usize) -> bool {
@@ -91,9 +99,9 @@ impl Execution {
     /// Returns the reply, unless steps must follow.
     fn begin(&mut self, extension: Extension) -> Option<Reply> {
         match extension {
-            Extension::Transaction(transaction) => self.begin_transaction(&[], transaction),
+            Extension::Transaction(transaction) => self.begin_transaction(Vec::new(), transaction),
             Extension::Guarded(watched, transaction) => {
-                self.begin_transaction(&watched, transaction)
+                self.begin_transaction(watched, transaction)
             }
             Extension::Flush => Some(self.flush()),
             Extension::ResetTime => Some(self.reset_time()),
@@ -113,24 +121,32 @@ impl Execution {
         }
     }
 
-    fn begin_transaction(
-        &mut self,
-        watched: &[(Bytes, u64)],
-        transaction: Transaction,
-    ) -> Option<Reply> {
-        self.work += watched.len();
-        if !self.next.is_unchanged(watched, &transaction) {
-            // Decoding the steps was work, too.
-            self.work += transaction.steps.len();
-            self.next.pin(watched);
-            return Some(Answer::Aborted.into());
-        }
-        (self.before, self.steps) = (self.next.clone(), transaction.steps.into_iter());
-        None
+    fn begin_transaction(&mut self, watched: Marked, transaction: Transaction) -> Option<Reply> {
+        let is_unchanged = self.next.are_buckets_unchanged(&transaction);
+        (self.watched, self.steps) = (watched, transaction.steps.into_iter());
+        self.before = self.next.clone();
+        (!is_unchanged).then(|| self.abort().into())
     }
 
-    /// Executes the next step. Returns the answer if the transaction has ended.
+    /// Ends a transaction whose watched keys have changed.
+    fn abort(&mut self) -> Answer {
+        // Decoding the rest was work, too.
+        self.work += self.watched.len() - self.checked + self.steps.len();
+        self.next.pin(&self.watched);
+        Answer::Aborted
+    }
+
+    /// Checks the next watched key, or executes the next step. Returns the answer if the
+    /// transaction has ended.
     fn step(&mut self) -> Option<Answer> {
+        if let Some(key) = self.watched.get(self.checked..=self.checked) {
+            if !self.next.are_keys_unchanged(key) {
+                return Some(self.abort());
+            }
+            self.checked += 1;
+            self.work += 1;
+            return None;
+        }
         let Some(mut step) = self.steps.next() else {
             return Some(Answer::Executed(mem::take(&mut self.replies.list)));
         };

@@ -111,7 +111,8 @@ impl<'a> View<'a> {
 
     /// Executes a transaction without writes.
     fn transact(&self, watched: &[(Bytes, u64)], transaction: &Transaction) -> Answer {
-        if !self.store.is_unchanged(watched, transaction) {
+        if !self.store.are_buckets_unchanged(transaction) || !self.store.are_keys_unchanged(watched)
+        {
             return Answer::Aborted;
         }
         let mut replies = StepReplies::default();

@@ -72,15 +72,18 @@ impl Store {
         }
     }
 
-    /// Returns whether no watched key of a transaction has changed. A WATCH from before the current
-    /// way of tracking counts as changed.
-    pub(super) fn is_unchanged(&self, watched: &[(Bytes, u64)], transaction: &Transaction) -> bool {
-        let is_bucket_unchanged = |&(bucket, since): &(u16, u64)| match &self.tracking {
+    /// Returns whether no watched bucket of a transaction has changed. Once the store tracks single
+    /// keys, all buckets count as changed.
+    pub(super) fn are_buckets_unchanged(&self, transaction: &Transaction) -> bool {
+        transaction.watched.iter().all(|&(bucket, since)| match &self.tracking {
             Tracking::Buckets(changes) => changes.is_unchanged(bucket, since),
             Tracking::Off | Tracking::Keys(_) => false,
-        };
-        transaction.watched.iter().all(is_bucket_unchanged)
-            && !watched.iter().any(|(key, mark)| self.has_changed(key, Mark::decode(*mark)))
+        })
+    }
+
+    /// Returns whether none of these keys has changed since its WATCH.
+    pub(super) fn are_keys_unchanged(&self, watched: &[(Bytes, u64)]) -> bool {
+        !watched.iter().any(|(key, mark)| self.has_changed(key, Mark::decode(*mark)))
     }
 
     fn has_changed(&self, key: &Bytes, Mark { since, existed }: Mark) -> bool {

@@ -249,19 +249,19 @@ fn queued_commands_and_watched_keys_are_counted_and_bounded() {
     assert_eq!(server.states[0].transaction_bytes(), 0);
     assert!(server.ask("EXEC").starts_with("-EXECABORT"));
     server.states[0].limits.command = 70_000;
-    (0..10).for_each(|number| _ = server.ask(&format!("WATCH {number}{key}")));
+    (0..45).for_each(|number| _ = server.ask(&format!("WATCH {number}{key}")));
     assert!(server.ask("MULTI; SET a 1; EXEC").ends_with("watch fewer keys"));
     assert_eq!((server.store.len(), server.states[0].transaction_bytes()), (0, 0));
 }
 
 #[test]
 fn a_long_transaction_without_writes_goes_through_the_log_if_the_version_allows() {
-    for version in [1, 2] {
+    for version in [2, 3] {
         let mut server = Server { version, ..Server::new() };
         server.states[0].access.right = Right::Read;
         server.ask(&format!("MULTI{}", "; GET a".repeat(super::MAX_QUERY_STEPS + 1)));
         let exec = server.parse(0, "EXEC");
-        assert!(matches!((version, exec), (1, Parsed::Read(_)) | (2, Parsed::Write(_))));
+        assert!(matches!((version, exec), (2, Parsed::Read(_)) | (3, Parsed::Write(_))));
     }
 }
 

@@ -241,12 +241,15 @@ fn a_deposed_leader_refuses_waiting_requests_and_finishes_committed_ones() {
 }
 
 #[test]
-fn a_leader_with_an_overdue_backlog_is_busy() {
+fn a_leader_with_an_overdue_backlog_refuses_waiting_and_new_requests() {
     let mut cluster = Cluster::start(|_| {});
     cluster.stall([1; 3]);
     cluster.ask([Operation::Write(1)]);
+    cluster.ask([Operation::Write(8), Operation::Read(false)]);
+    assert_eq!(cluster.fire(0, Timer::Requests), []);
     cluster.pass_request_timeout();
-    assert_eq!(cluster.fire(0, Timer::Requests), [Err(Error::InDoubt)]);
+    let errors = [Error::Busy, Error::Busy, Error::InDoubt];
+    assert_eq!(cluster.fire(0, Timer::Requests), errors.map(Err));
     assert_eq!(cluster.ask([Operation::Write(2)]), [Err(Error::Busy)]);
     assert_eq!(cluster.stall([0; 3]), []);
     assert_eq!(cluster.ask([Operation::Write(4)]), [Ok(5)]);

@@ -35,6 +35,10 @@ fn slices_count_keys_across_commands_and_change_no_result() {
     assert_eq!(apply_in_slices(&vec![exec(increments(9)); 10]), (9, 7));
     let wide = Step::Read(Query::Exists((0..10).map(key).collect()));
     assert_eq!(apply_in_slices(&[exec(vec![wide; 3])]), (3, 0));
+    let watched = (0..30).map(|number| (key(number), 0)).collect();
+    let guarded = Transaction { watched: Vec::new(), steps: increments(1).collect() };
+    let commands = [Extension::TrackKeys.at(0), guarded.into_write(watched).at(0)];
+    assert_eq!(apply_in_slices(&commands), (3, 1));
     let too_large = Step::Answered(vec![0; MAX_REPLY].into());
     assert_eq!(apply_in_slices(&[exec(increments(25).chain([too_large]))]), (2, 0));
 }
