@@ -190,7 +190,8 @@ impl Store {
         get: bool,
         deadline: Option<u64>,
     ) -> Reply {
-        let before = self.get(key).cloned();
+        let is_blind = matches!(condition, Condition::Always) && !get;
+        let before = if is_blind { None } else { self.get(key).cloned() };
         let holds = match condition {
             Condition::Always => true,
             Condition::IfAbsent => before.is_none(),

@@ -81,8 +81,10 @@ impl Deadlines {
 
     /// Sets a deadline that has not passed.
     pub(super) fn set(&mut self, place: &Place, deadline: u64) {
-        self.remove(place);
-        self.of_keys.insert(place.clone(), deadline);
+        if let Some(before) = self.of_keys.insert(place.clone(), deadline) {
+            self.passed -= usize::from(before <= self.now);
+            self.in_order.remove(&(before, place.clone()));
+        }
         self.in_order.insert((deadline, place.clone()));
     }
 
