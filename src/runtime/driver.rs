@@ -82,6 +82,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
             return Some(reason);
         }
         inbox.wake = false;
+        let applied_before = self.counters.metrics.entries_applied;
         self.count_arrivals(inbox);
         self.step_disk(inbox);
         self.step_snapshots(inbox);
@@ -110,6 +111,10 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
         self.applier.deliver();
         self.operator.answer();
         inbox.wake = self.backlog.take_wake();
+        if let Some(proposals) = &mut self.proposals {
+            inbox.wake |=
+                proposals.take_wake(self.counters.metrics.entries_applied > applied_before);
+        }
         let is_drained = self.is_draining && self.applier.pending().count() == 0;
         is_drained.then(|| Arc::from(SHUT_DOWN))
     }
@@ -241,7 +246,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         if self.proposals.as_ref().is_some_and(Proposals::has_waiting) {
             inputs.insert(0, Input::Propose(Vec::new()));
         }
-        if !inputs.is_empty() {
+        // A version rises only while all servers are present, so it does not wait for a heartbeat.
+        let can_rise = |leadership: Leadership| {
+            leadership.is_version_rising && self.state.commit_index >= leadership.first_index
+        };
+        if !inputs.is_empty() || self.leadership_now().is_some_and(can_rise) {
             self.begin_proposals();
         }
         for mut input in inputs.drain(..) {

@@ -254,6 +254,7 @@ impl Proposer<Machine> for StoreProposer {
             match self.quota.check(command) {
                 Verdict::Admit => {}
                 Verdict::Wait => return Preparation::Wait,
+                Verdict::Yield => return Preparation::Yield,
                 Verdict::Refuse => return refuse(entry, Command::out_of_memory()),
             }
         }

@@ -126,13 +126,16 @@ impl StateMachine for SharedStore {
     }
 
     fn wants_snapshot(&self) -> bool {
-        self.lock().wants_snapshot() || self.log_memory.is_full()
+        self.lock().wants_snapshot() || self.log_memory.wants_snapshot()
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        self.log_memory.reset();
+        let in_progress = self.log_memory.begin_snapshot();
         let store = self.copy();
-        Some(Box::new(move |out| store.write(out)))
+        Some(Box::new(move |out| {
+            let _captured = &in_progress;
+            store.write(out)
+        }))
     }
 
     fn read(data: &mut dyn Read) -> io::Result<SharedStore> {
