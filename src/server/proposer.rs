@@ -176,7 +176,7 @@ impl StoreProposer {
             }
             command.prepare(version, stamp);
             if short_extension(command) == Some(Extension::ResetTime) {
-                (self.tenure.reached, self.tenure.counted_from) = (0, 0);
+                (self.tenure.reached, self.tenure.counted_from) = (0, now.latest);
             }
         });
         if version < needed {
