@@ -22,11 +22,10 @@
 //! No step depends on which server leads, or on anything from before a restart. `clock_exchange`
 //! takes the samples.
 
-pub(crate) mod compat;
 #[cfg(test)]
 mod tests;
 
-use compat::AnnouncedClocks;
+use crate::compat::clocks::AnnouncedClocks;
 use quorate_core::{Configuration, ServerId};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};

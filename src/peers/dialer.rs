@@ -8,7 +8,7 @@
 use crate::addresses::Answer;
 use crate::backoff::Backoff;
 use crate::clock_exchange::CLOCK_EXCHANGE;
-use crate::clocks::compat::CLOCKS_VERSION;
+use crate::compat::clocks::CLOCKS_VERSION;
 use crate::duplicates::Process;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};

@@ -28,12 +28,12 @@
 mod error;
 #[cfg(test)]
 mod tests;
-mod version_0;
 
 pub(crate) use error::RETIRED;
 pub use error::{HandshakeError, Refusal};
 
 use crate::certificates::{certified_name, operator_name};
+use crate::compat::version_0;
 use crate::frame::{self, Decoder, FrameError};
 use crate::socket::Stream;
 use quorate_core::{
@@ -42,6 +42,10 @@ use quorate_core::{
 use quorate_runtime::{NEWEST_VERSION, Origin};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+
+/// The refusal of a server that [`version_0`] recognises.
+const VERSION_0: Refusal =
+    Refusal::Version { theirs: Versions { oldest: 0, newest: 0 }, ours: Versions::OURS };
 
 /// The first bytes of every connection between servers.
 pub const MAGIC: [u8; 8] = *b"quorate\0";
@@ -285,7 +289,7 @@ pub fn read_hello(input: &mut Decoder) -> Result<Option<&[u8]>, Refusal> {
     }
     // The frame repeats the version, and has a checksum. The hello of version 0 has no frame.
     if version_0::is_hello(input.buffered()) {
-        return Err(version_0::REFUSAL);
+        return Err(VERSION_0);
     }
     input.next_frame_after(MAGIC.len() + 2).map_err(|_| Refusal::Damaged)
 }
@@ -333,7 +337,7 @@ pub fn check_answer(
 pub fn check_introduction(me: &Identity, payload: &[u8]) -> Result<Identity, HandshakeError> {
     if let Some(reason) = reason(payload) {
         return Err(match version_0::is_reason(&reason) {
-            true => version_0::REFUSAL.into(),
+            true => VERSION_0.into(),
             false => HandshakeError::RefusedByOther(reason),
         });
     }

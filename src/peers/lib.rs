@@ -33,8 +33,8 @@ mod backoff;
 pub mod certificates;
 mod clock_exchange;
 mod clocks;
+mod compat;
 mod connect;
-mod deprecated;
 mod dialer;
 mod dialers;
 mod duplicates;
@@ -65,7 +65,7 @@ pub mod turn;
 
 #[doc(hidden)]
 pub use clocks::{ClockBounds, ClockReading};
-pub use deprecated::*;
+pub use compat::names::*;
 pub use message::{MessageKind, Overtaking, PeerMessage};
 pub use peer::{Config, Timings, validate_peers};
 

@@ -21,7 +21,7 @@
 //! 6. `snapshots`: the files that replace old segments. `removal` removes these segments.
 //!    `snapshot_file`: the format of these files, also for backups.
 //! 7. `inspect`: a read-only view of a log. `stopped`: its content, to rescue the data.
-//!    `format_1`: the same for a log of release 833d06f.
+//!    `compat`: the same for a log of format 1.
 //!
 //! # Limitations
 //! - Damage to the very last batch looks like a torn write, and is trimmed. The log therefore seals
@@ -37,11 +37,11 @@
 
 mod base;
 mod chain;
+mod compat;
 mod directory;
 mod error;
 mod files;
 mod format;
-mod format_1;
 mod identity;
 mod inspect;
 mod large_file;
@@ -58,9 +58,9 @@ mod storage;
 pub mod testing;
 mod wal;
 
+pub use compat::format_1::Format1Log;
 pub use error::WalError;
 pub use files::{Aside, Files, RealFiles, RealLock, write_all};
-pub use format_1::Format1Log;
 pub use identity::Owner;
 pub use inspect::{Verdict, inspect};
 pub use options::Options;
