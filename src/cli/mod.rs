@@ -15,9 +15,8 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use shell::command_line::CommandLine;
 use shell::exit::{EXIT_CODES, Exit, Failure};
-use shell::{install, interrupt, terminal, usage, values};
+use shell::{help, install, interrupt, terminal, usage, values};
 use std::ffi::OsString;
-use std::fmt::Write;
 use std::process::ExitCode;
 use verify::explore::FetchStatus;
 
@@ -41,9 +40,6 @@ enum Command {
     Completions(install::CompletionsArguments),
     Man(install::ManArguments),
 }
-
-/// The subcommands that the help text lists first, for newcomers.
-const FIRST: [&str; 6] = ["check", "explore", "show", "simulate", "cluster", "list"];
 
 /// The function with which `explore` queries live servers, if this build has one.
 #[cfg(feature = "servers")]
@@ -89,19 +85,7 @@ fn dispatch(subcommand: Command, line: &CommandLine) -> Result<Exit, Failure> {
     }
 }
 
-/// Returns the clap definition of the command line, with the subcommands listed in two groups.
+/// Returns the clap definition of the command line.
 fn command() -> clap::Command {
-    let command = values::with_expanded_paths(Cli::command());
-    let (mut first, mut others) = (String::new(), String::new());
-    for subcommand in command.get_subcommands() {
-        let name = subcommand.get_name();
-        let part = if FIRST.contains(&name) { &mut first } else { &mut others };
-        let about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
-        let _ = writeln!(part, "  {name:12} {about}");
-    }
-    command.help_template(format!(
-        "{{about-with-newline}}\nUsage: quorate COMMAND [OPTIONS]\n\nStart with:\n{first}\n\
-         Other commands:\n{others}  help         Show help for a command, as in: quorate help \
-         check{{after-help}}\n"
-    ))
+    help::with_groups(values::with_expanded_paths(Cli::command()))
 }

@@ -9,10 +9,11 @@ use crate::cli::operate::compat::marker::Marker;
 use crate::cli::operate::known_cluster::{Contact, KnownCluster};
 use crate::cli::operate::operator::OperatorCredentials;
 use crate::cli::operate::snapshot::{describe, read, write};
+use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::must_be_writable;
 use crate::cli::shell::terminal::print;
-use crate::cli::shell::values::client_address;
+use crate::cli::shell::values::{Expected, client_address};
 use quorate_peers::certificates::Certificates;
 use quorate_peers::handshake::Identity;
 use quorate_peers::snapshots::fetch_state_of;
@@ -20,7 +21,7 @@ use quorate_runtime::StateMachine;
 use quorate_server::Machine;
 use quorate_wal::{RealFiles, save_snapshot};
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
 
@@ -31,17 +32,46 @@ const PAUSE: Duration = Duration::from_millis(500);
 
 /// Back up the data of a running cluster to a file
 #[derive(clap::Args)]
+#[command(override_usage = "quorate backup <ADDRESS> <FILE>\n       \
+                            quorate backup --at <ADDRESS> <FILE>")]
 pub(crate) struct BackupArguments {
     /// Client address (--client-listen) of any server in the cluster; a bare port means localhost
-    #[arg(value_name = "ADDRESS", value_parser = client_address)]
-    address: String,
+    #[arg(value_name = "ADDRESS")]
+    first: Option<PathBuf>,
     /// Backup file; an existing file is replaced once the backup is complete
     #[arg(value_name = "FILE")]
-    file: PathBuf,
+    second: Option<PathBuf>,
+    /// The same address as an option, instead of ADDRESS
+    #[arg(long, value_name = "ADDRESS", value_parser = client_address)]
+    at: Option<String>,
 }
 
-pub(crate) fn run(arguments: &BackupArguments) -> Result<Exit, Failure> {
-    let BackupArguments { address, file } = arguments;
+impl BackupArguments {
+    /// Returns the address and the file. Clap assigns arguments by their position, so with `--at`
+    /// the first one is the file. Its `allow_missing_positional` would refuse `-- ADDRESS FILE`.
+    fn address_and_file(&self, line: &CommandLine) -> Result<(String, &Path), Failure> {
+        let refuse = |why: &str| Failure::usage(format_args!("{why}; try {}", line.help()));
+        let (address, file) = match (&self.at, &self.first, &self.second) {
+            (Some(at), file, None) => (at.clone(), file),
+            (None, Some(word), file) => (parse_address(&word.to_string_lossy(), line)?, file),
+            (None, None, _) => return Err(refuse("ADDRESS: none; expected one")),
+            (Some(_), _, Some(_)) => {
+                return Err(refuse("--at: together with [ADDRESS]; expected one of them"));
+            }
+        };
+        Ok((address, file.as_deref().ok_or_else(|| refuse("FILE: none; expected one"))?))
+    }
+}
+
+fn parse_address(word: &str, line: &CommandLine) -> Result<String, Failure> {
+    client_address(word).map_err(|Expected { what, correction }| {
+        let remedy = line.suggestion("", word, &correction);
+        Failure::usage(format_args!("ADDRESS: {word:?}; expected {what}; try {remedy}"))
+    })
+}
+
+pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    let (address, file) = arguments.address_and_file(line)?;
     must_be_writable("FILE", Some(file))?;
     if file.exists() && !file.is_file() {
         let text = format!("FILE: {}; expected a regular file, which is replaced", file.display());
@@ -49,9 +79,9 @@ pub(crate) fn run(arguments: &BackupArguments) -> Result<Exit, Failure> {
     }
     let (mut attempt, mut others) = (1, Vec::new());
     let state = loop {
-        match fetch(&Contact::with_member(address)?, &mut others) {
+        match fetch(&Contact::with_member(&address)?, &mut others) {
             Ok(state) => break state,
-            Err(why) if attempt == ATTEMPTS => return Err(no_answer(address, &why)),
+            Err(why) if attempt == ATTEMPTS => return Err(no_answer(&address, &why)),
             Err(_) => attempt += 1,
         }
         thread::sleep(PAUSE);

@@ -53,7 +53,7 @@ impl OperateCommand {
             OperateCommand::ResetTime(arguments) => reset_time::run(&arguments),
             OperateCommand::Log(arguments) => log::run(&arguments),
             OperateCommand::Snapshot(arguments) => snapshot::run(&arguments),
-            OperateCommand::Backup(arguments) => backup::run(&arguments),
+            OperateCommand::Backup(arguments) => backup::run(&arguments, line),
             OperateCommand::Restore(arguments) => restore::run(&arguments),
             OperateCommand::Certificates(arguments) => certificates::run(&arguments),
         }

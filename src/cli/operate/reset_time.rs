@@ -18,11 +18,16 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(clap::Args)]
 pub(crate) struct ResetTimeArguments {
     /// Client address (--client-listen) of any server in the cluster; a bare port means localhost
-    #[arg(value_name = "ADDRESS", value_parser = client_address)]
-    address: String,
+    #[arg(value_name = "ADDRESS", value_parser = client_address, required_unless_present = "at")]
+    address: Option<String>,
+    /// The same address as an option, instead of ADDRESS
+    #[arg(long, value_name = "ADDRESS", value_parser = client_address, conflicts_with = "address")]
+    at: Option<String>,
 }
 
-pub(crate) fn run(ResetTimeArguments { address }: &ResetTimeArguments) -> Result<Exit, Failure> {
+pub(crate) fn run(arguments: &ResetTimeArguments) -> Result<Exit, Failure> {
+    let ResetTimeArguments { address, at } = arguments;
+    let address = at.as_ref().or(address.as_ref()).expect("the parser requires one of them");
     let reply = Connection::open(address, TIMEOUT)
         .and_then(|mut connection| connection.request(&["RESETTIME"]))
         .map_err(|error| no_answer(address, &error))?;

@@ -44,6 +44,15 @@ impl CommandLine {
         CommandLine(line)
     }
 
+    /// Returns the corrected command, or the help command if there is no correction.
+    pub(crate) fn suggestion(&self, option: &str, wrong: &str, right: &str) -> String {
+        match self.corrected(option, wrong, right) {
+            // The wrong text may be only a part of a word.
+            corrected if right.is_empty() || corrected == *self => self.help(),
+            corrected => corrected.to_string(),
+        }
+    }
+
     /// Replaces the wrong value of an option, or a wrong word if no option is given.
     pub(crate) fn corrected(&self, option: &str, wrong: &str, right: &str) -> CommandLine {
         let mut line = self.0.clone();

@@ -4,6 +4,7 @@ pub(crate) mod allocator;
 pub(crate) mod command_line;
 pub(crate) mod escape;
 pub(crate) mod exit;
+pub(crate) mod help;
 pub(crate) mod install;
 pub(crate) mod interrupt;
 pub(crate) mod open_files;

@@ -63,12 +63,6 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
     let option = if option.starts_with('-') { option } else { "" };
     let subject =
         if option.is_empty() { argument.trim_matches(['[', ']', '<', '>', '.']) } else { option };
-    let corrected =
-        |option: &str, wrong: &str, right: &str| match line.corrected(option, wrong, right) {
-            // The wrong text may be only a part of a word.
-            corrected if right.is_empty() || corrected == *line => line.help(),
-            corrected => corrected.to_string(),
-        };
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
             let wrong = first(ContextKind::InvalidSubcommand);
@@ -78,7 +72,7 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
                 let remedy = "try cargo install without --no-default-features";
                 format!("command: {wrong:?}; expected a build with servers; {remedy}")
             } else {
-                let corrected = corrected("", &wrong, &right);
+                let corrected = line.suggestion("", &wrong, &right);
                 format!("command: {wrong:?}; expected one that quorate help lists; try {corrected}")
             }
         }
@@ -90,7 +84,7 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
             let expected = if option.is_empty() { "nothing more" } else { "a known option" };
             format!(
                 "argument: {argument:?}; expected {expected}; try {}",
-                corrected("", option, &right)
+                line.suggestion("", option, &right)
             )
         }
         ErrorKind::InvalidValue if value.is_empty() => {
@@ -98,7 +92,7 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
         }
         ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
             let Expected { what, correction } = expected(error);
-            let suggestion = corrected(option, &value, &correction);
+            let suggestion = line.suggestion(option, &value, &correction);
             format!("{subject}: {value:?}; expected {what}; try {suggestion}")
         }
         ErrorKind::TooManyValues => {

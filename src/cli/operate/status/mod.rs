@@ -28,6 +28,9 @@ pub(crate) struct StatusArguments {
     /// Client address (--client-listen) of the server; a bare port means localhost
     #[arg(value_name = "ADDRESS", value_parser = client_address, default_value = "127.0.0.1:6379")]
     address: String,
+    /// The same address as an option, instead of ADDRESS
+    #[arg(long, value_name = "ADDRESS", value_parser = client_address, conflicts_with = "address")]
+    at: Option<String>,
     /// Show all servers of its cluster and their problems, including those that are down
     #[arg(long)]
     all: bool,
@@ -37,7 +40,7 @@ pub(crate) struct StatusArguments {
 }
 
 pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
-    let address = &arguments.address;
+    let address = arguments.at.as_ref().unwrap_or(&arguments.address);
     if arguments.all || arguments.check {
         let named = Contact::with_member(address)?;
         let replies = overview::ask_all(&named);
