@@ -5,13 +5,21 @@
 
 use crate::cli::shell::text::{grouped, labelled};
 use quorate_models::{
-    Bounds, Counterexample, Limits, Options, StopReason, Verdict, check, check_covering,
-    why_not_covering,
+    Bounds, Check, Counterexample, Engine, Limits, Mode, StopReason, Stopper, Verdict,
 };
 use quorate_specification::properties::{self, END_TO_END};
 use quorate_specification::{ASSERTIONS, FORMULAS, INVARIANT, property_names};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
+
+/// What a first search shares with the search for the end-to-end properties.
+pub(crate) struct Resources {
+    pub(crate) threads: usize,
+    pub(crate) limits: Limits,
+    /// The beginning of the time limit.
+    pub(crate) begun: Instant,
+    pub(crate) stopper: Stopper,
+}
 
 /// The verdict on the end-to-end properties.
 pub(crate) enum EndToEnd {
@@ -30,7 +38,12 @@ pub(crate) fn is_local(property: &str) -> bool {
 
 impl EndToEnd {
     /// Searches for at most `time`, and within the limits of the first search.
-    pub(crate) fn search(bounds: &Bounds, first: &Options, time: Duration) -> EndToEnd {
+    pub(crate) fn search(
+        bounds: &Bounds,
+        mode: Mode,
+        first: &Resources,
+        time: Duration,
+    ) -> EndToEnd {
         let limit =
             first.limits.time.map(|limit| (limit, limit.saturating_sub(first.begun.elapsed())));
         let (limit, left) = limit.filter(|(_, left)| *left < time).unwrap_or((time, time));
@@ -45,22 +58,16 @@ impl EndToEnd {
         if left.is_zero() {
             return stopped(StopReason::Time(limit));
         }
-        let bounds = Bounds { refinement: false, ..*bounds };
-        let options = Options {
-            mode: first.mode,
-            threads: first.threads,
-            property: Some(END_TO_END),
-            limits: Limits { time: Some(left), ..first.limits },
-            begun: Instant::now(),
-            stopper: first.stopper.follow_up(),
-            ..Options::default()
-        };
-        let report = match why_not_covering(&bounds, &options) {
-            Some(_) => check(&bounds, &options, &mut |_| {}),
-            None => match check_covering(&bounds, &options, &mut |_| {}) {
-                Ok(covering) => covering.report,
-                Err(error) => return EndToEnd::Incomplete(format!("an error: {error}")),
-            },
+        let check = Check::new(Bounds { refinement: false, ..*bounds })
+            .engine(Engine::Fastest)
+            .mode(mode)
+            .property(Some(END_TO_END))
+            .threads(first.threads)
+            .limits(Limits { time: Some(left), ..first.limits })
+            .stopper(first.stopper.follow_up());
+        let report = match check.run(&mut |_| {}) {
+            Ok(outcome) => outcome.report,
+            Err(error) => return EndToEnd::Incomplete(format!("an error: {error}")),
         };
         match report.verdict {
             Verdict::Exhausted => EndToEnd::Hold(report.counts.distinct),
@@ -114,7 +121,7 @@ pub(crate) fn line(verdict: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Bounds, Duration, EndToEnd, Limits, Options, is_local};
+    use super::{Bounds, Duration, EndToEnd, Instant, Limits, Mode, Resources, Stopper, is_local};
 
     #[test]
     fn guarantees_and_unknown_properties_are_not_local() {
@@ -125,16 +132,23 @@ mod tests {
     #[test]
     fn only_a_complete_search_says_that_they_hold() {
         let bounds = |name| quorate_models::find(name).expect("a model").bounds;
-        let options = || Options { threads: 1, ..Options::default() };
+        let options = || Resources {
+            threads: 1,
+            limits: Limits::default(),
+            begun: Instant::now(),
+            stopper: Stopper::default(),
+        };
         let (long, short) = (Duration::from_secs(600), Duration::from_millis(1));
-        let text = |bounds: Bounds, first, time| EndToEnd::search(&bounds, &first, time).text();
+        let text = |bounds: Bounds, first, time| {
+            EndToEnd::search(&bounds, Mode::Fast, &first, time).text()
+        };
         assert!(
             text(bounds("pair"), options(), long).starts_with("all end-to-end properties hold")
         );
         let too_late = "INCOMPLETE: stopped by the time limit of 0.001 s";
         assert_eq!(text(bounds("standard"), options(), short), too_late);
         let limits = Limits { time: Some(short), ..Limits::default() };
-        assert_eq!(text(bounds("standard"), Options { limits, ..options() }, long), too_late);
+        assert_eq!(text(bounds("standard"), Resources { limits, ..options() }, long), too_late);
         let interrupted = options();
         interrupted.stopper.interrupt();
         assert_eq!(text(bounds("pair"), interrupted, long), "INCOMPLETE: stopped by an interrupt");

@@ -7,8 +7,7 @@ use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, cold_sort};
 use quorate_explorer::Search;
 use quorate_models::{
-    Bounds, Counterexample, Limits, NAMED, Named, Options, Progress, Search as Order, Verdict,
-    check, check_covering,
+    Bounds, Check, Counterexample, Engine, Limits, NAMED, Named, Stopper, Verdict,
 };
 use std::sync::Once;
 use std::time::Duration;
@@ -46,8 +45,8 @@ pub(crate) fn search_models(search: &Search) {
 
 /// Searches a model. Returns whether the run has accepted a path to the goal.
 fn finds(search: &Search, model: &Named) -> bool {
-    for order in [Order::Bfs, Order::Dfs] {
-        match check_model(search, model, order) {
+    for engine in [Engine::BreadthFirst, Engine::Default] {
+        match check_model(search, model, engine) {
             Verdict::Violated(found) if actions(&found).is_some_and(|path| search.offer(&path)) => {
                 return true;
             }
@@ -58,9 +57,8 @@ fn finds(search: &Search, model: &Named) -> bool {
     false
 }
 
-/// Searches a model for the goal. A breadth-first search gets only a short time. The covering search
-/// replaces a depth-first one, if it is the model's default.
-fn check_model(search: &Search, model: &Named, order: Order) -> Verdict {
+/// Searches a model for the goal. A breadth-first search gets only a short time.
+fn check_model(search: &Search, model: &Named, engine: Engine) -> Verdict {
     let parameters = &search.setup().parameters;
     let bounds = Bounds {
         batch: parameters.batch as u64,
@@ -70,29 +68,29 @@ fn check_model(search: &Search, model: &Named, order: Order) -> Verdict {
         ..model.bounds
     };
     let memory = memory::default_limit();
-    let options = Options {
-        goal: Some(search.goal()),
-        search: order,
-        threads: 1,
-        recovery: false,
-        limits: Limits { time: (order == Order::Bfs).then_some(PATIENCE), memory, states: None },
-        ..Options::default()
-    };
-    let mut watch = |progress: &Progress| {
+    let time = (engine == Engine::BreadthFirst).then_some(PATIENCE);
+    let stopper = Stopper::default();
+    let check = Check::named(model)
+        .bounds(bounds)
+        .goal(Some(search.goal()))
+        .engine(engine)
+        .threads(1)
+        .recovery(false)
+        .limits(Limits { time, memory, states: None })
+        .stopper(stopper.clone());
+    let result = check.run(&mut |progress| {
         // The depth belongs to a different search, and says nothing about the shortest path.
-        search.note_states(progress.counts.distinct, 0);
+        search.note_states(progress.search.counts.distinct, 0);
         // The run minimises the path faster than a second search.
-        if search.is_over() || progress.is_shortening {
-            options.stopper.interrupt();
+        if search.is_over() || progress.search.is_shortening {
+            stopper.interrupt();
         }
-    };
-    if order == Order::Dfs
-        && model.covers_by_default()
-        && let Ok(covered) = check_covering(&bounds, &options, &mut |now| watch(&now.progress))
-    {
-        return covered.report.verdict;
+    });
+    match result {
+        Ok(outcome) => outcome.report.verdict,
+        // The covering search has failed. A depth-first search never does.
+        Err(_) => check_model(search, model, Engine::DepthFirst),
     }
-    check(&bounds, &options, &mut watch).verdict
 }
 
 fn actions(path: &Counterexample) -> Option<Vec<Action>> {

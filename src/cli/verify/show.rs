@@ -8,11 +8,11 @@ use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds};
 use crate::cli::shell::values::{self, one_of};
 use crate::cli::verify::{diagram, explore, invariants, memory};
-use quorate_models::{Counterexample, Limits, NAMED, Named, Options, Search, Verdict, check_with};
+use quorate_models::{Check, Counterexample, Engine, Limits, NAMED, Named, Verdict};
 use quorate_specification::custom::Properties;
 use quorate_specification::{GOALS, Goal};
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// Find the shortest run to a goal, or to a situation of your own
 #[derive(clap::Args)]
@@ -68,27 +68,27 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     let file = arguments.save.clone().unwrap_or_else(default);
     must_be_writable("--save", Some(&file))?;
     let memory = memory::default_limit();
-    let options = Options {
-        goal,
-        property: goal.is_none().then_some(target.property),
-        // A single-threaded breadth-first search reaches the nearest states first.
-        search: Search::Bfs,
-        threads: 1,
-        recovery: false,
-        limits: Limits { time: arguments.time_limit, memory, ..Limits::default() },
-        begun: Instant::now(),
-        stopper: interrupt::stopper()?,
-        ..Options::default()
-    };
+    // A single-threaded breadth-first search reaches the nearest states first.
+    let check = Check::new(model.bounds)
+        .engine(Engine::BreadthFirst)
+        .threads(1)
+        .goal(goal)
+        .properties(&target.custom)
+        .property(goal.is_none().then_some(target.property))
+        .recovery(false)
+        .limits(Limits { time: arguments.time_limit, memory, ..Limits::default() })
+        .stopper(interrupt::stopper()?);
     note(&format!("searching the model {} for {}: {}", model.name, target.name, target.reading));
     let mut line = ProgressLine::new();
-    let report = check_with(&model.bounds, &options, &target.custom, &mut |progress| {
+    let result = check.run(&mut |progress| {
+        let progress = &progress.search;
         let (elapsed, states) = (seconds(progress.elapsed), grouped(progress.counts.distinct));
         line.show(progress.elapsed, || {
             format!("{elapsed}: {states} states, depth {}", progress.depth)
         });
     });
     line.end();
+    let report = result.map_err(|error| Failure::new(Exit::Incomplete, error))?.report;
     let states = grouped(report.counts.distinct);
     let (text, colour, exit) = match &report.verdict {
         Verdict::Violated(found) => {

@@ -9,7 +9,7 @@ use crate::cli::verify::memory;
 use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
 use quorate_cluster::NetworkKind;
 use quorate_models::on_disk::has_checkpoint;
-use quorate_models::{BOUNDS, Bound, Bounds, Domain, Limits, Mode, NAMED, Named};
+use quorate_models::{BOUNDS, Bound, Bounds, Check, Domain, Engine, Limits, Mode, NAMED, Named};
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
 use std::fmt::Display;
@@ -23,27 +23,12 @@ pub(crate) const QUORUM_WITHOUT_LEADER: &str = "quorum-without-leader";
 const PROCESSES: &str = "Distributed search (always on disk)";
 
 /// The values of `--search`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Engine {
-    Dfs,
-    Bfs,
-    Disk,
-    Covering,
-}
-
-impl Engine {
-    const ALL: [Engine; 4] = [Engine::Dfs, Engine::Bfs, Engine::Disk, Engine::Covering];
-
-    /// Returns the value of `--search`.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Engine::Dfs => "dfs",
-            Engine::Bfs => "bfs",
-            Engine::Disk => "disk",
-            Engine::Covering => "covering",
-        }
-    }
-}
+pub(crate) const ENGINES: [(&str, Engine); 4] = [
+    ("dfs", Engine::DepthFirst),
+    ("bfs", Engine::BreadthFirst),
+    ("disk", Engine::OnDisk),
+    ("covering", Engine::Covering),
+];
 
 /// Explore every interleaving of a small cluster
 #[derive(clap::Args, Clone, Debug)]
@@ -74,7 +59,7 @@ pub(crate) struct CheckArguments {
     /// Depth-first, breadth-first, breadth-first on disk, or only the states that no other state
     /// covers [default: covering if `quorate list` marks the model; else dfs, then disk if memory
     /// runs out]
-    #[arg(long, value_parser = one_of(Engine::ALL.map(|engine| (engine.name(), engine))))]
+    #[arg(long, value_parser = one_of(ENGINES))]
     pub(crate) search: Option<Engine>,
     /// Stop after this time, such as 90s, 5m or 2h
     #[arg(long, value_name = "TIME", value_parser = values::time_limit)]
@@ -154,32 +139,20 @@ impl CheckArguments {
         self.bounds(model).mode(if self.plain { Mode::Plain } else { Mode::Fast })
     }
 
+    /// Returns the check of a model that these arguments describe, without its resources.
+    pub(crate) fn check(&self, model: &Named) -> Check {
+        Check::named(model)
+            .bounds(self.bounds(model))
+            .engine(self.search.unwrap_or(Engine::Default))
+            .mode(self.mode(model))
+            .property(self.property)
+            .recovery(self.recovery)
+            .validate(self.validate)
+    }
+
     /// Returns whether the search is the covering one.
     pub(crate) fn covers(&self, model: &Named) -> bool {
-        self.search.map_or_else(|| model.covers_by_default(), |engine| engine == Engine::Covering)
-    }
-
-    /// Returns the recorded state count, which is valid only for the model's own bounds.
-    pub(crate) fn recorded(&self, model: &Named) -> Option<u64> {
-        let recorded = match self.covers(model) {
-            true => model.recorded_covering(),
-            false => model.recorded(self.mode(model)),
-        };
-        recorded.filter(|_| self.bounds(model) == model.bounds)
-    }
-
-    /// Returns the recorded number of sets of servers, which every search in fast mode must find.
-    pub(crate) fn recorded_sets(&self, model: &Named) -> Option<u64> {
-        let is_valid = self.mode(model) == Mode::Fast && self.bounds(model) == model.bounds;
-        model.recorded_sets().filter(|_| is_valid)
-    }
-
-    /// Returns the required goals. If bounds are overridden, they may be unreachable.
-    pub(crate) fn required(&self, model: &Named) -> &'static [&'static str] {
-        // The abstract protocol adds states, but no behaviour.
-        let refinement = model.bounds.refinement;
-        let bounds = Bounds { refinement, ..self.bounds(model) };
-        if bounds == model.bounds { model.required } else { &[] }
+        self.check(model).chosen_engine() == Engine::Covering
     }
 
     /// Returns the options that override the bounds, as they were given.
@@ -211,7 +184,7 @@ impl CheckArguments {
         let resumes = || self.checkpoint.as_deref().is_some_and(has_checkpoint);
         self.processes.is_some()
             || self.hosts.is_some()
-            || self.search.map_or_else(resumes, |engine| engine == Engine::Disk)
+            || self.search.map_or_else(resumes, |engine| engine == Engine::OnDisk)
     }
 
     pub(crate) fn limits(&self) -> Limits {
@@ -257,7 +230,7 @@ impl CheckArguments {
             return refuse("--process", "--hosts too", &local);
         }
         let is_distributed = self.processes.is_some() || self.hosts.is_some();
-        let is_in_memory = matches!(self.search, Some(Engine::Dfs | Engine::Bfs));
+        let is_in_memory = matches!(self.search, Some(Engine::DepthFirst | Engine::BreadthFirst));
         if is_distributed && (is_in_memory || self.covers(model)) {
             return refuse("--search", "disk with several processes", &on_disk);
         }
@@ -270,7 +243,7 @@ impl CheckArguments {
             };
             return refuse(subject, "a depth-first or on-disk search", &resumable);
         }
-        if self.checkpoint.is_some() && self.search == Some(Engine::Bfs) {
+        if self.checkpoint.is_some() && self.search == Some(Engine::BreadthFirst) {
             return refuse("--checkpoint", "a depth-first or on-disk search", &on_disk);
         }
         Ok(())

@@ -4,7 +4,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::write;
 use crate::cli::shell::terminal::note;
 use crate::cli::verify::check::finished::Finished;
-use quorate_models::{count_line, covering_line, sets_line};
+use quorate_models::{Engine, count_line, covering_line, sets_line};
 use std::path::{Path, PathBuf};
 
 /// Returns the file of recorded counts, in the source tree that this command was built from.
@@ -14,12 +14,13 @@ fn file() -> PathBuf {
 
 /// Returns the lines that record the counts of a complete search.
 fn lines(finished: &Finished<'_>) -> impl Iterator<Item = String> {
-    let Finished { arguments, model, report, .. } = finished;
-    let states = match finished.covered {
-        Some(_) => covering_line(model.name, report.counts.distinct),
-        None => count_line(model.name, arguments.mode(model), report.counts.distinct),
+    let Finished { arguments, model, outcome, .. } = finished;
+    let report = &outcome.report;
+    let states = match outcome.engine {
+        Engine::Covering => covering_line(model.name, report.counts.distinct),
+        _ => count_line(model.name, arguments.mode(model), report.counts.distinct),
     };
-    let sets = finished.server_sets().map(|sets| sets_line(model.name, sets));
+    let sets = outcome.server_sets.map(|sets| sets_line(model.name, sets));
     [states].into_iter().chain(sets)
 }
 

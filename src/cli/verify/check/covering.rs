@@ -1,49 +1,32 @@
-//! `--search covering`: explores only the states that no other state covers.
+//! `--search covering`: when the command refuses it, and when it suggests it.
 
-use super::Check;
-use crate::cli::shell::exit::{Exit, Failure};
+use super::Run;
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::Failure;
 use crate::cli::shell::values::Format;
-use crate::cli::verify::check::finished::Covered;
-use crate::cli::verify::inductive;
-use quorate_models::{CoveringReport, Options, check_covering_with, why_not_covering_with};
+use quorate_models::{Check, Engine};
 
-impl Check<'_> {
-    /// Runs the covering search, unless it cannot judge these bounds and options.
-    pub(super) fn covering(&self) -> Result<Exit, Failure> {
-        let Check { arguments, line, model, custom, .. } = *self;
-        let (bounds, options) = (arguments.bounds(model), self.options()?);
-        if let Some(why) = why_not_covering_with(&bounds, &options, custom) {
-            // A whole command replaces the remedy at the end of the text.
-            let (why, instead) = (why.to_string(), line.with("--search", "dfs"));
-            let why = why.split_once("; ").map_or(&*why, |(reason, _)| reason);
-            let message = format!("{why}; expected a search of all states; try {instead}");
-            return Err(Failure::usage(message));
-        }
-        if arguments.begins_with_induction()
-            && !inductive::precede(options.threads, arguments.time_limit, &options.stopper)?
-        {
-            return Ok(Exit::Violated);
-        }
-        let mut printer = self.announce();
-        let result = check_covering_with(&bounds, &options, custom, &mut move |progress| {
-            printer.show_covering(progress)
-        });
-        let CoveringReport { report, counts, phase, .. } = result
-            .map_err(|why| Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {why}")))?;
-        self.finish(&options, report, Some(Covered { counts, phase }), None, 1)
-    }
+/// Refuses a covering search that cannot judge the bounds and options of its check.
+pub(super) fn must_be_possible(check: &Check, line: &CommandLine) -> Result<(), Failure> {
+    let (Engine::Covering, Some(why)) = (check.chosen_engine(), check.why_not_covering()) else {
+        return Ok(());
+    };
+    // A whole command replaces the remedy at the end of the text.
+    let (why, instead) = (why.to_string(), line.with("--search", "dfs"));
+    let why = why.split_once("; ").map_or(&*why, |(reason, _)| reason);
+    Err(Failure::usage(format!("{why}; expected a search of all states; try {instead}")))
+}
 
+impl Run<'_> {
     /// Returns the line by which a long search of all states suggests the covering search, if that
     /// can do the same check.
-    pub(super) fn hint(&self, options: &Options) -> Option<String> {
-        let Check { arguments, line, model, .. } = *self;
+    pub(super) fn hint(&self) -> Option<String> {
+        let Run { arguments, line, model, custom, .. } = *self;
         // The covering search would record other counts, and cannot use other machines.
         let applies = arguments.format == Format::Human
             && !arguments.update_counts
             && arguments.hosts.is_none();
-        let options = Options { checkpoint: None, ..options.clone() };
-        let is_possible =
-            why_not_covering_with(&arguments.bounds(model), &options, self.custom).is_none();
+        let is_possible = arguments.check(model).properties(custom).why_not_covering().is_none();
         let line = line.without("--checkpoint").without("--processes").with("--search", "covering");
         (applies && is_possible).then(|| format!("hint: the same check in fewer states: {line}"))
     }

@@ -1,5 +1,6 @@
 //! Renders the report of a check as JSON.
 
+use crate::cli::verify::check::arguments::ENGINES;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::end_to_end::EndToEnd;
 use crate::cli::verify::{coverage, formulas, invariants};
@@ -11,7 +12,9 @@ use serde_json::{Map, Value, json};
 impl Finished<'_> {
     /// Returns the report as one object.
     pub(crate) fn json(&self) -> Value {
-        let Finished { arguments, model, report, .. } = self;
+        let Finished { arguments, model, outcome, .. } = self;
+        let (report, check) = (&outcome.report, self.check());
+        let search = ENGINES.iter().find(|(_, engine)| *engine == outcome.engine);
         let (verdict, stopped_by) = match &report.verdict {
             Verdict::Exhausted => ("exhausted", None),
             Verdict::Violated(_) => ("violated", None),
@@ -27,12 +30,12 @@ impl Finished<'_> {
             BOUNDS.iter().map(|bound| (bound.flag.to_owned(), json!(bound.show(&self.bounds()))));
         let fired = |kind| json!(report.fired[kind as usize]);
         let actions = self.possible_actions().map(|kind| (kind.name().to_owned(), fired(kind)));
-        let covering = self.covering_counts().map(|counts| {
+        let covering = outcome.covering.map(|counts| {
             json!({ "cores": counts.cores, "greatest": counts.greatest, "explored": counts.explored })
         });
-        let recorded = arguments.recorded(model).map(|distinct| {
+        let recorded = check.recorded_states().map(|distinct| {
             // Generated states are not recorded. The deprecated field agrees with every run.
-            let (sets, generated) = (arguments.recorded_sets(model), report.counts.generated);
+            let (sets, generated) = (check.recorded_sets(), report.counts.generated);
             json!({ "distinct": distinct, "server_sets": sets, "generated": generated })
         });
         json!({
@@ -41,12 +44,12 @@ impl Finished<'_> {
             "property": arguments.property,
             "invariant": invariants::json(self.custom, !violation.is_null()),
             "mode": arguments.mode(model).name(),
-            "search": self.engine().name(),
+            "search": search.map(|(name, _)| name),
             "verdict": verdict,
             "distinct": report.counts.distinct,
             "generated": report.counts.generated,
             "covering": covering,
-            "server_sets": self.server_sets(),
+            "server_sets": outcome.server_sets,
             "recorded": recorded,
             "depth": report.depth,
             "seconds": report.elapsed.as_secs_f64(),
@@ -64,7 +67,7 @@ impl Finished<'_> {
             "never_fired": self.missing_actions(),
             "abstract": report.exercised.map(coverage::abstract_json),
             "coverage": self.merged.as_ref().map(coverage::json),
-            "required": arguments.required(model),
+            "required": check.required_goals(),
             "reached": report.reached,
             "missing": report.missing,
             "unseen": self.unreached_goals(),

@@ -10,7 +10,7 @@ mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;
 mod progress;
-mod render;
+pub(crate) mod render;
 mod selection;
 mod without_leader;
 
@@ -21,16 +21,15 @@ use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::values::Format;
-use crate::cli::verify::end_to_end::{EndToEnd, is_local};
+use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
 use crate::cli::verify::{coverage, explore, formulas, inductive, invariants};
-use arguments::{CheckArguments, Engine};
+use arguments::CheckArguments;
 use checkpoint::Subject;
-use finished::{Covered, Finished};
+use finished::Finished;
 use progress::ProgressPrinter;
-use quorate_models::fast::Reductions;
 use quorate_models::on_disk::{ErrorKind, Workers};
 use quorate_models::{
-    Coverage, Named, Options, Report, Search, StopReason, Verdict, check_on_disk_with, check_with,
+    Check, CheckError, CheckOutcome, Coverage, Named, Report, StopReason, Verdict,
 };
 use quorate_proofs::evaluate::Formulas;
 use quorate_specification::ExtraCheck;
@@ -53,21 +52,18 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     request_huge_pages();
     let formulas = arguments.formulas.then(formulas::prepared);
-    let check = Check { arguments, line, model, custom, begun, formulas };
-    if arguments.covers(model) {
-        return check.covering();
-    }
+    let run = Run { arguments, line, model, custom, begun, formulas };
     if !arguments.is_on_disk() {
-        return check.in_memory();
+        return run.in_memory();
     }
     let mut children = Vec::new();
-    let exit = check.on_disk(&mut children);
+    let exit = run.on_disk(&mut children);
     children.iter_mut().for_each(|child| drop(child.wait()));
     exit
 }
 
-/// A check of a model of the protocol.
-struct Check<'a> {
+/// A run of the command for a model of the protocol.
+struct Run<'a> {
     arguments: &'a CheckArguments,
     line: &'a CommandLine,
     model: &'static Named,
@@ -77,66 +73,74 @@ struct Check<'a> {
     formulas: Option<Arc<Formulas>>,
 }
 
-impl Check<'_> {
+impl Run<'_> {
     fn in_memory(&self) -> Result<Exit, Failure> {
-        let Check { arguments, line, model, custom, begun, .. } = *self;
-        let options =
-            Options { checkpoint: checkpoint::open(arguments, model, custom)?, ..self.options()? };
+        let Run { arguments, line, model, custom, begun, .. } = *self;
+        let checkpoint = checkpoint::open(arguments, model, custom)?;
+        let resources = self.resources()?;
+        let mut check = self.check(&resources);
+        if let Some(checkpoint) = &checkpoint {
+            check = check.checkpoint(checkpoint.clone());
+        }
+        covering::must_be_possible(&check, line)?;
         if arguments.begins_with_induction()
-            && !inductive::precede(options.threads, arguments.time_limit, &options.stopper)?
+            && !inductive::precede(resources.threads, arguments.time_limit, &resources.stopper)?
         {
             return Ok(Exit::Violated);
         }
-        let mut printer = self.announce().with_hint(self.hint(&options));
-        let report = check_with(&arguments.bounds(model), &options, custom, &mut move |progress| {
-            printer.show(progress)
-        });
-        if let Verdict::Incomplete(StopReason::Memory(limit)) = report.verdict
+        let mut printer = self.announce();
+        let outcome = check.run(&mut move |progress| printer.show(progress)).map_err(incomplete)?;
+        if let Verdict::Incomplete(StopReason::Memory(limit)) = outcome.report.verdict
             && arguments.search.is_none()
+            && !arguments.covers(model)
             // Never discard the work of earlier runs unless the user asks.
-            && report.restored == 0
-            && !options.stopper.is_interrupted()
+            && outcome.report.restored == 0
+            && !resources.stopper.is_interrupted()
         {
             // A checkpoint that cannot be deleted only costs space.
-            options.checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
+            checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
             return Err(on_disk::start_again(line, limit, begun));
         }
-        self.finish(&options, report, None, arguments.checkpoint.clone(), 1)
+        self.finish(&resources, outcome, arguments.checkpoint.clone(), 1)
     }
 
     /// Searches on disk. Adds the processes that it starts to `children`.
     fn on_disk(&self, children: &mut Vec<Child>) -> Result<Exit, Failure> {
-        let Check { arguments, line, model, custom, .. } = *self;
+        let Run { arguments, line, model, custom, .. } = *self;
         checkpoint::must_not_be_in_memory(arguments)?;
         on_disk::reserve_files(arguments.threads())?;
         let subject = Subject::of(arguments, model, custom)?;
         let workers = self.workers(&subject, children)?;
         let Workers { process, processes, .. } = workers;
         let storage = on_disk::storage(arguments, &subject, processes);
-        let mut options = self.options()?;
+        let mut resources = self.resources()?;
         // A child shares its terminal with process 0, which reports for it and enforces the limits.
         let is_child = process > 0 && arguments.hosts.is_none();
         if is_child {
-            (options.limits.time, options.limits.states) = (None, None);
+            (resources.limits.time, resources.limits.states) = (None, None);
         }
-        let mut printer = (!is_child).then(|| self.announce().with_hint(self.hint(&options)));
-        let bounds = arguments.bounds(model);
-        let result = check_on_disk_with(&bounds, &options, custom, &storage, workers, &mut {
-            move |progress| printer.iter_mut().for_each(|printer| printer.show(progress))
-        });
+        let mut printer = (!is_child).then(|| self.announce());
+        let check = self.check(&resources).on_disk(storage.clone(), workers);
+        let result =
+            check.run(&mut move |now| printer.iter_mut().for_each(|printer| printer.show(now)));
         if arguments.checkpoint.is_none() {
             // This succeeds only after all workers have deleted their files.
             let _ = std::fs::remove_dir(&storage.folder);
         }
         let report = match result {
-            Ok(report) if process == 0 => {
-                return self.finish(&options, report, None, Some(storage.folder), processes);
+            Ok(outcome) if process == 0 => {
+                return self.finish(&resources, outcome, Some(storage.folder), processes);
             }
-            Ok(report) => report,
-            Err(error) if is_child && (error.kind, error.process) != (ErrorKind::Lost, Some(0)) => {
+            Ok(outcome) => outcome.report,
+            Err(CheckError::OnDisk(error))
+                if is_child && (error.kind, error.process) != (ErrorKind::Lost, Some(0)) =>
+            {
                 return Ok(Exit::Incomplete);
             }
-            Err(error) => return Err(on_disk::failure(&error, arguments, line)),
+            Err(CheckError::OnDisk(error)) => {
+                return Err(on_disk::failure(&error, arguments, line));
+            }
+            Err(error) => return Err(incomplete(error)),
         };
         match report.verdict {
             Verdict::Incomplete(why) if !is_child || matches!(why, StopReason::Memory(_)) => {
@@ -150,7 +154,7 @@ impl Check<'_> {
 
     #[cfg_attr(not(feature = "distributed"), allow(unused_variables, clippy::ptr_arg))]
     fn workers(&self, subject: &Subject, children: &mut Vec<Child>) -> Result<Workers, Failure> {
-        let Check { arguments, line, .. } = *self;
+        let Run { arguments, line, .. } = *self;
         match (arguments.local_processes(), &arguments.hosts) {
             (1, None) => Ok(Workers::threads(arguments.threads())),
             #[cfg(feature = "distributed")]
@@ -164,56 +168,53 @@ impl Check<'_> {
         }
     }
 
-    /// Returns the search options. From here on, a signal stops the search gracefully.
-    fn options(&self) -> Result<Options, Failure> {
-        let Check { arguments, model, begun, .. } = *self;
-        Ok(Options {
-            mode: arguments.mode(model),
-            validate: arguments.validate,
-            goal: None,
-            reductions: Reductions::ALL,
-            search: if arguments.search == Some(Engine::Bfs) { Search::Bfs } else { Search::Dfs },
-            threads: arguments.threads(),
-            property: arguments.property,
-            recovery: arguments.recovery,
-            limits: arguments.limits(),
-            begun,
-            stopper: interrupt::stopper()?,
-            required: arguments.required(model),
-            recorded: arguments.recorded(model).filter(|_| !arguments.update_counts),
-            extra_check: self.formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas }),
-            checkpoint: None,
-        })
+    /// Returns the resources of the search. From here on, a signal stops it gracefully.
+    fn resources(&self) -> Result<Resources, Failure> {
+        let (threads, limits) = (self.arguments.threads(), self.arguments.limits());
+        Ok(Resources { threads, limits, begun: self.begun, stopper: interrupt::stopper()? })
+    }
+
+    fn check(&self, resources: &Resources) -> Check {
+        let formulas = self.formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas });
+        self.arguments
+            .check(self.model)
+            .properties(self.custom)
+            .extra_check(formulas)
+            .compare_counts(!self.arguments.update_counts)
+            .threads(resources.threads)
+            .limits(resources.limits)
+            .begun(resources.begun)
+            .stopper(resources.stopper.clone())
     }
 
     /// Announces the start of the search.
     fn announce(&self) -> ProgressPrinter {
-        let Check { arguments, model, .. } = *self;
+        let Run { arguments, model, .. } = *self;
         if arguments.format == Format::Human {
             let bounds = arguments.bounds(model);
             let subject = render::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
         }
-        ProgressPrinter::new(arguments.recorded(model))
+        ProgressPrinter::new(arguments.check(model).recorded_states()).with_hint(self.hint())
     }
 
     /// Prints the report, and saves the files that the options name.
     fn finish(
         &self,
-        options: &Options,
-        mut report: Report,
-        covered: Option<Covered>,
+        resources: &Resources,
+        mut outcome: CheckOutcome,
         folder: Option<PathBuf>,
         processes: usize,
     ) -> Result<Exit, Failure> {
-        let Check { arguments, line, model, custom, .. } = *self;
+        let Run { arguments, line, model, custom, .. } = *self;
+        let report = &mut outcome.report;
         // With overridden bounds, the model's required goals may be unreachable, so they are only
         // listed.
         let required = model.required.iter().copied();
         report.missing = required.filter(|name| !report.reached.contains(name)).collect();
         // A search may have taken hours, so its report comes before any error in saving these
         // files.
-        let (merged, failure) = match self.save_files(&report) {
+        let (merged, failure) = match self.save_files(report) {
             Ok(merged) => (merged, None),
             Err(failure) => (None, Some(failure)),
         };
@@ -224,25 +225,23 @@ impl Check<'_> {
             invariants::must_be_verdict(found.property, &found.why, next)?;
         }
         let evaluated = self.formulas.as_ref().map(|formulas| formulas.evaluated());
-        let mut finished = Finished {
-            end_to_end: self.end_to_end(options, &report),
+        let finished = Finished {
+            end_to_end: self.end_to_end(resources, report),
             arguments,
             line,
             model,
             custom,
-            report,
-            covered,
+            outcome,
             evaluated,
             merged,
             folder,
             processes,
         };
-        finished.compare_sets();
         match arguments.format {
             Format::Human => print(&finished.text())?,
             Format::Json => print(&format!("{:#}\n", finished.json()))?,
         };
-        let report = &finished.report;
+        let report = &finished.outcome.report;
         if arguments.update_counts {
             match report.verdict {
                 Verdict::Exhausted => counts::record(&finished)?,
@@ -253,13 +252,14 @@ impl Check<'_> {
     }
 
     /// Checks the end-to-end properties, if a search for all properties has ended at a local one.
-    fn end_to_end(&self, options: &Options, report: &Report) -> Option<EndToEnd> {
-        let Check { arguments, model, .. } = *self;
+    fn end_to_end(&self, resources: &Resources, report: &Report) -> Option<EndToEnd> {
+        let Run { arguments, model, .. } = *self;
         let time = arguments.end_to_end;
         let is_open =
             matches!(&report.verdict, Verdict::Violated(found) if is_local(found.property));
-        (is_open && arguments.property.is_none() && !time.is_zero())
-            .then(|| EndToEnd::search(&arguments.bounds(model), options, time))
+        (is_open && arguments.property.is_none() && !time.is_zero()).then(|| {
+            EndToEnd::search(&arguments.bounds(model), arguments.mode(model), resources, time)
+        })
     }
 
     /// Saves the counterexample and the coverage. Returns the merged coverage.
@@ -271,6 +271,10 @@ impl Check<'_> {
         }
         coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(report))
     }
+}
+
+fn incomplete(error: CheckError) -> Failure {
+    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}"))
 }
 
 fn exit(verdict: &Verdict) -> Exit {

@@ -2,7 +2,7 @@
 
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{grouped, memory, seconds};
-use quorate_models::{CoveringPhase, CoveringProgress, Progress};
+use quorate_models::{CheckProgress, CoveringCounts, CoveringPhase, Progress};
 use std::time::Duration;
 
 /// The time after which a search is long enough for a hint.
@@ -34,17 +34,18 @@ impl ProgressPrinter {
         self.hint.take_if(|_| elapsed >= LONG)
     }
 
-    pub(super) fn show_covering(&mut self, covering: &CoveringProgress) {
-        let CoveringProgress { progress, phase, .. } = covering;
-        self.line.show(progress.elapsed, || match phase {
-            CoveringPhase::Shallow | CoveringPhase::Shortening => describe(progress, None),
+    pub(super) fn show(&mut self, progress: &CheckProgress) {
+        let CheckProgress { search, phase, covering, .. } = progress;
+        let Some(phase) = phase else { return self.show_all_states(search) };
+        self.line.show(search.elapsed, || match (phase, covering) {
+            (CoveringPhase::Shortening, _) | (_, None) => describe(search, None),
             // The record counts the states without old votes.
-            CoveringPhase::AllVotes => describe_covering(covering, None),
-            _ => describe_covering(covering, self.recorded),
+            (CoveringPhase::AllVotes, Some(counts)) => describe_covering(search, counts, None),
+            (_, Some(counts)) => describe_covering(search, counts, self.recorded),
         });
     }
 
-    pub(super) fn show(&mut self, progress: &Progress) {
+    fn show_all_states(&mut self, progress: &Progress) {
         if !self.has_begun && progress.restored > 0 {
             note(&format!("resuming with {} states", grouped(progress.restored)));
         }
@@ -91,17 +92,18 @@ fn describe(progress: &Progress, recorded: Option<u64>) -> String {
 }
 
 /// Describes the progress of a covering search. It has no estimate of the remaining time, because
-/// the number of greatest states can fall.
-fn describe_covering(covering: &CoveringProgress, recorded: Option<u64>) -> String {
-    let CoveringProgress { progress, counts, .. } = covering;
+/// the number of kept states can fall.
+fn describe_covering(
+    progress: &Progress,
+    counts: &CoveringCounts,
+    recorded: Option<u64>,
+) -> String {
     let rate = counts.greatest as f64 / progress.elapsed.as_secs_f64().max(0.001);
     let of = recorded.map_or_else(String::new, |recorded| format!(" of {}", grouped(recorded)));
     let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
-    let [greatest, rate, sets] = [counts.greatest, rate as u64, counts.server_sets].map(grouped);
+    let [kept, rate, sets] = [counts.greatest, rate as u64, counts.server_sets].map(grouped);
     let elapsed = seconds(progress.elapsed);
-    format!(
-        "{elapsed}: {greatest}{of} greatest states, {rate} a second, {sets} sets of servers{used}"
-    )
+    format!("{elapsed}: {kept}{of} states kept, {rate} a second, {sets} sets of servers{used}")
 }
 
 #[test]

@@ -3,12 +3,14 @@
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, memory, seconds, wrapped};
-use crate::cli::verify::check::arguments::{Engine, QUORUM_WITHOUT_LEADER};
+use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::end_to_end::{self, EndToEnd};
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
+use quorate_cluster::{ActionKind, SyncGranularity};
 use quorate_models::{
-    Bounds, Counterexample, Counts, FINGERPRINT_BITS, Mode, NAMED, StopReason, Verdict,
+    Bounds, CheckOutcome, Counterexample, Counts, Engine, FINGERPRINT_BITS, Mode, NAMED,
+    StopReason, Verdict,
 };
 use quorate_specification::properties::END_TO_END;
 use std::fmt::Write;
@@ -53,10 +55,19 @@ fn in_short(bounds: &Bounds) -> String {
     out
 }
 
+/// Says which count differs from the recorded one.
+pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
+    let (what, found) = match outcome.changed_sets {
+        Some(sets) => ("sets of servers", sets),
+        None => ("states", outcome.report.counts.distinct),
+    };
+    format!("{} {what} are recorded, not {}", grouped(recorded), grouped(found))
+}
+
 impl Finished<'_> {
     /// Returns the report as text.
     pub(crate) fn text(&self) -> String {
-        if let Verdict::Violated(counterexample) = &self.report.verdict {
+        if let Verdict::Violated(counterexample) = &self.outcome.report.verdict {
             return self.violation(counterexample);
         }
         let (verdict, colour) = self.verdict();
@@ -66,7 +77,7 @@ impl Finished<'_> {
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&invariants::rows(self.custom));
         out.push_str(&line("states", &self.states()));
-        out.push_str(&self.meaning());
+        out.push_str(&self.skipped());
         out.push_str(&line("actions", &self.actions()));
         out.push_str(&line("goals", &self.goals()));
         out.push_str(&self.took());
@@ -74,7 +85,7 @@ impl Finished<'_> {
         if self.arguments.verbose {
             out.push_str(&self.details());
         }
-        if self.arguments.verbose || self.report.counts.distinct > MANY_STATES {
+        if self.arguments.verbose || self.outcome.report.counts.distinct > MANY_STATES {
             out.push_str(&self.collision());
         }
         out.push_str(&next(&self.next_commands()));
@@ -82,37 +93,27 @@ impl Finished<'_> {
     }
 
     fn verdict(&self) -> (String, Colour) {
-        let states = grouped(self.report.counts.distinct);
-        match &self.report.verdict {
+        let states = grouped(self.outcome.report.counts.distinct);
+        match &self.outcome.report.verdict {
             Verdict::Exhausted => {
                 let holds = match self.arguments.property {
                     Some(property) => format!("{property} holds"),
                     None => "every property holds".to_owned(),
                 };
-                let states = match self.covered {
-                    Some(_) => format!("{states} states that cover all others"),
+                let states = match self.outcome.covering {
+                    Some(_) => "all states within the bounds".to_owned(),
                     None => format!("all {states} states"),
                 };
                 invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"))
             }
             Verdict::Vacuous => {
-                let missing = self.report.missing.join(", ");
+                let missing = self.outcome.report.missing.join(", ");
                 let text = format!("VACUOUS: no violation, but the model never reached {missing}");
                 (text, Colour::Red)
             }
             Verdict::CountChanged(recorded) => {
-                let is_of_sets = self.arguments.recorded_sets(self.model) == Some(*recorded);
-                let (what, found) = match self.server_sets() {
-                    Some(sets) if is_of_sets && sets != *recorded => {
-                        ("sets of servers", grouped(sets))
-                    }
-                    _ => ("states", states),
-                };
-                let recorded = grouped(*recorded);
-                let text = format!(
-                    "COUNT CHANGED: no violation, but {recorded} {what} are recorded, not {found}"
-                );
-                (text, Colour::Red)
+                let change = changed_count(&self.outcome, *recorded);
+                (format!("COUNT CHANGED: no violation, but {change}"), Colour::Red)
             }
             Verdict::Incomplete(reason) => {
                 let text =
@@ -129,61 +130,79 @@ impl Finished<'_> {
             Some(property) => format!("{property} and the assertions of servers"),
             None => count(quorate_specification::PROPERTIES.len(), "property").replace("ys", "ies"),
         }];
-        if let Some(sets) = self.report.recoveries {
+        if let Some(sets) = self.outcome.report.recoveries {
             checks.push(format!("recovery from {} sets of servers", grouped(sets)));
         }
-        if self.report.exercised.is_some() {
+        if self.outcome.report.exercised.is_some() {
             checks.push("refinement of the abstract protocol".to_owned());
         }
         checks.join(", ")
     }
 
     fn states(&self) -> String {
-        let Counts { distinct, generated } = self.report.counts;
-        let recorded = match (&self.report.verdict, self.arguments.recorded(self.model)) {
+        let Counts { distinct, generated } = self.outcome.report.counts;
+        let recorded = match (&self.outcome.report.verdict, self.check().recorded_states()) {
             (Verdict::Exhausted, Some(_)) => ", as recorded",
             _ => "",
         };
         let (distinct, generated) = (grouped(distinct), grouped(generated));
-        if let Some(counts) = self.covering_counts() {
-            let (cores, sets) = (grouped(counts.cores), grouped(counts.server_sets));
-            return format!("{distinct} greatest{recorded}; {cores} cores; {sets} sets of servers");
+        if let Some(counts) = self.outcome.covering {
+            let sets = grouped(counts.server_sets);
+            return format!("{distinct} kept{recorded}; {sets} sets of servers");
         }
         let counts = format!("{distinct} distinct{recorded}; {generated} generated");
-        match self.covered {
-            Some(_) => counts,
-            None => format!("{counts}; depth {}", self.report.depth),
+        match self.outcome.depth {
+            Some(depth) => format!("{counts}; depth {depth}"),
+            None => counts,
         }
     }
 
-    /// Explains the numbers of a covering search.
-    fn meaning(&self) -> String {
-        let text = "a core is the servers with their history; a state covers those with the same \
-                    core, fewer messages and smaller budgets; no other state covers a greatest one";
-        self.covering_counts().map_or_else(String::new, |_| line("covering", text))
+    /// Explains which states a covering search does not count.
+    fn skipped(&self) -> String {
+        let text = "states that differ from a kept one only by fewer messages in flight, or by \
+                    fewer remaining faults and requests; they can do nothing that the kept one \
+                    cannot";
+        self.outcome.covering.map_or_else(String::new, |_| line("skipped", text))
     }
 
     /// Names the search that ran.
     fn search(&self) -> &'static str {
-        match self.engine() {
-            Engine::Dfs => "depth first",
-            Engine::Bfs => "breadth first",
-            Engine::Disk => "breadth first on disk",
-            Engine::Covering if self.covering_counts().is_some() => "covering search",
+        match self.outcome.engine {
+            Engine::BreadthFirst => "breadth first",
+            Engine::OnDisk => "breadth first on disk",
+            Engine::Covering if self.outcome.covering.is_some() => "covering search",
             Engine::Covering => "breadth first, before the covering search",
+            _ => "depth first",
         }
+    }
+
+    fn syncs_at_once(&self) -> bool {
+        self.bounds().sync == SyncGranularity::Immediate
+    }
+
+    /// Returns the possible kinds of actions, each with the number of its steps. An immediate sync
+    /// is a part of another step, so it has no number.
+    fn counted_actions(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let (fired, at_once) = (self.outcome.report.fired, self.syncs_at_once());
+        self.possible_actions()
+            .filter(move |kind| !(at_once && *kind == ActionKind::Sync))
+            .map(move |kind| (kind.name(), fired[kind as usize]))
     }
 
     fn actions(&self) -> String {
-        let missing = self.missing_actions();
-        match missing.len() {
-            0 => format!("all {} possible kinds happened", self.possible_actions().count()),
-            _ => format!("{} never happened", missing.join(", ")),
-        }
+        let missing = self.counted_actions().filter(|(_, steps)| *steps == 0);
+        let missing = Vec::from_iter(missing.map(|(name, _)| name)).join(", ");
+        let all = self.counted_actions().count();
+        let text = match self.outcome.report.verdict {
+            _ if missing.is_empty() => format!("all {all} possible kinds happened"),
+            Verdict::Incomplete(_) => format!("{missing} did not happen before the stop"),
+            _ => format!("{missing} never happened within these bounds"),
+        };
+        if self.syncs_at_once() { text + "; every write is durable at once" } else { text }
     }
 
     fn goals(&self) -> String {
-        let (required, reached) = (self.arguments.required(self.model), &self.report.reached);
+        let (required, reached) = (self.check().required_goals(), &self.outcome.report.reached);
         let found = required.iter().filter(|goal| reached.contains(goal)).count();
         let hint = if self.arguments.verbose { "" } else { " (-v lists them)" };
         let others = reached.len() - found;
@@ -194,11 +213,15 @@ impl Finished<'_> {
     }
 
     fn took(&self) -> String {
-        let found = self.report.counts.distinct.saturating_sub(self.report.restored);
-        let rate = found as f64 / self.report.elapsed.as_secs_f64().max(0.001);
-        let memory =
-            self.report.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
-        let (elapsed, rate) = (seconds(self.report.elapsed), grouped(rate as u64));
+        let found =
+            self.outcome.report.counts.distinct.saturating_sub(self.outcome.report.restored);
+        let rate = found as f64 / self.outcome.report.elapsed.as_secs_f64().max(0.001);
+        let memory = self
+            .outcome
+            .report
+            .memory
+            .map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
+        let (elapsed, rate) = (seconds(self.outcome.report.elapsed), grouped(rate as u64));
         line("took", &format!("{elapsed}, {rate} states a second{memory}; {}", self.search()))
     }
 
@@ -206,7 +229,7 @@ impl Finished<'_> {
     fn extra(&self) -> String {
         let mut out = String::new();
         if self.arguments.validate {
-            let steps = grouped(self.report.validated);
+            let steps = grouped(self.outcome.report.validated);
             out.push_str(&line(
                 "validated",
                 &format!("{steps} steps under all names of the servers"),
@@ -218,7 +241,8 @@ impl Finished<'_> {
             out.push_str(&line("formulas", &format!("{place}{}", formulas::in_words(evaluated))));
         }
         // If the file cannot be written, an error follows the report.
-        let is_known = self.merged.is_some() || matches!(self.report.verdict, Verdict::Violated(_));
+        let is_known =
+            self.merged.is_some() || matches!(self.outcome.report.verdict, Verdict::Violated(_));
         if let Some(file) = self.arguments.coverage.as_ref().filter(|_| is_known) {
             out.push_str(&line("coverage", &coverage::merged_in_words(file, self.merged.as_ref())));
         }
@@ -228,7 +252,7 @@ impl Finished<'_> {
     /// Returns the lines about disk, network and checkpoint, as far as the search has used them.
     fn storage(&self) -> String {
         let mut out = String::new();
-        if let Some(totals) = self.report.on_disk {
+        if let Some(totals) = self.outcome.report.on_disk {
             let (size, batches) = (memory(totals.disk_bytes), grouped(totals.batches));
             out.push_str(&line("disk", &format!("{size}, {batches} batches")));
             if self.processes > 1 {
@@ -240,7 +264,7 @@ impl Finished<'_> {
             }
         }
         let Some(folder) = self.folder.as_deref().map(Path::display) else { return out };
-        let text = match (&self.report.verdict, self.report.restored) {
+        let text = match (&self.outcome.report.verdict, self.outcome.report.restored) {
             (Verdict::Incomplete(_), _) => format!("the next command resumes from {folder}"),
             (_, 0) => return out,
             (_, restored) => {
@@ -252,7 +276,7 @@ impl Finished<'_> {
 
     /// Returns the lists of `--verbose`.
     fn details(&self) -> String {
-        let report = &self.report;
+        let report = &self.outcome.report;
         let is_whole = !matches!(report.verdict, Verdict::Incomplete(_));
         let mut out = line("bounds", &self.bounds().in_words());
         let mode = match (self.arguments.mode(self.model), self.bounds().why_plain()) {
@@ -262,19 +286,17 @@ impl Finished<'_> {
         let order = self.search();
         let threads = count(self.arguments.threads() * self.processes, "thread");
         out.push_str(&line("search", &format!("{order}, {threads}, {mode}")));
-        let fired = |kind| {
-            format!(
-                "{} {}",
-                quorate_cluster::ActionKind::name(kind),
-                grouped(report.fired[kind as usize])
-            )
-        };
-        let actions: Vec<String> = self.possible_actions().map(fired).collect();
+        if let Some(counts) = self.outcome.covering {
+            let text = format!("{} combinations of servers and history", grouped(counts.cores));
+            out.push_str(&line("visited", &text));
+        }
+        let fired = |(name, steps): (&str, u64)| format!("{name} {}", grouped(steps));
+        let actions: Vec<String> = self.counted_actions().map(fired).collect();
         out.push_str(&line("happened", &actions.join(", ")));
         if let Some(exercised) = report.exercised {
             out.push_str(&line("abstract", &coverage::abstract_in_words(exercised, is_whole)));
         }
-        let required = self.arguments.required(self.model);
+        let required = self.check().required_goals();
         for (label, names) in [
             ("required", required.to_vec()),
             ("reached", report.reached.clone()),
@@ -325,7 +347,7 @@ impl Finished<'_> {
         let name = self.model.name;
         let with = |option: &str, value: &str| self.line.with(option, value).to_string();
         let saved = Path::new(COUNTEREXAMPLE);
-        vec![match (&self.report.verdict, &self.arguments.save) {
+        vec![match (&self.outcome.report.verdict, &self.arguments.save) {
             // Some bugs show up only under other bounds. These commands find most of them.
             (Verdict::CountChanged(_), _) => {
                 let others = ["figure-8", "refinement"].into_iter().filter(|other| *other != name);
@@ -373,9 +395,9 @@ impl Finished<'_> {
         let more = self.line.with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2));
         // An on-disk search needs its own directory, and has a default one.
         let on_disk = self.line.without("--checkpoint").with("--search", "disk");
-        match (self.report.on_disk, &self.folder) {
+        match (self.outcome.report.on_disk, &self.folder) {
             (Some(_), _) => vec![more.to_string()],
-            (None, None) if self.covered.is_none() => vec![on_disk.to_string()],
+            (None, None) if self.outcome.engine != Engine::Covering => vec![on_disk.to_string()],
             (None, _) => vec![more.to_string(), on_disk.to_string()],
         }
     }

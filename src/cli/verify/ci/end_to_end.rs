@@ -2,12 +2,12 @@
 
 use crate::cli::verify::ci::model::cost;
 use crate::cli::verify::ci::outcome::Outcome;
-use crate::cli::verify::end_to_end::{EndToEnd, is_local, line};
+use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local, line};
 use crate::cli::verify::memory;
 use quorate_cluster::cold_sort;
-use quorate_models::{Limits, NAMED, Options, Stopper};
+use quorate_models::{Limits, Mode, NAMED, Stopper};
 use quorate_specification::properties::END_TO_END;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Adds the verdict to the details of such a violation. The named models are searched for at most
 /// `time`, the cheapest first.
@@ -22,11 +22,11 @@ pub(super) fn add_verdict(
     }
     let memory = memory::default_limit();
     let limits = Limits { time: Some(time), memory, ..Limits::default() };
-    let options = Options { threads, limits, stopper: stopper.clone(), ..Options::default() };
+    let resources = Resources { threads, limits, begun: Instant::now(), stopper: stopper.clone() };
     let mut models: Vec<_> = NAMED.iter().collect();
     cold_sort(&mut models, |model| cost(model));
     let open = models.iter().enumerate().find_map(|(held, model)| {
-        let verdict = EndToEnd::search(&model.bounds, &options, time);
+        let verdict = EndToEnd::search(&model.bounds, Mode::Fast, &resources, time);
         let (text, name, all) = (verdict.text(), model.name, NAMED.len());
         let next = format!("  next       quorate check {name} --property {END_TO_END}\n");
         let text = format!("{text}, in the model {name}; they hold in {held} of {all} models");

@@ -1,8 +1,8 @@
 //! The interface between a check and its models, plain and fast.
 
 use crate::SearchStatus;
-use crate::check::recoveries::TestedServers;
-use crate::check::status::Notes;
+use crate::model::recoveries::TestedServers;
+use crate::model::status::Notes;
 use quorate_cluster::Action;
 use quorate_search::{Fingerprint, Resumable};
 use quorate_specification::custom::{Defined, Properties};

@@ -7,7 +7,6 @@
 //! The table [`BOUNDS`] defines the flag, range and meaning of each bound for the command line, the
 //! reports and the documentation.
 
-use crate::Mode;
 use core::fmt;
 use quorate_cluster::{Changes, NetworkKind, Setup, Snapshots, SyncGranularity};
 use quorate_core::{CommitNotice, Parameters};
@@ -65,6 +64,25 @@ pub struct Bounds {
     pub pre_vote: bool,
     /// Whether every step is compared with the abstract protocol, which is then part of the state.
     pub refinement: bool,
+}
+
+/// The representation of states.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Mode {
+    /// Whole clusters: simple, and the reference for the fast mode.
+    Plain,
+    /// Fewer states, and less work for each.
+    Fast,
+}
+
+impl Mode {
+    /// Returns the name of this mode.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Mode::Plain => "plain",
+            Mode::Fast => "fast",
+        }
+    }
 }
 
 /// An entry of the table of bounds.

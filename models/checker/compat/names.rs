@@ -24,6 +24,7 @@ pub fn counts_line(name: &str, mode: Mode, counts: Counts) -> String {
     count_line(name, mode, counts.distinct)
 }
 
+#[doc(hidden)]
 impl Bounds {
     #[deprecated(note = "use `setup`")]
     pub fn setting(&self) -> Setup {
@@ -31,6 +32,7 @@ impl Bounds {
     }
 }
 
+#[doc(hidden)]
 impl Coverage {
     #[deprecated(note = "use `empty`")]
     pub const fn of_nothing(runs: u64, compared: u64) -> Coverage {
@@ -38,11 +40,13 @@ impl Coverage {
     }
 }
 
+#[doc(hidden)]
 impl Kind {
     #[deprecated(note = "use `Kind::Goal`")]
     pub const Witness: Self = Self::Goal;
 }
 
+#[doc(hidden)]
 impl Stopper {
     #[deprecated(note = "use `follow_up`")]
     pub fn beside(&self) -> Stopper {
@@ -50,6 +54,7 @@ impl Stopper {
     }
 }
 
+#[doc(hidden)]
 impl SearchStatus {
     #[deprecated(note = "use `may_continue`")]
     pub fn may_go_on(&self) -> bool {
@@ -57,6 +62,7 @@ impl SearchStatus {
     }
 }
 
+#[doc(hidden)]
 impl PlainModel {
     #[deprecated(note = "use `with_extra_check`")]
     pub fn with_opinion(self, extra_check: Option<Arc<dyn ExtraCheck>>) -> Self {
@@ -69,6 +75,7 @@ impl PlainModel {
     }
 }
 
+#[doc(hidden)]
 impl FastModel {
     #[deprecated(note = "use `with_extra_check`")]
     pub fn with_opinion(self, extra_check: Option<Arc<dyn ExtraCheck>>) -> Self {

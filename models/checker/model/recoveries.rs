@@ -6,8 +6,8 @@
 //! history. Its result depends only on the servers, and there are far fewer sets of servers than
 //! states.
 
-use crate::check::counters::{SHARDS, own_shard};
-use crate::check::symmetry::permutations;
+use crate::model::counters::{SHARDS, own_shard};
+use crate::model::symmetry::permutations;
 use dashmap::DashSet;
 use quorate_cluster::{Cluster, Permute, Setup, State};
 use quorate_core::ServerId;

@@ -1,12 +1,22 @@
 //! The shared status of a search: the events seen so far, and whether it may continue.
 
 use crate::Stopper;
-use crate::check::counters::Counters;
+use crate::model::counters::Counters;
 use quorate_cluster::ActionKind;
 use quorate_specification::reachability::{self, GoalSet};
 use quorate_specification::{Exercised, Transition};
 use serde::{Deserialize, Serialize};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// The numbers of states that a search has found.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Counts {
+    /// Distinct states.
+    pub distinct: u64,
+    /// Generated states: the initial one, and one for every action in every state. In fast mode,
+    /// actions that change nothing generate none.
+    pub generated: u64,
+}
 
 /// The status of one search, shared by its threads.
 #[derive(Debug)]

@@ -3,11 +3,11 @@
 //! This is the simplest way to explore the core, and the reference for the fast model. Within the
 //! bounds, it has exactly the behaviours of the cluster.
 
-use crate::check::atomic_step::{AtomicStep, starts_election};
-use crate::check::protocol_model::{self, ProtocolModel, ViolatingPath};
-use crate::check::recoveries::{RecoveryCheck, TestedServers};
-use crate::check::selection::Additions;
 use crate::hashing::fingerprint;
+use crate::model::additions::Additions;
+use crate::model::atomic_step::{AtomicStep, starts_election};
+use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
+use crate::model::recoveries::{RecoveryCheck, TestedServers};
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
 use quorate_search::{Fingerprint, Resumable, Searchable};
