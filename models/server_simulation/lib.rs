@@ -160,8 +160,11 @@ mod wrong_clocks;
 
 pub use changes::Change;
 pub use checks::{Outcome, run};
+#[doc(hidden)]
 pub use clock::simulated_time;
 pub use minimise::minimise;
 pub use plan::{Choices, ChosenChanges, Fault, Plan};
 pub use series::{Failure, Goal, Total, run_series};
-pub use violation::{ALL_CHECKS, CHECKS, Violation};
+#[doc(hidden)]
+pub use violation::CHECKS;
+pub use violation::{ALL_CHECKS, Violation};

@@ -3,16 +3,20 @@
 //! The protocol replicates commands without interpreting them. This crate gives them a meaning: a
 //! map from keys to values, both arbitrary bytes. All functions are pure.
 //!
+//! This crate is a part of `quorate serve`, so its items are documented only in the source.
+//!
 //! # Reading order
-//! 1. [`Command`], [`Query`] and [`Reply`]: the requests to the store and its replies.
-//!    [`Extension`]: transactions and other newer commands, which travel inside them.
-//! 2. [`Store`]: their effects.
-//! 3. [`resp`]: the Redis wire protocol.
-//! 4. [`commands`]: the client commands. [`member_commands`]: membership changes and leadership
-//!    transfers. [`ConnectionState`]: the state of one connection. [`Access`]: its rights.
+//! 1. `Command`, `Query` and `Reply`: the requests to the store and its replies.
+//!    `Extension`: transactions and other newer commands, which travel inside them.
+//! 2. `Store`: their effects.
+//! 3. `resp`: the Redis wire protocol.
+//! 4. `commands`: the client commands. `member_commands`: membership changes and leadership
+//!    transfers. `ConnectionState`: the state of one connection. `Access`: its rights.
 //!
 //! # Limitations
 //! - All values are strings. There are no scripts.
+
+#![cfg_attr(doc, doc(hidden))]
 
 mod access;
 mod bytes;

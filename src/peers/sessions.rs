@@ -75,12 +75,14 @@ impl<C> SessionCommand<C> {
     /// unless there is one. `random` must be unpredictable, and `unused` is never executed.
     ///
     /// It needs version 2 of the cluster: an older server ignores it, and then gives out other ids.
+    #[doc(hidden)]
     pub fn with_secret(random: [u64; 2], unused: C) -> SessionCommand<C> {
         let id = RequestId { session: random[0], number: 0, received: random[1] | SECRET };
         SessionCommand::Once(id, unused)
     }
 
     /// Returns whether this command comes from [`SessionCommand::with_secret`].
+    #[doc(hidden)]
     pub fn is_secret(&self) -> bool {
         matches!(self, SessionCommand::Once(id, _) if id.number == 0 && id.received >= SECRET)
     }
@@ -264,6 +266,7 @@ impl<M: Replicated> Sessions<M> {
     }
 
     /// Adds sessions to a state machine, up to a limit that is equal on all servers.
+    #[doc(hidden)]
     pub fn with_limit(machine: M, limit: usize) -> Sessions<M> {
         let reply_limits = ReplyLimits { count: MAX_REPLIES, bytes: MAX_REPLY_BYTES };
         Sessions { machine, table: Table::new(limit), is_executed: false, reply_limits }
@@ -272,6 +275,7 @@ impl<M: Replicated> Sessions<M> {
     /// Keeps at most `count` replies in a session, and `bytes` in all sessions, instead of 100,000
     /// and 256 MiB. The limits must be equal on all servers.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_reply_limits(self, count: usize, bytes: u64) -> Sessions<M> {
         Sessions { reply_limits: ReplyLimits { count, bytes }, ..self }
     }
@@ -282,6 +286,7 @@ impl<M: Replicated> Sessions<M> {
     }
 
     /// Returns whether the ids of clients' sessions derive from a secret.
+    #[doc(hidden)]
     pub fn has_secret(&self) -> bool {
         self.table.secret.is_some()
     }
@@ -289,6 +294,7 @@ impl<M: Replicated> Sessions<M> {
     /// Returns these sessions for a new cluster, which chooses its own secret, around another
     /// state.
     #[must_use]
+    #[doc(hidden)]
     pub fn for_new_cluster(&self, machine: M) -> Sessions<M> {
         Sessions { table: Table { secret: None, ..self.table.clone() }, ..Sessions::new(machine) }
     }
@@ -298,6 +304,7 @@ impl<M: Replicated> Sessions<M> {
     ///
     /// # Errors
     /// If the output fails.
+    #[doc(hidden)]
     pub fn write_without_sessions(
         last_id: u64,
         machine: &mut Frozen,
