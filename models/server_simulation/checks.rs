@@ -2,6 +2,9 @@
 //!
 //! A run has three phases. First, faults disturb the servers. Then all faults end, and everything
 //! must work again. Finally, the requests end, and the data of all servers is compared.
+//!
+//! A server that never answers violates no safety property, so the checks include time limits. They
+//! grow with the simulated latencies and packet losses.
 
 use crate::address::machine_of;
 use crate::client::{Connection, UNREAD};

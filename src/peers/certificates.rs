@@ -10,6 +10,8 @@
 //! - The addresses at which clients reach the server.
 //!
 //! A reload affects only new connections.
+//!
+//! A certificate names one id, so a stolen one impersonates only one server.
 
 use crate::connect::connect;
 use crate::pem;

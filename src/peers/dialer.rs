@@ -4,6 +4,8 @@
 //! later sends only clocks, packets that overtake a backlog, or why it ends the connection. A
 //! *round* tries each known address of the peer once, until the peer answers. The next round begins
 //! after an exponential backoff, or when the peer has connected to this server.
+//!
+//! Each server dials its own connection, so simultaneous connections need no tie-break.
 
 use crate::addresses::Answer;
 use crate::backoff::Backoff;

@@ -6,6 +6,8 @@
 //!
 //! *Architecture invariant: at most one thread runs the driver.* The [`Mailbox`] decides which one.
 //! A server always ends on the driver's own thread.
+//!
+//! The clock's thread never runs the driver, because it holds a lock that the driver takes.
 
 use crate::changes::{Answer, OperatorRequest};
 use crate::clock::TimerSink;

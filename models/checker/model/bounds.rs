@@ -6,6 +6,8 @@
 //!
 //! The table [`BOUNDS`] defines the flag, range and meaning of each bound for the command line, the
 //! reports and the documentation.
+//!
+//! Elections have their own budget. With a bound on terms alone, most states would be split votes.
 
 use core::fmt;
 use quorate_cluster::{Changes, NetworkKind, Setup, Snapshots, SyncGranularity};

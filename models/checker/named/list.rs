@@ -2,6 +2,9 @@
 //!
 //! The default comes first, then quick models, then a model for each kind of failure, and then the
 //! large ones. The models of the covering search follow, in which the features meet.
+//!
+//! New models use the covering search. Most models have no Pre-Vote, because it multiplies the
+//! states, and only leaves out elections that they include.
 
 use super::Named;
 use crate::{ANY, Bounds};

@@ -3,6 +3,8 @@
 //! `src/guide/reference_formats.md` specifies the bytes. The rule of recovery is that of
 //! [`crate::chain`]: batches count while their numbers and places continue each other. A damaged
 //! batch is a torn write, unless the header of a later batch proves that it was durable.
+//!
+//! Such a log records neither the members nor an identity, so it cannot continue as a member.
 
 use crate::base::Bounds;
 use crate::directory::{Contents, Directory};

@@ -24,6 +24,8 @@
 //! and change its supplies, so supplies are compared under all such renamings. The greatest states
 //! are then a property of the model, and their number depends neither on the order nor on threads.
 //!
+//! On small bounds, tests compare the kept states with the greatest that stateright reaches.
+//!
 //! # Reading order
 //! - `supplies` and `budgets`: a supply as a set of bits
 //! - `cores` and `queue`: what the threads share

@@ -1,4 +1,7 @@
 //! `--search disk`: searches state spaces that do not fit in memory, in one or more processes.
+//!
+//! A search that outgrows the memory starts again on disk. Its depth-first states are not whole
+//! levels, which partial-order reduction and shortest counterexamples need.
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};

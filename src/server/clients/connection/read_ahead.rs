@@ -4,6 +4,8 @@
 //! pipeline *overflows*: the connection only counts the remaining commands, and answers each with
 //! an error. Then it ends, because the refused commands may have changed the meaning of later
 //! ones, as MULTI does.
+//!
+//! Closing the connection at once would make the client's library resend the whole pipeline.
 
 use super::{Connection, LoopContext};
 use quorate_peers::socket::{Next, ReadResult, Stream};
