@@ -7,7 +7,6 @@ use crate::{Exploration, Searchable};
 #[deprecated(note = "use `Exploration`")]
 pub type DepthFirst<M> = Exploration<M>;
 
-#[doc(hidden)]
 impl<M: Searchable> Exploration<M> {
     #[deprecated(note = "use `depth_first`")]
     pub fn spawn(model: M, threads: usize) -> Exploration<M> {

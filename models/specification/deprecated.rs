@@ -41,7 +41,6 @@ impl Refinement {
     }
 }
 
-#[doc(hidden)]
 impl Abstract<Command> {
     #[deprecated(note = "use `reconstruct`")]
     pub fn assumed_of(cluster: &Cluster) -> Abstract<Command> {
@@ -49,7 +48,6 @@ impl Abstract<Command> {
     }
 }
 
-#[doc(hidden)]
 impl PropertyInfo {
     #[deprecated(note = "use `is_selected`")]
     pub fn is_asked(&self, selection: Option<&str>) -> bool {

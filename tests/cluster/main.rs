@@ -14,7 +14,6 @@ mod load;
 mod log_lines;
 mod machines;
 mod membership;
-mod memory;
 mod observe;
 mod open_metrics;
 mod operators;

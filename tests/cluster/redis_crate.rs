@@ -129,8 +129,7 @@ fn pipelines(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
 
 #[test]
 fn all_servers_support_both_protocol_versions() {
-    let options = [&ONE_LEADER[..], &LONG_REQUESTS].concat();
-    let cluster = HARNESS.start_with("redis_crate", 3, &options);
+    let cluster = HARNESS.start_with("redis_crate", 3, &ONE_LEADER);
     for version in [2, 3] {
         for (index, port) in ports(&cluster).into_iter().enumerate() {
             let prefix = format!("{version}:{index}");
@@ -163,11 +162,10 @@ fn is_in_doubt(error: &RedisError) -> bool {
 #[test]
 fn unknown_and_failed_writes_have_different_errors() {
     // Each request without a leader takes this long.
-    let options = [&ONE_LEADER[..], &["--request-timeout", "1s"]].concat();
-    let cluster = HARNESS.start_with("redis_crate_doubt", 3, &options);
+    let cluster = HARNESS.start_with("redis_crate_doubt", 3, &["--request-timeout", "1s"]);
     let leader = cluster.leader();
     let mut connection = connect(cluster.ports[leader].clients, 3).expect("connected");
-    wait_until("the cluster works", || connection.set::<_, _, ()>("counted", 0).is_ok());
+    connection.set::<_, _, ()>("counted", 0).expect("the cluster works");
     let others = || (0..3).filter(|index| *index != leader);
     others().for_each(|index| cluster.servers[index].as_ref().expect("it runs").pause());
     let mut errors: Vec<RedisError> = Vec::new();
@@ -242,11 +240,10 @@ fn repeat(connection: &mut Option<Connection>, port: u16, command: &redis::Cmd) 
 #[test]
 fn repeated_writes_count_once() {
     const WRITES: u64 = 300;
-    let mut cluster = HARNESS.start_with("redis_crate_once", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.start("redis_crate_once", 3);
     let leader = cluster.leader();
     let port = cluster.ports[leader].clients;
-    // The writer must not finish before the last restart.
-    let (sender, written) = std::sync::mpsc::sync_channel(10);
+    let (sender, written) = std::sync::mpsc::channel();
     let writer = std::thread::spawn(move || {
         let mut connection = None;
         let session = repeat(&mut connection, port, &cmd("SESSION"));

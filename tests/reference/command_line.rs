@@ -8,14 +8,7 @@ const PAGE: Page = Page(include_str!("../../src/guide/reference_command_line.md"
 
 /// Returns the documented arguments and options of a subcommand.
 fn options(subcommand: &str) -> Vec<Row> {
-    let section = PAGE.section(&format!("`quorate {subcommand}`"));
-    let mut rows = section.rows("option");
-    let shared = PAGE.section("Shared options").rows("option");
-    for name in section.0.lines().filter(|line| line.starts_with("[Shared options]")).flat_map(code)
-    {
-        let row = shared.iter().find(|row| first_word(&code(&row[0])[0]) == name);
-        rows.push(row.expect("a shared option").clone());
-    }
+    let mut rows = PAGE.section(&format!("`quorate {subcommand}`")).rows("option");
     if subcommand == "serve" {
         rows.extend(settings::PAGE.rows("option"));
     }
@@ -23,12 +16,12 @@ fn options(subcommand: &str) -> Vec<Row> {
 }
 
 #[test]
-fn all_subcommands_have_a_section_and_the_group_of_the_help() {
+fn all_subcommands_have_a_section_and_a_link() {
     let subcommands = Help::of("").subcommands();
     let headings = PAGE.0.lines().filter_map(|line| line.strip_prefix("## `quorate "));
     assert_same("sections", headings.map(|name| name.trim_end_matches('`')), &subcommands);
-    let groups = PAGE.rows("purpose").into_iter().map(|row| (row[0].clone(), code(&row[1])));
-    assert_eq!(groups.collect::<Vec<_>>(), Help::of("").groups());
+    let links = PAGE.rows("purpose").into_iter().flat_map(|row| code(&row[1]));
+    assert_same("links", links, &subcommands);
 }
 
 #[test]

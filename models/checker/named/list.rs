@@ -2,9 +2,6 @@
 //!
 //! The default comes first, then quick models, then a model for each kind of failure, and then the
 //! large ones. The models of the covering search follow, in which the features meet.
-//!
-//! New models use the covering search. Most models have no Pre-Vote, because it multiplies the
-//! states, and only leaves out elections that they include.
 
 use super::Named;
 use crate::{ANY, Bounds};
@@ -542,13 +539,13 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "shipped-small",
-        purpose: "pre-votes, snapshots, a read, a membership change and a transfer on two servers, without pending writes",
+        purpose: "the parameters of real servers and every feature at once, on two servers, in seconds",
         bounds: Bounds { servers: 2, voters: 1, max_log: 3, elections: 2, ..SHIPPED },
         required: EVERY_FEATURE,
     },
     Named {
         name: "shipped-medium",
-        purpose: "the features of shipped-small on three servers, without pending writes",
+        purpose: "the parameters of real servers and every feature at once, on three servers",
         bounds: SHIPPED,
         required: EVERY_FEATURE,
     },
@@ -681,7 +678,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "shipped",
-        purpose: "the features of shipped-small on three servers, with two elections and writes that a crash can lose",
+        purpose: "the parameters of real servers and every feature at once, with two elections and writes that a crash can lose",
         bounds: Bounds { elections: 2, sync: SyncGranularity::WholeQueue, ..SHIPPED },
         required: EVERY_FEATURE,
     },

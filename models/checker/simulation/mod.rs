@@ -9,19 +9,16 @@
 //!
 //! # Reading order
 //! `plan` (the parameters), `choose` (the next action), `episode` (the checks), `summary`, `run`
-//! (the threads), `minimise` (shorter failures).
+//! (the threads), [`mod@minimise`] (shorter failures).
 
 mod choose;
 mod episode;
-#[doc(hidden)]
 pub mod minimise;
 mod plan;
 mod run;
 mod summary;
 
-#[doc(hidden)]
-pub use crate::compat::names::simulation::*;
-#[doc(hidden)]
+pub use crate::deprecated::simulation::*;
 pub use episode::{episode_setup, run_episode};
 pub use plan::{Checks, Faults, Plan};
 pub use run::{SimulationResult, simulate, simulate_episodes, simulate_with};

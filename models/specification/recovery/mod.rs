@@ -22,7 +22,6 @@ mod status;
 mod steps;
 mod transfer;
 
-#[doc(hidden)]
 pub use cache::RecoveryCache;
 pub use possibility::{Possibility, recover};
 pub use recoverability::RECOVERABILITY;

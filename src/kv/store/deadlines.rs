@@ -69,11 +69,6 @@ impl Deadlines {
         self.get(place).is_some_and(|deadline| deadline <= self.now)
     }
 
-    /// Returns the keys that have expired at this time, in the order of the store.
-    pub(super) fn expired(&self, now: u64) -> impl Iterator<Item = &Place> {
-        self.of_keys.iter().filter(move |(_, deadline)| **deadline <= now).map(|(place, _)| place)
-    }
-
     /// Returns the earliest deadline and its key.
     pub(super) fn first(&self) -> Option<&(u64, Place)> {
         self.in_order.get_min()
@@ -81,10 +76,8 @@ impl Deadlines {
 
     /// Sets a deadline that has not passed.
     pub(super) fn set(&mut self, place: &Place, deadline: u64) {
-        if let Some(before) = self.of_keys.insert(place.clone(), deadline) {
-            self.passed -= usize::from(before <= self.now);
-            self.in_order.remove(&(before, place.clone()));
-        }
+        self.remove(place);
+        self.of_keys.insert(place.clone(), deadline);
         self.in_order.insert((deadline, place.clone()));
     }
 

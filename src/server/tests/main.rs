@@ -6,7 +6,6 @@ mod common;
 mod expiry;
 mod forwarding;
 mod health;
-mod memory;
 mod time;
 mod transactions;
 mod users;

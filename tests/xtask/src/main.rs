@@ -4,7 +4,6 @@
 //! failed tests. `cargo xtask help` describes the other commands.
 
 mod alerts;
-mod api;
 mod artifacts;
 mod bench;
 mod commands;

@@ -18,7 +18,7 @@ pub(crate) mod compile;
 mod harness;
 mod matrix;
 mod patch;
-pub(crate) mod tree;
+mod tree;
 mod twins;
 mod verdict;
 
