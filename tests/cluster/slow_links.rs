@@ -1,4 +1,4 @@
-//! The largest write on links of 10 Mbit/s. It takes more than two election timeouts.
+//! The largest write on links of 10 Mbit/s. It takes several election timeouts.
 
 use crate::harness::HARNESS;
 use crate::observe::status;
@@ -9,10 +9,10 @@ use quorate_support::{Client, Cluster, wait_until};
 /// The rate of each link in bytes per second.
 const RATE: u32 = 10_000_000 / 8;
 
-/// Sends an `MSET` with four values of almost 1 MiB, which take 0.8 s each on a link.
-fn write(cluster: &Cluster, index: usize) -> Client {
+/// Sends an `MSET` with values of almost 1 MiB, which take 0.8 s each on a link.
+fn write(cluster: &Cluster, index: usize, values: usize) -> Client {
     let value = "x".repeat((1 << 20) - 64);
-    let pairs = ["a", "b", "c", "d"].into_iter().flat_map(|key| [key, &value]);
+    let pairs = ["a", "b", "c", "d"].into_iter().take(values).flat_map(|key| [key, &value]);
     let words: Vec<&str> = ["MSET"].into_iter().chain(pairs).collect();
     let mut client = cluster.connect(index);
     client.send(&words).expect("an open connection");
@@ -29,9 +29,9 @@ fn read_everywhere(cluster: &Cluster) {
 
 #[test]
 fn a_large_write_causes_no_election_and_delays_no_read() {
-    // The election timeout outlasts a stall of a second, but not half of a large write.
+    // On a busy machine, a debug build needs longer for 4 MiB than the usual election timeout.
     let options =
-        ["--election-min", "1500ms", "--election-max", "1600ms", "--request-timeout", "20s"];
+        ["--election-min", "700ms", "--election-max", "800ms", "--request-timeout", "20s"];
     let mut cluster = HARNESS.prepare("slow_links", 3, &options);
     cluster.is_recorded = true;
     cluster.use_proxies(1);
@@ -45,7 +45,7 @@ fn a_large_write_causes_no_election_and_delays_no_read() {
     let (leader, term) = cluster.leader_after(0);
     let last_index = |cluster: &Cluster| status(cluster, leader)["last_index"].as_u64();
     let is_written = || status(&cluster, leader)["disk"]["log_bytes"].as_u64() > Some(4_000_000);
-    let mut writer = write(&cluster, leader);
+    let mut writer = write(&cluster, leader, 4);
     wait_until("the leader has the write", is_written);
     read_everywhere(&cluster);
     let lacks_write = |index| status(&cluster, index)["last_index"].as_u64() < last_index(&cluster);
@@ -60,7 +60,7 @@ fn a_large_write_causes_no_election_and_delays_no_read() {
     cluster.kill(dead);
     let before = last_index(&cluster).expect("a reply");
     let forwarded = || status(&cluster, follower)["clients"]["forwarded"].as_u64();
-    let (earlier, mut writer) = (forwarded(), write(&cluster, follower));
+    let (earlier, mut writer) = (forwarded(), write(&cluster, follower, 2));
     wait_until("the follower has sent the write", || forwarded() > earlier);
     read_everywhere(&cluster);
     assert_eq!(last_index(&cluster), Some(before), "the reads have waited for the write");
