@@ -5,7 +5,7 @@
 
 use crate::recording::reader::Beginning;
 use crate::recording::record::Reason;
-use quorate_cluster::{ActionResult, Disk, Effects, Server, ServerStep, State, step_into};
+use quorate_cluster::{ActionResult, Disk, Effects, Server, ServerStep, State, step_core};
 use quorate_core::{Configuration, Follower, Input, Log, Parameters, Role, ServerId, Term};
 use quorate_specification::guarded;
 use std::fmt::Debug;
@@ -113,7 +113,7 @@ pub(crate) fn step(
         _ => Vec::new(),
     };
     let mut effects = Effects::default();
-    guarded(|| step_into(parameters, state, input, &mut effects))?;
+    guarded(|| step_core(parameters, state, input, &mut effects))?;
     if let Some(write) = &effects.write {
         disk.issue(write.clone());
     }

@@ -46,7 +46,7 @@ pub use enabled_actions::{Choices, SyncGranularity};
 pub use history::{Committed, History};
 pub use network::{Network, NetworkKind};
 #[doc(hidden)]
-pub use server::step_into;
+pub use server::step_core;
 pub use server::{ActionResult, Server, ServerStep};
 pub use setup::Setup;
 pub use snapshots::Snapshots;

@@ -14,7 +14,7 @@ pub struct Server {
 
 /// Calls [`quorate_core::step_into`]. It is not generic, so that the models compile the core once.
 #[doc(hidden)]
-pub fn step_into(
+pub fn step_core(
     parameters: &Parameters,
     state: &mut State,
     input: Input<Command>,

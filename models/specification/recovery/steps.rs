@@ -1,7 +1,7 @@
 //! The steps of a schedule. Each gives one server an input, and lets its disk finish at once.
 
 use super::status::{Places, Status, place_of};
-use quorate_cluster::{Command, Effects, Envelope, State, step_into};
+use quorate_cluster::{Command, Effects, Envelope, State, step_core};
 use quorate_core::{
     Index, Input, Outcome, Parameters, Proposal, RequestId, Role, ServerId, ServerSet, Successor,
 };
@@ -137,7 +137,7 @@ impl Steps for CoreSteps {
             let sync = || (pending > 0).then_some(Input::Persisted(pending));
             let Some(input) = first.take().or_else(sync) else { break };
             self.effects.clear();
-            step_into(&self.parameters, state, input, &mut self.effects);
+            step_core(&self.parameters, state, input, &mut self.effects);
             sent.extend(self.effects.send.drain(..).map(|sent| (place_of(sent.to), sent)));
             for reply in self.effects.reply.iter().filter(|reply| reply.request == REQUEST) {
                 if let Outcome::Written(index) = reply.outcome {
