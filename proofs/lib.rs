@@ -5,12 +5,16 @@
 //! `quorate-specification` in first-order logic (`replication.epr`), and asks SMT solvers for
 //! counterexamples.
 //!
-//! 1. [`reader`] and [`parse`] read a description into the types of [`ast`], and reject invalid
+//! 1. `reader` and `parse` read a description into the types of `ast`, and reject invalid
 //!    ones.
-//! 2. [`queries`] and [`mod@axioms`] state what must be proved, and [`smt`] prints it for solvers.
-//! 3. [`mod@prove`] runs the solvers ([`solver`]), and [`structure`] shows counterexamples.
-//! 4. [`mutation`] breaks the protocol on purpose. The proof must then fail.
-//! 5. [`evaluate`] evaluates the description on the steps of the real protocol core.
+//! 2. `queries` and `axioms` state what must be proved, and `smt` prints it for solvers.
+//! 3. `prove` runs the solvers (`solver`), and `structure` shows counterexamples.
+//! 4. `mutation` breaks the protocol on purpose. The proof must then fail.
+//! 5. `evaluate` evaluates the description on the steps of the real protocol core.
+//!
+//! This crate is a part of `quorate prove`, so its items are documented only in the source.
+
+#![cfg_attr(doc, doc(hidden))]
 
 pub mod ast;
 pub mod axioms;

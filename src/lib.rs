@@ -18,11 +18,14 @@
 //! | [`quorate_core`] | the protocol |
 //! | [`quorate_runtime`], [`quorate_wal`], [`quorate_peers`] | threads, log and connections |
 //! | [`quorate_cluster`], [`quorate_specification`] | the closed system, and its properties |
-//! | [`quorate_models`], [`quorate_proofs`] | exhaustive checks, simulation and proofs |
+//! | [`quorate_models`] | exhaustive checks and random simulation |
 //! | [`quorate_simulation`] | whole servers from a seed, with simulated disks and networks |
 //! | [`quorate_linearizability`] | a checker of client histories, for any object |
 //! | [`quorate_trace`] | a checker of traces, for any Raft implementation |
-//! | [`quorate_kv`], [`quorate_server`] | the key-value store |
+//!
+//! These pages show what a program needs to embed, extend and check the protocol. The parts of the
+//! command, such as the key-value store, are documented only in the source. An item that the
+//! documentation of a release has shown keeps working, even if it is hidden now.
 //!
 //! # A first look
 //! A server without a leader asks its peers whether they would vote for it:

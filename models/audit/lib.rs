@@ -53,12 +53,12 @@
 //! 1. The inputs of a core without the content of commands: `input`.
 //! 2. The replay of one server and of the cluster: `replica`, `run`. A server may receive a
 //!    `part` of a message.
-//! 3. The checks of each step: [`WindowChecker`](quorate_specification::WindowChecker), and a
-//!    [`Monitor`](quorate_specification::custom::Monitor) for the properties of [`audit_with`].
+//! 3. The checks of each step: `WindowChecker` of `quorate-specification`, and its
+//!    `Monitor` for the properties of [`audit_with`].
 //! 4. The audit of running servers: `live`.
 //! 5. Recordings in files: `recording`.
 //! 6. Their audit: `merge`, with a `lane` for each server. It begins in the middle of a run with a
-//!    `cut`, for which each server is replayed `alone`. Callers can `observe` its steps.
+//!    `cut`, for which each server is replayed `alone`. `observe` reports its steps.
 
 mod alone;
 mod cut;
@@ -76,9 +76,11 @@ mod run;
 #[cfg(test)]
 mod testing;
 
+#[doc(hidden)]
 pub use input::RecordedInput;
 pub use live::{Finding, LiveAudit};
 pub use merge::{audit, audit_with};
+#[doc(hidden)]
 pub use observe::{AuditedStep, observe};
 pub use recording::reader::Unreadable;
 pub use recording::recorder::FileRecorder;

@@ -1,27 +1,48 @@
 //! Exhaustive checks of the protocol core, and random simulations of it.
 //!
-//! - [`check()`] explores every state of a cluster within [`Bounds`]. Begin with the chapter in
-//!   `models/checker/check/mod.rs`.
-//! - [`check_with`] also checks properties of your own.
-//! - [`check_covering`] has the same verdict, and explores only states that no other one covers.
-//! - [`fast`] is the representation of states that makes large bounds possible.
-//! - [`NAMED`] lists the named models, each with its purpose and its recorded number of states.
+//! - A [`Check`] explores every state of a cluster within [`Bounds`], and reaches a [`Verdict`].
+//! - [`NAMED`] lists the named models, each with its purpose and its recorded counts.
 //! - [`simulation`] runs larger clusters with random actions.
-//! - [`inductive`] takes one step from states that no run may reach.
-//! - [`without_leader`] shows what a leader adds to majority quorums.
+//!
+//! To read the source, begin with the chapter in `models/checker/check/mod.rs`. The folder `model`
+//! has the plain model, `fast` builds on it to make large bounds possible, and `check` searches both.
+//! `inductive` takes one step from states that no run may reach, and `without_leader` shows what a
+//! leader adds to majority quorums.
 
 mod check;
-mod deprecated;
+mod compat;
+#[doc(hidden)]
 pub mod fast;
 mod hashing;
+#[doc(hidden)]
 pub mod inductive;
+mod model;
 mod named;
 pub mod simulation;
+#[doc(hidden)]
 pub mod without_leader;
 
-pub use check::*;
-pub use deprecated::*;
-pub use named::{NAMED, Named, count_line, covering_line, find, sets_line};
+pub use check::{
+    Check, CheckError, CheckOutcome, CheckProgress, Counterexample, CoveringCounts, CoveringError,
+    CoveringPhase, Engine, Limits, Progress, Report, Step, Verdict,
+};
+#[doc(hidden)]
+pub use check::{
+    Coverage, CoveringProgress, CoveringReport, EXPLAINED, Item, Kind, Options, SAME_PROPERTIES,
+    Search, control_group_limit, kibibytes_in, memory_available, memory_peak,
+};
+#[doc(hidden)]
+pub use compat::{names::*, *};
+pub use model::{ANY, Bounds, Counts, Mode, StopReason, Stopper};
+#[doc(hidden)]
+pub use model::{
+    BOUNDS, Bound, BudgetUse, Domain, OutOfDomain, PlainModel, PlainState, SELECTION_IS_CHECKED,
+    SYMMETRY, SearchStatus,
+};
+pub use named::{NAMED, Named, find};
+#[doc(hidden)]
+pub use named::{count_line, covering_line, sets_line};
+#[doc(hidden)]
 pub use quorate_specification::ASSERTIONS;
 
 pub use quorate_search::{Checkpoint, CheckpointError, on_disk};
@@ -30,6 +51,7 @@ use quorate_search::Fingerprint;
 use quorate_specification::FORMULAS;
 
 /// The number of bits by which a search distinguishes states.
+#[doc(hidden)]
 pub const FINGERPRINT_BITS: u32 = Fingerprint::BITS;
 
 /// Whether this crate is compiled with optimisation. Without it, a search takes many times as long.

@@ -41,17 +41,20 @@ pub enum WaitingKind {
 
 impl Clients {
     /// Records that the next request has been sent to a server.
+    #[doc(hidden)]
     pub fn issue(&mut self, request: RequestId, server: ServerId, kind: WaitingKind) {
         self.issued = self.issued.max(request.0);
         self.waiting.insert(request, Waiting { server, kind });
     }
 
     /// Records the reply to a request.
+    #[doc(hidden)]
     pub fn receive(&mut self, reply: &Reply) {
         self.waiting.remove(&reply.request);
     }
 
     /// Records that a server has crashed. Its requests will get no reply.
+    #[doc(hidden)]
     pub fn forget_server(&mut self, server: ServerId) {
         self.waiting.retain(|_, waiting| waiting.server != server);
     }

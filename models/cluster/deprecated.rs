@@ -15,6 +15,7 @@ pub type Impossible = InvalidAction;
 #[deprecated(note = "use `Setup`")]
 pub type Setting = Setup;
 
+#[doc(hidden)]
 impl Cluster {
     #[deprecated(note = "use `enabled_actions`")]
     pub fn possible_actions(&self, choices: &Choices, out: &mut Vec<Action>) {
@@ -22,6 +23,7 @@ impl Cluster {
     }
 }
 
+#[doc(hidden)]
 impl SyncGranularity {
     #[deprecated(note = "use `SyncGranularity::Immediate`")]
     pub const AtOnce: Self = Self::Immediate;

@@ -43,6 +43,7 @@ impl History {
     }
 
     /// Records the events of a step. `state` is the state after it.
+    #[doc(hidden)]
     pub fn note(&mut self, state: &State, step: &ServerStep) {
         for envelope in &step.effects.send {
             if matches!(envelope.message, Message::VoteGranted) {
@@ -97,6 +98,7 @@ impl History {
     ///
     /// `committed_in` returns the term in which a leader committed the last committed entry of a
     /// server. If it returns `None`, the term of that entry is used.
+    #[doc(hidden)]
     pub fn assumed_of(
         servers: &[Server],
         committed_in: impl Fn(&State) -> Option<Term>,

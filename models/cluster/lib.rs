@@ -10,7 +10,7 @@
 //! never, and a write may take arbitrarily long. So a property that holds here does not depend on
 //! clocks.
 //!
-//! Clusters and actions have a text [`notation`]. Scenarios, counterexamples and traces use it, so
+//! Clusters and actions have a text `notation`. Scenarios, counterexamples and traces use it, so
 //! a counterexample can be pasted into a test.
 //!
 //! # Reading order
@@ -27,6 +27,7 @@ mod disk;
 mod enabled_actions;
 mod history;
 mod network;
+#[doc(hidden)]
 pub mod notation;
 mod server;
 mod setup;
@@ -40,6 +41,7 @@ pub use clients::{Clients, Command, Waiting, WaitingKind};
 pub use cluster::Cluster;
 #[doc(hidden)]
 pub use collect::CollectMap;
+#[doc(hidden)]
 pub use deprecated::*;
 pub use disk::Disk;
 pub use enabled_actions::{Choices, SyncGranularity};
@@ -52,6 +54,7 @@ pub use setup::Setup;
 pub use snapshots::Snapshots;
 #[doc(hidden)]
 pub use sort::cold_sort;
+#[doc(hidden)]
 pub use symmetry::{Permutation, Permute};
 
 /// A log entry.

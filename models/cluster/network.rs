@@ -52,6 +52,7 @@ impl Network {
 
     /// Sends a message. If the connection is cut, the message can arrive later, when the cut has
     /// ended.
+    #[doc(hidden)]
     pub fn send(&mut self, envelope: Envelope) {
         let count = self.in_flight.entry(envelope).or_default();
         match self.kind {
@@ -77,6 +78,7 @@ impl Network {
 
     /// Removes one copy of a message, as delivery and loss do. In a network of facts it stays.
     /// Returns whether the message was in flight.
+    #[doc(hidden)]
     pub fn take(&mut self, envelope: &Envelope) -> bool {
         if self.kind == NetworkKind::Facts {
             return self.carries(envelope);

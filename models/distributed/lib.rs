@@ -2,13 +2,17 @@
 //!
 //! The workers of a [search on disk](quorate_search::on_disk) only exchange messages. This crate
 //! carries them on [timely dataflow](timely) \[Murray13\], and knows nothing about models. Each
-//! process calls [`connect`], and passes the result to [`quorate_search::on_disk::search`].
+//! process calls `connect`, and passes the result to [`quorate_search::on_disk::search`].
 //!
 //! - `handshake`: the processes find each other, and compare their builds and models
 //! - `dataflow`: timely routes the messages, and detects the end of each exchange
 //! - `connection`: the loss of a process becomes an error instead of a panic.
 //!
 //! Connections are neither authenticated nor encrypted. Use them in a trusted network only.
+//!
+//! This crate is a part of `quorate check`, so its items are documented only in the source.
+
+#![cfg_attr(doc, doc(hidden))]
 
 mod connection;
 mod dataflow;

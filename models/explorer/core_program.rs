@@ -5,6 +5,8 @@
 //! counts. After an error, the exit code is 1, and standard error contains the reason.
 //!
 //! `explorer-core page CORE.wasm` prints such a page, with this program inside.
+//!
+//! A WASI program needs no exported functions, which would be `unsafe`.
 
 use quorate_explorer::{requests, standalone};
 use std::io::{self, Read, Write};

@@ -2,6 +2,8 @@
 //!
 //! The connection ends after the response, so a body that is not needed is never stored. No
 //! announced length is trusted: a body takes only the memory of the bytes that arrive.
+//!
+//! Unlike a server's HTTP port, this code needs bodies and no TLS, and builds without that crate.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};

@@ -1,12 +1,12 @@
 //! The explorer: a web page on which the user steps through the real protocol core and sees what it
 //! does.
 //!
-//! **A run is a text.** The page holds a scenario. [`Steps::of`] runs it on the core and returns the
+//! **A run is a text.** The page holds a scenario. `Steps::of` runs it on the core and returns the
 //! cluster after each action, with the actions that are possible next. So undo shortens the text, a
 //! branch changes its end, a link contains it, and a counterexample opens like any other run. The
-//! [`Explorer`] serves the page and this one function. Its only state is the current search.
+//! `Explorer` serves the page and this one function. Its only state is the current search.
 //!
-//! A [`Search`] finds actions that lead from one step to a reachability goal. It runs a
+//! A `Search` finds actions that lead from one step to a reachability goal. It runs a
 //! breadth-first search and random runs concurrently. At the start of a run, it searches the
 //! bounded models of the model checker instead, which the `quorate` command supplies.
 //!
@@ -15,10 +15,14 @@
 //! *Architecture invariant: the page knows no protocol.* It draws the frames, and offers the
 //! actions that they list.
 //!
+//! This crate is a part of `quorate explore`, so its items are documented only in the source.
+//!
 //! # Reading order
 //! `run`, `steps`, `stories`, `search`, `breadth_first`, `random_runs`, `requests`, `page` with the modules
 //! in `page/`, `searches`, `live`, `live_run`, `server` with `http`. `core_program` is the core of a page
 //! without a server.
+
+#![cfg_attr(doc, doc(hidden))]
 
 mod breadth_first;
 mod http;

@@ -1,4 +1,6 @@
 //! Builds the page as one self-contained HTML file.
+//!
+//! There is no build step, so `cargo run` needs no node. The page fetches nothing from elsewhere.
 
 use crate::run::Run;
 use crate::steps::Steps;

@@ -3,6 +3,9 @@
 //! As in TLA+, a use of a definition stands for its body, with the arguments in place of the
 //! parameters. So an argument is evaluated only where it is needed, and operators are polymorphic.
 //! Each definition and argument is also checked where it stands, so an unused one hides no unknown name.
+//!
+//! The crates `cel` and `tla-checker` do not fit. They accept a misspelt name in a branch that is
+//! not taken, and cannot tell whether a formula is symmetric.
 
 use crate::code::{Binding, Code, Instruction};
 use crate::error::{Error, Position, nearest};

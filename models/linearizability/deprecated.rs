@@ -9,6 +9,7 @@
 
 use crate::{Effect, History, OperationId, RecordError};
 
+#[doc(hidden)]
 impl<Op, Response> History<Op, Response> {
     #[deprecated(note = "use `discard`")]
     pub fn no_effect(&mut self, id: OperationId) -> Result<(), RecordError> {
@@ -16,6 +17,7 @@ impl<Op, Response> History<Op, Response> {
     }
 }
 
+#[doc(hidden)]
 impl<V> Effect<V> {
     #[deprecated(note = "use `Effect::Unchanged`")]
     pub const Same: Self = Self::Unchanged;

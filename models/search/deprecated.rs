@@ -7,6 +7,7 @@ use crate::{Exploration, Searchable};
 #[deprecated(note = "use `Exploration`")]
 pub type DepthFirst<M> = Exploration<M>;
 
+#[doc(hidden)]
 impl<M: Searchable> Exploration<M> {
     #[deprecated(note = "use `depth_first`")]
     pub fn spawn(model: M, threads: usize) -> Exploration<M> {

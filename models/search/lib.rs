@@ -103,6 +103,7 @@ mod visitor;
 use breadth_first::Levels;
 pub use checkpoint::Checkpoint;
 pub use checkpoint_file::CheckpointError;
+#[doc(hidden)]
 pub use deprecated::*;
 use depth_first::Job;
 pub use fingerprints::Fingerprint;

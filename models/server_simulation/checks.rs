@@ -2,6 +2,9 @@
 //!
 //! A run has three phases. First, faults disturb the servers. Then all faults end, and everything
 //! must work again. Finally, the requests end, and the data of all servers is compared.
+//!
+//! A server that never answers violates no safety property, so the checks include time limits. They
+//! grow with the simulated latencies and packet losses.
 
 use crate::address::machine_of;
 use crate::client::{Connection, UNREAD};
@@ -138,11 +141,17 @@ impl World {
             world.clients.iter().all(|client| client.pending.is_empty())
         })?;
         self.compare_acknowledged_writes()?;
-        self.is_undecided = !self.recorder.check(&self.clock_errors())?;
+        let is_decided = self.recorder.check(&self.clock_errors())?;
+        self.is_undecided = !is_decided;
+        self.check_clock_refusals()?;
         for client in &mut self.clients {
             client.leave(self.now, &mut self.recorder);
         }
-        let expired_at = self.now + MAX_TIME_TO_LIVE;
+        let (left_at, mut expired_at) = (self.now, self.now + MAX_TIME_TO_LIVE);
+        self.run(expired_at + SECOND, |_| false)?;
+        if self.has_deadlines() {
+            expired_at = self.clocks.latest_stamp(left_at) + MAX_TIME_TO_LIVE;
+        }
         // The last messages can be lost, and are then resent.
         self.run(expired_at + 4 * SECOND + 20 * self.plan.sync.1, |_| false)?;
         self.check_resources()?;

@@ -19,6 +19,10 @@ pub(crate) const SECOND: Time = 1_000_000_000;
 /// The maximum drift of a clock, in parts per million.
 pub(crate) const MAX_DRIFT: i32 = 20_000;
 
+/// The maximum drift on a machine whose system clock steps. Expiry assumes that one of the two
+/// clocks measures each interval this exactly.
+pub(crate) const STEPPING_DRIFT: i32 = 1_000;
+
 thread_local! {
     /// The simulated time of the run on this thread.
     static TIME: AtomicU64 = const { AtomicU64::new(0) };

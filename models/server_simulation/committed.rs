@@ -5,15 +5,19 @@
 //! to operators.
 
 use crate::clock::{Time, simulated_time};
-use crate::violation::{SNAPSHOTS_ARE_COMMITTED, Violation};
+use crate::violation::{NEW_FORMATS_WAIT, SNAPSHOTS_ARE_COMMITTED, Violation};
 use quorate_core::{
     Configuration, Index, Input, Membership, Parameters, Payload, ServerId, Snapshot, State, Term,
 };
+use quorate_peers::forwarding::SessionCommand::{Always, Once};
 use quorate_runtime::Recorder;
 use quorate_server::LogCommand;
 use std::collections::BTreeMap;
 use std::mem::replace;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// The first version of the cluster with exact deadlines and watches, and with a quota.
+pub(crate) const EXACT_VERSION: u16 = 3;
 
 /// The committed log, shared with the recorders of all servers.
 #[derive(Clone, Debug)]
@@ -28,6 +32,10 @@ pub(crate) struct CommittedLog {
     pub(crate) memberships: BTreeMap<Index, Membership>,
     /// The index of the last membership, committed or not, on the server that has run last.
     pub(crate) appended: Index,
+    /// The time at which the rise to [`EXACT_VERSION`] was committed.
+    pub(crate) exact_since: Option<Time>,
+    /// The leader of each term.
+    pub(crate) leaders: BTreeMap<Term, ServerId>,
     /// The last term with a leader.
     pub(crate) term: Term,
     /// Whether a server has been elected since this was last reset.
@@ -41,7 +49,7 @@ pub(crate) struct CommittedLog {
 /// An entry of the committed log.
 #[derive(Debug)]
 pub(crate) struct CommittedEntry {
-    term: Term,
+    pub(crate) term: Term,
     pub(crate) command: Option<LogCommand>,
     pub(crate) committed_at: Time,
 }
@@ -54,6 +62,8 @@ impl SharedLog {
             entries: Vec::new(),
             memberships,
             appended: Index::ZERO,
+            exact_since: None,
+            leaders: BTreeMap::new(),
             term: Term::ZERO,
             has_new_leader: false,
             has_new_membership: false,
@@ -84,6 +94,28 @@ impl CommittedLog {
         Index(self.entries.len() as u64)
     }
 
+    /// Returns the version of the cluster at a committed index.
+    pub(crate) fn version_at(&self, index: Index) -> u16 {
+        let last = self.memberships.range(..=index).next_back();
+        last.map_or(1, |(_, membership)| membership.version.max(1))
+    }
+
+    /// Checks that the cluster knows the format of an entry or a snapshot at a committed index.
+    pub(crate) fn check_format(
+        &self,
+        what: &str,
+        index: Index,
+        needed: u16,
+    ) -> Result<(), Violation> {
+        let version = self.version_at(index);
+        if needed <= version {
+            return Ok(());
+        }
+        let why =
+            format!("{what} at index {index} needs version {needed}; the cluster has {version}");
+        Err(Violation::new(NEW_FORMATS_WAIT, why))
+    }
+
     /// Keeps the violation of a check, unless there is an earlier one.
     pub(crate) fn report(&mut self, checked: Result<(), Violation>) {
         self.violation = self.violation.take().or(checked.err());
@@ -103,11 +135,21 @@ impl CommittedLog {
                 }
             };
             let committed_at = simulated_time().as_nanos() as Time;
+            let index = self.last_index().next();
+            if self.version_at(index) >= EXACT_VERSION {
+                self.exact_since.get_or_insert(committed_at);
+            } else if let Some(Once(_, inner) | Always(inner)) = command.as_deref()
+                // Without a stamp, a command of version 2 fails alike in every release.
+                && (inner.version() >= EXACT_VERSION || inner.extension().is_some())
+            {
+                self.report(self.check_format("the entry", index, inner.version()));
+            }
             self.entries.push(CommittedEntry { term: entry.term, command, committed_at });
         }
         self.appended = state.log.last_membership_index();
         if state.role.is_leader() && state.current_term > self.term {
             (self.term, self.has_new_leader) = (state.current_term, true);
+            self.leaders.insert(self.term, state.id);
         }
     }
 

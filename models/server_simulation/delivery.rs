@@ -7,7 +7,7 @@
 use crate::address::{CLIENTS, ip, machine_at};
 use crate::clock::Time;
 use crate::network::{DialRequest, Direction};
-use crate::plan::{MILLISECOND, RETRANSMISSION, SECOND};
+use crate::plan::{RETRANSMISSION, SECOND};
 use crate::process::Process;
 use crate::world::{Event, Owner, World};
 use std::io::ErrorKind;
@@ -54,7 +54,7 @@ impl World {
         for direction in waiting {
             let written = self.network.wires().written(direction);
             if let Some((position, is_end)) = written {
-                let at = self.now + self.latency() + self.random.u64(..200 * MILLISECOND);
+                let at = self.now + self.latency() + self.random.u64(..RETRANSMISSION.0);
                 self.add(at, Event::Arrive { direction, position, is_end });
             }
         }
@@ -66,8 +66,14 @@ impl World {
         let (least, most) = RETRANSMISSION;
         let again = if is_lost { self.now + self.random.u64(least..most) } else { 0 };
         let mut sent = self.network.wires().hold(direction, self.now, again);
-        if self.slow_links.is_some() && !self.network.wires().hosts(direction).contains(&CLIENTS) {
+        let is_between_servers =
+            |world: &World| !world.network.wires().hosts(direction).contains(&CLIENTS);
+        if self.slow_links.is_some() && is_between_servers(self) {
             sent = self.send_slowly(direction, position, sent);
+        }
+        // Clocks travel from the side that has accepted a connection.
+        if sent > self.now && direction.from == 1 && is_between_servers(self) {
+            self.clocks.note_late_packet(self.now, sent - self.now);
         }
         let mut at = sent + self.latency();
         if self.random.u8(..64) == 0 {

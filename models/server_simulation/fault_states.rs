@@ -1,6 +1,5 @@
 //! What a run remembers about the faults that have a check of their own.
 
-use crate::clock::Time;
 use crate::plan::Fault;
 use quorate_core::{Index, Term};
 use quorate_wal::testing::SimulatedFiles;
@@ -29,13 +28,4 @@ pub(crate) struct SlowLinks {
     /// The term, and the number of changes that the operator has begun, if nothing else can cause
     /// an election at the beginning.
     pub(crate) calm: Option<(Term, usize)>,
-}
-
-/// A period with one wrong clock.
-pub(crate) struct WrongClock {
-    pub(crate) from: Time,
-    /// The time at which all servers have forgotten the clock.
-    pub(crate) until: Time,
-    /// Whether another fault or a change has happened in this period.
-    pub(crate) is_disturbed: bool,
 }

@@ -7,7 +7,7 @@ use crate::address::{CLIENTS, DIRECTORY, address, machine_of, server_id};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::Direction;
-use crate::plan::{Fault, FaultKind, LEADER, SECOND};
+use crate::plan::{Fault, FaultKind, LEADER, RETRANSMISSION, SECOND};
 use crate::process::{Log, Process, ServerSettings};
 use crate::violation::{
     CORRECT_SERVERS_CONNECT, DAMAGE_IS_DETECTED, SERVERS_RUN, Violation, WRONG_SETTINGS_ARE_REFUSED,
@@ -67,7 +67,7 @@ impl World {
     pub(crate) fn note_change(&mut self) {
         self.changed_at = self.now;
         self.copies.clear();
-        self.note_change_for_clocks();
+        self.clocks.note_change(self.now);
     }
 
     /// Returns whether all servers work, and nothing has disturbed them for this time.
@@ -145,7 +145,7 @@ impl World {
                 self.plan.changes.is_empty() && founders.iter().all(|machine| machine.has_served)
             }
             FaultKind::SlowLinks => return self.slow_links.is_none(),
-            FaultKind::WrongClock => return self.tolerates_wrong_clock(),
+            FaultKind::WrongClock => return self.tolerates_wrong_clock(server),
             // The original must be able to answer in time.
             FaultKind::Copy => self.is_calm_for(2 * SECOND) && self.plan.loss == 0,
             _ => true,
@@ -192,6 +192,7 @@ impl World {
             FaultKind::Kill | FaultKind::DamagedDisk | FaultKind::NewAddress => self.kill(server),
             FaultKind::PowerFailure => self.lose_power(server),
             FaultKind::Hang => machine.is_hanging = true,
+            FaultKind::Stutter => self.begin_stutter(fault),
             FaultKind::SlowDisk => {
                 let (least, most) = self.plan.sync;
                 machine.around.sync = (least * SLOW, most * SLOW);
@@ -231,6 +232,10 @@ impl World {
         let Some(fault) = machine.fault.take() else { return Ok(()) };
         tracing::info!("fault {} ends", fault.number);
         machine.check_isolation(fault.kind)?;
+        if fault.kind.holds_bytes() {
+            let resent = if fault.kind == FaultKind::Hang { 0 } else { RETRANSMISSION.0 };
+            self.clocks.note_delay(self.now..self.now, self.now - fault.at + resent);
+        }
         if self.wrong_at.is_some_and(|at| fault.at < at + LATE_HELLO) {
             // A hello from the misconfigured server may have waited for the end of this fault.
             self.wrong_at = Some(self.now);
@@ -464,9 +469,45 @@ impl World {
         let is_excused = was_wrong || self.machines.iter().any(is_misconfigured);
         // For a moment, a late connection of an earlier process can take the place of a later one.
         let is_refusal = why.contains("refused:") && !why.contains("a later start of");
-        if is_excused || !is_refusal && self.now < self.changed_at + CALM {
+        // Timeouts follow each other for as long as one end of the connection is unreachable.
+        let mut ends = peer.into_iter().chain([number]);
+        let may_fail = self.now < self.changed_at + CALM
+            || ends.any(|end| self.machines[end].is_unreachable());
+        if is_excused || !is_refusal && may_fail {
             return Ok(());
         }
         Err(Violation::new(CORRECT_SERVERS_CONNECT, event.to_string()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{CALM, LATE_HELLO, PeerEvent, server_id};
+    use crate::plan::{FaultKind, SECOND};
+    use crate::testing::{begin, calm_plan, started};
+
+    #[test]
+    fn long_hang_excuses_only_the_timeouts_of_its_own_connections() {
+        let (mut world, _) = started(calm_plan());
+        begin(&mut world, FaultKind::Hang, 2, 20);
+        world.run(world.now + CALM + SECOND, |_| false).expect("no violation");
+        let is_excused = |peer, why: &str| {
+            let event = PeerEvent::Lost { peer: server_id(peer), why: why.into() };
+            world.check_event(0, &event).is_ok()
+        };
+        assert!(is_excused(2, "no handshake in time"));
+        assert!(!is_excused(1, "no handshake in time"));
+        assert!(!is_excused(2, "refused: another cluster"));
+    }
+
+    #[test]
+    fn hello_of_a_misconfigured_server_may_arrive_after_its_loss() {
+        let (mut world, _) = started(calm_plan());
+        begin(&mut world, FaultKind::SwappedAddresses, 2, 20);
+        assert!(world.lose(2));
+        let refusal = PeerEvent::Lost { peer: server_id(1), why: "refused: wrong address".into() };
+        assert!(world.check_event(0, &refusal).is_ok());
+        world.now += LATE_HELLO;
+        assert!(world.check_event(0, &refusal).is_err());
     }
 }

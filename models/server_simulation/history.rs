@@ -4,11 +4,14 @@ mod workload;
 
 use crate::plan::Plan;
 use crate::violation::{
-    ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, REPLIES_FIT_REQUESTS, Violation,
+    ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, QUOTA_HOLDS, REPLIES_FIT_REQUESTS,
+    Violation,
 };
 use workload::Anomaly;
 
-pub(crate) use workload::{Call, ClockErrors, MAX_TIME_TO_LIVE, Recorder};
+pub(crate) use workload::{
+    Call, ClockErrors, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Recorder,
+};
 
 impl Recorder {
     /// Creates the recorder of a run.
@@ -25,6 +28,7 @@ impl From<Anomaly> for Violation {
         match anomaly {
             Anomaly::NotLinearizable(why) => Violation::new(HISTORIES_ARE_LINEARIZABLE, why),
             Anomaly::LostWrite(why) => Violation::new(ACKNOWLEDGED_WRITES_SURVIVE, why),
+            Anomaly::WrongRefusal(why) => Violation::new(QUOTA_HOLDS, why),
             Anomaly::WrongReply(why) => Violation::new(REPLIES_FIT_REQUESTS, why),
         }
     }
@@ -32,7 +36,7 @@ impl From<Anomaly> for Violation {
 
 #[cfg(test)]
 mod tests {
-    use super::{Anomaly, Call, ClockErrors, Recorder};
+    use super::{Anomaly, Call, ClockErrors, ExactWatches, Recorder};
     use crate::clock::MILLISECOND;
     use crate::violation::{
         ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, REPLIES_FIT_REQUESTS, Violation,
@@ -61,7 +65,7 @@ mod tests {
         let read = call(&mut recorder, "GET");
         let reply = Value::bulk("nobody has written this");
         assert_eq!(recorder.complete(read, reply, 1), Ok(true));
-        assert_eq!(check(recorder.check(&ClockErrors::default())), HISTORIES_ARE_LINEARIZABLE);
+        assert_eq!(check(recorder.check(&|_| ClockErrors::within(0))), HISTORIES_ARE_LINEARIZABLE);
     }
 
     /// Returns the verdict if a key that was set at time 0 is read at this distance from its
@@ -87,7 +91,7 @@ mod tests {
             if is_found { Value::bulk(&*words[2]) } else { Value::Null },
             now,
         )?;
-        recorder.check(&ClockErrors { most: 10 * MILLISECOND, unbounded: Vec::new() })
+        recorder.check(&|_| ClockErrors::within(10 * MILLISECOND))
     }
 
     #[test]
@@ -108,6 +112,48 @@ mod tests {
         let read = call(&mut recorder, "GET");
         let error = recorder.complete(read, Value::Error("ERR unknown command".into()), 1);
         assert_eq!(check(error), REPLIES_FIT_REQUESTS);
+    }
+
+    #[test]
+    fn quota_may_refuse_only_writes_that_can_grow_the_store() {
+        for (word, may_grow) in [("SET", true), ("INCR", true), ("DEL", false), ("GET", false)] {
+            let mut recorder = Recorder::default();
+            let request = call(&mut recorder, word);
+            let error =
+                Value::Error("OOM command not allowed when used memory > 'maxmemory'".into());
+            assert_eq!(recorder.complete(request, error, 1).is_ok(), may_grow, "{word}");
+        }
+    }
+
+    /// Returns the verdict on the replies to a WATCH of missing keys and its EXEC. Nobody writes.
+    fn watch_and_execute(exact: ExactWatches, replies: [Value; 2]) -> Result<bool, Anomaly> {
+        let (mut recorder, mut random) = (Recorder::default(), fastrand::Rng::with_seed(1));
+        (recorder.transactions.is_enabled, recorder.transactions.exact_watches) = (true, exact);
+        for ((word, now), reply) in [("WATCH", 0), ("EXEC", 2)].into_iter().zip(replies) {
+            loop {
+                let (call, words) = recorder.next_calls(1, &mut random, now).pop().expect("a call");
+                if words[0] == word {
+                    recorder.complete(call, reply, now + 1)?;
+                    break;
+                }
+                recorder.complete(call, Value::Error("TRYAGAIN later".into()), now)?;
+            }
+        }
+        recorder.check(&|_| ClockErrors::within(0))
+    }
+
+    #[test]
+    fn false_and_silent_aborts_are_found() {
+        let failed = || Value::Error("TRYAGAIN later".into());
+        let discarded = || Value::Error("EXECABORT Transaction discarded because a WATCH".into());
+        let exactly = |replies| watch_and_execute(ExactWatches::All, replies);
+        assert_eq!(check(exactly([Value::OK, Value::Null])), HISTORIES_ARE_LINEARIZABLE);
+        assert_eq!(check(exactly([Value::OK, discarded()])), REPLIES_FIT_REQUESTS);
+        assert_eq!(check(exactly([failed(), Value::Null])), REPLIES_FIT_REQUESTS);
+        assert_eq!(exactly([failed(), discarded()]), Ok(true));
+        for exact in [ExactWatches::None, ExactWatches::OfExistingKeys] {
+            assert_eq!(watch_and_execute(exact, [Value::OK, Value::Null]), Ok(true));
+        }
     }
 
     #[test]

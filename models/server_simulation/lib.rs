@@ -36,12 +36,13 @@
 //!
 //! # A run
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and
-//! which faults happen. There are 19 kinds of faults, from a killed process to wrong settings. Some
+//! which faults happen. There are 21 kinds of faults, from a killed process to wrong settings. Some
 //! runs also lose packets, have short request timeouts, or limit the log to a small size. In a
-//! sixth of the runs, the version of the cluster rises only after a rolling restart.
+//! sixth of the runs, the cluster stays at version 1 or 2 until a rolling restart.
 //!
 //! The seed also lowers some thresholds of the servers, so that rare paths are common: the snapshot
 //! interval and the number of sessions in half of the runs, and the size of each queue in a sixth.
+//! In a fifth of the runs, the servers have quotas, which differ.
 //!
 //! In a third of the runs, an operator also makes membership changes. Most changes replace a
 //! server. More than half of the replaced servers have first been lost forever, along with their
@@ -88,6 +89,8 @@
 //! - A server on an old copy of its disk is killed before it writes, which could break safety.
 //! - Thresholds that depend on the size of a frame keep their defaults, and so do the constants of
 //!   timers and retries.
+//! - A server at an old cluster version runs the current code. `cargo xtask upgrade` runs the
+//!   previous release.
 //! - The system calls themselves, the HTTP port and the command line do not run. `tests/cluster`
 //!   tests them with real processes.
 //! - Random runs do not cover all cases. `quorate check` does, for the protocol in small clusters.
@@ -106,9 +109,9 @@
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
 //!    other applications. `bursts`: reads that fill the queues.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
-//!    of all checks.
-//! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores` and
-//!    `reports`: the checks against them.
+//!    of all checks. `doubts` and `deadlines`: how early and how late a key may expire.
+//! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores`,
+//!    `quota` and `reports`: the checks against them.
 //! 9. `series` and `minimise`: many runs, and the shortest failure.
 
 mod address;
@@ -120,7 +123,9 @@ mod clock;
 mod committed;
 mod copies;
 mod damaged_snapshots;
+mod deadlines;
 mod delivery;
+mod doubts;
 #[cfg(test)]
 mod expiry_tests;
 mod fault_states;
@@ -135,6 +140,7 @@ mod network;
 mod operator;
 mod plan;
 mod process;
+mod quota;
 mod random;
 mod reference;
 mod reports;
@@ -154,8 +160,11 @@ mod wrong_clocks;
 
 pub use changes::Change;
 pub use checks::{Outcome, run};
+#[doc(hidden)]
 pub use clock::simulated_time;
 pub use minimise::minimise;
 pub use plan::{Choices, ChosenChanges, Fault, Plan};
 pub use series::{Failure, Goal, Total, run_series};
-pub use violation::{ALL_CHECKS, CHECKS, Violation};
+#[doc(hidden)]
+pub use violation::CHECKS;
+pub use violation::{ALL_CHECKS, Violation};

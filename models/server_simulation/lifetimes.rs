@@ -83,6 +83,10 @@ impl World {
         self.kill(number);
         self.end_rollback(number);
         let machine = &mut self.machines[number];
+        if machine.fault.is_some_and(|fault| fault.kind.is_misconfiguration()) {
+            // The fault ends here, and a hello may still be under way.
+            self.wrong_at = Some(self.now);
+        }
         machine.is_gone = true;
         self.members.forget(machine.id);
         (machine.fault, machine.own_files) = (None, None);

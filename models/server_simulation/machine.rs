@@ -1,9 +1,9 @@
 //! A simulated machine: one server, and the faults that currently affect it.
 
 use crate::address::{address, machine_of, server_id};
-use crate::clock::{Instants, MAX_DRIFT, MAX_OFFSET, Speed, SystemClock, Time};
+use crate::clock::{Instants, MAX_DRIFT, MAX_OFFSET, STEPPING_DRIFT, Speed, SystemClock, Time};
 use crate::network::Network;
-use crate::plan::{Fault, Plan};
+use crate::plan::{Fault, FaultKind, Plan};
 use crate::process::{Process, Surroundings};
 use crate::snapshots::SharedSnapshots;
 use quorate_core::ServerId;
@@ -64,6 +64,12 @@ impl Machine {
         let mut random = fastrand::Rng::with_seed(plan.seed ^ ((number as u64 + 1) << 40));
         let drift = plan.drifts.get(number).copied();
         let drift = drift.unwrap_or_else(|| random.i32(-MAX_DRIFT..=MAX_DRIFT));
+        // A new server can take any place.
+        let may_step = plan.faults.iter().any(|fault| {
+            fault.kind == FaultKind::WrongClock
+                && (fault.server == number || number >= plan.servers)
+        });
+        let drift = if may_step { drift / (MAX_DRIFT / STEPPING_DRIFT) } else { drift };
         let offset = random.i64(-MAX_OFFSET..=MAX_OFFSET);
         let files = SimulatedFiles::for_long_runs();
         // Nothing fails before the first start.
@@ -106,6 +112,12 @@ impl Machine {
     /// Returns the status of the server, if it serves clients.
     pub(crate) fn status(&mut self) -> Option<Status> {
         Some(self.process.as_mut()?.server()?.client().status())
+    }
+
+    /// Returns whether no peer can complete a round trip with the server.
+    pub(crate) fn is_unreachable(&self) -> bool {
+        let is_cut_off = self.is_unplugged || self.cannot_send || self.cannot_receive;
+        is_cut_off || self.is_hanging || self.process.is_none()
     }
 
     /// Returns the current peer address.

@@ -9,10 +9,14 @@ use crate::clock::{MAX_DRIFT, Time};
 pub(crate) use crate::clock::{MILLISECOND, SECOND};
 use crate::random::between;
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
 /// The minimum and maximum retransmission timeout.
 pub(crate) const RETRANSMISSION: (Time, Time) = (200 * MILLISECOND, 800 * MILLISECOND);
+
+/// The pauses of a server that stutters. They are shorter than an election timeout.
+pub(crate) const PAUSES: Range<Time> = 5 * MILLISECOND..140 * MILLISECOND;
 
 /// The user's overrides. Everything else is derived from the seed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -83,8 +87,10 @@ pub struct Plan {
     pub(crate) drifts: Vec<i32>,
     /// Whether the seed chooses the thresholds of the servers.
     pub(crate) has_low_thresholds: bool,
-    /// The time from which servers start without `--hold-version`, if they have it at first.
+    /// The time from which servers are upgraded, if the cluster begins at an old version.
     pub(crate) upgrade_at: Option<Time>,
+    /// That version: 1 or 2.
+    pub(crate) old_version: u16,
 }
 
 /// The number of requests at which a seed ends its fault phase. Otherwise, the few seeds with a high
@@ -125,6 +131,8 @@ pub(crate) enum FaultKind {
     PowerFailure,
     /// The process hangs.
     Hang,
+    /// The process pauses again and again, too briefly for an election.
+    Stutter,
     /// Each sync takes longer.
     SlowDisk,
     /// A call to the disk fails.
@@ -167,8 +175,15 @@ impl FaultKind {
         use FaultKind::{OtherPeers, ReplacedDisk, SwappedAddresses};
         matches!(self, OtherPeers | SwappedAddresses | ReplacedDisk)
     }
+
+    /// Returns whether bytes between servers can be held back until the fault ends.
+    pub(crate) fn holds_bytes(self) -> bool {
+        use FaultKind::{CannotReceive, CannotSend, CutOff, Hang, PowerFailure, Unplugged};
+        matches!(self, Hang | CutOff | CannotSend | CannotReceive | Unplugged | PowerFailure)
+    }
 }
 
+/// The kinds of faults that hit a random server at a random time.
 const KINDS: [FaultKind; 20] = [
     FaultKind::Kill,
     FaultKind::PowerFailure,
@@ -198,6 +213,7 @@ impl fmt::Display for Fault {
             FaultKind::Kill => "is killed",
             FaultKind::PowerFailure => "loses power",
             FaultKind::Hang => "stands still",
+            FaultKind::Stutter => "pauses again and again",
             FaultKind::SlowDisk => "has a slow disk",
             FaultKind::FailingDisk => "has a failing disk",
             FaultKind::FullDisk => "has a full disk",
@@ -297,6 +313,7 @@ impl Plan {
             drifts,
             has_low_thresholds: true,
             upgrade_at,
+            old_version: 1 + (seed % 2) as u16,
         }
     }
 }
@@ -311,15 +328,22 @@ impl Plan {
     /// Returns the time for which a server must try to learn the outcome of a write. Its clock may
     /// be fast. A full log can refuse to repeat a write.
     pub(crate) fn patience(&self) -> Time {
-        let can_be_full = self.max_log_bytes < UNLIMITED;
-        if can_be_full { 0 } else { self.request_timeout / 10 * 9 }
+        if self.can_fill_log() { 0 } else { self.request_timeout / 10 * 9 }
+    }
+
+    /// Returns the longest delay by a lost packet.
+    pub(crate) fn retransmission(&self) -> Time {
+        if self.loss > 0 { RETRANSMISSION.1 } else { 0 }
+    }
+
+    pub(crate) fn can_fill_log(&self) -> bool {
+        self.max_log_bytes < UNLIMITED
     }
 
     /// Returns the maximum time without a successful request while a majority works. It covers a
     /// hung leader, some split votes, lost packets, and slow disks and networks.
     pub(crate) fn promise(&self) -> Time {
-        let lost = if self.loss > 0 { 4 * RETRANSMISSION.1 } else { 0 };
-        2_500 * MILLISECOND + 40 * (self.sync.1 + self.latency.1) + lost
+        2_500 * MILLISECOND + 40 * (self.sync.1 + self.latency.1) + 4 * self.retransmission()
     }
 }
 
@@ -355,7 +379,11 @@ fn faults(seed: u64, random: &mut fastrand::Rng, servers: usize, end: Time) -> V
     }
     // Each fault restarts the time within which a cluster must work, so frequent ones would hide
     // the outage.
-    faults.extend(outage(seed).filter(|fault| pause > 4e9 && fault.at < end));
+    let aimed = match outage(seed).filter(|_| pause > 4e9) {
+        Some(outage) => vec![outage],
+        None => clock_faults(seed, servers),
+    };
+    faults.extend(aimed.into_iter().filter(|fault| fault.at < end));
     faults.sort_by_key(|fault| fault.at);
     faults.iter_mut().enumerate().for_each(|(number, fault)| fault.number = number);
     faults
@@ -370,9 +398,29 @@ fn outage(seed: u64) -> Option<Fault> {
     (random.u8(..4) > 0).then_some(Fault { number: 0, at, length, kind, server: LEADER })
 }
 
+/// Draws faults that leave a leader unsure of the time. Random faults rarely do: a long pause
+/// deposes it, and the clock of an absent server is remembered for seconds.
+fn clock_faults(seed: u64, servers: usize) -> Vec<Fault> {
+    let mut random = fastrand::Rng::with_seed(seed ^ 0xd6e8_feb8_6659_fd93);
+    let (at, wrong) = (random.u64(2 * SECOND..4 * SECOND), random.usize(..servers));
+    let fault = |kind, server, length| Fault { number: 0, at, length, kind, server };
+    match random.u8(..6) {
+        0 => vec![fault(FaultKind::Stutter, LEADER, 2 * SECOND)],
+        1 | 2 if servers >= 3 => {
+            // All servers restart, but at first only a bare majority with one wrong clock returns.
+            let restarts = (0..servers).map(|distance| {
+                let length = if distance <= servers / 2 { SECOND / 20 } else { 5 * SECOND / 2 };
+                fault(FaultKind::Kill, (wrong + distance) % servers, length)
+            });
+            restarts.chain([fault(FaultKind::WrongClock, wrong, 3 * SECOND)]).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{Choices, ChosenChanges, KINDS, LEADER, Plan};
+    use super::{Choices, ChosenChanges, Fault, FaultKind, KINDS, LEADER, Plan};
 
     #[test]
     fn every_kind_of_fault_and_size_of_cluster_occurs() {
@@ -383,7 +431,10 @@ mod tests {
             assert!(count >= 10, "{kind:?} occurs in {count} of 100 runs");
         }
         assert!([1, 3, 5].iter().all(|servers| plans.iter().any(|plan| plan.servers == *servers)));
-        let has_outage = |plan: &&Plan| plan.faults.iter().any(|fault| fault.server == LEADER);
+        let stutters = |fault: &Fault| fault.kind == FaultKind::Stutter;
+        assert!(plans.iter().any(|plan| plan.faults.iter().any(stutters)));
+        let is_outage = |fault: &Fault| fault.server == LEADER && !stutters(fault);
+        let has_outage = |plan: &&Plan| plan.faults.iter().any(is_outage);
         assert!(plans[..40].iter().filter(has_outage).count() >= 5);
         assert!(plans.iter().any(|plan| plan.loss > 0));
         assert!(plans.iter().any(|plan| plan.max_log_bytes < 1 << 20));

@@ -35,6 +35,9 @@ pub(crate) type Log = Wal<LogCommand, SimulatedFiles>;
 type KvServer = ManualKvServer<Log, SimulatedSockets>;
 type Packet = PacketOf<Store>;
 
+/// The longest time for one slice of a transaction. Requests and faults can arrive meanwhile.
+const SLICE: Time = 500_000;
+
 /// The threads of a server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Thread {
@@ -61,8 +64,17 @@ pub(crate) struct ServerSettings {
     pub(crate) segment_bytes: u64,
     pub(crate) thresholds: Thresholds,
     pub(crate) timing: Timing,
-    /// Whether the server, as a leader, keeps the version of the cluster.
-    pub(crate) hold_version: bool,
+    pub(crate) release: Release,
+}
+
+/// The steps of a server through an upgrade, in order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Release {
+    /// It raises the cluster to version 2, and would stop at a later one.
+    Previous,
+    /// It runs with `--hold-version`.
+    Held,
+    Newest,
 }
 
 /// The environment of a process.
@@ -112,6 +124,7 @@ pub(crate) struct Process {
     pub(crate) events: Events,
     pub(crate) unanswered: Arc<Unanswered>,
     config: Config,
+    pub(crate) release: Release,
     thresholds: Thresholds,
     pub(crate) incarnation: u64,
 }
@@ -140,7 +153,6 @@ impl Process {
     ) -> Result<Process, String> {
         let ServerSettings { cluster, addresses, peers, founders, .. } = settings;
         let ServerSettings { create, segment_bytes, thresholds, timing, .. } = settings;
-        let hold_version = settings.hold_version;
         let (directory, options) =
             (Path::new(DIRECTORY), Options { segment_bytes: *segment_bytes });
         let owner = Owner { cluster: cluster.clone(), server: id };
@@ -156,7 +168,7 @@ impl Process {
         let history = history.after(&start, &memberships(&held));
         history.write(&files(), directory).map_err(|why| why.to_string())?;
         let incarnation = random.u64(..);
-        let addresses = addresses.clone();
+        let (addresses, release) = (addresses.clone(), settings.release);
         let settings = Settings { cluster, id, addresses, peers, incarnation };
         let mut me = settings.identity(&held).map_err(|why| why.to_string())?;
         if let Some(founders) = founders.clone().filter(|_| !me.has_started()) {
@@ -177,7 +189,8 @@ impl Process {
         let mut config = Config::new(id, configuration);
         (config.seed, config.timing) = (Some(random.u64(..)), *timing);
         (config.limits, config.parameters) = (thresholds.limits, thresholds.parameters);
-        config.hold_version = hold_version;
+        config.hold_version = release == Release::Held;
+        config.version = if release == Release::Previous { 2 } else { config.version };
         Ok(Process {
             id,
             stage: Stage::Bootstrapping(Box::new((wal, held))),
@@ -197,6 +210,7 @@ impl Process {
             events: Events::default(),
             unanswered: Arc::default(),
             config,
+            release,
             thresholds: thresholds.clone(),
             incarnation,
         })
@@ -205,11 +219,6 @@ impl Process {
     /// Returns the identity of the server.
     pub(crate) fn identity(&self) -> &Identity {
         self.peers.me()
-    }
-
-    /// Returns whether the server was started with `--hold-version`.
-    pub(crate) fn holds_version(&self) -> bool {
-        self.config.hold_version
     }
 
     /// Returns the server, once the cluster has started.
@@ -328,6 +337,9 @@ impl Process {
                     self.stage = Stage::Stopped;
                     return Err(reason.to_string());
                 }
+                if self.thresholds.has_short_slices && server.runtime.driver_is_ready() {
+                    self.late_until[thread as usize] = now + self.random.u64(..SLICE);
+                }
             }
             (Thread::Log, Stage::Serving(server, _)) => match self.sync.take() {
                 Some((begin, end)) => {
@@ -417,6 +429,7 @@ impl Process {
         let server =
             KvServer::start_with(machine, config, clients, environment, sockets, at, observer);
         let server = Box::new(server.map_err(|why| why.to_string())?);
+        server.set_max_memory(self.thresholds.quota_of(self.id).unwrap_or(0));
         let handlers = slot.get().ok_or("the server has not started its network")?;
         self.stage = Stage::Serving(server, Arc::clone(handlers));
         Ok(())

@@ -3,9 +3,10 @@
 
 use crate::clock::Time;
 use crate::committed::CommittedLog;
+use crate::quota::QuotaCheck;
 use crate::thresholds::Thresholds;
 use quorate_core::Index;
-use quorate_kv::{Bytes, Command, Extension, Query, Reply, Store};
+use quorate_kv::{Bytes, Command, Query, Reply, Store};
 use quorate_peers::forwarding::{SessionReply, Sessions};
 use quorate_runtime::StateMachine;
 use std::collections::BTreeMap;
@@ -22,6 +23,7 @@ pub(crate) struct Reference {
     pub(crate) repeated: Option<(Index, Index)>,
     /// The last time at which a write was committed that its session had forgotten.
     pub(crate) forgotten_at: Option<Time>,
+    pub(crate) quota: QuotaCheck,
     /// The time of the next comparison.
     pub(crate) due_at: Time,
 }
@@ -36,10 +38,7 @@ struct ReferenceStore {
 /// Returns a value that a command writes, unless a condition prevents it.
 fn written_value(command: &Command) -> Option<Bytes> {
     match (command, command.extension()) {
-        (_, Some(Extension::Transaction(transaction))) => {
-            transaction.commands().find_map(written_value)
-        }
-        (_, Some(_)) => None,
+        (_, Some(extension)) => extension.transaction()?.commands().find_map(written_value),
         (Command::Set { value, .. } | Command::SetExpiring { value, .. }, _) => Some(value.clone()),
         (Command::SetMany(pairs), _) => pairs.first().map(|(_, value)| value.clone()),
         _ => None,
@@ -74,6 +73,7 @@ impl Reference {
             written: BTreeMap::new(),
             repeated: None,
             forgotten_at: None,
+            quota: QuotaCheck::new(thresholds.clone()),
             due_at: 0,
         }
     }
@@ -85,6 +85,12 @@ impl Reference {
             self.applied = self.applied.next();
             let Some(command) = &entry.command else { continue };
             let reply = self.machine.apply(self.applied, command);
+            self.quota.note(
+                log,
+                self.applied,
+                entry.term,
+                self.machine.machine().store.footprint(),
+            );
             if matches!(reply, SessionReply::UnknownSession | SessionReply::Outdated) {
                 self.forgotten_at = Some(entry.committed_at);
             }

@@ -5,9 +5,10 @@
 //! share.
 
 use crate::clock::{SECOND, Time};
+use crate::deadlines::check_time;
+use crate::quota::check_refused_keys;
 use crate::violation::{KEYS_EXPIRE, STORES_AGREE, Violation, WRITES_TAKE_EFFECT_ONCE};
 use crate::world::World;
-use crate::wrong_clocks::check_time;
 use quorate_core::{Index, ServerId};
 use quorate_kv::Store;
 
@@ -42,7 +43,8 @@ impl World {
         let stores = self.stores();
         let (reference, log) = (&mut self.reference, self.committed.lock());
         for (index, id, store) in stores {
-            check_time(id, &store, self.now)?;
+            check_time(id, &store, log.exact_since, self.now)?;
+            log.check_format("a snapshot", index, store.snapshot_version())?;
             let why = match reference.store_at(&log, index) {
                 Some(expected) if expected == store => continue,
                 Some(expected) => format!(
@@ -56,6 +58,7 @@ impl World {
             return Err(Violation::new(STORES_AGREE, why));
         }
         reference.keep_state();
+        reference.quota.violation.take().map_or(Ok(()), Err)?;
         let Some((first, second)) = reference.repeated else { return Ok(()) };
         let why = format!("the write at index {first} was executed again at index {second}");
         Err(Violation::new(WRITES_TAKE_EFFECT_ONCE, why))
@@ -81,7 +84,13 @@ impl World {
             let why = format!("{one} and {other} differ: applied {first} and {last}");
             return Err(Violation::new(STORES_AGREE, why));
         }
+        check_refused_keys(store, &self.recorder.refused)?;
         self.check_expiry(store)
+    }
+
+    /// Returns whether any server has a key with a deadline.
+    pub(crate) fn has_deadlines(&mut self) -> bool {
+        self.stores().iter().any(|(.., store)| store.expiring() > 0)
     }
 
     /// Checks that no key with a deadline is left.
@@ -105,4 +114,27 @@ impl World {
 /// Describes a store in a few numbers.
 fn summary(store: &Store) -> String {
     format!("{} keys, {} deadlines and the time {}", store.len(), store.expiring(), store.time())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::plan::{Plan, SECOND};
+    use crate::reference::Reference;
+    use crate::testing::calm_plan;
+    use crate::violation::QUOTA_HOLDS;
+    use crate::world::World;
+
+    #[test]
+    fn store_stays_bounded_only_if_the_servers_have_their_quotas() {
+        for (quota, expected) in [(Some(1_000), None), (None, Some(QUOTA_HOLDS))] {
+            let mut world = World::new(Plan { rate: 100, ..calm_plan() });
+            world.thresholds.quota = Some(1_000);
+            world.reference = Reference::new(&world.thresholds);
+            world.thresholds.quota = quota;
+            world.start_all().expect("all servers start");
+            let result = world.run(5 * SECOND, |_| false).and_then(|()| world.run_to_the_end());
+            assert_eq!(result.err().map(|violation| violation.check), expected);
+            assert_eq!(world.recorder.refused.is_empty(), quota.is_none());
+        }
+    }
 }

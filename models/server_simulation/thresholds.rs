@@ -7,10 +7,11 @@
 //! A threshold grows with the load that the plan puts on it. It is low enough for a burst or a
 //! fault to reach it, and high enough for a healthy cluster to serve every client.
 
+use crate::address::machine_of;
 use crate::clock::{MILLISECOND, Time};
 use crate::plan::Plan;
 use crate::random::between;
-use quorate_core::Parameters;
+use quorate_core::{Parameters, ServerId};
 use quorate_peers::forwarding::{Replicated, Sessions};
 use quorate_runtime::Limits;
 use quorate_server::ClientSettings;
@@ -28,6 +29,12 @@ pub(crate) struct Thresholds {
     pub(crate) limits: Limits,
     pub(crate) parameters: Parameters,
     pub(crate) store: quorate_kv::Thresholds,
+    /// Whether the store remembers only a few removed keys for WATCH.
+    pub(crate) forgets_removals: bool,
+    /// Whether the transactions of the workload take several slices.
+    pub(crate) has_short_slices: bool,
+    /// The lowest quota of a server, in bytes.
+    pub(crate) quota: Option<u64>,
     /// The maximum number of sessions.
     pub(crate) sessions: Option<usize>,
     /// The maximum number of replies in a session, and their maximum size in all sessions.
@@ -79,6 +86,7 @@ impl Thresholds {
             thresholds.choose_snapshots(plan, &mut chooser);
             thresholds.choose_queues(plan, &mut chooser);
             thresholds.choose_others(plan, &mut chooser);
+            thresholds.choose_store(plan, &mut chooser);
             thresholds.chosen = chooser.chosen;
         }
         thresholds
@@ -139,6 +147,24 @@ impl Thresholds {
         self.first_pause = chooser.choose("pause of the operator in ns", 2, 20e3, 1e6);
     }
 
+    fn choose_store(&mut self, plan: &Plan, chooser: &mut Chooser) {
+        if let Some(keys) = chooser.size("removed keys", 1.0, 8.0) {
+            (self.store.removed_keys, self.forgets_removals) = (keys, true);
+        }
+        if let Some(steps) = chooser.choose("steps in a slice", 3, 1.0, 3.0) {
+            (self.store.slice_steps, self.has_short_slices) = (steps as usize, true);
+        }
+        // The growth of the store in a second: the shared keys, and those that are written once.
+        let growth = 500.0 + f64::from(plan.rate) * REQUEST_BYTES;
+        self.quota = chooser.choose("quota", 5, growth, 16.0 * growth);
+    }
+
+    /// Returns the quota of a server. Neighbours have different ones, and every fourth has none.
+    pub(crate) fn quota_of(&self, server: ServerId) -> Option<u64> {
+        let step = machine_of(server) as u64 % 4;
+        self.quota.filter(|_| step < 3).map(|lowest| lowest + lowest * step / 2)
+    }
+
     /// Adds sessions to a state machine.
     pub(crate) fn with_sessions<M: Replicated>(&self, machine: M) -> Sessions<M> {
         let sessions = match self.sessions {
@@ -189,7 +215,7 @@ mod tests {
             let Thresholds { chosen, .. } = Thresholds::new(&Plan::new(seed, &Choices::default()));
             chosen.iter().for_each(|(name, _)| *runs.entry(name).or_default() += 1);
         }
-        assert_eq!(runs.len(), 18, "{runs:?}");
+        assert_eq!(runs.len(), 21, "{runs:?}");
         assert!(runs.values().all(|runs| (2..30).contains(runs)), "{runs:?}");
     }
 }

@@ -1,8 +1,11 @@
-//! Raises the version of the cluster during a run, by a rolling restart without `--hold-version`.
+//! Raises the version of the cluster during a run, by rolling restarts.
+//!
+//! A cluster at version 1 has run with `--hold-version` from its start. A cluster at version 2
+//! first restarts with that flag. Both then restart without it.
 
 use crate::clock::{SECOND, Time};
 use crate::machine::Machine;
-use crate::process::Process;
+use crate::process::Release;
 use crate::violation::{CHANGES_COMPLETE, Violation};
 use crate::world::{Event, World};
 use quorate_runtime::NEWEST_VERSION;
@@ -10,11 +13,28 @@ use quorate_runtime::NEWEST_VERSION;
 /// The time between two restarts.
 const PAUSE: Time = SECOND / 2;
 
+fn is_before(machine: &Machine, release: Release) -> bool {
+    machine.process.as_ref().is_some_and(|process| process.release < release)
+}
+
 fn holds_version(machine: &Machine) -> bool {
-    machine.process.as_ref().is_some_and(Process::holds_version)
+    is_before(machine, Release::Newest)
 }
 
 impl World {
+    /// Returns the release with which a server starts now.
+    pub(crate) fn release(&self) -> Release {
+        let is_early = self.plan.upgrade_at.is_some_and(|at| self.now < at);
+        if is_early && self.plan.old_version == 2 {
+            Release::Previous
+        } else if is_early || self.machines.iter().any(|machine| is_before(machine, Release::Held))
+        {
+            Release::Held
+        } else {
+            Release::Newest
+        }
+    }
+
     /// Restarts one server that holds the version and has no fault, and plans the next restart.
     pub(crate) fn upgrade(&mut self) -> Result<(), Violation> {
         let is_over = self.now >= self.plan.duration.as_nanos() as Time;
@@ -22,7 +42,8 @@ impl World {
             return Ok(());
         }
         self.add(self.now + PAUSE, Event::Upgrade);
-        let is_due = |machine: &Machine| holds_version(machine) && machine.fault.is_none();
+        let release = self.release();
+        let is_due = |machine: &Machine| is_before(machine, release) && machine.fault.is_none();
         let Some(number) = self.machines.iter().position(is_due) else { return Ok(()) };
         self.kill(number);
         self.start(number, false)
@@ -42,6 +63,30 @@ impl World {
                 Err(Violation::new(CHANGES_COMPLETE, why))
             }
             None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::NEWEST_VERSION;
+    use crate::plan::{Plan, SECOND};
+    use crate::testing::{calm_plan, started};
+    use crate::world::World;
+
+    #[test]
+    fn clusters_rise_from_each_old_version_under_load() {
+        let version = |world: &World| {
+            let log = world.committed.lock();
+            log.version_at(log.last_index())
+        };
+        for old_version in [1, 2] {
+            let upgrade_at = Some(4 * SECOND);
+            let (mut world, _) = started(Plan { upgrade_at, old_version, rate: 30, ..calm_plan() });
+            assert_eq!(version(&world), old_version);
+            world.run(9 * SECOND, |_| false).expect("no violation");
+            world.run_to_the_end().expect("no violation");
+            assert_eq!(version(&world), NEWEST_VERSION);
         }
     }
 }

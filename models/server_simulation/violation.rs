@@ -73,6 +73,10 @@ pub(crate) const LOAD_IS_NO_FAILURE: &str = "LoadIsNoFailure";
 pub(crate) const TIME_IS_NOT_AHEAD: &str = "TimeIsNotAhead";
 /// A second process does not displace a server that answers.
 pub(crate) const COPIES_ARE_REFUSED: &str = "CopiesAreRefused";
+/// The store keeps the quota of its leader, which refuses only growth, and without an effect.
+pub(crate) const QUOTA_HOLDS: &str = "QuotaHolds";
+/// No entry or snapshot needs a later version than the cluster has.
+pub(crate) const NEW_FORMATS_WAIT: &str = "NewFormatsWait";
 
 /// The names of all checks, with a sentence about each.
 pub const ALL_CHECKS: &[(&str, &str)] = &[
@@ -101,6 +105,8 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (LOAD_IS_NO_FAILURE, "a large write on slow links causes no election"),
     (TIME_IS_NOT_AHEAD, "a minority of wrong clocks does not advance the time of the store"),
     (COPIES_ARE_REFUSED, "a second process does not displace a server that answers"),
+    (QUOTA_HOLDS, "a quota bounds the store, and refuses only growth, without an effect"),
+    (NEW_FORMATS_WAIT, "no entry or snapshot needs a later version than the cluster has"),
 ];
 
 /// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.

@@ -7,8 +7,9 @@ use crate::address::server_id;
 use crate::client::{Client, Connection};
 use crate::clock::{Instants, Time, set_simulated_time};
 use crate::committed::SharedLog;
-use crate::fault_states::{Rollback, SlowLinks, WrongClock};
-use crate::history::Recorder;
+use crate::doubts::ClockFaults;
+use crate::fault_states::{Rollback, SlowLinks};
+use crate::history::{ExactWatches, Recorder};
 use crate::machine::Machine;
 use crate::members::Members;
 use crate::network::{Direction, Network, SimulatedSockets, SimulatedStream};
@@ -57,7 +58,9 @@ pub(crate) enum Event {
     EndSlowLinks,
     /// The second processes of servers stop.
     EndCopies,
-    /// A server restarts without `--hold-version`.
+    /// A server runs between two pauses.
+    Stutter { machine: usize },
+    /// A server restarts for the next step of an upgrade.
     Upgrade,
     /// The operator acts.
     Operate,
@@ -112,7 +115,7 @@ pub(crate) struct World {
     pub(crate) wrong_at: Option<Time>,
     pub(crate) rollback: Option<Rollback>,
     pub(crate) slow_links: Option<SlowLinks>,
-    pub(crate) wrong_clocks: Vec<WrongClock>,
+    pub(crate) clocks: ClockFaults,
     /// The connections of second processes, each with its incarnation.
     pub(crate) copies: Vec<(u64, SimulatedStream)>,
     /// Whether clients send random requests.
@@ -170,7 +173,7 @@ impl World {
             wrong_at: None,
             rollback: None,
             slow_links: None,
-            wrong_clocks: Vec::new(),
+            clocks: ClockFaults::default(),
             copies: Vec::new(),
             has_load: true,
             checksum: 0,
@@ -222,7 +225,7 @@ impl World {
                 request_timeout: Duration::from_nanos(self.plan.request_timeout),
                 ..Timing::default()
             },
-            hold_version: self.plan.upgrade_at.is_some_and(|at| self.now < at),
+            release: self.release(),
         }
     }
 
@@ -284,6 +287,7 @@ impl World {
             Event::RollBack => _ = self.roll_back(),
             Event::EndSlowLinks => self.end_slow_links()?,
             Event::EndCopies => self.copies.clear(),
+            Event::Stutter { machine } => self.stutter(machine)?,
             Event::Upgrade => self.upgrade()?,
             Event::Operate => self.operate()?,
             Event::Lose { machine } => drop(self.lose(machine)),
@@ -367,20 +371,26 @@ impl World {
         }
         self.observe(number, ended)?;
         self.watch_rollback(number)?;
-        self.follow_log()
+        self.follow_log(number)
     }
 
     /// Reacts to what a server has just done to its log.
-    fn follow_log(&mut self) -> Result<(), Violation> {
+    fn follow_log(&mut self, number: usize) -> Result<(), Violation> {
         let mut log = self.committed.lock();
         let has_new_leader = take(&mut log.has_new_leader);
         let has_new_membership = take(&mut log.has_new_membership);
+        self.recorder.transactions.exact_watches = match log.exact_since {
+            None => ExactWatches::None,
+            Some(_) if self.thresholds.forgets_removals => ExactWatches::OfExistingKeys,
+            Some(_) => ExactWatches::All,
+        };
         log.violation.take().map_or(Ok(()), Err)?;
         drop(log);
         if has_new_membership {
             self.note_members();
         }
         if has_new_leader {
+            self.clocks.note_leader(number, self.now);
             self.open_sessions();
         }
         Ok(())

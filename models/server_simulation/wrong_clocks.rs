@@ -1,77 +1,98 @@
-//! Sets the system clock of one server wrong, and decides how exact deadlines must be.
-//!
-//! A minority of wrong clocks must have no effect, so this fault excuses no server. There is one
-//! exception: while another server fails too, the correct clocks may be no majority. Deadlines are
-//! not checked then, but the time of the store must still not jump ahead.
+//! Disturbs the cluster clock: sets the system clock of one server wrong, or pauses a server.
 
-use crate::clock::{MAX_DRIFT, MAX_OFFSET, MILLISECOND, SECOND, Speed, Time, unix_time};
-use crate::fault_states::WrongClock;
-use crate::history::ClockErrors;
-use crate::plan::{Fault, RETRANSMISSION};
+use crate::clock::{STEPPING_DRIFT, Time};
+use crate::doubts::INTERVAL;
+use crate::plan::{Fault, FaultKind, PAUSES, SECOND};
 use crate::random::between;
-use crate::violation::{TIME_IS_NOT_AHEAD, Violation};
-use crate::world::World;
-use quorate_core::ServerId;
-use quorate_kv::Store;
-
-/// The time for which servers remember the clock of a peer.
-const REMEMBERED: Time = 4 * SECOND;
-
-/// The amount by which the cluster's clock may be ahead: a server trusts its own within 50 ms, and
-/// extrapolates those of its peers with a clock that drifts.
-const AHEAD: Time = 120 * MILLISECOND;
+use crate::violation::Violation;
+use crate::world::{Event, World};
 
 /// A year in milliseconds.
 const YEAR: f64 = 31.6e9;
 
 impl World {
-    /// Returns whether one more wrong clock is in a minority.
-    pub(crate) fn tolerates_wrong_clock(&self) -> bool {
-        self.plan.servers >= 3 && self.wrong_clocks.last().is_none_or(|last| last.until < self.now)
+    /// Returns whether the promise covers a wrong clock on this machine.
+    pub(crate) fn tolerates_wrong_clock(&self, machine: usize) -> bool {
+        self.plan.servers >= 3
+            && self.machines[machine].around.speed.0.abs() <= STEPPING_DRIFT
+            && self.clocks.wrong.last().is_none_or(|last| last.period.end < self.now)
     }
 
     pub(crate) fn begin_wrong_clock(&mut self, fault: Fault) {
-        let (is_disturbed, end) = (!self.is_calm_for(SECOND), self.now + fault.length);
-        let machine = &mut self.machines[fault.server];
-        let (error, is_behind) = (between(&mut machine.random, 100.0, YEAR), machine.random.bool());
+        let random = &mut self.machines[fault.server].random;
+        let (error, is_behind) = (between(random, 100.0, YEAR), random.bool());
         let offset = if is_behind { -error } else { error } as i64;
-        tracing::info!("{} has a clock that is off by {offset} ms", machine.id);
-        machine.around.system_clock.wrong = (offset, end);
-        let until = end + REMEMBERED;
-        self.wrong_clocks.push(WrongClock { from: self.now, until, is_disturbed });
+        self.set_clock_wrong(fault.server, offset, self.now + fault.length);
     }
 
-    /// Records that a fault or a change may hide a correct clock.
-    pub(crate) fn note_change_for_clocks(&mut self) {
-        if let Some(last) = self.wrong_clocks.last_mut() {
-            last.is_disturbed |= self.now <= last.until;
+    /// Moves the system clock of a machine by some milliseconds, until `end`.
+    fn set_clock_wrong(&mut self, number: usize, offset: i64, end: Time) {
+        let recovery = 2 * INTERVAL + self.plan.retransmission();
+        self.clocks.note_wrong_clock(number, offset, self.now..end, recovery);
+        if !self.is_calm_for(SECOND) {
+            self.clocks.note_change(self.now);
         }
+        let machine = &mut self.machines[number];
+        tracing::info!("{} has a clock that is off by {offset} ms", machine.id);
+        machine.around.system_clock.wrong = (offset, end);
+        if machine.status().is_some_and(|status| status.leader == Some(status.id)) {
+            self.clocks.note_leader(number, self.now);
+        }
+    }
+
+    pub(crate) fn begin_stutter(&mut self, fault: Fault) {
+        // A thread that is late misses its instant, and waits for another pause.
+        let pauses = if self.plan.lateness.0 > 0 { 2 } else { 1 };
+        self.clocks.note_delay(self.now..self.now + fault.length, pauses * PAUSES.end);
+        self.add(self.now, Event::Stutter { machine: fault.server });
+    }
+
+    /// Runs a server that stutters for an instant. A leader sends its heartbeats and questions, so
+    /// it stays in office, but it reads each answer a whole pause late.
+    pub(crate) fn stutter(&mut self, number: usize) -> Result<(), Violation> {
+        let machine = &mut self.machines[number];
+        if machine.fault.is_none_or(|fault| fault.kind != FaultKind::Stutter) {
+            return Ok(());
+        }
+        let pause = machine.random.u64(PAUSES);
+        machine.is_hanging = false;
+        self.run_machine(number)?;
+        self.machines[number].is_hanging = true;
+        self.add(self.now + pause, Event::Stutter { machine: number });
+        Ok(())
     }
 
     /// Corrects all clocks.
     pub(crate) fn end_wrong_clocks(&mut self) {
         self.machines.iter_mut().for_each(|machine| machine.around.system_clock.wrong = (0, 0));
-    }
-
-    /// Returns the errors of deadlines that the run excuses.
-    pub(crate) fn clock_errors(&self) -> ClockErrors {
-        let lost = if self.plan.loss > 0 { RETRANSMISSION.1 } else { 0 };
-        let offsets = 2 * (MAX_OFFSET as Time + 1) * MILLISECOND;
-        let excused = self.wrong_clocks.iter().filter(|wrong| wrong.is_disturbed);
-        ClockErrors {
-            most: AHEAD + offsets + 2 * self.plan.latency.1 + lost,
-            unbounded: excused.map(|wrong| wrong.from..wrong.until).collect(),
-        }
+        self.clocks.note_change(self.now);
     }
 }
 
-/// Checks that the time of a server's store is not ahead of the true time.
-pub(crate) fn check_time(server: ServerId, store: &Store, now: Time) -> Result<(), Violation> {
-    let ahead = store.time().saturating_sub(unix_time(now));
-    // In place of a silent voter, a server extrapolates an earlier time with a clock that drifts.
-    let drift = Speed(MAX_DRIFT).shown(now).as_nanos() as Time - now;
-    if ahead <= (AHEAD + drift) / MILLISECOND {
-        return Ok(());
+#[cfg(test)]
+mod tests {
+    use super::YEAR;
+    use crate::plan::{FaultKind, Plan, SECOND};
+    use crate::testing::{begin, calm_plan, started};
+
+    #[test]
+    fn pauses_of_the_leader_end_no_key_early() {
+        let (mut world, leader) = started(Plan { rate: 50, ..calm_plan() });
+        begin(&mut world, FaultKind::Stutter, leader, 2);
+        world.run(world.now + 3 * SECOND, |_| false).expect("no violation");
+        world.run_to_the_end().expect("no violation");
     }
-    Err(Violation::new(TIME_IS_NOT_AHEAD, format!("the store of {server} is {ahead} ms ahead")))
+
+    #[test]
+    fn clock_that_is_off_by_a_year_beside_an_absent_server_ends_no_key() {
+        for offset in [YEAR as i64, -YEAR as i64] {
+            let (mut world, leader) = started(Plan { rate: 80, drifts: vec![0; 3], ..calm_plan() });
+            let [wrong, absent] = [1, 2].map(|distance| (leader + distance) % 3);
+            world.set_clock_wrong(wrong, offset, world.now + 8 * SECOND);
+            begin(&mut world, FaultKind::Kill, absent, 7);
+            world.run(world.now + 8 * SECOND, |_| false).expect("no violation");
+            assert!(!world.recorder.clock_refusals.is_empty(), "{offset}");
+            world.run_to_the_end().expect("no violation");
+        }
+    }
 }

@@ -41,6 +41,7 @@ impl Refinement {
     }
 }
 
+#[doc(hidden)]
 impl Abstract<Command> {
     #[deprecated(note = "use `reconstruct`")]
     pub fn assumed_of(cluster: &Cluster) -> Abstract<Command> {
@@ -48,6 +49,7 @@ impl Abstract<Command> {
     }
 }
 
+#[doc(hidden)]
 impl PropertyInfo {
     #[deprecated(note = "use `is_selected`")]
     pub fn is_asked(&self, selection: Option<&str>) -> bool {

@@ -1,11 +1,11 @@
 //! The specification of the protocol, and checks of the core against it.
 //!
 //! - [`Abstract`] is an abstract protocol without messages, disks or timers.
-//! - [`Refinement`] compares each step of the core with the abstract actions that it performs.
+//! - `Refinement` compares each step of the core with the abstract actions that it performs.
 //! - [`properties`] hold in every state and step of a cluster.
 //! - [`custom`] adds properties of your own.
 //! - [`reachability`] lists the goals that a search must reach, so that it cannot pass vacuously.
-//! - [`ClientHistory`] checks that the answers to clients are linearizable.
+//! - `ClientHistory` checks that the answers to clients are linearizable.
 //! - [`Scenario`] is a script that runs with all of these checks.
 //!
 //! The exhaustive check, the simulation and the scenarios use the same definitions.
@@ -26,30 +26,46 @@ mod transition;
 mod window;
 
 pub use abstract_protocol::{
-    Abstract, AbstractServer, Exercised, GUARDS, Guard, GuardFailed, INVARIANT, Leadership, Lemma,
-    Vacuity, is_near, last_position, place_of,
+    Abstract, AbstractServer, Exercised, GUARDS, Guard, GuardFailed, Leadership, Lemma, Vacuity,
 };
+#[doc(hidden)]
+pub use abstract_protocol::{INVARIANT, is_near, last_position, place_of};
+#[doc(hidden)]
 pub use assertions::{ASSERTIONS, guarded};
+#[doc(hidden)]
 pub use client_history::{ClientHistory, LINEARIZABILITY};
+#[doc(hidden)]
 pub use definition::{Definition, definition, property_names};
+#[doc(hidden)]
 pub use deprecated::*;
+#[doc(hidden)]
 pub use frames::{
     AbridgedFrame, ConfigurationFrame, EntryFrame, Frame, MessageFrame, PeerFrame, RequestFrame,
     ServerFrame, SnapshotFrame, WriteFrame, abridged_frames, frames,
 };
 pub use properties::{Check, PROPERTIES, Property, PropertyInfo, check_state, check_step};
 pub use reachability::{GOALS, Goal};
+#[doc(hidden)]
 pub use refinement::coupling::{COUPLED, COUPLING, Coupling, coupled, coupled_server};
-pub use refinement::extra_check::{AbstractStep, ExtraCheck, FORMULAS};
+#[doc(hidden)]
+pub use refinement::extra_check::FORMULAS;
+pub use refinement::extra_check::{AbstractStep, ExtraCheck};
+#[doc(hidden)]
 pub use refinement::message_truth::is_fact;
+#[doc(hidden)]
 pub use refinement::{REFINEMENT, Refinement, facts_hold, refine};
+#[doc(hidden)]
 pub use scenario::carried::carrying;
+#[doc(hidden)]
 pub use scenario::checked_cluster::CheckedCluster;
+#[doc(hidden)]
 pub use scenario::describe::describe;
+#[doc(hidden)]
 pub use scenario::record::{
     abridged_record, first_difference, record, script, script_with, summarise,
 };
 pub use scenario::replay::{Performed, Replay, replay};
 pub use scenario::{Scenario, ScenarioError};
 pub use transition::{Transition, Violation};
+#[doc(hidden)]
 pub use window::checker::WindowChecker;

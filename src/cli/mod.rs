@@ -1,58 +1,24 @@
-//! The command-line interface. Each subcommand has its own file or directory, with its arguments
-//! and a `run` function.
+//! The command-line interface, in three folders:
+//!
+//! - `shell` has what all subcommands share, and imports neither of the others.
+//! - `verify` checks the protocol and shows its runs. It imports `shell`.
+//! - `operate` runs and operates servers. It imports `shell`, and the live page of `verify`.
+//!
+//! Each subcommand has its own file or directory, with its arguments and a `run` function.
 
-mod allocator;
-mod audit;
-mod audit_trace;
-mod check;
-mod ci;
-mod command_line;
-mod coverage;
-mod diagram;
-mod end_to_end;
-mod escape;
-mod exit;
-mod explore;
-mod explore_models;
-mod export;
-mod formulas;
-mod history;
-mod inductive;
-mod install;
-mod interrupt;
-mod invariants;
-mod list;
-mod memory;
-mod open_files;
-mod output_file;
-mod program;
-mod properties;
-mod prove;
-mod replay;
-mod scenario_file;
-mod show;
-mod simulate;
-mod stories;
-mod terminal;
-mod text;
-mod text_file;
-mod usage;
-mod values;
-
-// The path keeps the modules of `servers` in this directory.
 #[cfg(feature = "servers")]
-#[path = "servers.rs"]
-mod servers;
-#[cfg(feature = "servers")]
-use servers::*;
+mod operate;
+mod shell;
+mod verify;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use command_line::CommandLine;
-use exit::{EXIT_CODES, Exit, Failure};
+use shell::command_line::CommandLine;
+use shell::exit::{EXIT_CODES, Exit, Failure};
+use shell::{help, install, interrupt, terminal, usage, values};
 use std::ffi::OsString;
-use std::fmt::Write;
 use std::process::ExitCode;
+use verify::explore::FetchStatus;
 
 /// Leader-follower replication (Raft): proved, exhaustively checked, and ready to run
 #[derive(Parser)]
@@ -66,27 +32,20 @@ struct Cli {
 /// The subcommands.
 #[derive(Subcommand)]
 enum Command {
-    Check(check::arguments::CheckArguments),
-    Explore(explore::ExploreArguments),
-    Show(show::ShowArguments),
-    Simulate(simulate::arguments::SimulateArguments),
+    #[command(flatten)]
+    Verify(Box<verify::VerifyCommand>),
     #[cfg(feature = "servers")]
     #[command(flatten)]
-    Servers(Box<ServerCommand>),
-    List(list::ListArguments),
-    Replay(replay::ReplayArguments),
-    Ci(ci::CiArguments),
-    Audit(audit::AuditArguments),
-    History(history::HistoryArguments),
-    Inductive(inductive::arguments::InductiveArguments),
-    Prove(prove::arguments::ProveArguments),
-    Coverage(coverage::CoverageArguments),
+    Operate(Box<operate::OperateCommand>),
     Completions(install::CompletionsArguments),
     Man(install::ManArguments),
 }
 
-/// The subcommands that the help text lists first, for newcomers.
-const FIRST: [&str; 6] = ["check", "explore", "show", "simulate", "cluster", "list"];
+/// The function with which `explore` queries live servers, if this build has one.
+#[cfg(feature = "servers")]
+const FETCH_STATUS: Option<FetchStatus> = Some(operate::status_page::fetch);
+#[cfg(not(feature = "servers"))]
+const FETCH_STATUS: Option<FetchStatus> = None;
 
 /// Runs the command with the arguments that follow the program name.
 pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
@@ -118,38 +77,15 @@ pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
 
 fn dispatch(subcommand: Command, line: &CommandLine) -> Result<Exit, Failure> {
     match subcommand {
-        Command::Check(arguments) => check::run(&arguments, line),
-        Command::Explore(arguments) => explore::run(&arguments),
-        Command::Show(arguments) => show::run(&arguments),
-        Command::Simulate(arguments) => simulate::run(&arguments, line),
+        Command::Verify(subcommand) => subcommand.run(line, FETCH_STATUS),
         #[cfg(feature = "servers")]
-        Command::Servers(subcommand) => subcommand.run(line),
-        Command::List(_) => list::run(),
-        Command::Replay(arguments) => replay::run(&arguments),
-        Command::Ci(arguments) => ci::run(&arguments),
-        Command::Audit(arguments) => audit::run(&arguments),
-        Command::History(arguments) => history::run(&arguments, line),
-        Command::Inductive(arguments) => inductive::run(&arguments, line),
-        Command::Prove(arguments) => prove::run(&arguments, line),
-        Command::Coverage(arguments) => coverage::run(&arguments),
+        Command::Operate(subcommand) => subcommand.run(line),
         Command::Completions(arguments) => install::completions(&arguments, command()),
         Command::Man(arguments) => install::man(&arguments, command()),
     }
 }
 
-/// Returns the clap definition of the command line, with the subcommands listed in two groups.
+/// Returns the clap definition of the command line.
 fn command() -> clap::Command {
-    let command = values::with_expanded_paths(Cli::command());
-    let (mut first, mut others) = (String::new(), String::new());
-    for subcommand in command.get_subcommands() {
-        let name = subcommand.get_name();
-        let part = if FIRST.contains(&name) { &mut first } else { &mut others };
-        let about = subcommand.get_about().map(ToString::to_string).unwrap_or_default();
-        let _ = writeln!(part, "  {name:12} {about}");
-    }
-    command.help_template(format!(
-        "{{about-with-newline}}\nUsage: quorate COMMAND [OPTIONS]\n\nStart with:\n{first}\n\
-         Other commands:\n{others}  help         Show help for a command, as in: quorate help \
-         check{{after-help}}\n"
-    ))
+    help::with_groups(values::with_expanded_paths(Cli::command()))
 }

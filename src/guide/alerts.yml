@@ -51,6 +51,13 @@ groups:
           summary: '{{ $labels.instance }} keeps refusing writes with OOM.'
           description: Make room on its disk for a snapshot, or raise --max-log-bytes.
 
+      - alert: QuorateStoreFull
+        expr: increase(quorate_quota_refusals_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} refuses writes that grow the store.'
+          description: Delete keys, or give the servers more memory and a larger --max-memory.
+
       - alert: QuorateServerDown
         expr: up{job=~"quorate.*"} == 0
         for: 5m
@@ -138,6 +145,14 @@ groups:
         annotations:
           summary: 'The log of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit.'
           description: Make room on its disk for a snapshot, or raise --max-log-bytes.
+
+      - alert: QuorateStoreAlmostFull
+        expr: quorate_store_bytes / (quorate_store_limit_bytes > 0) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The store of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its quota.'
+          description: Delete keys, or give the servers more memory and a larger --max-memory.
 
       - alert: QuorateSlowDisk
         expr: rate(quorate_sync_latency_seconds_sum[5m]) / rate(quorate_sync_latency_seconds_count[5m]) > 0.6

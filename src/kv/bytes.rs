@@ -1,6 +1,8 @@
 //! Reference-counted byte strings for keys and values.
 //!
 //! The log, the messages to followers and the store hold the same value, so they share its memory.
+//!
+//! `bytes::Bytes` would need 16 bytes more for each, and a second allocation at the first clone.
 
 use serde::de::{self, Deserialize, Deserializer, SeqAccess, Visitor};
 use serde::ser::{Serialize, Serializer};

@@ -4,15 +4,14 @@ use crate::access::Right;
 use crate::connection_commands as connection;
 use crate::connection_state::{ConnectionState, Host};
 use crate::expiry_commands as expiry;
-use crate::parse::{self, Parsed, Problem, argument, shown};
+use crate::parse::{self, Parsed, Problem, Typed, argument, shown};
+use crate::request::Question;
 use crate::resp::{Request, Value};
 use crate::session_commands as session;
 use crate::set_command;
 use crate::transaction_state::{NOT_ALLOWED, TransactionState};
 use crate::transactions;
-use crate::{
-    Command, Extension, Limits, Query, client_command, info, member_commands, subcommands,
-};
+use crate::{Command, Limits, Query, client_command, info, member_commands, subcommands};
 use std::mem;
 
 mod description;
@@ -33,10 +32,14 @@ enum Parser {
     Write(fn(&Request<'_>, &Limits) -> Result<Command, Problem>),
     /// For commands about deadlines. The number is the clock, in milliseconds since 1970.
     Timed(fn(&Request<'_>, &Limits, u64) -> Result<Parsed, Problem>),
+    /// For commands that are neither a [`Command`] nor a [`Query`].
+    Typed(fn(&Request<'_>, &Limits) -> Result<Typed, Problem>),
     /// For ONCE, whose last arguments are another command.
     Once,
     /// For EXEC, whose content the connection has queued.
     Exec,
+    /// For WATCH, which changes the connection and reads the store.
+    Watch,
     /// For commands about the connection or the server.
     Local(fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Parsed, Problem>),
 }
@@ -63,6 +66,14 @@ const fn timed(
     parser: fn(&Request<'_>, &Limits, u64) -> Result<Parsed, Problem>,
 ) -> ClientCommand {
     ClientCommand { name, arity, parser: Parser::Timed(parser) }
+}
+
+const fn typed(
+    name: &'static str,
+    arity: i32,
+    parser: fn(&Request<'_>, &Limits) -> Result<Typed, Problem>,
+) -> ClientCommand {
+    ClientCommand { name, arity, parser: Parser::Typed(parser) }
 }
 
 const fn local(
@@ -106,14 +117,16 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("session", 1, session::register),
     local("multi", 1, transactions::multi),
     ClientCommand { name: "exec", arity: 1, parser: Parser::Exec },
-    local("watch", -2, transactions::watch),
+    ClientCommand { name: "watch", arity: -2, parser: Parser::Watch },
     local("unwatch", 1, transactions::unwatch),
     local("discard", 1, transactions::discard),
     write("unlink", -2, parse::del),
     timed("getdel", 2, expiry::getdel),
-    read("type", 2, parse::key_type),
-    timed("flushdb", -1, parse::flushdb),
-    timed("resettime", 1, expiry::resettime),
+    typed("type", 2, parse::key_type),
+    typed("flushdb", -1, parse::flushdb),
+    typed("flushall", -1, parse::flushdb),
+    typed("time", 1, |_, _| Ok(Typed::Time)),
+    typed("resettime", 1, expiry::resettime),
     read("dbsize", 1, parse::dbsize),
     read("keys", 2, parse::keys_command),
     read("scan", -2, parse::scan),
@@ -152,9 +165,9 @@ const NOT_QUEUED: [&str; 5] = ["multi", "discard", "watch", "quit", "reset"];
 /// arguments are.
 const NOT_IN_TRANSACTION: [&str; 6] = ["hello", "auth", "readonly", "readwrite", "member", "once"];
 
-const NO_LOGIN: Problem = Problem::Borrowed("NOAUTH Authentication required.");
+const NO_LOGIN: Problem = Problem::new("NOAUTH Authentication required.");
 const READ_ONLY: Problem =
-    Problem::Borrowed("NOPERM this user may only read; log in as a user who may write");
+    Problem::new("NOPERM this user may only read; log in as a user who may write");
 
 /// Parses a request of a client, and checks that the client may send it. Commands about the
 /// connection change its state. `now` is the clock of the server, in milliseconds since 1970.
@@ -167,24 +180,41 @@ pub fn parse(
     state.update_access(host);
     state.transaction.has_executed = false;
     let parsed = match state.transaction.queued() {
-        _ if state.needs_login() => parse_login(request, state, host),
+        _ if state.needs_login() => parse_login(request, state, host).map(Typed::Plain),
         Some(_) => parse_in_transaction(request, state, host, now),
         None => parse_command(request, state, host, now),
     };
-    let permitted = parsed.and_then(|parsed| match is_permitted(&parsed, state.access.right) {
-        true => Ok(parsed),
-        false => Err(READ_ONLY),
-    });
-    permitted.unwrap_or_else(|problem| Parsed::Reply(Value::Error(problem)))
+    state.transaction.watches.may_retry &=
+        matches!(parsed, Ok(Typed::Read(Question::Watch(_)) | Typed::Plain(Parsed::Reply(_))));
+    let problem = match parsed {
+        Ok(typed) if is_permitted(&typed, state.access.right) => return seal(typed, now),
+        Ok(_) => READ_ONLY,
+        Err(problem) => problem,
+    };
+    Parsed::Reply(Value::Error(problem.text))
+}
+
+/// Converts a request to the types that servers carry.
+fn seal(typed: Typed, now: u64) -> Parsed {
+    match typed {
+        Typed::Plain(parsed) => parsed,
+        Typed::Time => Parsed::Reply(parse::time_reply(now)),
+        Typed::Write(extension) | Typed::LoggedRead(extension) => Parsed::Write(extension.at(now)),
+        Typed::Read(mut question) => {
+            question.set_clock(now);
+            Parsed::Read(question.into())
+        }
+    }
 }
 
 /// Returns whether a client with this right, who has logged in, may send a request.
-fn is_permitted(parsed: &Parsed, right: Right) -> bool {
-    match parsed {
-        Parsed::Reply(_) | Parsed::Read(_) | Parsed::Quit(_) => true,
-        Parsed::Write(_) | Parsed::Once { .. } | Parsed::Register | Parsed::Member(_) => {
-            right == Right::Write
-        }
+fn is_permitted(typed: &Typed, right: Right) -> bool {
+    match typed {
+        Typed::Plain(Parsed::Reply(_) | Parsed::Read(_) | Parsed::Quit(_))
+        | Typed::Read(_)
+        | Typed::LoggedRead(_)
+        | Typed::Time => true,
+        Typed::Plain(_) | Typed::Write(_) => right == Right::Write,
     }
 }
 
@@ -210,7 +240,7 @@ fn parse_in_transaction(
     state: &mut ConnectionState,
     host: &dyn Host,
     now: u64,
-) -> Result<Parsed, Problem> {
+) -> Result<Typed, Problem> {
     let is = |place, name| parse::is(argument(request, place), name);
     if is(0, "exec") || (is(0, "once") && is(session::INNER, "exec")) {
         // An invalid EXEC ends the transaction, too.
@@ -234,7 +264,7 @@ fn queue(
     state: &mut ConnectionState,
     host: &dyn Host,
     now: u64,
-) -> Result<Parsed, Problem> {
+) -> Result<Typed, Problem> {
     let transaction = mem::take(&mut state.transaction);
     let mut copy = state.clone();
     let parsed = parse_command(request, &mut copy, host, now);
@@ -246,7 +276,8 @@ fn queue(
     if parsed.as_ref().is_ok_and(|parsed| !is_permitted(parsed, state.access.right)) {
         return Err(READ_ONLY);
     }
-    state.transaction.push(parsed, state.protocol, state.limits.command)
+    state.transaction.push(parsed, state.protocol, state.limits.command)?;
+    Ok(Typed::Plain(Parsed::Reply(Value::Simple("QUEUED".into()))))
 }
 
 fn parse_command(
@@ -254,16 +285,19 @@ fn parse_command(
     state: &mut ConnectionState,
     host: &dyn Host,
     now: u64,
-) -> Result<Parsed, Problem> {
+) -> Result<Typed, Problem> {
     let command = find(request).map_err(|problem| abort_exec(request, state, problem))?;
-    match command.parser {
+    let parsed = match command.parser {
         Parser::Read(parse) => parse(request, &state.limits).map(Parsed::Read),
         Parser::Write(parse) => parse(request, &state.limits).map(Parsed::Write),
         Parser::Timed(parse) => parse(request, &state.limits, now),
         Parser::Once => session::once(request, |request| parse_write(request, state, now)),
-        Parser::Exec => transactions::exec(state, now),
         Parser::Local(run) => run(state, request, host),
-    }
+        Parser::Typed(parse) => return parse(request, &state.limits),
+        Parser::Exec => return transactions::exec(state, host, now),
+        Parser::Watch => return transactions::watch(state, request),
+    };
+    parsed.map(Typed::Plain)
 }
 
 /// Refuses an EXEC as Redis does, which also forgets the watched keys. Leaves the refusal of another
@@ -273,7 +307,7 @@ fn abort_exec(request: &Request<'_>, state: &mut ConnectionState, problem: Probl
         return problem;
     }
     state.transaction = TransactionState::default();
-    let why = problem.trim_start_matches("ERR ");
+    let why = problem.text.trim_start_matches("ERR ");
     format!("EXECABORT Transaction discarded because of: {why}").into()
 }
 
@@ -283,13 +317,19 @@ fn parse_write(
     state: &mut ConnectionState,
     now: u64,
 ) -> Result<Command, Problem> {
-    let parsed = match find(request)?.parser {
+    let typed = match find(request)?.parser {
         Parser::Write(parse) => return parse(request, &state.limits),
-        Parser::Timed(parse) => parse(request, &state.limits, now)?,
-        Parser::Exec => return Ok(Extension::Transaction(transactions::take(state)?).at(now)),
-        Parser::Read(_) | Parser::Once | Parser::Local(_) => return Err(session::NOT_A_WRITE),
+        Parser::Timed(parse) => Typed::Plain(parse(request, &state.limits, now)?),
+        Parser::Typed(parse) => parse(request, &state.limits)?,
+        Parser::Exec => {
+            let (keys, transaction) = transactions::take(state, now)?;
+            Typed::Write(transaction.into_write(keys))
+        }
+        Parser::Read(_) | Parser::Once | Parser::Watch | Parser::Local(_) => {
+            return Err(session::NOT_A_WRITE);
+        }
     };
-    match parsed {
+    match seal(typed, now) {
         Parsed::Write(command) => Ok(command),
         _ => Err(session::NOT_A_WRITE),
     }

@@ -12,8 +12,8 @@ use crate::subcommands::{self, Subcommand};
 type Result = std::result::Result<Parsed, Problem>;
 
 const WRONG_LOGIN: Problem =
-    Problem::Borrowed("WRONGPASS invalid username-password pair or user is disabled.");
-const NO_LOGIN: Problem = Problem::Borrowed(
+    Problem::new("WRONGPASS invalid username-password pair or user is disabled.");
+const NO_LOGIN: Problem = Problem::new(
     "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> \
      AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol \
      version at the same time",

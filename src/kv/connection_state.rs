@@ -48,6 +48,12 @@ pub trait Host {
         Vec::new()
     }
 
+    /// Returns the cluster version, as this server knows it.
+    #[doc(hidden)]
+    fn cluster_version(&self) -> u16 {
+        1
+    }
+
     /// Returns the times of the connection with this id, if they are known.
     fn client_times(&self, _id: u64) -> Option<ClientTimes> {
         None
@@ -176,9 +182,21 @@ impl ConnectionState {
     /// If the name is WATCH or unknown, so does one that has not begun yet.
     pub fn on_refused_command(&mut self, name: Option<&[u8]>) {
         if name.is_none_or(|name| name.eq_ignore_ascii_case(b"WATCH")) {
-            self.transaction.unanswered += 1;
+            self.transaction.watches.refuse();
         }
         self.transaction.fail();
+    }
+
+    /// Returns the estimated memory of the queued commands and the watched keys, in bytes.
+    #[doc(hidden)]
+    pub fn transaction_bytes(&self) -> usize {
+        self.transaction.memory()
+    }
+
+    /// Frees the queued commands and the watched keys. The next EXEC gets an error.
+    #[doc(hidden)]
+    pub fn drop_transaction(&mut self) {
+        self.on_refused_command(None);
     }
 
     /// Returns the line of CLIENT LIST for this connection.

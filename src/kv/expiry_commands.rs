@@ -3,7 +3,7 @@
 //! Most functions take the server's clock, because servers compare deadlines only with timestamps
 //! that commands carry.
 
-use crate::parse::{Parsed, Problem, SYNTAX, argument, integer, is, key, shown, value};
+use crate::parse::{Parsed, Problem, SYNTAX, Typed, argument, integer, is, key, shown, value};
 use crate::resp::Request;
 use crate::{Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Limits, Query};
 
@@ -106,8 +106,8 @@ pub(crate) fn getdel(request: &Request<'_>, limits: &Limits, now: u64) -> Result
 }
 
 /// `RESETTIME`.
-pub(crate) fn resettime(_: &Request<'_>, _: &Limits, now: u64) -> Result {
-    Ok(Parsed::Write(Extension::ResetTime.at(now)))
+pub(crate) fn resettime(_: &Request<'_>, _: &Limits) -> Result<Typed> {
+    Ok(Typed::Write(Extension::ResetTime))
 }
 
 /// `EXPIRE key seconds [NX | XX | GT | LT]`. If the time has passed, the key expires at once.

@@ -111,7 +111,14 @@ fn clients(info: &Info) -> Vec<Line> {
 }
 
 fn memory(usage: Usage) -> Vec<Line> {
-    vec![line("used_memory", usage.memory), line("buffered_input_bytes", usage.buffered_input)]
+    vec![
+        line("used_memory", usage.memory),
+        line("used_memory_dataset", usage.store),
+        line("maxmemory", usage.quota),
+        line("maxmemory_policy", "noeviction"),
+        line("mem_clients_normal", usage.clients),
+        line("buffered_input_bytes", usage.buffered_input),
+    ]
 }
 
 fn stats(info: &Info, usage: Usage) -> Vec<Line> {

@@ -3,33 +3,37 @@
 //! The protocol replicates commands without interpreting them. This crate gives them a meaning: a
 //! map from keys to values, both arbitrary bytes. All functions are pure.
 //!
+//! This crate is a part of `quorate serve`, so its items are documented only in the source.
+//!
 //! # Reading order
-//! 1. [`Command`], [`Query`] and [`Reply`]: the requests to the store and its replies.
-//!    [`Extension`]: transactions and other newer commands, which travel inside them.
-//! 2. [`Store`]: their effects.
-//! 3. [`resp`]: the Redis wire protocol.
-//! 4. [`commands`]: the client commands. [`member_commands`]: membership changes and leadership
-//!    transfers. [`ConnectionState`]: the state of one connection. [`Access`]: its rights.
+//! 1. `Command`, `Query` and `Reply`: the requests to the store and its replies.
+//!    `Extension`: transactions and other newer commands, which travel inside them.
+//! 2. `Store`: their effects.
+//! 3. `resp`: the Redis wire protocol.
+//! 4. `commands`: the client commands. `member_commands`: membership changes and leadership
+//!    transfers. `ConnectionState`: the state of one connection. `Access`: its rights.
 //!
 //! # Limitations
 //! - All values are strings. There are no scripts.
+
+#![cfg_attr(doc, doc(hidden))]
 
 mod access;
 mod bytes;
 mod client_command;
 mod command;
 pub mod commands;
+mod compat;
 mod connection_commands;
 mod connection_state;
-mod deprecated;
 mod expiry_commands;
-mod extension;
 mod info;
 mod limits;
 pub mod member_commands;
 mod parse;
 mod pattern;
 mod reply;
+mod request;
 pub mod resp;
 mod session_commands;
 mod set_command;
@@ -39,16 +43,21 @@ mod thresholds;
 mod transaction_state;
 mod transactions;
 mod usage;
+mod watch_state;
 
 pub use access::{Access, Right};
 pub use bytes::Bytes;
 pub use command::{Command, Condition, Deadline, DeadlineCondition, Expiry, MemberCommand, Query};
+pub use compat::names::*;
 pub use connection_state::{ConnectionState, Connections, Follower, Host, Info};
-pub use deprecated::*;
-pub use extension::{Extension, Transaction};
 pub use limits::Limits;
 pub use parse::Parsed;
 pub use reply::{Failure, Reply};
+#[doc(hidden)]
+pub use request::Stamp;
+pub use request::{Extension, Transaction};
+#[doc(hidden)]
+pub use store::Execution;
 pub use store::Store;
 pub use thresholds::Thresholds;
 pub use usage::{ClientTimes, Usage};

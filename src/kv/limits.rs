@@ -1,7 +1,5 @@
 //! Size limits for keys, values and commands.
 
-use std::fmt;
-
 /// The maximum sizes in bytes. The server that receives a command checks them, so the servers of a
 /// cluster may have different limits.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,30 +17,5 @@ impl Default for Limits {
     /// 64 KiB for a key, 1 MiB for a value, 4 MiB for a command.
     fn default() -> Limits {
         Limits { key: 64 * 1024, value: 1024 * 1024, command: 4 * 1024 * 1024 }
-    }
-}
-
-/// A part of a command that exceeds its limit.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct TooLarge {
-    /// The name of the part.
-    pub(crate) what: &'static str,
-    /// Its length in bytes.
-    pub(crate) length: usize,
-    /// The limit in bytes.
-    pub(crate) limit: usize,
-}
-
-impl TooLarge {
-    /// Returns whether an error is the text of this type.
-    pub(crate) fn describes(error: &str) -> bool {
-        error.starts_with("ERR a ") && error.contains(" bytes is over the limit of ")
-    }
-}
-
-impl fmt::Display for TooLarge {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let TooLarge { what, length, limit } = self;
-        write!(f, "ERR a {what} of {length} bytes is over the limit of {limit} bytes")
     }
 }

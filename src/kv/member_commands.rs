@@ -36,7 +36,7 @@
 //! `MEMBER LIST` returns an array of strings, one for the configuration and one for each server:
 //!
 //! ```text
-//! 1) "index=812 committed=yes version=2 leader=n2 cluster=orders cluster_id=0000..."
+//! 1) "index=812 committed=yes version=3 leader=n2 cluster=orders cluster_id=0000..."
 //! 2) "n1 voter peers=10.0.0.1:7379 clients=10.0.0.1:6379 http=-"
 //! 3) "n3 outgoing peers=10.0.0.3:7379 clients=10.0.0.3:6379 http=-"
 //! 4) "n4 learner peers=10.0.0.4:7379 clients=10.0.0.4:6379 http=-"

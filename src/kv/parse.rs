@@ -2,9 +2,8 @@
 //!
 //! Each parser is called with a valid number of arguments, and words its errors as Redis does.
 
-use crate::extension::Question;
-use crate::limits::TooLarge;
 use crate::pattern::MAX_PATTERN;
+use crate::request::Question;
 use crate::resp::{Request, Value, parse_integer};
 use crate::{Bytes, Command, Condition, Extension, Limits, MemberCommand, Query};
 use std::borrow::Cow;
@@ -37,12 +36,53 @@ pub enum Parsed {
     Quit(Value),
 }
 
-/// An error reply: an uppercase code followed by a message.
-pub(crate) type Problem = Cow<'static, str>;
+/// A parsed request, before `commands::parse` seals it as a [`Parsed`].
+pub(crate) enum Typed {
+    Plain(Parsed),
+    Write(Extension),
+    Read(Question),
+    /// A transaction without writes that goes through the log.
+    LoggedRead(Extension),
+    /// TIME, which a transaction answers only at EXEC.
+    Time,
+}
 
-pub(crate) const SYNTAX: Problem = Cow::Borrowed("ERR syntax error");
+/// An error reply.
+#[derive(Debug)]
+pub(crate) struct Problem {
+    /// An uppercase code followed by a message.
+    pub(crate) text: Cow<'static, str>,
+    /// Whether this error in the arguments of a queued command discards the whole transaction.
+    /// Otherwise EXEC returns it among its replies, because Redis reads arguments only then.
+    pub(crate) aborts: bool,
+}
+
+impl Problem {
+    pub(crate) const fn new(text: &'static str) -> Problem {
+        Problem { text: Cow::Borrowed(text), aborts: false }
+    }
+
+    /// Returns the same error, which discards a transaction.
+    pub(crate) fn aborting(self) -> Problem {
+        Problem { aborts: true, ..self }
+    }
+}
+
+impl From<&'static str> for Problem {
+    fn from(text: &'static str) -> Problem {
+        Problem::new(text)
+    }
+}
+
+impl From<String> for Problem {
+    fn from(text: String) -> Problem {
+        Problem { text: text.into(), aborts: false }
+    }
+}
+
+pub(crate) const SYNTAX: Problem = Problem::new("ERR syntax error");
 pub(crate) const NOT_AN_INTEGER: Problem =
-    Cow::Borrowed("ERR value is not an integer or out of range");
+    Problem::new("ERR value is not an integer or out of range");
 
 pub(crate) fn wrong_number(command: &str) -> Problem {
     format!("ERR wrong number of arguments for '{command}' command").into()
@@ -65,12 +105,17 @@ pub(crate) fn shown(bytes: &[u8], max: usize) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
-fn checked(bytes: &[u8], what: &'static str, limit: usize) -> Result<Bytes, Problem> {
-    let length = bytes.len();
+/// Checks the length of a part of a request, in bytes.
+pub(crate) fn check_length(what: &str, length: usize, limit: usize) -> Result<(), Problem> {
     if length > limit {
-        return Err(TooLarge { what, length, limit }.to_string().into());
+        let text = format!("ERR a {what} of {length} bytes is over the limit of {limit} bytes");
+        return Err(Problem::from(text).aborting());
     }
-    Ok(bytes.into())
+    Ok(())
+}
+
+fn checked(bytes: &[u8], what: &str, limit: usize) -> Result<Bytes, Problem> {
+    check_length(what, bytes.len(), limit).map(|()| bytes.into())
 }
 
 pub(crate) fn key(request: &Request<'_>, limits: &Limits) -> Result<Bytes, Problem> {
@@ -91,11 +136,7 @@ pub(crate) fn keys(request: &Request<'_>, limits: &Limits) -> Result<Vec<Bytes>,
 pub(crate) fn fits(request: &Request<'_>, limits: &Limits) -> Result<(), Problem> {
     // Each argument needs a few more bytes for its length.
     let length = request.iter().map(|bytes| bytes.len() + 4).sum();
-    let (what, limit) = ("command", limits.command);
-    if length > limit {
-        return Err(TooLarge { what, length, limit }.to_string().into());
-    }
-    Ok(())
+    check_length("command", length, limits.command)
 }
 
 pub(crate) fn integer(bytes: &[u8]) -> Result<i64, Problem> {
@@ -118,17 +159,23 @@ pub(crate) fn strlen(request: &Request<'_>, limits: &Limits) -> Result<Query, Pr
     key(request, limits).map(Query::Length)
 }
 
-pub(crate) fn key_type(request: &Request<'_>, limits: &Limits) -> Result<Query, Problem> {
-    Ok(Question::Type(key(request, limits)?).into())
+pub(crate) fn key_type(request: &Request<'_>, limits: &Limits) -> Result<Typed, Problem> {
+    Ok(Typed::Read(Question::Type(key(request, limits)?)))
 }
 
-/// `FLUSHDB [ASYNC | SYNC]`.
-pub(crate) fn flushdb(request: &Request<'_>, _: &Limits, now: u64) -> Result<Parsed, Problem> {
+/// `FLUSHDB [ASYNC | SYNC]`, and the same for FLUSHALL.
+pub(crate) fn flushdb(request: &Request<'_>, _: &Limits) -> Result<Typed, Problem> {
     let is_mode = |option: &[u8]| is(option, "async") || is(option, "sync");
     match request.len() <= 2 && request.iter().skip(1).all(is_mode) {
-        true => Ok(Parsed::Write(Extension::Flush.at(now))),
+        true => Ok(Typed::Write(Extension::Flush)),
         false => Err(SYNTAX),
     }
+}
+
+/// Returns the seconds and microseconds of a clock in milliseconds, as TIME does.
+pub(crate) fn time_reply(now: u64) -> Value {
+    let parts = [now / 1000, now % 1000 * 1000];
+    Value::Array(parts.map(|part| Value::bulk(part.to_string())).into())
 }
 
 pub(crate) fn dbsize(_: &Request<'_>, _: &Limits) -> Result<Query, Problem> {

@@ -73,14 +73,6 @@ impl Reply {
         }
     }
 
-    /// Appends the reply in the client's protocol version.
-    pub fn write(&self, protocol: Protocol, out: &mut Vec<u8>) {
-        match self.open() {
-            Some(answer) => answer.write(protocol, out),
-            None => self.write_plain(protocol, out),
-        }
-    }
-
     /// Appends a reply that is not an envelope.
     pub(crate) fn write_plain(&self, protocol: Protocol, out: &mut Vec<u8>) {
         match self {

@@ -13,9 +13,9 @@ use crate::resp::{Request, parse_integer};
 pub(crate) const INNER: usize = 4;
 
 pub(crate) const NOT_A_WRITE: Problem =
-    Problem::Borrowed("ERR ONCE expects a command that writes; send others without ONCE");
+    Problem::new("ERR ONCE expects a command that writes; send others without ONCE");
 const NO_NUMBER: Problem =
-    Problem::Borrowed("ERR numbers of commands begin with 1, and exceed those of received replies");
+    Problem::new("ERR numbers of commands begin with 1, and exceed those of received replies");
 
 pub(crate) fn register(
     _: &mut ConnectionState,

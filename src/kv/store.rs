@@ -10,11 +10,14 @@ use crate::resp::parse_integer;
 use crate::{
     Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Failure, Reply, Thresholds,
 };
-use changes::{Changes, bucket};
+use compat::bucket;
 use deadlines::Deadlines;
 use imbl::OrdMap;
 use queries::View;
 use siphasher::sip::SipHasher13;
+use watches::Tracking;
+
+pub use extensions::Execution;
 
 /// The maximum number of expired keys that a command other than [`Command::Expire`] frees. Each
 /// adds at most one key with a deadline, so expired keys cannot accumulate.
@@ -23,10 +26,11 @@ const FREED_BY_OTHERS: usize = 2;
 /// Keys with their values. Clones share structure, so cloning is cheap.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Store {
-    values: OrdMap<Place, Bytes>,
+    values: OrdMap<Place, Stored>,
     deadlines: Deadlines,
-    /// `None` until the first WATCH.
-    changes: Option<Changes>,
+    tracking: Tracking,
+    /// The number of the last change. Only [`Tracking::Keys`] counts changes.
+    last_change: u64,
     /// The size of all keys and values in bytes.
     size: u64,
     /// The total size of the commands since a snapshot was last due, in bytes.
@@ -34,6 +38,13 @@ pub struct Store {
     /// The size of all keys and values at that point.
     last_size: u64,
     thresholds: Thresholds,
+}
+
+/// The value of a key, and the number of its last change.
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Stored {
+    value: Bytes,
+    change: u64,
 }
 
 /// The position of a key.
@@ -104,15 +115,15 @@ impl Store {
     /// read its snapshot.
     #[must_use]
     pub fn for_new_cluster(self) -> Store {
-        Store { changes: None, ..self }
+        Store { tracking: Tracking::Off, ..self }
     }
 
     /// Executes a command. A command that fails changes no key.
     pub fn apply(&mut self, command: &Command) -> Reply {
-        let reply = match command.open() {
-            Some((extension, now)) => self.extend(&extension, now),
-            None => self.execute(command),
-        };
+        if let Some(mut execution) = self.begin(command) {
+            return execution.finish(self);
+        }
+        let reply = self.execute(command);
         self.count_command(command.size());
         reply
     }
@@ -179,7 +190,8 @@ impl Store {
         get: bool,
         deadline: Option<u64>,
     ) -> Reply {
-        let before = self.get(key).cloned();
+        let is_blind = matches!(condition, Condition::Always) && !get;
+        let before = if is_blind { None } else { self.get(key).cloned() };
         let holds = match condition {
             Condition::Always => true,
             Condition::IfAbsent => before.is_none(),
@@ -239,7 +251,10 @@ impl Store {
             None => self.deadlines.remove(&place),
         };
         if is_changed {
-            self.record_change(&place);
+            let change = self.record_change(&place);
+            if let Some(stored) = self.values.get_mut(&place) {
+                stored.change = change;
+            }
         }
         if get { value(before.as_ref()) } else { Reply::Integer(i64::from(is_changed)) }
     }
@@ -256,7 +271,7 @@ impl Store {
 
     /// Advances the time, and frees some of the expired keys in the order of their deadlines.
     fn advance(&mut self, now: u64, most: usize) {
-        if let Some(changes) = &mut self.changes {
+        if let Tracking::Buckets(changes) = &mut self.tracking {
             self.deadlines.due(now).for_each(|place| changes.record(bucket(place.hash)));
         }
         self.deadlines.advance(now);
@@ -271,16 +286,16 @@ impl Store {
     /// log entry.
     fn put(&mut self, key: &Bytes, value: Bytes, deadline: Option<u64>) {
         let place = Place::of(key);
-        self.record_change(&place);
+        let change = self.record_change(&place);
         self.size += value.len() as u64;
         match self.values.get_mut(&place) {
             Some(before) => {
-                self.size -= before.len() as u64;
-                *before = value;
+                self.size -= before.value.len() as u64;
+                *before = Stored { value, change };
             }
             None => {
                 self.size += key.len() as u64;
-                self.values.insert(place.clone(), value);
+                self.values.insert(place.clone(), Stored { value, change });
             }
         }
         match deadline {
@@ -301,20 +316,12 @@ impl Store {
 
     /// Removes a key. Returns whether it existed and had not expired.
     fn remove(&mut self, place: &Place) -> bool {
-        let Some(value) = self.values.remove(place) else { return false };
+        let Some(Stored { value, change }) = self.values.remove(place) else { return false };
         self.size -= (place.key.len() + value.len()) as u64;
         let has_expired = self.deadlines.has_passed(place);
         self.deadlines.remove(place);
-        if !has_expired {
-            self.record_change(place);
-        }
+        self.record_removal(place, change, has_expired);
         !has_expired
-    }
-
-    fn record_change(&mut self, place: &Place) {
-        if let Some(changes) = &mut self.changes {
-            changes.record(bucket(place.hash));
-        }
     }
 }
 
@@ -326,10 +333,14 @@ fn count(count: usize) -> Reply {
     Reply::Integer(i64::try_from(count).unwrap_or(i64::MAX))
 }
 
-mod changes;
+mod compat;
 mod deadlines;
 mod extensions;
+mod footprint;
 mod queries;
+mod removals;
 mod snapshot;
+mod step_replies;
 #[cfg(test)]
 mod tests;
+mod watches;

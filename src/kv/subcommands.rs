@@ -32,16 +32,18 @@ pub(crate) fn run(
     host: &dyn Host,
 ) -> Result<Parsed, Problem> {
     let (command, name) = (shown(argument(request, 0), 128).to_lowercase(), argument(request, 1));
+    // Redis looks up subcommands and their arities when it queues them, so these errors abort.
     let check = |name: &str, arity| match allows(arity, request.len()) {
         true => Ok(()),
-        false => Err(wrong_number(&format!("{command}|{name}"))),
+        false => Err(wrong_number(&format!("{command}|{name}")).aborting()),
     };
     if is(name, "help") {
         return check("help", 2).map(|()| Parsed::Reply(help(&command, table)));
     }
     let Some(subcommand) = table.iter().find(|subcommand| is(name, subcommand.name)) else {
         let (name, command) = (shown(name, 128), command.to_uppercase());
-        return Err(format!("ERR unknown subcommand '{name}'. Try {command} HELP.").into());
+        let text = format!("ERR unknown subcommand '{name}'. Try {command} HELP.");
+        return Err(Problem::from(text).aborting());
     };
     check(subcommand.name, subcommand.arity)?;
     (subcommand.run)(state, request, host).map(Parsed::Reply)

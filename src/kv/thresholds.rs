@@ -1,4 +1,4 @@
-//! The thresholds at which a store takes snapshots and frees expired keys.
+//! The thresholds at which a store takes snapshots, frees memory and pauses a transaction.
 
 /// The thresholds of a [`Store`](crate::Store). They affect its state, so they must be equal on all
 /// servers. Real servers use the defaults. Simulations lower them, so that short runs reach them.
@@ -12,6 +12,12 @@ pub struct Thresholds {
     /// The maximum number of expired keys that one [`Command::Expire`](crate::Command::Expire)
     /// frees. Default 1,000.
     pub freed_keys: usize,
+    /// The number of removed keys that the store remembers at least, for the WATCH of missing keys.
+    /// Default 65,536.
+    pub removed_keys: usize,
+    /// The number of steps of transactions that a server applies before it turns to other work. A
+    /// step counts once for each of its keys. Default 1,000.
+    pub slice_steps: usize,
 }
 
 impl Default for Thresholds {
@@ -20,6 +26,8 @@ impl Default for Thresholds {
             min_snapshot_interval: 64 << 20,
             max_snapshot_interval: 1 << 30,
             freed_keys: 1000,
+            removed_keys: 1 << 16,
+            slice_steps: 1000,
         }
     }
 }

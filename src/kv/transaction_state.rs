@@ -1,24 +1,20 @@
 //! The commands that a connection has queued after MULTI, and the keys that it watches.
 
-use crate::extension::{Question, Step, encode};
-use crate::limits::TooLarge;
-use crate::parse::{Parsed, Problem};
+use crate::parse::{Parsed, Problem, Typed, check_length, time_reply};
+use crate::request::{Question, Step};
 use crate::resp::{Protocol, Value};
+use crate::watch_state::WatchState;
 use crate::{Extension, Query};
-use std::collections::BTreeMap;
 
 pub(crate) const NOT_ALLOWED: Problem =
-    Problem::Borrowed("ERR Command not allowed inside a transaction");
+    Problem::new("ERR Command not allowed inside a transaction");
 
 /// The queued commands and the watched keys of a connection.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct TransactionState {
     /// `Some` between MULTI and EXEC or DISCARD.
     pub(crate) queue: Option<Queue>,
-    /// The buckets of the watched keys, each with the number of changes at its first WATCH.
-    pub(crate) watched: BTreeMap<u16, u64>,
-    /// The number of WATCH commands that are under way or have failed.
-    pub(crate) unanswered: usize,
+    pub(crate) watches: WatchState,
     /// Whether the last command was EXEC.
     pub(crate) has_executed: bool,
 }
@@ -28,6 +24,8 @@ pub(crate) struct Queue {
     /// The steps in `postcard`, so that the queue takes no more memory than its log entry.
     pub(crate) steps: Vec<u8>,
     count: usize,
+    /// The positions of TIME among the steps.
+    times: Vec<usize>,
     /// Whether a command was refused, so that EXEC must fail.
     pub(crate) has_failed: bool,
 }
@@ -40,13 +38,19 @@ impl TransactionState {
 
     /// Returns whether reads must be linearizable. A stale value could be older than a WATCH.
     pub(crate) fn needs_leader(&self) -> bool {
-        self.has_executed || self.unanswered > 0 || !self.watched.is_empty()
+        self.has_executed || !self.watches.is_empty()
+    }
+
+    /// Returns the estimated memory in bytes.
+    pub(crate) fn memory(&self) -> usize {
+        let of_queue = |queue: &Queue| queue.steps.capacity() + size_of_val(&queue.times[..]);
+        self.queue.as_ref().map_or(0, of_queue) + self.watches.memory()
     }
 
     /// Makes the next EXEC fail, if the client has sent MULTI.
     pub(crate) fn fail(&mut self) {
         if let Some(queue) = &mut self.queue {
-            (queue.steps, queue.has_failed) = (Vec::new(), true);
+            *queue = Queue { count: queue.count, has_failed: true, ..Queue::default() };
         }
     }
 
@@ -54,56 +58,65 @@ impl TransactionState {
     /// the queue in bytes.
     pub(crate) fn push(
         &mut self,
-        parsed: Result<Parsed, Problem>,
+        typed: Result<Typed, Problem>,
         protocol: Protocol,
         limit: usize,
-    ) -> Result<Parsed, Problem> {
-        let step = encode(&step_of(parsed, protocol)?);
+    ) -> Result<(), Problem> {
+        let is_time = matches!(typed, Ok(Typed::Time));
+        let step = postcard::to_allocvec(&step_of(typed, protocol)?).unwrap_or_default();
         let queue = self.queue.get_or_insert_default();
-        let length = queue.steps.len() + step.len();
-        if length > limit {
-            return Err(TooLarge { what: "transaction", length, limit }.to_string().into());
-        }
+        check_length("transaction", queue.steps.len() + step.len(), limit)?;
         if !queue.has_failed {
             queue.steps.extend_from_slice(&step);
+            queue.times.extend(is_time.then_some(queue.count));
         }
         queue.count += 1;
-        Ok(Parsed::Reply(Value::Simple("QUEUED".into())))
+        Ok(())
+    }
+}
+
+impl Queue {
+    /// Returns the steps for an EXEC at this time, in milliseconds since 1970.
+    pub(crate) fn steps_at(&self, now: u64, protocol: Protocol) -> Vec<Step> {
+        let mut rest = &self.steps[..];
+        let steps = std::iter::from_fn(|| {
+            let step;
+            (step, rest) = postcard::take_from_bytes(rest).ok()?;
+            Some(step)
+        });
+        let mut steps: Vec<Step> = steps.collect();
+        for &place in &self.times {
+            steps[place] = answered(&time_reply(now), protocol);
+        }
+        steps
     }
 }
 
 /// Converts a command to a step. The steps of a transaction have no clocks of their own.
-fn step_of(parsed: Result<Parsed, Problem>, protocol: Protocol) -> Result<Step, Problem> {
-    let value = match parsed {
-        Ok(Parsed::Write(mut command)) => {
+fn step_of(typed: Result<Typed, Problem>, protocol: Protocol) -> Result<Step, Problem> {
+    match typed {
+        Ok(Typed::Plain(Parsed::Write(mut command))) => {
             command.set_clock(0);
-            return match command.extension() {
-                None => Ok(Step::Write(command)),
-                Some(Extension::Flush) => Ok(Step::Flush),
-                Some(_) => Err(NOT_ALLOWED),
-            };
+            Ok(Step::Write(command))
         }
-        Ok(Parsed::Read(mut query)) => {
+        Ok(Typed::Plain(Parsed::Read(Query::Keys(_) | Query::Scan { .. }))) => Err(NOT_ALLOWED),
+        Ok(Typed::Plain(Parsed::Read(mut query))) => {
             query.set_clock(0);
-            return match (query.open(), query) {
-                (Some(Question::Type(key)), _) => Ok(Step::Type(key)),
-                (_, Query::Keys(_) | Query::Scan { .. }) => Err(NOT_ALLOWED),
-                (_, query) => Ok(Step::Read(query)),
-            };
+            Ok(Step::Read(query))
         }
-        Ok(Parsed::Reply(value)) => value,
-        Ok(_) => return Err(NOT_ALLOWED),
-        Err(problem) if is_found_when_queued(&problem) => return Err(problem),
-        Err(problem) => Value::Error(problem),
-    };
-    let mut reply = Vec::new();
-    value.write(protocol, &mut reply);
-    Ok(Step::Answered(reply.into()))
+        Ok(Typed::Plain(Parsed::Reply(value))) => Ok(answered(&value, protocol)),
+        Ok(Typed::Write(Extension::Flush)) => Ok(Step::Flush),
+        Ok(Typed::Read(Question::Type(key))) => Ok(Step::Type(key)),
+        // This reserves room for the reply, which EXEC fills in.
+        Ok(Typed::Time) => Ok(answered(&time_reply(u64::MAX), protocol)),
+        Ok(_) => Err(NOT_ALLOWED),
+        Err(problem) if problem.aborts => Err(problem),
+        Err(problem) => Ok(answered(&Value::Error(problem.text), protocol)),
+    }
 }
 
-/// Returns whether an error discards the whole transaction. Redis looks up subcommands and their
-/// arities when it queues them, and reads the arguments only during EXEC.
-fn is_found_when_queued(problem: &str) -> bool {
-    let is_arity = problem.starts_with("ERR wrong number of arguments") && problem.contains('|');
-    is_arity || problem.starts_with("ERR unknown subcommand") || TooLarge::describes(problem)
+fn answered(value: &Value, protocol: Protocol) -> Step {
+    let mut reply = Vec::new();
+    value.write(protocol, &mut reply);
+    Step::Answered(reply.into())
 }

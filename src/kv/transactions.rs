@@ -4,18 +4,31 @@
 //! one log entry, is forwarded and retried like any write, and has no effect if the connection is
 //! lost before EXEC. A transaction without writes is one query.
 //!
-//! WATCH is a linearizable read of the store's number of changes, which EXEC carries back.
+//! WATCH is a linearizable read of a mark for each key, which EXEC carries back.
 
+use crate::Transaction;
 use crate::connection_state::{ConnectionState, Host};
-use crate::extension::{Answer, Question};
-use crate::parse::{self, Parsed, Problem};
+use crate::parse::{self, Parsed, Problem, Typed};
+use crate::request::{Marked, Question};
 use crate::resp::{Request, Value};
 use crate::transaction_state::{Queue, TransactionState};
-use crate::{Extension, Query, Reply, Transaction};
+use crate::watch_state::WatchState;
+use postcard::ser_flavors::Size;
 use std::mem;
 
 const EARLIER_ERRORS: Problem =
-    Problem::Borrowed("EXECABORT Transaction discarded because of previous errors.");
+    Problem::new("EXECABORT Transaction discarded because of previous errors.");
+const FAILED_WATCH: Problem = Problem::new(
+    "EXECABORT Transaction discarded because a WATCH on this connection has failed; start it again",
+);
+
+/// The maximum number of steps and watched keys in a query, which the driver answers without a
+/// break. From cluster version 3 on, all servers apply a log entry in slices instead.
+const MAX_QUERY_STEPS: usize = 10_000;
+
+/// The bytes by which watched keys may make a transaction exceed the limit of a command. It must
+/// still fit into a frame of 8 MiB, behind 1 MiB of pipelined commands.
+const ROOM_FOR_WATCHES: usize = 2560 * 1024;
 
 pub(crate) fn multi(
     state: &mut ConnectionState,
@@ -40,46 +53,56 @@ pub(crate) fn discard(
 }
 
 /// `EXEC`, as a query if no step writes. `now` is the clock in milliseconds since 1970.
-pub(crate) fn exec(state: &mut ConnectionState, now: u64) -> Result<Parsed, Problem> {
-    let transaction = take(state)?;
-    if transaction.commands().next().is_some() || transaction.flushes() {
-        return Ok(Parsed::Write(Extension::Transaction(transaction).at(now)));
-    }
-    let mut query = Query::from(Question::Transaction(transaction));
-    query.set_clock(now);
-    Ok(Parsed::Read(query))
+pub(crate) fn exec(
+    state: &mut ConnectionState,
+    host: &dyn Host,
+    now: u64,
+) -> Result<Typed, Problem> {
+    let (keys, transaction) = take(state, now)?;
+    let is_long = keys.len() + transaction.steps.len() > MAX_QUERY_STEPS;
+    Ok(if transaction.commands().next().is_some() || transaction.flushes() {
+        Typed::Write(transaction.into_write(keys))
+    } else if is_long && host.cluster_version() >= 3 {
+        Typed::LoggedRead(transaction.into_write(keys))
+    } else {
+        Typed::Read(transaction.into_read(keys))
+    })
 }
 
-/// Ends the transaction of a connection, and returns it.
-pub(crate) fn take(state: &mut ConnectionState) -> Result<Transaction, Problem> {
+/// Ends the transaction of a connection, and returns it with its watched keys.
+pub(crate) fn take(
+    state: &mut ConnectionState,
+    now: u64,
+) -> Result<(Marked, Transaction), Problem> {
     let queue = state.transaction.queue.take().ok_or("ERR EXEC without MULTI")?;
-    let TransactionState { watched, unanswered, .. } = mem::take(&mut state.transaction);
+    let watches = mem::take(&mut state.transaction).watches;
     if queue.has_failed {
         return Err(EARLIER_ERRORS);
     }
+    if !watches.is_complete() {
+        return Err(FAILED_WATCH);
+    }
+    let keys: Marked = watches.marks.into_iter().collect();
+    let size: usize = postcard::serialize_with_flavor(&keys, Size::default()).unwrap_or_default();
+    let limit = state.limits.command.saturating_add(ROOM_FOR_WATCHES);
+    if queue.steps.len() + size > limit {
+        let why = format!("it has over {limit} bytes with its watched keys; watch fewer keys");
+        return Err(format!("EXECABORT Transaction discarded because {why}").into());
+    }
     state.transaction.has_executed = true;
-    // A library may not look at the reply to WATCH. No bucket is unchanged since change 0.
-    let watched = if unanswered > 0 { vec![(0, 0)] } else { watched.into_iter().collect() };
-    let mut rest = &queue.steps[..];
-    let steps = std::iter::from_fn(|| {
-        let step;
-        (step, rest) = postcard::take_from_bytes(rest).ok()?;
-        Some(step)
-    });
-    Ok(Transaction { watched, steps: steps.collect() })
+    let watched = watches.buckets.into_iter().collect();
+    Ok((keys, Transaction { watched, steps: queue.steps_at(now, state.protocol) }))
 }
 
 /// `WATCH key [key ...]`.
-pub(crate) fn watch(
-    state: &mut ConnectionState,
-    request: &Request<'_>,
-    _: &dyn Host,
-) -> Result<Parsed, Problem> {
+pub(crate) fn watch(state: &mut ConnectionState, request: &Request<'_>) -> Result<Typed, Problem> {
     if state.transaction.queue.is_some() {
         return Err("ERR WATCH inside MULTI is not allowed".into());
     }
-    state.transaction.unanswered += 1;
-    Ok(Parsed::Read(Question::Watch(parse::keys(request, &state.limits)?).into()))
+    let watches = &mut state.transaction.watches;
+    let keys = parse::keys(request, &state.limits).inspect_err(|_| watches.refuse())?;
+    watches.on_request(&keys);
+    Ok(Typed::Read(Question::Watch(keys)))
 }
 
 pub(crate) fn unwatch(
@@ -87,31 +110,8 @@ pub(crate) fn unwatch(
     _: &Request<'_>,
     _: &dyn Host,
 ) -> Result<Parsed, Problem> {
-    state.transaction.watched.clear();
-    state.transaction.unanswered = 0;
+    state.transaction.watches = WatchState::default();
     Ok(Parsed::Reply(Value::OK))
-}
-
-impl ConnectionState {
-    /// Takes note of the store's reply to a query, and returns the reply for the client.
-    ///
-    /// Only a query that [is an envelope](Query::is_envelope) needs this call. The caller makes it
-    /// before it parses a request behind one that was answered at once, such as MULTI or UNWATCH.
-    pub fn on_reply(&mut self, query: &Query, reply: Reply) -> Reply {
-        let transaction = &mut self.transaction;
-        match reply.open() {
-            None if query.is_envelope() => return Answer::OldVersion.into(),
-            // UNWATCH may have been parsed meanwhile.
-            Some(Answer::Watched(buckets, changes)) if transaction.unanswered > 0 => {
-                transaction.unanswered -= 1;
-                for bucket in buckets {
-                    transaction.watched.entry(bucket).or_insert(changes);
-                }
-            }
-            _ => {}
-        }
-        reply
-    }
 }
 
 #[cfg(test)]

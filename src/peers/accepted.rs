@@ -1,10 +1,11 @@
 //! The state machine of an inbound connection, which a peer has dialed.
 //!
 //! The peer introduces itself, and then only sends packets. This side answers the hello, and later
-//! writes only packets that overtake a backlog, or the reason why it ends the connection. It then
+//! writes only clocks, packets that overtake a backlog, or why it ends the connection. It then
 //! keeps reading for a moment: if unread bytes were left, the system would reset the connection,
 //! and the peer could lose the reason.
 
+use crate::clock_exchange::EXCHANGE_VERSION;
 use crate::duplicates::Process;
 use crate::frame::{self, Decoder};
 use crate::handshake::{self, LIMIT, Refusal, Supplement};
@@ -195,8 +196,11 @@ impl<S: Stream> Accepted<S> {
                     let _ = self.refuse(&handshake::duplicate_reason(peer, &original), context);
                     return Ok(());
                 }
-                let places = places_of_original(process, &announced, local, peers);
-                if self.phase == Phase::Greeting && !places.is_empty() {
+                let places = match self.phase {
+                    Phase::Greeting => places_of_original(process, &announced, local, peers),
+                    _ => Vec::new(),
+                };
+                if !places.is_empty() {
                     (self.phase, self.hello) = (Phase::Probing(process), hello.to_vec());
                     self.deadline = *now + peers.config.timings.handshake;
                     context.newcomer = Some((who, places));
@@ -263,7 +267,9 @@ impl<S: Stream> Accepted<S> {
                     self.sign_of_life.note(packet.kind(), payload);
                     received.packets.push((origin, packet));
                 }
-                Ok(Content::Clock(time)) => context.peers.clocks().arrived.push((peer, time)),
+                Ok(Content::Clock(time)) => {
+                    context.peers.clocks().announced.arrived.push((peer, time))
+                }
                 Err(why) => break Err(why),
             }
         };
@@ -278,9 +284,24 @@ impl<S: Stream> Accepted<S> {
         decoded
     }
 
-    /// Writes the frames of the reverse channel. They are lost if the peer reads nothing.
+    /// Writes the frames of the reverse channel.
     pub(crate) fn write_reverse(&mut self) {
         let frames = self.reverse.as_ref().map(|channel| channel.take()).unwrap_or_default();
+        self.write_frames(frames);
+    }
+
+    /// Writes the frames of the clock exchange, if the peer knows them.
+    pub(crate) fn write_clocks(&mut self, frames_for: impl Fn(ServerId) -> Vec<u8>) {
+        if let Phase::Open(peer, origin) = self.phase
+            && origin.version >= EXCHANGE_VERSION
+            && self.reverse.is_some()
+        {
+            self.write_frames(frames_for(peer));
+        }
+    }
+
+    /// Writes frames to the dialer. They are lost if it reads nothing.
+    fn write_frames(&mut self, frames: Vec<u8>) {
         if !frames.is_empty() && self.socket.unwritten() < reverse_channel::MAX_UNSENT {
             self.socket.out.extend(frames);
             // An error reaches the event loop as a socket event.

@@ -10,6 +10,8 @@
 //! - The addresses at which clients reach the server.
 //!
 //! A reload affects only new connections.
+//!
+//! A certificate names one id, so a stolen one impersonates only one server.
 
 use crate::connect::connect;
 use crate::pem;
@@ -49,11 +51,13 @@ pub fn operator_name(cluster: &str) -> String {
 }
 
 /// Returns whether certificates can hold the name of a cluster. It becomes a part of DNS names.
+#[doc(hidden)]
 pub fn is_certifiable(cluster: &str) -> bool {
     ServerName::try_from(operator_name(cluster)).is_ok()
 }
 
 /// Returns the expiry of the first certificate in a PEM file, or `None` if it is invalid.
+#[doc(hidden)]
 pub fn expiry(pem: &[u8]) -> Option<SystemTime> {
     not_after(&CertificateDer::from_pem_slice(pem).ok()?)
 }
@@ -174,6 +178,7 @@ impl Certificates {
     ///
     /// # Errors
     /// No server of the cluster answers there in time.
+    #[doc(hidden)]
     pub fn connect(&self, address: &str, until: Instant) -> io::Result<MaybeTlsStream> {
         self.dialed(TcpStream::from_std(connect(address, until)?), until)
     }
@@ -197,6 +202,7 @@ impl Certificates {
 
     /// Accepts the connection of a client at an address. With certificates, a client on another
     /// machine must use TLS.
+    #[doc(hidden)]
     pub fn accept_client(&self, tcp: TcpStream, address: SocketAddr) -> MaybeTlsStream {
         let Some(loaded) = self.loaded() else { return MaybeTlsStream::plain(tcp) };
         let may_be_plain = self.is_insecure || address.ip().to_canonical().is_loopback();

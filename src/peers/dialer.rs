@@ -1,13 +1,16 @@
 //! The state machine of an outbound connection, which this server dials to one peer.
 //!
 //! The dialer connects, introduces itself, and then only sends. The peer answers the hello, and
-//! later sends only packets that overtake a backlog, or the reason why it ends the connection. A
+//! later sends only clocks, packets that overtake a backlog, or why it ends the connection. A
 //! *round* tries each known address of the peer once, until the peer answers. The next round begins
 //! after an exponential backoff, or when the peer has connected to this server.
+//!
+//! Each server dials its own connection, so simultaneous connections need no tie-break.
 
 use crate::addresses::Answer;
 use crate::backoff::Backoff;
-use crate::clocks::CLOCKS_VERSION;
+use crate::clock_exchange::CLOCK_EXCHANGE;
+use crate::compat::clocks::CLOCKS_VERSION;
 use crate::duplicates::Process;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
@@ -306,6 +309,10 @@ impl Dialer {
                 let Some(answer) = answer else { break };
                 match (self.phase, answer.first()) {
                     (Phase::Open { .. }, Some(&PACKET)) => self.overtaking.push(answer),
+                    (Phase::Open { .. }, Some(&CLOCK_EXCHANGE)) => {
+                        let exchange = &mut context.local.clock_exchange;
+                        exchange.receive(peer.id, &answer[1..]).map_err(End::Failed)?;
+                    }
                     _ => self.on_answer(&answer, peer, output, context)?,
                 }
             }
@@ -372,6 +379,7 @@ impl Dialer {
             output.begin_with_clock(time);
         }
         output.open();
+        context.local.clock_exchange.ask_now();
         peer.counters.is_connected.store(true, Ordering::Relaxed);
         context.events.push(Event::Dialed { peer: peer.id, incarnation });
         Ok(())

@@ -14,6 +14,8 @@
 
 use crate::accepted::Accepted;
 use crate::addresses::Overrides;
+use crate::clock_exchange::EXCHANGE_VERSION;
+use crate::clocks::ClockReading;
 use crate::dialer::Dialer;
 use crate::dialers::Dialers;
 use crate::handshake::Identity;
@@ -32,7 +34,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The maximum number of accepted connections that carry no packets.
 const MAX_HANDSHAKES: usize = 64;
@@ -73,6 +75,8 @@ pub struct EventLoop<D: Dial> {
     local: Local,
     dialers: Dialers<D::Stream>,
     probes: Probes<D::Stream>,
+    /// The time of the next notice, if this process is refused as a duplicate.
+    next_notice: Option<Instant>,
     /// Accepted connections. Their slots are odd, and those of dialers and probes even.
     accepted: Vec<Option<Accepted<D::Stream>>>,
     /// The slots of connections that can continue without an event, each with an empty readiness.
@@ -102,7 +106,7 @@ impl<D: Dial> EventLoop<D> {
         now: Instant,
     ) -> Result<EventLoop<D>, String> {
         config.validate()?;
-        let local = Local::new(config.me.clone());
+        let local = Local::new(config.me.clone(), now);
         let peers = Arc::new(Peers::new(config, is_advertised));
         let dialers = Dialers::new(&peers, now);
         Ok(EventLoop {
@@ -112,6 +116,7 @@ impl<D: Dial> EventLoop<D> {
             local,
             dialers,
             probes: Probes::new(),
+            next_notice: None,
             accepted: Vec::new(),
             unfinished: Vec::new(),
             turns: Vec::new(),
@@ -167,9 +172,10 @@ impl<D: Dial> EventLoop<D> {
     /// Returns the time at which the next turn must begin, if no event comes earlier.
     pub fn next_deadline(&self) -> Option<Instant> {
         let accepted = self.accepted.iter().flatten().map(|accepted| accepted.deadline);
-        let notice = self.peers.duplicates().next_notice();
-        let outbound = [self.dialers.next_deadline(), self.probes.next_deadline(), notice];
-        outbound.into_iter().flatten().chain(accepted).min()
+        let outbound =
+            [self.dialers.next_deadline(), self.probes.next_deadline(), self.next_notice];
+        let question = self.local.clock_exchange.next_deadline();
+        outbound.into_iter().flatten().chain(accepted).chain(question).min()
     }
 
     /// Sets the system clock for the next turn, in milliseconds since 1970. Without it, the peers
@@ -187,7 +193,8 @@ impl<D: Dial> EventLoop<D> {
         received: &mut Received<P>,
     ) {
         self.begin_turn(now, messages, ready, received);
-        self.peers.clocks().end_turn(|| now);
+        self.peers.clocks().announced.end_turn(|| now);
+        self.exchange_clocks(now, |begun| begun);
     }
 
     /// Takes a turn that lasts some time, as on a thread.
@@ -199,7 +206,22 @@ impl<D: Dial> EventLoop<D> {
         received: &mut Received<P>,
     ) {
         self.begin_turn(now, messages, ready, received);
-        self.peers.clocks().end_turn(Instant::now);
+        self.peers.clocks().announced.end_turn(Instant::now);
+        self.exchange_clocks(now, |_| ClockReading::now());
+    }
+
+    /// Ends a turn that has begun at `now`. `read_again` returns the clocks at its end.
+    fn exchange_clocks(&mut self, now: Instant, read_again: fn(ClockReading) -> ClockReading) {
+        let Local { me, unix_time: Some(time), clock_exchange, .. } = &mut self.local else {
+            return;
+        };
+        let begun = ClockReading { monotonic: now, system: Duration::from_millis(*time) };
+        if me.version >= EXCHANGE_VERSION && clock_exchange.has_work(begun) {
+            let frames_for = clock_exchange.end_turn(read_again(begun), &mut self.peers.clocks());
+            for accepted in self.accepted.iter_mut().flatten() {
+                accepted.write_clocks(&frames_for);
+            }
+        }
     }
 
     fn begin_turn<P: PeerMessage>(
@@ -241,7 +263,10 @@ impl<D: Dial> EventLoop<D> {
             self.accept(stream, address, now);
         }
         self.answer_newcomers(now);
-        let notices = self.peers.duplicates().take_notices(now);
+        let mut duplicates = self.peers.duplicates();
+        let notices = duplicates.take_notices(now);
+        self.next_notice = duplicates.next_notice();
+        drop(duplicates);
         self.begin_probes(notices, None, now);
         self.dial_all(now, Dialer::tick);
         for slot in 0..self.accepted.len() {
@@ -300,6 +325,7 @@ impl<D: Dial> EventLoop<D> {
     /// Ends the connections with other processes of a peer that has just connected.
     fn on_admitted(&mut self, new: NewPeer, accepted: usize, now: Instant) {
         self.replace_earlier(new.id, accepted, now);
+        self.local.clock_exchange.ask_now();
         self.leave_if(new.id, now, |incarnation| incarnation != new.incarnation);
         // The peer is up, so the next attempt to dial it may begin at once.
         self.dialers.on_connection(new, &self.peers, now);

@@ -28,11 +28,12 @@
 mod error;
 #[cfg(test)]
 mod tests;
-mod version_0;
 
+pub(crate) use error::RETIRED;
 pub use error::{HandshakeError, Refusal};
 
 use crate::certificates::{certified_name, operator_name};
+use crate::compat::version_0;
 use crate::frame::{self, Decoder, FrameError};
 use crate::socket::Stream;
 use quorate_core::{
@@ -41,6 +42,10 @@ use quorate_core::{
 use quorate_runtime::{NEWEST_VERSION, Origin};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+
+/// The refusal of a server that [`version_0`] recognises.
+const VERSION_0: Refusal =
+    Refusal::Version { theirs: Versions { oldest: 0, newest: 0 }, ours: Versions::OURS };
 
 /// The first bytes of every connection between servers.
 pub const MAGIC: [u8; 8] = *b"quorate\0";
@@ -284,7 +289,7 @@ pub fn read_hello(input: &mut Decoder) -> Result<Option<&[u8]>, Refusal> {
     }
     // The frame repeats the version, and has a checksum. The hello of version 0 has no frame.
     if version_0::is_hello(input.buffered()) {
-        return Err(version_0::REFUSAL);
+        return Err(VERSION_0);
     }
     input.next_frame_after(MAGIC.len() + 2).map_err(|_| Refusal::Damaged)
 }
@@ -332,7 +337,7 @@ pub fn check_answer(
 pub fn check_introduction(me: &Identity, payload: &[u8]) -> Result<Identity, HandshakeError> {
     if let Some(reason) = reason(payload) {
         return Err(match version_0::is_reason(&reason) {
-            true => version_0::REFUSAL.into(),
+            true => VERSION_0.into(),
             false => HandshakeError::RefusedByOther(reason),
         });
     }
@@ -379,14 +384,15 @@ pub(crate) fn original_in(payload: &[u8]) -> Option<String> {
 /// Returns the reason in the payload of a frame, if it is a refusal.
 pub fn reason(payload: &[u8]) -> Option<String> {
     let text = match payload.split_first()? {
-        (&REFUSED, text) => text,
-        (&REMOVED, content) => content.get(8..)?,
+        (&REFUSED, text) => String::from_utf8_lossy(text).into_owned(),
+        // Earlier releases also tell a server whose id was skipped that it was removed.
+        (&REMOVED, content) => {
+            String::from_utf8_lossy(content.get(8..)?).replace("was removed", RETIRED)
+        }
         _ => return None,
     };
     // The text will be a log line, so control characters are replaced.
     let plain = |c: char| if c.is_control() { ' ' } else { c };
-    // Earlier releases also tell a server whose id was skipped that it was removed.
-    let text = String::from_utf8_lossy(text).replace("was removed", error::RETIRED);
     Some(text.chars().map(plain).collect())
 }
 

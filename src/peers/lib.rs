@@ -4,21 +4,25 @@
 //! state machine whose commands can be serialized. Servers identify each other before they exchange
 //! messages, and clients of any server reach the leader.
 //!
+//! Programs use this crate through `quorate-replica`. These pages show only the types that appear
+//! in the interface of a replica. The other modules are documented in the source.
+//!
 //! # Reading order
-//! 1. [`frame`]: splits a byte stream into messages.
-//! 2. [`handshake`]: two servers identify each other, or refuse. [`introduction`]: one only queries
+//! 1. `frame`: splits a byte stream into messages.
+//! 2. `handshake`: two servers identify each other, or refuse. `introduction`: one only queries
 //!    the other's identity.
-//! 3. [`socket`]: a nonblocking stream, real or simulated. [`tls_stream`]: the real one, with the
+//! 3. `socket`: a nonblocking stream, real or simulated. `tls_stream`: the real one, with the
 //!    [`certificates`] of a server.
-//! 4. [`event_loop`]: the connections between all servers, without threads. `dialer` and `accepted`
+//! 4. `event_loop`: the connections between all servers, without threads. `dialer` and `accepted`
 //!    are its two kinds of connections, and `output` holds the bytes for a peer. `dialers` finds
-//!    each peer at one of its [`addresses`]. On slow links, `sign_of_life` prevents elections,
-//!    and `reverse_channel` lets reads overtake large writes. `clocks` agrees on the time.
+//!    each peer at one of its `addresses`. On slow links, `sign_of_life` prevents elections,
+//!    and `reverse_channel` lets reads overtake large writes. `clocks` bounds the true time
+//!    with the samples of `clock_exchange`.
 //!    `probes` and `duplicates` keep out a second process with the identity of a server.
-//! 5. [`mesh`]: the event loop on a thread, with the sockets of the operating system. [`network`]:
+//! 5. `mesh`: the event loop on a thread, with the sockets of the operating system. `network`:
 //!    its interface.
-//! 6. [`snapshots`]: snapshot transfers, on dedicated connections.
-//! 7. [`sessions`]: a retried command takes effect only once.
+//! 6. `snapshots`: snapshot transfers, on dedicated connections.
+//! 7. `sessions`: a retried command takes effect only once.
 //! 8. [`forwarding`]: forwards client requests to the leader.
 //!
 //! # Limitations
@@ -27,43 +31,70 @@
 //!   by the cluster's servers.
 
 mod accepted;
+#[doc(hidden)]
 pub mod addresses;
 mod backoff;
 pub mod certificates;
+mod clock_exchange;
 mod clocks;
+mod compat;
 mod connect;
-mod deprecated;
 mod dialer;
 mod dialers;
 mod duplicates;
+#[doc(hidden)]
 pub mod event_loop;
 pub mod forwarding;
+#[doc(hidden)]
 pub mod frame;
+#[doc(hidden)]
 pub mod handshake;
+#[doc(hidden)]
 pub mod introduction;
 mod local;
+#[doc(hidden)]
 pub mod mesh;
 mod message;
+#[doc(hidden)]
 pub mod network;
 mod output;
 mod peer;
 mod pem;
+#[doc(hidden)]
 pub mod poll;
 mod probes;
 mod replicated;
 mod reverse_channel;
+#[doc(hidden)]
 pub mod sender;
+#[doc(hidden)]
 pub mod sessions;
 mod sign_of_life;
+#[doc(hidden)]
 pub mod snapshots;
+#[doc(hidden)]
 pub mod socket;
+#[doc(hidden)]
 pub mod testing;
+#[doc(hidden)]
 pub mod tls_stream;
+#[doc(hidden)]
 pub mod turn;
 
-pub use deprecated::*;
+#[doc(hidden)]
+pub use clocks::{ClockBounds, ClockReading};
+#[doc(hidden)]
+pub use compat::names::*;
+pub use event_loop::FoundingError;
+pub use frame::FrameError;
+pub use handshake::{HandshakeError, Refusal, Versions};
+pub use introduction::IntroductionError;
+pub use mesh::StartError;
+#[doc(hidden)]
 pub use message::{MessageKind, Overtaking, PeerMessage};
-pub use peer::{Config, Timings, validate_peers};
+pub use peer::Timings;
+#[doc(hidden)]
+pub use peer::{Config, validate_peers};
 
 /// The configuration of property tests: the same cases in each run.
 #[cfg(test)]

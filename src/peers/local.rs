@@ -1,11 +1,13 @@
 //! The identity that this server presents to its peers, its bootstrap state, and the peer
 //! incarnations that it has seen.
 
+use crate::clock_exchange::ClockExchange;
 use crate::handshake::{Identity, Refusal};
 use quorate_core::{Conflict, Founding, Index, ServerId, Stage};
 use quorate_runtime::ClusterStatus;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
+use std::time::Instant;
 
 /// The number of superseded incarnations that are remembered.
 const MAX_SUPERSEDED: usize = 256;
@@ -20,6 +22,7 @@ pub(crate) struct Local {
     pub(crate) cluster: Option<Arc<ClusterStatus>>,
     /// The system clock in this turn, in milliseconds since 1970.
     pub(crate) unix_time: Option<u64>,
+    pub(crate) clock_exchange: ClockExchange,
     /// The index of a committed configuration without this server, if a peer has named one.
     removed_at: Option<Index>,
     /// For each peer, the incarnation that has connected last, and its connection.
@@ -33,9 +36,10 @@ pub(crate) struct Local {
 pub(crate) struct Admission;
 
 impl Local {
-    pub(crate) fn new(me: Identity) -> Local {
+    pub(crate) fn new(me: Identity, now: Instant) -> Local {
         let founding = Founding::new(me.member.clone(), me.stage.clone());
         Local {
+            clock_exchange: ClockExchange::new(me.incarnation, now),
             me,
             founding,
             conflict: None,
@@ -150,7 +154,7 @@ mod tests {
     fn late_connection_of_an_earlier_start_does_not_lock_out_the_later_one() {
         let servers = [1, 2].map(|number| ServerId::new(number).expect("not zero"));
         let [me, peer] = servers;
-        let mut local = Local::new(identity(&servers, me, 7));
+        let mut local = Local::new(identity(&servers, me, 7), std::time::Instant::now());
         let (first, second) = (1, 2);
         let connected = local.admit(peer, second).expect("new");
         let late = local.admit(peer, first).expect("unknown until now");

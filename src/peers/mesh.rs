@@ -13,6 +13,7 @@
 
 use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
+use crate::clocks::{ClockBounds, ClockReading};
 use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
 use crate::message::PeerMessage;
@@ -34,7 +35,7 @@ use std::io::{self, ErrorKind, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 /// The longest sleep during the bootstrap, which bounds how long cancelling it takes.
 const FOUNDING_POLL: Duration = Duration::from_millis(100);
@@ -270,9 +271,9 @@ impl MeshThread {
             false => deadlines.into_iter().flatten().min(),
         };
         events.wait(&mut event_loop.sockets.poll, deadline);
-        let unix_time = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        event_loop.set_unix_time(u64::try_from(unix_time.as_millis()).unwrap_or(u64::MAX));
-        let now = Instant::now();
+        let clocks = ClockReading::now();
+        event_loop.set_unix_time(clocks.unix_time());
+        let now = clocks.monotonic;
         inbox.take_now(messages);
         let (accepted, certificates) = (&mut messages.accepted, &event_loop.sockets.certificates);
         let accept = |tcp, address| accepted.push((certificates.accept_peer(tcp), address));
@@ -374,6 +375,10 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
 
     fn certificates(&self) -> &Certificates {
         self.sender.certificates()
+    }
+
+    fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
+        self.sender.clock_bounds(now)
     }
 
     fn cluster_time(&self, now: Instant, unix_time: u64, reached: u64) -> u64 {

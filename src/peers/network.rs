@@ -4,7 +4,8 @@
 
 use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
-use crate::handshake::Identity;
+use crate::clocks::{ClockBounds, ClockReading};
+use crate::handshake::{Identity, RETIRED};
 use quorate_core::{Index, ServerId};
 use quorate_runtime::{ClusterStatus, Origin, SnapshotSource, SnapshotStore};
 use std::fmt;
@@ -40,6 +41,12 @@ pub trait Network<P>: Send + Sync {
     /// Returns the addresses that this server and its connected peers announce.
     fn announcements(&self) -> Vec<Announcement> {
         Vec::new()
+    }
+
+    /// Returns the bounds of the true time, given the clocks of this server.
+    #[doc(hidden)]
+    fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
+        ClockBounds::exactly(self.cluster_time(now.monotonic, now.unix_time(), 0))
     }
 
     /// Returns how far the clock of each recently heard peer is ahead of `unix_time`, in milliseconds.
@@ -196,8 +203,8 @@ impl fmt::Display for Event {
             }
             Event::Removed { peer, index } => write!(
                 f,
-                "is not a member, and its id is retired, see the configuration at index {index} on \
-                 {peer}; to join, it needs a new log and an id greater than all earlier ones"
+                "{RETIRED}, see the configuration at index {index} on {peer}; to join, it needs a \
+                 new log and an id greater than all earlier ones"
             ),
             Event::Unsendable { peer, why } => write!(f, "dropped a message for {peer}: {why}"),
             Event::CannotSend { why } => write!(f, "cannot send a snapshot: {why}"),

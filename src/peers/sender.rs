@@ -2,7 +2,7 @@
 
 use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
-use crate::clocks::Clocks;
+use crate::clocks::{ClockBounds, ClockReading, Clocks};
 use crate::duplicates::Duplicates;
 use crate::handshake::Identity;
 use crate::message::PeerMessage;
@@ -35,7 +35,8 @@ pub struct Peers<S> {
 impl<S> Peers<S> {
     pub(crate) fn new(config: Config, is_advertised: bool) -> Peers<S> {
         let (all, new_cluster) = (RwLock::new(Arc::default()), Mutex::default());
-        let (reverse, clocks) = (ReverseChannels::default(), Mutex::default());
+        let (reverse, clocks) =
+            (ReverseChannels::default(), Mutex::new(Clocks::new(config.me.id())));
         let (duplicates, overrides) = (Mutex::default(), OnceLock::new());
         Peers { config, is_advertised, reverse, all, new_cluster, clocks, duplicates, overrides }
     }
@@ -163,13 +164,17 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
 
     /// The event loop acts in its next turn.
     fn follow(&self, cluster: &Arc<ClusterStatus>) {
-        self.peers.clocks().voters = Some(cluster.membership.configuration.all_voters());
+        self.peers.clocks().follow(cluster.membership.configuration);
         let mut new_cluster = self.peers.new_cluster.lock().unwrap_or_else(PoisonError::into_inner);
         *new_cluster = Some(Arc::clone(cluster));
     }
 
+    fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
+        self.peers.clocks().bounds(now)
+    }
+
     fn cluster_time(&self, now: Instant, unix_time: u64, reached: u64) -> u64 {
-        self.peers.clocks().time(self.me().id(), unix_time, reached, now)
+        self.peers.clocks().announced.time(self.me().id(), unix_time, reached, now)
     }
 
     fn snapshots(&self) -> Arc<dyn SnapshotSource> {
@@ -195,7 +200,7 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     }
 
     fn clock_offsets(&self, now: Instant, unix_time: u64) -> Vec<(ServerId, i64)> {
-        self.peers.clocks().offsets(unix_time, now)
+        self.peers.clocks().announced.offsets(unix_time, now)
     }
 
     fn duplicates(&self, now: Instant) -> Vec<String> {

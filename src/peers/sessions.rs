@@ -75,12 +75,14 @@ impl<C> SessionCommand<C> {
     /// unless there is one. `random` must be unpredictable, and `unused` is never executed.
     ///
     /// It needs version 2 of the cluster: an older server ignores it, and then gives out other ids.
+    #[doc(hidden)]
     pub fn with_secret(random: [u64; 2], unused: C) -> SessionCommand<C> {
         let id = RequestId { session: random[0], number: 0, received: random[1] | SECRET };
         SessionCommand::Once(id, unused)
     }
 
     /// Returns whether this command comes from [`SessionCommand::with_secret`].
+    #[doc(hidden)]
     pub fn is_secret(&self) -> bool {
         matches!(self, SessionCommand::Once(id, _) if id.number == 0 && id.received >= SECRET)
     }
@@ -195,6 +197,14 @@ impl<R: Clone> Table<R> {
         }
     }
 
+    /// Returns whether a command would be executed now.
+    fn is_new(&self, id: &RequestId) -> bool {
+        self.sessions.get(&id.session).is_some_and(|session| {
+            id.number > session.received.max(id.received)
+                && !session.replies.contains_key(&id.number)
+        })
+    }
+
     /// Returns the reply to a command that must not be executed now.
     fn reply(&mut self, id: &RequestId) -> Option<SessionReply<R>> {
         let Some(session) = self.sessions.get_mut(&id.session) else {
@@ -256,6 +266,7 @@ impl<M: Replicated> Sessions<M> {
     }
 
     /// Adds sessions to a state machine, up to a limit that is equal on all servers.
+    #[doc(hidden)]
     pub fn with_limit(machine: M, limit: usize) -> Sessions<M> {
         let reply_limits = ReplyLimits { count: MAX_REPLIES, bytes: MAX_REPLY_BYTES };
         Sessions { machine, table: Table::new(limit), is_executed: false, reply_limits }
@@ -264,6 +275,7 @@ impl<M: Replicated> Sessions<M> {
     /// Keeps at most `count` replies in a session, and `bytes` in all sessions, instead of 100,000
     /// and 256 MiB. The limits must be equal on all servers.
     #[must_use]
+    #[doc(hidden)]
     pub fn with_reply_limits(self, count: usize, bytes: u64) -> Sessions<M> {
         Sessions { reply_limits: ReplyLimits { count, bytes }, ..self }
     }
@@ -274,6 +286,7 @@ impl<M: Replicated> Sessions<M> {
     }
 
     /// Returns whether the ids of clients' sessions derive from a secret.
+    #[doc(hidden)]
     pub fn has_secret(&self) -> bool {
         self.table.secret.is_some()
     }
@@ -281,6 +294,7 @@ impl<M: Replicated> Sessions<M> {
     /// Returns these sessions for a new cluster, which chooses its own secret, around another
     /// state.
     #[must_use]
+    #[doc(hidden)]
     pub fn for_new_cluster(&self, machine: M) -> Sessions<M> {
         Sessions { table: Table { secret: None, ..self.table.clone() }, ..Sessions::new(machine) }
     }
@@ -290,6 +304,7 @@ impl<M: Replicated> Sessions<M> {
     ///
     /// # Errors
     /// If the output fails.
+    #[doc(hidden)]
     pub fn write_without_sessions(
         last_id: u64,
         machine: &mut Frozen,
@@ -329,6 +344,21 @@ impl<M: Replicated> StateMachine for Sessions<M> {
             self.table.keep(id, reply.clone(), size_of_reply(&reply), self.reply_limits);
         }
         SessionReply::Reply(reply)
+    }
+
+    fn may_be_long(command: &Self::Command) -> bool {
+        matches!(&**command, SessionCommand::Once(_, command) | SessionCommand::Always(command)
+            if M::may_be_long(command))
+    }
+
+    fn work_ahead(&mut self, index: Index, command: &Self::Command) -> bool {
+        match &**command {
+            SessionCommand::Always(command) => self.machine.work_ahead(index, command),
+            SessionCommand::Once(id, command) => {
+                self.table.is_new(id) && self.machine.work_ahead(index, command)
+            }
+            SessionCommand::Register | SessionCommand::RegisterClient => false,
+        }
     }
 
     fn query(&self, query: &Self::Query) -> Self::Reply {
@@ -435,6 +465,10 @@ mod tests {
 
         fn apply(&mut self, _: Index, (): &()) {}
 
+        fn work_ahead(&mut self, _: Index, (): &()) -> bool {
+            true
+        }
+
         fn query(&self, (): &()) {}
 
         fn freeze(&self) -> Option<Frozen> {
@@ -500,6 +534,20 @@ mod tests {
             if step % 100 == 0 {
                 sessions = through_snapshot(&sessions);
             }
+        }
+    }
+
+    #[test]
+    fn only_commands_that_will_be_executed_get_slices() {
+        let (mut sessions, mut random) = (Sessions::new(Empty), fastrand::Rng::with_seed(1));
+        let known = register(&mut sessions);
+        for step in 0..500 {
+            let [number, received] = [8, 3].map(|spread| step / 4 + random.u64(..spread));
+            let id = RequestId { session: known + random.u64(..2), number, received };
+            let command = Arc::new(SessionCommand::Once(id, ()));
+            let has_worked = sessions.work_ahead(Index(1), &command);
+            sessions.apply(Index(1), &command);
+            assert_eq!(has_worked, sessions.is_executed, "{id:?}");
         }
     }
 

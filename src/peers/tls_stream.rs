@@ -4,6 +4,9 @@
 //! the decrypted bytes.
 //!
 //! One port can serve both kinds of connections: only a TLS client starts with the byte 22.
+//!
+//! So a cluster adopts TLS without new addresses. Only TLS 1.3 is offered, by rustls with ring,
+//! which builds with the C compiler that Rust needs for linking anyway.
 
 use crate::connect::left;
 use crate::socket::Stream;

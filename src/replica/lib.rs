@@ -38,9 +38,9 @@
 //!
 //! # Reading order
 //! 1. [`Replica`]: the state machine with its server, log and connections.
-//! 2. [`startup`]: the steps of each start, from the log to the connections.
-//! 3. [`membership`]: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
-//! 4. [`Operator`]: adds, replaces and removes servers while the cluster runs.
+//! 2. `startup`: the steps of each start, from the log to the connections.
+//! 3. `membership`: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
+//! 4. `Operator`: adds, replaces and removes servers while the cluster runs.
 //! 5. `address_keeper`: records the addresses of servers that have moved. `address_history`: keeps a
 //!    copy of a cluster away from the addresses of its original.
 //!
@@ -57,16 +57,25 @@ pub mod address_history;
 mod address_keeper;
 mod config;
 mod error;
+#[doc(hidden)]
 pub mod membership;
 mod operator;
 mod replica;
+#[doc(hidden)]
 pub mod startup;
 
-pub use config::{Config, random_id, random_log_id};
+pub use config::Config;
+#[doc(hidden)]
+pub use config::{random_id, random_log_id};
 pub use error::OpenError;
-pub use operator::{Operation, Operator};
+pub use membership::MembershipError;
+pub use operator::Operation;
+#[doc(hidden)]
+pub use operator::Operator;
 pub use quorate_core::{Index, ServerId, Successor};
 pub use quorate_peers::certificates::Certificates;
 pub use quorate_peers::forwarding::{Replicated, RequestError};
 pub use quorate_runtime::{ChangeError, ChangeProgress, ChangeResult, Frozen, StateMachine};
-pub use replica::{Parts, Replica, connect};
+pub use replica::Replica;
+#[doc(hidden)]
+pub use replica::{Parts, connect};

@@ -94,6 +94,7 @@ impl<M: Replicated> Replica<M> {
     ///
     /// # Errors
     /// The settings contradict each other, or the system has no thread left.
+    #[doc(hidden)]
     pub fn start<S, K>(
         config: quorate_runtime::Config,
         parts: Parts<M, S, K>,
@@ -109,6 +110,7 @@ impl<M: Replicated> Replica<M> {
     ///
     /// # Errors
     /// As for [`Replica::start`].
+    #[doc(hidden)]
     pub fn start_with<S, K>(
         config: quorate_runtime::Config,
         parts: Parts<M, S, K>,
@@ -178,6 +180,7 @@ impl<M: Replicated> Replica<M> {
     }
 
     /// Returns a router for a thread that serves clients without blocking.
+    #[doc(hidden)]
     pub fn router(&self, wake: impl Fn(usize) + Send + Sync + 'static) -> Router<M> {
         Router::new(self.server.client(), Arc::clone(&self.links), self.timeout, wake)
     }
@@ -187,8 +190,9 @@ impl<M: Replicated> Replica<M> {
         self.server.status().leader
     }
 
-    /// Takes the next step of a membership change or leadership transfer. See
-    /// [`Operator::execute`].
+    /// Takes the next step of a membership change or leadership transfer. To complete it, repeat
+    /// the call until it is [`Done`](crate::ChangeProgress::Done). A call may connect to a new
+    /// server, which takes two seconds at most.
     ///
     /// # Errors
     /// This server does not lead or answer, or the change is not possible.
@@ -202,6 +206,7 @@ impl<M: Replicated> Replica<M> {
     }
 
     /// Returns the links to the other servers.
+    #[doc(hidden)]
     pub fn links(&self) -> &Arc<PeerLinks<Sessions<M>>> {
         &self.links
     }

@@ -117,14 +117,16 @@ impl<M: StateMachine> Applier<M> {
 
     /// Applies entries, and completes the writes among `replies`. These are in the order of the
     /// log, because the core reports a write in the step that applies it.
+    ///
+    /// Stops after one slice of a long command, and returns the entries that remain.
     pub(crate) fn apply(
         &mut self,
         log: &Log<M::Command>,
         applied: Option<Applied>,
         replies: &[Reply],
         now: Duration,
-    ) {
-        let Some(Applied { first, last }) = applied else { return };
+    ) -> Option<Applied> {
+        let Applied { first, last } = applied?;
         let count = usize::try_from(last.next().beyond(first)).unwrap_or(usize::MAX);
         let mut written = replies.iter().filter_map(|reply| match reply.outcome {
             Outcome::Written(index) => Some((index, reply.request)),
@@ -135,6 +137,11 @@ impl<M: StateMachine> Applier<M> {
         for entry in log.after(first.previous(), count) {
             let result = match &entry.payload {
                 Payload::NoOp | Payload::Membership(_) => None,
+                Payload::Command(command)
+                    if M::may_be_long(command) && self.machine.work_ahead(index, command) =>
+                {
+                    return Some(Applied { first: index, last });
+                }
                 Payload::Command(command) => Some(self.apply_command(index, command)),
             };
             if let (Some(result), Some((_, id))) = (result, next.filter(|next| next.0 == index)) {
@@ -145,6 +152,7 @@ impl<M: StateMachine> Applier<M> {
             }
             index = index.next();
         }
+        None
     }
 
     /// Applies a command, and freezes the state if the state machine then wants a snapshot.

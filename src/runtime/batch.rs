@@ -1,6 +1,6 @@
 //! The effects of all steps of a batch, which the driver performs together.
 
-use quorate_core::{Applied, Effects, Envelope, Index, Input, Reply, Timers, Write};
+use quorate_core::{Applied, Effects, Envelope, Index, Input, Outcome, Reply, Timers, Write};
 
 /// The client inputs and the accumulated effects of one batch. The buffers are reused.
 pub(crate) struct Batch<C> {
@@ -11,6 +11,7 @@ pub(crate) struct Batch<C> {
     pub(crate) writes: Vec<Write<C>>,
     /// The end of the snapshot that replaces the state machine before `applied`.
     pub(crate) restored: Option<Index>,
+    /// The entries that the state machine has yet to apply. A backlog stays for the next batch.
     pub(crate) applied: Option<Applied>,
     pub(crate) replies: Vec<Reply>,
     pub(crate) timers: Timers,
@@ -32,6 +33,26 @@ impl<C> Default for Batch<C> {
 }
 
 impl<C> Batch<C> {
+    /// Removes the replies that depend on entries which the state machine has yet to apply.
+    pub(crate) fn take_early_replies(&mut self) -> Vec<Reply> {
+        let Some(Applied { first, .. }) = self.applied else { return Vec::new() };
+        let is_early = |reply: &mut Reply| match reply.outcome {
+            Outcome::Written(index) | Outcome::Readable(index) => index >= first,
+            _ => false,
+        };
+        self.replies.extract_if(.., is_early).collect()
+    }
+
+    /// Removes the requests that the core has not seen, and returns a refusal for each.
+    pub(crate) fn refuse_inputs(&mut self) -> Vec<Reply> {
+        let requests = self.inputs.drain(..).flat_map(|input| match input {
+            Input::Read(request) => vec![request],
+            Input::Propose(writes) => writes.iter().map(|write| write.request).collect(),
+            _ => Vec::new(),
+        });
+        requests.map(|request| Reply { request, outcome: Outcome::Busy }).collect()
+    }
+
     /// Adds the effects of the last step to those of the batch.
     pub(crate) fn add_effects(&mut self) {
         let effects = &mut self.effects;

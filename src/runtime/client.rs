@@ -124,6 +124,7 @@ impl<M: StateMachine> Client<M> {
 
     /// Submits an operator's request without waiting for the driver. The thread that runs the
     /// driver calls `answer` with the result.
+    #[doc(hidden)]
     pub fn submit_operator_request(
         &self,
         request: OperatorRequest,
@@ -134,6 +135,7 @@ impl<M: StateMachine> Client<M> {
 
     /// Reports that a peer knows a committed configuration without this server, at this index. The
     /// server starts no more elections.
+    #[doc(hidden)]
     pub fn report_removal(&self, index: Index) {
         self.combiner.report_removal(index);
     }

@@ -6,6 +6,8 @@
 //!
 //! *Architecture invariant: at most one thread runs the driver.* The [`Mailbox`] decides which one.
 //! A server always ends on the driver's own thread.
+//!
+//! The clock's thread never runs the driver, because it holds a lock that the driver takes.
 
 use crate::changes::{Answer, OperatorRequest};
 use crate::clock::TimerSink;
@@ -28,7 +30,8 @@ pub(crate) const SHUT_DOWN: &str = "it was shut down";
 
 /// A driver with any transport and clock.
 pub(crate) trait Drive<M: StateMachine>: Send {
-    /// Processes the inbox. Returns the reason if the server must stop.
+    /// Processes the inbox. Returns the reason if the server must stop. Sets `inbox.wake` if work
+    /// remains for another batch.
     fn run_batch(&mut self, inbox: &mut Inbox<M>) -> Option<Arc<str>>;
 
     /// Answers every pending request, and those that were not accepted, after the server has
@@ -98,6 +101,10 @@ impl<M: StateMachine> Combiner<M> {
             *ended = batch.unwrap_or_else(|panic| {
                 Some(Arc::from(format!("it panicked: {}", panic_text(panic.as_ref()))))
             });
+            // The driver's own thread continues, so a network thread returns to its sockets.
+            if mem::take(&mut inbox.wake) {
+                self.wake();
+            }
         }
         ended.clone()
     }

@@ -32,6 +32,7 @@ pub type RequestFigures = RequestMetrics;
 #[deprecated(note = "use `PendingReply`")]
 pub type Ticket<R> = PendingReply<R>;
 
+#[doc(hidden)]
 impl<M: StateMachine> Client<M> {
     #[deprecated(note = "use `request`")]
     pub fn ask(&self, operation: Operation<M>) -> Result<PendingReply<M::Reply>, Error> {
@@ -44,6 +45,7 @@ impl<M: StateMachine> Client<M> {
     }
 }
 
+#[doc(hidden)]
 impl TimerSink {
     #[deprecated(note = "use `fire`")]
     pub fn ring(&self, timer: Timer, epoch: u64) {
@@ -51,6 +53,7 @@ impl TimerSink {
     }
 }
 
+#[doc(hidden)]
 impl ManualClock {
     #[deprecated(note = "use `fire`")]
     pub fn ring(&self, timer: Timer) -> bool {

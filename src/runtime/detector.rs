@@ -126,6 +126,11 @@ impl Detector {
         self.needs_snapshot = true;
     }
 
+    /// Notes that the durable index of this follower waits for the state machine, not for the disk.
+    pub(crate) fn note_backpressure(&mut self) {
+        self.stall = None;
+    }
+
     /// Observes the messages that a batch sends. A follower answers each heartbeat, so it needs no
     /// timer.
     pub(crate) fn note_sent<C>(

@@ -6,12 +6,14 @@
 //! 1. It sends messages. Followers receive entries before the leader's own disk has them
 //!    [Ongaro14 §10.2.1].
 //! 2. It hands all writes to the log writer.
-//! 3. It applies committed entries and delivers outcomes to clients.
+//! 3. It applies committed entries and delivers outcomes to clients. A long command takes several
+//!    batches: see `backlog`.
 //!
 //! *Architecture invariant: the driver makes no protocol decisions.* It never waits for the disk,
 //! the network or a client, because all of them report to its inbox.
 
 use crate::applier::Applier;
+use crate::backlog::Backlog;
 use crate::batch::Batch;
 use crate::changes::{Answer, OperatorRequest};
 use crate::clock::{Clock, Timer};
@@ -37,7 +39,7 @@ use crate::status::{LogState, StatusWatch};
 use crate::timers::TimerSet;
 use crate::transport::{Delivery, Transport};
 use quorate_core::{
-    Applied, ChangeRefusal, Effects, Envelope, Event, Input, LogPosition, Message, Outcome,
+    ChangeRefusal, Effects, Envelope, Event, Index, Input, LogPosition, Message, Outcome,
     Parameters, Proposal, Role, ServerId, Snapshot, State, StepDown, Term, step_into,
 };
 use std::mem;
@@ -52,6 +54,7 @@ pub(crate) struct Driver<M: StateMachine, T: Transport<Command = M::Command>, K:
     pub(crate) transport: T,
     pub(crate) timers: TimerSet<K>,
     pub(crate) applier: Applier<M>,
+    pub(crate) backlog: Backlog,
     pub(crate) proposals: Option<Proposals<M>>,
     /// Whether reads wait for a barrier that the core has not seen yet.
     pub(crate) has_new_barrier: bool,
@@ -79,6 +82,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
             return Some(reason);
         }
         inbox.wake = false;
+        let applied_before = self.counters.metrics.entries_applied;
         self.count_arrivals(inbox);
         self.step_disk(inbox);
         self.step_snapshots(inbox);
@@ -96,7 +100,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
             return Some(reason.into());
         }
         self.perform();
-        while mem::take(&mut self.has_new_barrier) {
+        while mem::take(&mut self.has_new_barrier) && !self.backlog.exists() {
             self.step_requests();
             self.timers.restart(mem::take(&mut self.batch.timers), &self.state);
             self.end_recording();
@@ -106,6 +110,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
         self.publish_status();
         self.applier.deliver();
         self.operator.answer();
+        inbox.wake = self.backlog.take_wake();
+        if let Some(proposals) = &mut self.proposals {
+            inbox.wake |=
+                proposals.take_wake(self.counters.metrics.entries_applied > applied_before);
+        }
         let is_drained = self.is_draining && self.applier.pending().count() == 0;
         is_drained.then(|| Arc::from(SHUT_DOWN))
     }
@@ -138,9 +147,10 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             }
             (self.log_bytes, self.counters.metrics.disk) = (log_bytes, metrics);
         }
-        match mem::take(&mut inbox.persisted) {
-            0 => {}
-            count => self.step(Input::Persisted(count)),
+        match self.backlog.report(mem::take(&mut inbox.persisted), &self.state) {
+            None => self.detector.note_backpressure(),
+            Some(0) => {}
+            Some(count) => self.step(Input::Persisted(count)),
         }
     }
 
@@ -157,7 +167,6 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 self.counters.messages_refused += 1;
             } else if let Message::InstallSnapshot(snapshot) = &delivery.message.message {
                 if self.can_install(&delivery, snapshot) {
-                    self.perform();
                     self.step(Input::Receive(delivery.message));
                 } else {
                     self.detector.note_postponed_snapshot(&self.state);
@@ -220,6 +229,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         match operation {
             _ if self.is_draining => Some(Error::Stopped { reason: Arc::from(SHUT_DOWN) }),
             _ if self.applier.pending().count() >= waiting_requests => Some(Error::Busy),
+            _ if self.backlog.is_overdue() && self.state.role.is_leader() => Some(Error::Busy),
             Operation::Write(_) if self.is_log_full() => {
                 Some(Error::OutOfSpace { limit: max_log_bytes })
             }
@@ -227,13 +237,20 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
     }
 
-    /// Steps the core with the accepted requests.
+    /// Steps the core with the accepted requests, unless this server leads and has a backlog.
     fn step_requests(&mut self) {
+        if self.backlog.exists() && self.state.role.is_leader() {
+            return;
+        }
         let mut inputs = mem::take(&mut self.batch.inputs);
         if self.proposals.as_ref().is_some_and(Proposals::has_waiting) {
             inputs.insert(0, Input::Propose(Vec::new()));
         }
-        if !inputs.is_empty() {
+        // A version rises only while all servers are present, so it does not wait for a heartbeat.
+        let can_rise = |leadership: Leadership| {
+            leadership.is_version_rising && self.state.commit_index >= leadership.first_index
+        };
+        if !inputs.is_empty() || self.leadership_now().is_some_and(can_rise) {
             self.begin_proposals();
         }
         for mut input in inputs.drain(..) {
@@ -268,15 +285,19 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     fn leadership_now(&self) -> Option<Leadership> {
         let leader = self.state.role.leader().filter(|_| self.proposals.is_some())?;
         let (version, is_version_rising) = self.operator.usable_version(&self.state);
-        // The state machine applies the entries of this batch only at its end.
-        let unapplied = self.batch.applied.as_ref().map(|applied| applied.first);
         Some(Leadership {
             version,
             is_version_rising,
             first_index: leader.first_index,
             last_index: self.state.log.last_index(),
-            last_applied: unapplied.map_or(self.state.last_applied, |first| first.previous()),
+            last_applied: self.last_applied(),
         })
+    }
+
+    /// Returns the last index that the state machine has applied. The core is ahead of it during a
+    /// batch, and while there is a backlog.
+    fn last_applied(&self) -> Index {
+        self.batch.applied.map_or(self.state.last_applied, |rest| rest.first.previous())
     }
 
     /// Lets the proposer delay reads, after the entries of the batch were applied.
@@ -338,11 +359,21 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                     self.step(Input::ElectionTimeout);
                 }
                 Timer::Heartbeat => self.step_heartbeat(),
-                Timer::Requests => self.applier.expire(self.timers.now()),
+                Timer::Requests => self.expire_requests(),
                 Timer::Idle => self.check_idle(),
             }
         }
         self.timers.restart(mem::take(&mut self.batch.timers), &self.state);
+    }
+
+    /// Completes expired requests. Those that wait behind a backlog are refused first. Otherwise, a
+    /// write could enter the log after its client was told that it is in doubt.
+    fn expire_requests(&mut self) {
+        let now = self.timers.now();
+        if self.applier.pending().next_deadline().is_some_and(|deadline| deadline <= now) {
+            self.applier.answer(&mut self.batch.refuse_inputs(), now);
+            self.applier.expire(now);
+        }
     }
 
     /// Steps the core with a heartbeat timeout, and does the periodic work of a leader.
@@ -395,9 +426,6 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             let _ = self.log.push(|queue| queue.writes.append(&mut batch.writes));
             batch.writes.clear();
         }
-        if let Some(Applied { first, last }) = batch.applied {
-            metrics.entries_applied += last.next().beyond(first);
-        }
         if let Some(index) = batch.restored.take() {
             let begun = self.timers.now();
             let machine = self.snapshots.take_loaded(index);
@@ -407,12 +435,23 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             self.snapshots.note_pause(self.timers.now().saturating_sub(begun));
         }
         self.snapshots.drop_unused(self.state.last_applied);
-        let now = if batch.replies.is_empty() { Duration::ZERO } else { self.timers.now() };
-        self.applier.apply(&self.state.log, batch.applied.take(), &batch.replies, now);
-        self.delay_reads();
-        self.applier.answer(&mut self.batch.replies, now);
+        self.apply();
         self.timers.start_requests(self.applier.pending().next_deadline());
         self.save_snapshot();
+    }
+
+    /// Applies entries, and completes the requests that need no later ones.
+    fn apply(&mut self) {
+        let before = self.last_applied();
+        let batch = &mut self.batch;
+        let now = if batch.replies.is_empty() { Duration::ZERO } else { self.timers.now() };
+        batch.applied = self.applier.apply(&self.state.log, batch.applied, &batch.replies, now);
+        self.backlog.update(batch.applied.is_some(), || self.timers.now());
+        let early = batch.take_early_replies();
+        self.counters.metrics.entries_applied += self.last_applied().beyond(before);
+        self.delay_reads();
+        self.applier.answer(&mut self.batch.replies, now);
+        self.batch.replies.extend(early);
     }
 
     /// Reports a new term or a new leader to the transport. The status follows later, because a
@@ -429,7 +468,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         if let Some(problems) = self.detector.new_problems(&self.state) {
             self.status.publish_problems(problems);
         }
-        if !self.counters.has_joined && has_joined(&self.state) {
+        if !self.counters.has_joined && !self.backlog.exists() && has_joined(&self.state) {
             self.counters.has_joined = true;
             self.status.publish_joined();
         }
@@ -439,13 +478,14 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         if let Some(cluster) = &new_cluster {
             self.transport.cluster_changed(cluster);
         }
-        let removed = self.operator.removed;
+        let (removed, last_applied) = (self.operator.removed, self.last_applied());
         let (state, counters, log_bytes) = (&self.state, &self.counters, self.log_bytes);
         let waiting_requests = self.applier.pending().count();
         let (refuses_writes, snapshot) = (self.refuses_writes(), self.snapshots.status());
         let log_state = LogState::of(log_bytes, self.limits.max_log_bytes);
         self.status.publish(&mut self.events.events, counters.leader_view, |status| {
             status.update(state);
+            status.last_applied = last_applied;
             if let Some(cluster) = new_cluster {
                 status.cluster = cluster;
             }
@@ -465,6 +505,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     fn refuses_writes(&self) -> Option<Error> {
         let Limits { waiting_requests, max_log_bytes, .. } = self.limits;
         let is_busy = self.applier.pending().count() >= waiting_requests
+            || self.backlog.is_overdue()
             || self.state.room_for_commands(self.parameters.max_uncommitted) == 0;
         match &self.state.role {
             Role::Follower(_) | Role::Candidate(_) => None,
@@ -502,7 +543,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             self.snapshots.note_recorded(last, self.log_bytes);
         }
         if let Some(index) = self.snapshots.due_compaction(&self.state, &self.limits) {
-            // Apply the entries of this batch before compaction drops them.
+            // The snapshot comes from the state machine, so it ends before any backlog.
             self.perform();
             let begun = self.timers.now();
             self.step(Input::Compact(index));
@@ -516,15 +557,21 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     fn can_install(&mut self, delivery: &Delivery<M::Command>, snapshot: &Snapshot) -> bool {
         let LogPosition { term, index } = snapshot.last;
         let from = delivery.message.from;
-        delivery.message.term < self.state.current_term
-            || self.state.log.matches(index, term)
-            || self.snapshots.is_loaded(from, snapshot, &self.state, self.timers.now())
+        if delivery.message.term < self.state.current_term || self.state.log.matches(index, term) {
+            return true;
+        }
+        // The snapshot replaces the log, so the state machine must finish its entries first.
+        let is_loaded = self.snapshots.is_loaded(from, snapshot, &self.state, self.timers.now());
+        if is_loaded && !self.backlog.exists() {
+            self.perform();
+        }
+        is_loaded && !self.backlog.exists()
     }
 
     /// Saves the state that the state machine has frozen, unless another snapshot is under way.
     /// Freezes it if the log grows too long, or the last snapshot is damaged.
     fn save_snapshot(&mut self) {
-        let last_applied = self.state.last_applied;
+        let last_applied = self.last_applied();
         if self.snapshots.can_save(last_applied)
             && self.snapshots.is_urgent(self.log_bytes, &self.limits, || self.timers.now())
         {

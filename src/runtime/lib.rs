@@ -74,12 +74,12 @@
 //!
 //! # Reading order
 //! 1. The environment: `machine`, `storage`, `transport`, `clock`.
-//! 2. Between threads: [`sync`], [`mailbox`], `inbox`, `combiner`.
-//! 3. The threads: `driver` with `batch`, `log_writer`, `system_clock`.
+//! 2. Between threads: `sync`, `mailbox`, `inbox`, `combiner`.
+//! 3. The threads: `driver` with `batch` and `backlog`, `log_writer`, `system_clock`.
 //! 4. Requests: `request`, `pending_requests`, `applier`, `client`.
 //! 5. Membership changes: `cluster_status`, `changes`, `operator`, `removal`. Snapshots:
 //!    `snapshot_store`, `snapshots`.
-//! 6. Settings, startup and shutdown: `config`, `server`, `error`. Without threads: [`simulation`].
+//! 6. Settings, startup and shutdown: `config`, `server`, `error`. Without threads: `simulation`.
 //! 7. Observability: `status`, `metrics`, `events`, `recorder`, `problem` with `detector`,
 //!    `leader_view`.
 //! 8. An in-memory disk, network and clock: [`memory`].
@@ -90,6 +90,7 @@
 //! - A follower does not forward requests. It names the leader.
 
 mod applier;
+mod backlog;
 mod batch;
 mod changes;
 mod client;
@@ -106,6 +107,7 @@ mod inbox;
 mod leader_view;
 mod log_writer;
 mod machine;
+#[doc(hidden)]
 pub mod mailbox;
 pub mod memory;
 mod metrics;
@@ -117,24 +119,28 @@ mod recorder;
 mod removal;
 mod request;
 mod server;
+#[doc(hidden)]
 pub mod simulation;
 mod snapshot_store;
 mod snapshots;
 mod status;
 mod storage;
+#[doc(hidden)]
 pub mod sync;
 mod system_clock;
 mod timers;
 mod transport;
 
 pub use changes::{
-    ChangeError, ChangeProgress, ChangeResult, MemberChange, OperatorRequest, check_new_id,
-    check_replacement, check_version,
+    ChangeError, ChangeProgress, ChangeResult, MemberChange, check_replacement, check_version,
 };
+#[doc(hidden)]
+pub use changes::{OperatorRequest, check_new_id};
 pub use client::Client;
 pub use clock::{Clock, Timer, TimerSink};
 pub use cluster_status::ClusterStatus;
 pub use config::{Config, InvalidConfig, Limits, NEWEST_VERSION, Timing};
+#[doc(hidden)]
 pub use deprecated::*;
 pub use error::Error;
 pub use events::ServerEvent;
@@ -153,4 +159,6 @@ pub use snapshots::{SnapshotProgress, SnapshotStatus};
 pub use status::{FollowerStatus, LogState, LogTerm, QueueLengths, RoleName, Status};
 pub use storage::{Recovered, Storage, StorageError};
 pub use system_clock::SystemClock;
-pub use transport::{Delivery, MessageSink, Origin, Transport, is_sign_of_life};
+#[doc(hidden)]
+pub use transport::is_sign_of_life;
+pub use transport::{Delivery, MessageSink, Origin, Transport};

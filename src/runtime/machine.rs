@@ -31,6 +31,27 @@ pub trait StateMachine: Send + 'static {
     /// missing, because not every entry has a command.
     fn apply(&mut self, index: Index, command: &Self::Command) -> Self::Reply;
 
+    /// Returns whether a command needs [`StateMachine::work_ahead`]. Other commands pay only for
+    /// this test.
+    #[doc(hidden)]
+    fn may_be_long(_command: &Self::Command) -> bool
+    where
+        Self: Sized,
+    {
+        false
+    }
+
+    /// Does one slice of the work for a long command, and returns whether the driver should handle
+    /// its other events before it calls this again. Otherwise, [`StateMachine::apply`] follows at
+    /// once.
+    ///
+    /// Queries and snapshots between two slices must see the state before the command. No other
+    /// command is applied meanwhile, and the state is not replaced.
+    #[doc(hidden)]
+    fn work_ahead(&mut self, _index: Index, _command: &Self::Command) -> bool {
+        false
+    }
+
     /// Answers a query. The answer is linearizable: every command that was committed before the
     /// query arrived has been applied, and this server was the leader after that.
     fn query(&self, query: &Self::Query) -> Self::Reply;

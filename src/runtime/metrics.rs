@@ -50,16 +50,19 @@ pub struct Histogram {
 
 impl Histogram {
     /// Creates a histogram of times in nanoseconds, from 10 microseconds to 10 seconds.
+    #[doc(hidden)]
     pub const fn of_times() -> Histogram {
         Histogram { bounds: &TIMES, counts: [0; BUCKETS], sum: 0 }
     }
 
     /// Creates a histogram of sizes, from 1 to 16,384.
+    #[doc(hidden)]
     pub const fn of_sizes() -> Histogram {
         Histogram { bounds: &SIZES, counts: [0; BUCKETS], sum: 0 }
     }
 
     /// Records a value.
+    #[doc(hidden)]
     pub fn record(&mut self, value: u64) {
         let bucket = self.bounds.partition_point(|bound| *bound < value);
         self.counts[bucket] += 1;
@@ -67,6 +70,7 @@ impl Histogram {
     }
 
     /// Records a time.
+    #[doc(hidden)]
     pub fn record_time(&mut self, time: Duration) {
         self.record(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX));
     }

@@ -60,6 +60,9 @@ pub enum Preparation<C> {
     After(C),
     /// The command and all later ones are prepared again in the next batch.
     Wait,
+    /// Like `Wait`, but the next batch follows at once, so that long work can proceed in slices.
+    #[doc(hidden)]
+    Yield,
 }
 
 /// The proposer of a driver, and the requests that wait because of it.
@@ -67,6 +70,7 @@ pub(crate) struct Proposals<M: StateMachine> {
     proposer: Box<dyn Proposer<M>>,
     /// The commands that are not in the log yet, in order.
     waiting: Vec<Proposal<M::Command>>,
+    has_yielded: bool,
     barriers: Vec<Barrier>,
 }
 
@@ -80,7 +84,7 @@ struct Barrier {
 
 impl<M: StateMachine> Proposals<M> {
     pub(crate) fn new(proposer: Box<dyn Proposer<M>>) -> Proposals<M> {
-        Proposals { proposer, waiting: Vec::new(), barriers: Vec::new() }
+        Proposals { proposer, waiting: Vec::new(), has_yielded: false, barriers: Vec::new() }
     }
 
     pub(crate) fn begin(&mut self, leadership: &Leadership) {
@@ -90,6 +94,12 @@ impl<M: StateMachine> Proposals<M> {
     /// Returns whether commands wait for the next batch.
     pub(crate) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
+    }
+
+    /// Returns whether the waiting commands need another batch, even without input. They may have
+    /// waited for entries that this batch has applied.
+    pub(crate) fn take_wake(&mut self, has_applied: bool) -> bool {
+        mem::take(&mut self.has_yielded) || has_applied && self.has_waiting()
     }
 
     /// Returns the waiting commands, followed by new ones.
@@ -116,6 +126,10 @@ impl<M: StateMachine> Proposals<M> {
                     place += 2;
                 }
                 Preparation::Wait => self.waiting = proposals.split_off(place),
+                Preparation::Yield => {
+                    self.waiting = proposals.split_off(place);
+                    self.has_yielded = true;
+                }
             }
         }
     }

@@ -1,6 +1,7 @@
 //! Starting and stopping a server.
 
 use crate::applier::Applier;
+use crate::backlog::Backlog;
 use crate::batch::Batch;
 use crate::client::Client;
 use crate::clock::Clock;
@@ -171,6 +172,7 @@ where
         transport,
         timers: TimerSet::new(clock, timing, parameters.pre_vote, seed),
         applier: Applier::new(machine, timing.request_timeout),
+        backlog: Backlog::new(timing.request_timeout),
         proposals: proposer.map(Proposals::new),
         has_new_barrier: false,
         snapshots: Snapshots::new(access, run_job, combiner.job_sink(), recorded),

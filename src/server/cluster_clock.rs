@@ -1,9 +1,20 @@
-//! The clock by which keys expire: the time that a majority of the voters has reached.
+//! The clock by which keys expire: two bounds of the true time.
+//!
+//! Keys expire by the earlier bound, and new deadlines count from the later one. The module
+//! `clocks` of `quorate-peers` shows why no key then expires early.
 
 use crate::state_machine::Machine;
 use quorate_peers::forwarding::PeerLinks;
+use quorate_peers::{ClockBounds, ClockReading};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+/// The first version of the cluster with two bounds, and with refusals in the log.
+pub(crate) const BOUNDED: u16 = 3;
+
+/// The distance between the bounds above which a leader refuses new deadlines. Delays alone stay
+/// below it, because an answer counts for only 3 s.
+pub(crate) const MAX_WIDTH: Duration = Duration::from_secs(10);
 
 /// The monotonic clock and the system clock of a simulated machine.
 pub(crate) type ManualTime = Arc<Mutex<(Instant, u64)>>;
@@ -17,17 +28,53 @@ pub(crate) struct ClusterClock {
 }
 
 impl ClusterClock {
-    /// Returns the time in milliseconds since 1970. That of the store can expose a slow clock.
-    pub(crate) fn now(&self, store_time: u64) -> u64 {
-        let (now, own) = match &self.manual {
-            Some(time) => *time.lock().unwrap_or_else(PoisonError::into_inner),
-            None => {
-                // In this order, a pause between the readings can only make the result lag.
-                let own = unix_time();
-                (Instant::now(), own)
-            }
-        };
-        self.links.cluster_time(now, own, store_time)
+    /// Reads the clocks of this server.
+    pub(crate) fn own(&self) -> ClockReading {
+        let Some(time) = &self.manual else { return ClockReading::now() };
+        let (monotonic, system) = *time.lock().unwrap_or_else(PoisonError::into_inner);
+        ClockReading { monotonic, system: Duration::from_millis(system) }
+    }
+
+    /// Returns the bounds at a version of the cluster. Before [`BOUNDED`], both are one estimate,
+    /// for which the time of the store can expose a slow clock.
+    pub(crate) fn now_in(&self, version: u16, store_time: u64) -> ClockBounds {
+        let own = self.own();
+        if version >= BOUNDED {
+            return self.links.clock_bounds(own);
+        }
+        ClockBounds::exactly(self.links.cluster_time(own.monotonic, own.unix_time(), store_time))
+    }
+
+    /// Returns the bounds at the version in the log of this server.
+    pub(crate) fn now(&self, store_time: u64) -> ClockBounds {
+        match self.links.cluster_version() {
+            // A closed system records no version, but only servers that know the bounds answer.
+            0 => match self.now_in(BOUNDED, store_time) {
+                ClockBounds::UNKNOWN => self.now_in(0, store_time),
+                bounds => bounds,
+            },
+            version => self.now_in(version, store_time),
+        }
+    }
+
+    /// Names the clocks of all servers and the remedy, for bounds that are far apart.
+    pub(crate) fn describe_doubt(&self) -> String {
+        let own = self.own();
+        let offsets = self.links.clock_offsets(own.monotonic, own.unix_time());
+        let me = self.links.identity().map_or("this server".into(), |me| me.id().to_string());
+        let mut clocks = vec![format!("{me} shows Unix time {}", own.system.as_secs())];
+        for (peer, offset) in &offsets {
+            let side = if *offset < 0 { "behind" } else { "ahead" };
+            clocks.push(format!("{peer} is {:.1} s {side}", offset.unsigned_abs() as f64 / 1000.0));
+        }
+        let peers = self.links.status().into_iter().map(|status| status.peer);
+        let silent = peers.filter(|peer| offsets.iter().all(|(heard, _)| heard != peer));
+        clocks.extend(silent.map(|peer| format!("{peer} is silent")));
+        format!(
+            "no majority of the clocks agrees: {}; correct the wrong clock with NTP, or bring back \
+             the silent servers",
+            clocks.join(", ")
+        )
     }
 }
 

@@ -6,6 +6,7 @@ use crate::health::Watchdog;
 use crate::latest_state::LatestState;
 use crate::metrics::Watcher;
 use crate::proposer::StoreProposer;
+use crate::quota::{MemoryLimit, Quota};
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_peers::forwarding::{PacketOf, PeerLinks};
@@ -95,14 +96,17 @@ impl KvServer {
         let latest = LatestState::new(store.clone());
         let links = PeerLinks::new(id, incarnation, latest.share(connect), observer);
         let time = ClusterClock { links: Arc::clone(&links.0), manual: None };
-        let proposer = StoreProposer::new(store.clone(), time.clone(), [random_id(), random_id()]);
+        let memory = Arc::new(MemoryLimit::default());
+        let quota = Quota::new(store.clone(), Arc::clone(&memory));
+        let proposer =
+            StoreProposer::new(store.clone(), time.clone(), [random_id(), random_id()], quota);
         let stale = StaleReads::new(store.clone(), time.clone(), recovered.log.last_position());
         let parts = Parts { machine: store.clone(), storage, recovered, links, clock, recorder };
         let replica = Replica::start_with(config, parts, Some(Box::new(proposer)));
         let replica = replica.map_err(StartError::Replica)?;
         let (client, links) = (replica.client().clone(), Arc::clone(replica.links()));
         latest.set_client(client.clone());
-        let server = Server { id, client, links, store, clock: time, stale, address };
+        let server = Server { id, client, links, store, clock: time, stale, memory, address };
         let registry = Arc::new(ClientRegistry::new(server, settings, Instant::now()));
         let threads = ClientThreads::start(&replica, &registry, listener, timeout)
             .map_err(StartError::Clients)?;
@@ -112,10 +116,36 @@ impl KvServer {
         Ok(KvServer { replica: Some(replica), registry, threads, watchdog, limits })
     }
 
-    /// Limits the memory for the commands of all clients that send a pipeline before they read, in
-    /// bytes. Beyond it, the rest of such a pipeline is refused. Default 256 MiB.
+    /// Limits the memory for the buffered pipelines, open transactions and unread replies of all
+    /// clients, in bytes. Beyond it, they get errors. Default 256 MiB.
     pub fn set_max_input(&self, bytes: usize) {
-        self.registry.input.set_limit(bytes);
+        self.registry.budget.set_limit(bytes);
+    }
+
+    /// Limits the estimated memory of the store, in bytes. While this server leads, a write that
+    /// would exceed it gets `OOM`. It needs cluster version 3. The default, 0, sets no limit.
+    pub fn set_max_memory(&self, bytes: u64) {
+        self.registry.server.memory.set_max(bytes);
+    }
+
+    /// Sets the quota that applies without [`KvServer::set_max_memory`], and the memory of new log
+    /// entries at which a snapshot is due. 0 sets no limit.
+    #[doc(hidden)]
+    pub fn set_automatic_limits(&self, store_bytes: u64, log_bytes: u64) {
+        self.registry.server.memory.set_automatic(store_bytes);
+        self.registry.server.store.log_memory.set_limit(log_bytes);
+    }
+
+    /// Sets whether memory is so short that writes must not outrun snapshots.
+    #[doc(hidden)]
+    pub fn set_short_of_memory(&self, is_short: bool) {
+        self.registry.server.store.log_memory.set_short(is_short);
+    }
+
+    /// Returns the estimated memory of the store.
+    #[doc(hidden)]
+    pub fn store_bytes(&self) -> u64 {
+        self.registry.store_gauges.read(&self.registry.server.store).bytes
     }
 
     /// Returns the handle for requests from this process.

@@ -3,18 +3,23 @@
 //! The store is a state machine that [`quorate_replica`] replicates. This crate serves its clients:
 //! any server of a cluster accepts any command, and forwards it to the leader if necessary.
 //!
+//! This crate is a part of `quorate serve`, so its items are documented only in the source.
+//!
 //! # Reading order
-//! 1. [`KvServer`]: starts and stops a server.
+//! 1. `KvServer`: starts and stops a server.
 //! 2. `state_machine`: the store, as the runtime sees it. `proposer` brings it the time of the
-//!    `cluster_clock`. `stale_reads` reads it without the leader.
+//!    `cluster_clock`. `stale_reads` reads it without the leader. `quota` and `log_memory` bound
+//!    its memory.
 //! 3. `clients`: the connections of clients, and the threads that serve them.
 //! 4. `operator`, `member_list`: membership changes and leadership transfers.
 //! 5. `latest_state`: the data of a backup.
-//! 6. [`Users`]: the passwords and rights of clients and operators. [`Strangers`]: the counters of
+//! 6. `Users`: the passwords and rights of clients and operators. `Strangers`: the counters of
 //!    refused connections.
-//! 7. [`Report`]: the metrics of a server. `health`: its readiness and its problems. [`http`]: the
+//! 7. `Report`: the metrics of a server. `health`: its readiness and its problems. `http`: the
 //!    HTTP port, which exposes them.
-//! 8. [`simulation`]: a server without threads.
+//! 8. `simulation`: a server without threads.
+
+#![cfg_attr(doc, doc(hidden))]
 
 mod clients;
 mod cluster_clock;
@@ -23,10 +28,12 @@ mod health;
 pub mod http;
 mod kv_server;
 mod latest_state;
+mod log_memory;
 mod member_list;
 mod metrics;
 mod operator;
 mod proposer;
+mod quota;
 mod rate_limit;
 pub mod simulation;
 mod stale_reads;

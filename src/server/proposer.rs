@@ -6,18 +6,28 @@
 //! deadline until it is applied. Otherwise, a store without deadlines gets no extra entry.
 //!
 //! The clock of the server that has received a command never counts: the leader overwrites it.
+//!
+//! The leader also refuses writes, for its clocks or its quota. The refusal replaces the command
+//! inside its session, so the retry of a write that was applied still gets the first reply.
 
-use crate::cluster_clock::ClusterClock;
+use crate::cluster_clock::{BOUNDED, ClusterClock, MAX_WIDTH};
+use crate::quota::{Quota, Verdict};
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_core::Index;
-use quorate_kv::{Command, Condition, Query};
+use quorate_kv::{Command, Condition, Extension, Query, Stamp};
+use quorate_peers::ClockBounds;
 use quorate_peers::forwarding::SessionCommand;
 use quorate_runtime::{Leadership, Preparation, Proposer};
 use std::mem;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-/// The first version of the cluster that knows envelopes and the secret of sessions.
+/// The first version of the cluster that knows extensions and the secret of sessions.
 const EXTENDED: u16 = 2;
+
+/// The time for which a new deadline waits for the answers of more clocks. Later writes wait behind
+/// it, so no deadline waits again until the clocks have agreed.
+const PATIENCE: Duration = Duration::from_millis(500);
 
 /// The proposer of a key-value server.
 pub(crate) struct StoreProposer {
@@ -27,15 +37,32 @@ pub(crate) struct StoreProposer {
     random: [u64; 2],
     /// No entry after this index sets a deadline, unless the current batch has one.
     last_deadline: Index,
+    quota: Quota,
+    tenure: Tenure,
     batch: Batch,
+}
+
+/// What the proposer remembers about the clocks while it leads.
+#[derive(Default)]
+struct Tenure {
+    first_index: Index,
+    /// The time at which a deadline first waited, unless the clocks have agreed since.
+    waiting_since: Option<Instant>,
+    /// The greatest time from which a deadline was counted.
+    counted_from: u64,
+    /// A time that the store has reached by the end of the log.
+    reached: u64,
 }
 
 /// What the proposer knows about the current batch.
 #[derive(Default)]
 struct Batch {
-    version: Version,
+    version: u16,
+    is_version_rising: bool,
     /// The time of the whole batch, once it is needed.
-    now: Option<u64>,
+    now: Option<ClockBounds>,
+    /// The refusal of new deadlines, once it is needed.
+    clock_refusal: Option<Command>,
     /// Whether the applied store has a due key, once that is needed.
     has_due_keys: Option<bool>,
     /// Whether an earlier entry that is not applied yet may set a deadline.
@@ -45,14 +72,6 @@ struct Batch {
     has_advanced: bool,
     /// The command that the waiting reads need, if it must do more than move the time.
     barrier: Option<Command>,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Version {
-    #[default]
-    Old,
-    Rising,
-    Extended,
 }
 
 /// The way in which a command depends on the time.
@@ -72,26 +91,51 @@ fn time_use(command: &Command) -> TimeUse {
         | Command::Expire { .. } => TimeUse::None,
         Command::SetExpiring { deadline: Some(_), .. }
         | Command::SetDeadline { deadline: Some(_), .. } => TimeUse::Clock,
-        _ if command.is_envelope() => TimeUse::Clock,
+        _ if command.version() >= EXTENDED => TimeUse::Clock,
         _ => TimeUse::Keys,
     }
 }
 
+/// Returns the content of a short stamped command. Decodes no long transaction.
+fn short_extension(command: &Command) -> Option<Extension> {
+    if command.size() < 32 { command.extension() } else { None }
+}
+
+/// Changes the command of an entry. Whoever may retry the entry keeps the original.
+fn change(entry: &mut LogCommand, edit: impl FnOnce(&mut Command)) {
+    if let SessionCommand::Once(_, command) | SessionCommand::Always(command) = Arc::make_mut(entry)
+    {
+        edit(command);
+    }
+}
+
+fn refuse(entry: &mut LogCommand, refusal: Command) -> Preparation<LogCommand> {
+    change(entry, |command| *command = refusal);
+    Preparation::Ready
+}
+
 impl StoreProposer {
-    pub(crate) fn new(store: SharedStore, clock: ClusterClock, random: [u64; 2]) -> StoreProposer {
-        StoreProposer { store, clock, random, last_deadline: Index::ZERO, batch: Batch::default() }
+    pub(crate) fn new(
+        store: SharedStore,
+        clock: ClusterClock,
+        random: [u64; 2],
+        quota: Quota,
+    ) -> StoreProposer {
+        let (tenure, batch) = (Tenure::default(), Batch::default());
+        StoreProposer { store, clock, random, last_deadline: Index::ZERO, quota, tenure, batch }
     }
 
-    fn now(&mut self) -> u64 {
-        *self.batch.now.get_or_insert_with(|| self.clock.now(self.store.time()))
+    fn now(&mut self) -> ClockBounds {
+        let Batch { now, version, .. } = &mut self.batch;
+        *now.get_or_insert_with(|| self.clock.now_in(*version, self.store.time()))
     }
 
     fn has_due_keys(&mut self) -> bool {
-        let Batch { has_due_keys, now, .. } = &mut self.batch;
+        let Batch { has_due_keys, now, version, .. } = &mut self.batch;
         *has_due_keys.get_or_insert_with(|| {
             let store = self.store.lock();
-            let read_clock = || self.clock.now(store.time());
-            store.expiring() > 0 && store.has_due_keys(*now.get_or_insert_with(read_clock))
+            let read_clock = || self.clock.now_in(*version, store.time());
+            store.expiring() > 0 && store.has_due_keys(now.get_or_insert_with(read_clock).earliest)
         })
     }
 
@@ -102,49 +146,97 @@ impl StoreProposer {
             return Preparation::Ready;
         }
         self.batch.has_advanced = true;
-        Preparation::After(SessionCommand::Always(Command::Expire { now: self.now() }).into())
+        let advance = Command::Expire { now: self.now().earliest };
+        Preparation::After(SessionCommand::Always(advance).into())
     }
 
-    fn stamp(&mut self, command: &mut Command) -> Preparation<LogCommand> {
-        match self.batch.version {
-            Version::Old if command.is_envelope() => {
-                // Without a stamp it moves no time, but it may be the barrier of reads.
-                command.remove_stamp();
-                return self.advance();
+    /// Adds the time to a command that needs this version of the cluster.
+    fn stamp(&mut self, entry: &mut LogCommand, needed: u16) -> Preparation<LogCommand> {
+        let Batch { version, is_version_rising, follows_deadline, sets_deadline, .. } = self.batch;
+        if version < needed && is_version_rising {
+            return Preparation::Wait;
+        }
+        let now = self.now();
+        let mut stamp = Stamp { earliest: now.earliest, latest: now.latest };
+        if version >= BOUNDED && now.width() <= MAX_WIDTH {
+            self.tenure.waiting_since = None;
+            self.tenure.counted_from = self.start_of_ttl();
+            // The distance of the two times is added to the time of the store, which may lie
+            // between them. The applied time counts only if no RESETTIME can be unapplied.
+            if !follows_deadline && !sets_deadline {
+                self.tenure.reached = self.store.time();
             }
-            Version::Rising if command.is_envelope() => return Preparation::Wait,
-            _ => command.set_clock(self.now()),
+            self.tenure.reached = self.tenure.reached.max(now.earliest);
+            stamp.earliest = self.tenure.reached.min(now.latest).max(now.earliest);
+        }
+        change(entry, |command| {
+            // The version may have risen since a WATCH asked for its barrier, as in a new cluster.
+            if version >= BOUNDED && short_extension(command) == Some(Extension::TrackChanges) {
+                *command = Extension::TrackKeys.at(stamp.earliest);
+            }
+            command.prepare(version, stamp);
+            if short_extension(command) == Some(Extension::ResetTime) {
+                (self.tenure.reached, self.tenure.counted_from) = (0, now.latest);
+            }
+        });
+        if version < needed {
+            // It will fail and move no time, but it may be the barrier of reads.
+            return self.advance();
         }
         self.batch.sets_deadline = true;
         Preparation::Ready
+    }
+
+    /// Returns the time from which TTL counts. A better sample can move `latest` back, and a key
+    /// should not then show more than it was given.
+    fn start_of_ttl(&mut self) -> u64 {
+        let latest = self.now().latest;
+        let lead = self.tenure.counted_from.saturating_sub(latest);
+        // A greater lead means that most clocks were set back.
+        if Duration::from_millis(lead) <= MAX_WIDTH { latest + lead } else { latest }
+    }
+
+    /// Delays or refuses a new deadline while the bounds of the time are far apart.
+    fn wait_for_clocks(&mut self, entry: &mut LogCommand) -> Preparation<LogCommand> {
+        let now = self.clock.own().monotonic;
+        if now < *self.tenure.waiting_since.get_or_insert(now) + PATIENCE {
+            return Preparation::Wait;
+        }
+        let refusal = self.batch.clock_refusal.get_or_insert_with(|| {
+            let why = self.clock.describe_doubt();
+            Command::refusal(&format!("CLOCKSKEW this command had no effect, because {why}"))
+        });
+        refuse(entry, refusal.clone())
     }
 
     /// Returns the entry that must precede the first session of a client.
     fn add_secret(&self) -> Preparation<LogCommand> {
         let unused = Command::Expire { now: 0 };
         match self.batch.version {
-            Version::Old => Preparation::Ready,
-            Version::Rising => Preparation::Wait,
-            Version::Extended => {
+            EXTENDED.. => {
                 Preparation::After(SessionCommand::with_secret(self.random, unused).into())
             }
+            _ if self.batch.is_version_rising => Preparation::Wait,
+            _ => Preparation::Ready,
         }
     }
 }
 
 impl Proposer<Machine> for StoreProposer {
     fn begin(&mut self, leadership: &Leadership) {
+        self.quota.begin(leadership);
+        if self.tenure.first_index != leadership.first_index {
+            self.tenure = Tenure { first_index: leadership.first_index, ..Tenure::default() };
+        }
         if mem::take(&mut self.batch).sets_deadline {
             self.last_deadline = leadership.last_index;
         }
         // The entries of earlier leaders may set deadlines, too.
         let unknown = self.last_deadline.max(leadership.first_index);
         self.batch.follows_deadline = leadership.last_applied < unknown;
-        self.batch.version = match leadership.version {
-            EXTENDED.. => Version::Extended,
-            _ if leadership.is_version_rising => Version::Rising,
-            _ => Version::Old,
-        };
+        // A closed system may have version 0, which knows the commands of version 1.
+        self.batch.version = leadership.version.max(1);
+        self.batch.is_version_rising = leadership.is_version_rising;
     }
 
     fn prepare(&mut self, machine: &Machine, entry: &mut LogCommand) -> Preparation<LogCommand> {
@@ -153,37 +245,49 @@ impl Proposer<Machine> for StoreProposer {
             SessionCommand::RegisterClient if !machine.has_secret() => return self.add_secret(),
             SessionCommand::RegisterClient | SessionCommand::Register => return Preparation::Ready,
         };
-        match time_use(command) {
+        let time_use = time_use(command);
+        if self.batch.version >= BOUNDED {
+            let is_in_doubt = matches!(time_use, TimeUse::Clock) && self.now().width() > MAX_WIDTH;
+            if is_in_doubt && command.needs_latest_time() {
+                return self.wait_for_clocks(entry);
+            }
+            match self.quota.check(command) {
+                Verdict::Admit => {}
+                Verdict::Wait => return Preparation::Wait,
+                Verdict::Yield => return Preparation::Yield,
+                Verdict::Refuse => return refuse(entry, Command::out_of_memory()),
+            }
+        }
+        match time_use {
             TimeUse::None => Preparation::Ready,
             TimeUse::Keys => self.advance(),
-            TimeUse::Clock => match Arc::make_mut(entry) {
-                SessionCommand::Once(_, command) | SessionCommand::Always(command) => {
-                    self.stamp(command)
-                }
-                SessionCommand::RegisterClient | SessionCommand::Register => Preparation::Ready,
-            },
+            TimeUse::Clock => {
+                let needed = command.version();
+                self.stamp(entry, needed)
+            }
         }
     }
 
     fn needs_barrier(&mut self, query: &mut Query) -> bool {
-        if query.is_envelope() || matches!(query, Query::TimeToLive { .. }) {
-            query.set_clock(self.now());
+        if query.needs_clock() {
+            query.set_clock(self.start_of_ttl());
         } else if !self.has_due_keys() {
             return false;
         }
-        let now = self.now();
-        match self.store.lock().prerequisite(query, now) {
-            Some(command) if command.is_envelope() => {
+        let (now, version) = (self.now().earliest, self.batch.version);
+        match self.store.lock().prerequisite_in(version, query, now) {
+            Some(command) if command.version() >= EXTENDED => {
                 // At an old version, the store answers WATCH with an error.
-                self.batch.barrier = Some(command).filter(|_| self.batch.version != Version::Old);
-                self.batch.barrier.is_some()
+                let is_known = version >= EXTENDED || self.batch.is_version_rising;
+                self.batch.barrier = is_known.then_some(command);
+                is_known
             }
             command => command.is_some(),
         }
     }
 
     fn barrier(&mut self) -> LogCommand {
-        let advance = Command::Expire { now: self.now() };
+        let advance = Command::Expire { now: self.now().earliest };
         SessionCommand::Always(self.batch.barrier.take().unwrap_or(advance)).into()
     }
 }

@@ -8,6 +8,7 @@ use crate::cluster_clock::{ClusterClock, ManualTime};
 use crate::kv_server::Environment;
 use crate::metrics::Watcher;
 use crate::proposer::StoreProposer;
+use crate::quota::{MemoryLimit, Quota};
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_kv::Store;
@@ -70,8 +71,10 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let (links, transport) = PeerLinks::new(id, incarnation, connect, observer);
         let time = Arc::new(Mutex::new((now, 0)));
         let cluster = ClusterClock { links: Arc::clone(&links), manual: Some(Arc::clone(&time)) };
+        let memory = Arc::new(MemoryLimit::default());
+        let quota = Quota::new(store.clone(), Arc::clone(&memory));
         // A run must repeat, so the secret of its sessions follows from the seed.
-        let proposer = StoreProposer::new(store.clone(), cluster.clone(), [incarnation; 2]);
+        let proposer = StoreProposer::new(store.clone(), cluster.clone(), [incarnation; 2], quota);
         let stale = StaleReads::new(store.clone(), cluster.clone(), recovered.log.last_position());
         let parts = Parts { machine, storage, recovered, transport, clock, recorder };
         let (runtime, client) = ManualServer::start_with(config, parts, Some(Box::new(proposer)))?;
@@ -84,6 +87,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
             clock: cluster,
             stale,
             address,
+            memory,
         };
         let registry = Arc::new(ClientRegistry::new(server, settings, now));
         // No wake-up is needed, because the owner polls for work.
@@ -102,6 +106,12 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
     /// 1970. Without this call, they keep the time at which clients were last served.
     pub fn set_time(&mut self, now: Instant, unix_time: u64) {
         *self.time.lock().unwrap_or_else(PoisonError::into_inner) = (now, unix_time);
+    }
+
+    /// Sets the quota of the store in bytes. The default is 0, which is none.
+    #[doc(hidden)]
+    pub fn set_max_memory(&self, bytes: u64) {
+        self.registry.server.memory.set_max(bytes);
     }
 
     /// Accepts the connection of a client.

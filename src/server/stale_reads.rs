@@ -42,8 +42,8 @@ impl StaleReads {
             return Some(store.query(query));
         }
         let (mut query, now) = (query.clone(), self.clock.now(store.time()));
-        query.set_clock(now);
-        Some(store.query_at(&query, now))
+        query.set_clock(now.latest);
+        Some(store.query_at(&query, now.earliest))
     }
 }
 

@@ -1,9 +1,13 @@
 //! Reads text files as editors save them. Every text file that a person may have written passes
-//! through [`read`] or [`read_lossy`], so parsers see one form:
+//! through `read` or `read_lossy`, so parsers see one form:
 //!
 //! - The text is decoded from UTF-8, UTF-16 or UTF-32.
 //! - It has no byte order marks, not even where files were concatenated.
 //! - Lines end with `\n`, and have no trailing white space. They keep their numbers.
+//!
+//! This crate serves the other crates of quorate, so its items are documented only in the source.
+
+#![cfg_attr(doc, doc(hidden))]
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};

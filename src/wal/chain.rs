@@ -26,6 +26,8 @@
 //! Many disks have physical sectors of 4,096 bytes. The operating system writes whole blocks,
 //! usually of this size, and so rewrites the earlier batches in them. A crash keeps the old block
 //! or the new one, so it leads to one of the same states.
+//!
+//! A lone small write takes 512 bytes. If batches shared no physical sector, it would take 4,096.
 
 use crate::format::{BatchKind, FIRST, Place, SECTOR};
 use crate::scan::{ScannedBatch, is_blank_from};

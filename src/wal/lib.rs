@@ -17,11 +17,11 @@
 //!    batches, `replay` applies their records, and `base` checks these.
 //! 3. `recovery`: opening a log.
 //! 4. `wal`: writing, and the behaviour after a failure. `storage`: the interface to the runtime.
-//! 5. `files`: the file system. [`testing`] simulates one with faults and crashes.
+//! 5. `files`: the file system. `testing` simulates one with faults and crashes.
 //! 6. `snapshots`: the files that replace old segments. `removal` removes these segments.
 //!    `snapshot_file`: the format of these files, also for backups.
 //! 7. `inspect`: a read-only view of a log. `stopped`: its content, to rescue the data.
-//!    `format_1`: the same for a log of release 833d06f.
+//!    `compat`: the same for a log of format 1.
 //!
 //! # Limitations
 //! - Damage to the very last batch looks like a torn write, and is trimmed. The log therefore seals
@@ -37,11 +37,11 @@
 
 mod base;
 mod chain;
+mod compat;
 mod directory;
 mod error;
 mod files;
 mod format;
-mod format_1;
 mod identity;
 mod inspect;
 mod large_file;
@@ -55,17 +55,24 @@ mod snapshot_file;
 mod snapshots;
 mod stopped;
 mod storage;
+#[doc(hidden)]
 pub mod testing;
 mod wal;
 
+#[doc(hidden)]
+pub use compat::format_1::Format1Log;
 pub use error::WalError;
 pub use files::{Aside, Files, RealFiles, RealLock, write_all};
-pub use format_1::Format1Log;
 pub use identity::Owner;
+#[doc(hidden)]
 pub use inspect::{Verdict, inspect};
 pub use options::Options;
 pub use recovery::{Notes, Recovered, Trimmed};
+#[doc(hidden)]
 pub use snapshot_file::{SnapshotReader, save_snapshot};
-pub use snapshots::{SnapshotFiles, snapshots_in};
+pub use snapshots::SnapshotFiles;
+#[doc(hidden)]
+pub use snapshots::snapshots_in;
+#[doc(hidden)]
 pub use stopped::StoppedLog;
 pub use wal::Wal;

@@ -237,3 +237,29 @@ tests:
         eval_time: 10m
         exp_samples:
           - { labels: '{alertname="QuorateClientsRefused", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateStoreFull
+    interval: 1m
+    input_series:
+      - { series: 'quorate_quota_refusals_total{job="quorate-a", instance="db1"}', values: 0x4 1x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="QuorateStoreFull", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateStoreAlmostFull
+    interval: 1m
+    input_series:
+      - { series: 'quorate_store_bytes{job="quorate-a", instance="db1"}', values: 800x4 810x25 }
+      - { series: 'quorate_store_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x30 }
+      # This server has no quota.
+      - { series: 'quorate_store_bytes{job="quorate-a", instance="db2"}', values: 810x30 }
+      - { series: 'quorate_store_limit_bytes{job="quorate-a", instance="db2"}', values: 0x30 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateStoreAlmostFull", job="quorate-a", instance="db1"}', value: 1 }

@@ -23,6 +23,9 @@ tests:
       - { series: 'quorate_clock_behind_seconds{job="quorate-a", instance="db1"}', values: 0.02x60 }
       - { series: 'quorate_log_bytes{job="quorate-a", instance="db1"}', values: 550x60 }
       - { series: 'quorate_log_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x60 }
+      - { series: 'quorate_store_bytes{job="quorate-a", instance="db1"}', values: 700x60 }
+      - { series: 'quorate_store_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x60 }
+      - { series: 'quorate_quota_refusals_total{job="quorate-a", instance="db1"}', values: 3x60 }
       - { series: 'quorate_sync_latency_seconds_sum{job="quorate-a", instance="db1"}', values: 0+5x60 }
       - { series: 'quorate_sync_latency_seconds_count{job="quorate-a", instance="db1"}', values: 0+1000x60 }
       - { series: 'quorate_requests_total{job="quorate-a", instance="db1", kind="write", outcome="done"}', values: 900000+60000x60 }

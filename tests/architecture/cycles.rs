@@ -48,6 +48,18 @@ pub(crate) fn check(files: &[File]) -> Vec<String> {
     complaints
 }
 
+/// Returns each import as the importing file, the position in it, and the imported file.
+pub(crate) fn imports(files: &[File]) -> Vec<(&File, usize, &File)> {
+    let modules = Modules::read(files);
+    let mut imports = Vec::new();
+    for (name, module) in &modules.0 {
+        for (target, at) in modules.imports_of(name) {
+            imports.push((module.file, at, modules.0[target].file));
+        }
+    }
+    imports
+}
+
 /// Returns whether a chain of imports leads from one module to another.
 fn reaches(imports: &BTreeMap<&str, BTreeMap<&str, usize>>, from: &str, to: &str) -> bool {
     let mut reached = BTreeSet::from([from]);

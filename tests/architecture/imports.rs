@@ -268,5 +268,5 @@ fn forbidden_uses_are_found() {
     assert_eq!(count("models/cluster/lib.rs", "fn f() { quorate_runtime ::run() }"), 1);
     assert_eq!(count("src/core/a/b.rs", "use quorate_cluster::Cluster;"), 1);
     assert_eq!(count("src/core/a/b.rs", "use quorate::Cluster;"), 1);
-    assert_eq!(count("src/cli/check.rs", "use quorate_models::smoke;"), 0);
+    assert_eq!(count("src/cli/verify/check.rs", "use quorate_models::smoke;"), 0);
 }

@@ -4,6 +4,7 @@
 //! names the file, the line and the remedy.
 
 mod actions;
+mod command;
 mod core_proof;
 mod cycles;
 mod forbidden;
@@ -64,6 +65,11 @@ fn properties_read_only_distinguished_fields() {
 #[test]
 fn files_do_not_import_each_other() {
     expect_none(&cycles::check(&Workspace::get().rust));
+}
+
+#[test]
+fn the_folders_of_the_command_import_in_one_direction() {
+    expect_none(&command::check(&Workspace::get().rust));
 }
 
 #[test]

@@ -16,25 +16,28 @@ const OTHER_READERS: [&str; 6] = [
     "models/explorer/",
     // Files of the kernel.
     "models/checker/check/",
-    "src/cli/allocator.rs",
-    "src/cli/interrupt.rs",
+    "src/cli/shell/allocator.rs",
+    "src/cli/shell/interrupt.rs",
     // The log lines of a child process.
-    "src/cli/cluster/processes.rs",
+    "src/cli/operate/cluster/processes.rs",
 ];
 
 /// The calls that print without escapes.
 const PRINTS: [&str; 4] = ["print!(", "println!(", "stdout()", "stderr()"];
 
 /// The files of the command that may use them.
-const PRINTERS: [&str; 3] =
-    ["src/cli/terminal.rs", "src/cli/serve/logging.rs", "src/cli/simulate_servers/log.rs"];
+const PRINTERS: [&str; 3] = [
+    "src/cli/shell/terminal.rs",
+    "src/cli/operate/serve/logging.rs",
+    "src/cli/verify/simulate_servers/log.rs",
+];
 
 /// Checks that a file of the command prints through its module `terminal`.
 pub(crate) fn check_prints(file: &File) -> Vec<String> {
     if !file.path.starts_with("src/cli/") || PRINTERS.contains(&file.path.as_str()) {
         return Vec::new();
     }
-    complaints(file, &PRINTS, "use print or note of src/cli/terminal.rs")
+    complaints(file, &PRINTS, "use print or note of src/cli/shell/terminal.rs")
 }
 
 /// Checks that a file of a published crate reads text files with `quorate-text`.

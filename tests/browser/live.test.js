@@ -60,11 +60,12 @@ test("a user watches a cluster, kills its leader, and goes on from there", async
   await page.locator("#verdict", { hasText: /^n\d leads in term \d+$/ }).waitFor();
   await send(ports[0], ["SET a 1", "SET a 2", "SET a 3"]);
   await row(page, "n1").locator(".entry.committed", { hasText: "write" }).nth(2).waitFor();
-  const leader = await page.locator("tr.leader .id").textContent();
   await page.addScriptTag({ content: AXE });
   const { violations } = await page.evaluate(() => globalThis.axe.run());
   assert.deepEqual(violations.map(({ id }) => id), []);
 
+  // The audit keeps the machine busy, which can cause an election.
+  const leader = await page.locator("tr.leader .id").textContent();
   process.kill(await processOf(cluster, leader), "SIGKILL");
   await page.locator("#verdict", { hasText: "1 server does not answer" }).waitFor();
   await row(page, leader).locator(".role.down").waitFor();

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { chromium } from "playwright-core";
 
 const STEP = 78;
-const SIZE = { width: 1320, height: 750 };
+const SIZE = { width: 1440, height: 768 };
 
 const story = "tests/scenarios/figure_8_overwritten.txt";
 const server = spawn(process.env.QUORATE, ["explore", "--port", "0", story]);

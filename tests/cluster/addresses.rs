@@ -84,10 +84,13 @@ fn any_set_of_servers_restarts_at_new_addresses() {
     wait_until_listed(&cluster, "127.0.0.1");
     let (at, n2) = (cluster.ports[0].clients, cluster.ports[1].clients);
     must_succeed(&format!("member move {} --at {at}", cluster.server_at(1)));
-    must_succeed(&format!("transfer 2 --at {at}"));
-    wait_for(|| match cluster.connect(0).request(&["TRANSFER", "3"]).expect("a reply") {
-        Value::Error(text) if text.starts_with(&format!("NOTLEADER n2 127.0.0.1:{n2} ")) => Ok(()),
-        other => Err(format!("{other:?}")),
+    let redirection = format!("NOTLEADER n2 127.0.0.1:{n2} ");
+    wait_for(|| {
+        must_succeed(&format!("transfer 2 --at {at}"));
+        match cluster.connect(0).request(&["TRANSFER", "3"]).expect("a reply") {
+            Value::Error(text) if text.starts_with(&redirection) => Ok(()),
+            other => Err(format!("{other:?}")),
+        }
     });
 
     // All at once, with the new addresses in the settings. Then they exchange their ports.

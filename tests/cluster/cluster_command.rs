@@ -3,7 +3,7 @@
 use crate::harness::{HARNESS, run};
 use quorate_kv::resp::Value;
 use quorate_support::{
-    Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, signal, wait_until,
+    Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, signal, wait_for, wait_until,
 };
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
@@ -58,11 +58,13 @@ impl ClusterCommand {
     }
 
     fn pids(&self) -> Vec<u32> {
-        let pid = |port: &u16| info(*port)?.number("process_id")?.try_into().ok();
-        self.ports.iter().filter_map(pid).collect()
+        let pid = |port: u16| u32::try_from(info(port)?.number("process_id")?).ok();
+        let wait = |port: &u16| wait_for(|| pid(*port).ok_or_else(|| format!("{port} is silent")));
+        self.ports.iter().map(wait).collect()
     }
 
     fn client(&self, index: usize) -> Client {
+        wait_until("the server answers", || info(self.ports[index]).is_some());
         Client::connect(self.ports[index], TIMEOUT).expect("connected")
     }
 }
@@ -88,7 +90,7 @@ fn a_cluster_survives_a_killed_leader_and_a_restart() {
     let _lock = cluster_lock();
     let data = HARNESS.directory("whole").join("data");
     let mut cluster = ClusterCommand::start(&[], Some(&data));
-    let leads = cluster.line_with(" leads in term ");
+    let mut leads = cluster.line_with(" leads in term ");
     let hint = cluster.line_with("try: ");
     assert_eq!(hint, format!("try: redis-cli -p {} set greeting hello", cluster.ports[0]));
     assert_eq!(reply(&mut cluster.client(1), &["SET", "a", "1"]), Value::OK);
@@ -96,11 +98,19 @@ fn a_cluster_survives_a_killed_leader_and_a_restart() {
     assert_eq!(pids.len(), 3);
     let leader: usize = leads[1..2].parse().expect("n1, n2 or n3");
     signal(Signal::KILL, pids[leader - 1]);
-    let end = cluster.line_with(" has ended: ");
+    // An unplanned election may have replaced that leader already.
+    let end = loop {
+        match cluster.line() {
+            line if line.contains(" has ended: ") => break line,
+            line if line.contains(" leads in term ") => leads = line,
+            _ => {}
+        }
+    };
     assert!(end.starts_with(&format!("n{leader} has ended: signal: 9")), "{end}");
     assert!(cluster.line().contains("quorate serve --config "), "a command to restart the server");
-    let next = cluster.line_with(" leads in term ");
-    assert_ne!(next[..2], leads[..2]);
+    if leads[..2] == end[..2] {
+        assert_ne!(cluster.line_with(" leads in term ")[..2], end[..2]);
+    }
     for index in (0..3).filter(|index| index + 1 != leader) {
         let mut client = cluster.client(index);
         assert_eq!(reply(&mut client, &["GET", "a"]), Value::bulk("1"));

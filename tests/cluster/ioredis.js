@@ -21,12 +21,20 @@ async function request(action) {
   assert.equal((await answers.next()).value, "done");
 }
 
+// Repeats a command that a long election has interrupted.
+function retry(client, words, attempts = 10) {
+  return client.call(...words).catch((error) => {
+    if (attempts === 1 || !/^(TRYAGAIN|INDOUBT) /.test(error.message)) throw error;
+    return retry(client, words, attempts - 1);
+  });
+}
+
 // Sends writes in a session, several at a time. The library repeats them on a new connection.
 async function write(client, written) {
-  const session = await client.call("SESSION");
+  const session = await retry(client, ["SESSION"]);
   for (let number = 1; number <= WRITES; number += 3) {
     const some = [number, number + 1, number + 2];
-    await Promise.all(some.map((it) => client.call("ONCE", session, it, number - 1, "INCR", "counted")));
+    await Promise.all(some.map((it) => retry(client, ["ONCE", session, it, number - 1, "INCR", "counted"])));
     written.set(session, number + 2);
   }
 }
@@ -39,6 +47,21 @@ async function transactions(client, other) {
   assert.equal(await client.get("n"), "2");
 }
 
+// Loses a WATCH by an error that the program ignores, and by a broken connection.
+async function lostWatches(port) {
+  const [usual, careful] = [new Redis(port), new Redis(port, { retryStrategy: null })];
+  usual.watch("k".repeat(70_000)).catch(() => {});
+  await assert.rejects(usual.multi().incr("guarded").exec(), /EXECABORT .* WATCH/);
+  for (const client of [usual, careful]) {
+    await client.watch("guarded");
+    await client.incr("guarded");
+    await new Promise((resolve) => client.once("close", resolve).stream.destroy());
+  }
+  await assert.rejects(careful.multi().incr("guarded").exec());
+  // The guide warns of this.
+  assert.deepEqual(await usual.multi().incr("guarded").exec(), [[null, 3]]);
+}
+
 // Runs the recipe of the guide.
 async function locks(client) {
   const page = fs.readFileSync(`${__dirname}/../../src/guide/lock_a_resource.md`, "utf8");
@@ -47,13 +70,18 @@ async function locks(client) {
   const send = (...words) => client.call(...words);
   const tokens = [];
   const acquire = await run(send, async (token) => tokens.push(token));
-  const twice = (...words) => send(...words).then(() => send(...words));
+  const sent = [];
+  const twice = (...words) => {
+    sent.push(words);
+    const reply = send(...words);
+    return words[0] === "EXEC" ? sent.map((again) => send(...again)).at(-1) : reply;
+  };
   const first = await acquire(twice, "report", 100_000);
   assert.deepEqual([tokens, first.token, await first.extend()], [[1], 3, true]);
   assert.equal(await acquire(send, "report", 100_000), null);
   await client.pexpire("lock:report", 0);
   const second = await acquire(send, "report", 100_000);
-  assert.deepEqual([second.token, await first.extend(), await first.release()], [4, false, false]);
+  assert.deepEqual([second.token, await first.extend(), await first.release()], [5, false, false]);
   assert.deepEqual([await second.release(), await client.exists("lock:report")], [true, 0]);
 }
 
@@ -71,13 +99,14 @@ async function main(port) {
     await request("restart the killed server");
   }
   await all;
-  assert.equal(await clients[0].get("counted"), String(WRITES * WRITERS));
+  assert.equal(await retry(clients[0], ["GET", "counted"]), String(WRITES * WRITERS));
   assert.equal(await clients[0].set("k", "v"), "OK");
   assert.equal(await clients[0].get("k"), "v");
   await assert.rejects(clients[0].call("ONCE", 99999, 1, 0, "INCR", "counted"), /^ReplyError: NOSESSION /);
   await transactions(clients[0], clients[1]);
   await locks(clients[0]);
-  console.log("passed 11");
+  await lostWatches(port);
+  console.log("passed 14");
   process.exit();
 }
 

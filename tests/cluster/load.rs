@@ -194,7 +194,7 @@ impl LoadResult {
             recorder.transactions.history.operations().map(|(_, op)| op.completed.is_some());
         let are_known: Vec<bool> = basic.chain(others).collect();
         let (count, known) = (are_known.len(), are_known.iter().filter(|known| **known).count());
-        let clocks = ClockErrors { most: nanoseconds(CLOCK_ERROR), unbounded: Vec::new() };
+        let clocks = |_| ClockErrors::within(nanoseconds(CLOCK_ERROR));
         println!("{count} operations, {} with an unknown outcome", count - known);
         assert!(known > 500, "{known} operations are too few");
         let is_complete = recorder.check(&clocks).unwrap_or_else(|anomaly| panic!("{anomaly:?}"));

@@ -12,9 +12,8 @@ fn elections_and_connections_are_logged() {
     let tells = |cluster: &Cluster, index: usize, line: &str| {
         wait_until(line, || cluster.lines(index).lines().any(|found| found.contains(line)));
     };
-    let first = cluster.lines(leader);
     let begins = format!(" INFO  {name} quorate {} serves clients on ", env!("CARGO_PKG_VERSION"));
-    assert!(first.contains(&begins), "{first}");
+    tells(&cluster, leader, &begins);
     tells(&cluster, leader, &format!("INFO  {name} starts an election for term {term}"));
     tells(&cluster, leader, &format!("INFO  {name} leads in term {term}, elected by n"));
     let follows = format!("INFO  n{} follower term={term} leader={name}", follower + 1);
@@ -100,5 +99,5 @@ fn the_log_level_hides_less_serious_messages() {
     assert_eq!(cluster.lines(0), "");
     cluster.start_server(0, &["--log-level", "info", "--http-listen", "none"]);
     cluster.leader();
-    assert!(cluster.lines(0).contains(" and http on no port, "), "{}", cluster.lines(0));
+    wait_until("the start is logged", || cluster.lines(0).contains(" and http on no port, "));
 }

@@ -14,6 +14,7 @@ mod load;
 mod log_lines;
 mod machines;
 mod membership;
+mod memory;
 mod observe;
 mod open_metrics;
 mod operators;

@@ -1,7 +1,7 @@
 //! Membership changes and replaced disks. No acknowledged write may be lost, and each
 //! refused server must log the reason.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, ONE_LEADER};
 use crate::observe::status;
 use crate::refusals::{assert_refused, serve};
 use quorate_kv::resp::Value;
@@ -211,7 +211,7 @@ fn a_dead_server_is_replaced() {
 
 #[test]
 fn servers_are_added_moved_and_removed() {
-    let mut cluster = HARNESS.start("changed", 1);
+    let mut cluster = HARNESS.start_with("changed", 1, &ONE_LEADER);
     set(&cluster, 0, "order", "paid");
     for (command, expected) in [
         ("MEMBER REMOVE 1", "ERR n1 is the last server with a vote"),

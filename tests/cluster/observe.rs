@@ -299,9 +299,9 @@ fn a_server_without_a_majority_is_healthy_but_not_ready() {
     assert_eq!(ready.code, 200);
     assert!(ready.body.starts_with(&format!("{name} leads in term ")), "{}", ready.body);
     (0..3).filter(|index| *index != leader).for_each(|index| cluster.kill(index));
-    wait_until("the server is not ready", || get(port, "/readyz").code == 503);
-    let why = get(port, "/readyz").body;
-    assert!(why.starts_with(&name) && why.ends_with("knows no leader\n"), "{why}");
+    wait_until("the server has no leader", || get(port, "/readyz").body.ends_with("no leader\n"));
+    let Answer { code, body: why, .. } = get(port, "/readyz");
+    assert!(code == 503 && why.starts_with(&name) && why.ends_with("knows no leader\n"), "{why}");
     let alive = get(port, "/healthz");
     assert_eq!((alive.code, alive.body), (200, format!("{name} runs\n")));
     let reason = [("reason", "majority_silent")];

@@ -6,12 +6,6 @@ use quorate_support::{Cluster, Process, Signal, signal, wait_until};
 use std::io::{BufRead, BufReader, Read};
 use std::net::TcpStream;
 use std::process::Command;
-use std::thread;
-use std::time::Duration;
-
-/// A leader that has not heard from a server for this long considers it unreachable. This is twice
-/// the longest election timeout.
-const UNREACHABLE_AFTER: Duration = Duration::from_millis(1_200);
 
 /// Returns the client port of a server, as text.
 fn port(cluster: &Cluster, index: usize) -> String {
@@ -29,6 +23,16 @@ fn must_succeed(arguments: &[&str]) -> String {
     let (code, stdout, stderr) = run(arguments);
     assert_eq!(code, Some(0), "{arguments:?}: {stderr}");
     stdout
+}
+
+/// Lets another initial member lead, and returns it. It has never heard from a server that is down.
+/// The present leader would notice that only after a timeout, which grows with slow syncs.
+fn change_leader(cluster: &Cluster) -> usize {
+    let leader = cluster.leader();
+    let next = cluster.running().find(|index| *index != leader).expect("a follower");
+    must_succeed(&["transfer", &(next + 1).to_string(), "--at", &port(cluster, next)]);
+    set(cluster, next, "in the new term");
+    next
 }
 
 /// Runs a command that must fail with one line, which contains a text.
@@ -62,7 +66,7 @@ fn a_replacement_that_never_starts_does_not_stop_the_others() {
     let added = must_succeed(&["member", "add", &n4, "--at", &at]);
     assert!(added.contains(&format!("\nn4 is a server at {}, index ", &n4[2..])), "{added}");
     cluster.kill(new);
-    thread::sleep(UNREACHABLE_AFTER);
+    change_leader(&cluster);
     (0..100).for_each(|number| set(&cluster, 0, &number.to_string()));
 
     let replace = ["member", "replace", "3", &n4, "--at", &at];
@@ -117,7 +121,7 @@ fn status_shows_all_servers_also_when_some_are_down() {
 
 #[test]
 fn refusals_say_what_to_do() {
-    let mut cluster = HARNESS.start("refusals", 3);
+    let mut cluster = HARNESS.start_with("refusals", 3, &ONE_LEADER);
     let at = port(&cluster, 0);
     let refuse = |command: &str, part: &str| {
         let words: Vec<&str> = command.split(' ').chain(["--at", &at]).collect();
@@ -129,12 +133,12 @@ fn refusals_say_what_to_do() {
     refuse(&itself, "n3 cannot replace itself; give the new server a new id");
     refuse("transfer 7", "n7 has no vote");
     // With one server down, the cluster needs both others.
-    let leader = cluster.leader();
-    let (down, needed) = ((leader + 1) % 3, (leader + 2) % 3);
+    let down = (cluster.leader() + 1) % 3;
     cluster.kill(down);
+    let leader = change_leader(&cluster);
+    let needed = cluster.running().find(|index| *index != leader).expect("a follower");
     let at = port(&cluster, leader);
     let needed_id = (needed + 1).to_string();
-    thread::sleep(UNREACHABLE_AFTER);
     let remove = ["member", "remove", &needed_id, "--at", &at, "--time-limit", "1s"];
     let (code, _, stderr) = run(&remove);
     let reason = format!("n{} does not answer or is far behind", down + 1);

@@ -129,7 +129,8 @@ fn pipelines(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
 
 #[test]
 fn all_servers_support_both_protocol_versions() {
-    let cluster = HARNESS.start_with("redis_crate", 3, &ONE_LEADER);
+    let options = [&ONE_LEADER[..], &LONG_REQUESTS].concat();
+    let cluster = HARNESS.start_with("redis_crate", 3, &options);
     for version in [2, 3] {
         for (index, port) in ports(&cluster).into_iter().enumerate() {
             let prefix = format!("{version}:{index}");
@@ -162,10 +163,11 @@ fn is_in_doubt(error: &RedisError) -> bool {
 #[test]
 fn unknown_and_failed_writes_have_different_errors() {
     // Each request without a leader takes this long.
-    let cluster = HARNESS.start_with("redis_crate_doubt", 3, &["--request-timeout", "1s"]);
+    let options = [&ONE_LEADER[..], &["--request-timeout", "1s"]].concat();
+    let cluster = HARNESS.start_with("redis_crate_doubt", 3, &options);
     let leader = cluster.leader();
     let mut connection = connect(cluster.ports[leader].clients, 3).expect("connected");
-    connection.set::<_, _, ()>("counted", 0).expect("the cluster works");
+    wait_until("the cluster works", || connection.set::<_, _, ()>("counted", 0).is_ok());
     let others = || (0..3).filter(|index| *index != leader);
     others().for_each(|index| cluster.servers[index].as_ref().expect("it runs").pause());
     let mut errors: Vec<RedisError> = Vec::new();
@@ -240,10 +242,11 @@ fn repeat(connection: &mut Option<Connection>, port: u16, command: &redis::Cmd) 
 #[test]
 fn repeated_writes_count_once() {
     const WRITES: u64 = 300;
-    let mut cluster = HARNESS.start("redis_crate_once", 3);
+    let mut cluster = HARNESS.start_with("redis_crate_once", 3, &LONG_REQUESTS);
     let leader = cluster.leader();
     let port = cluster.ports[leader].clients;
-    let (sender, written) = std::sync::mpsc::channel();
+    // The writer must not finish before the last restart.
+    let (sender, written) = std::sync::mpsc::sync_channel(10);
     let writer = std::thread::spawn(move || {
         let mut connection = None;
         let session = repeat(&mut connection, port, &cmd("SESSION"));

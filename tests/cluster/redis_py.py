@@ -51,6 +51,7 @@ def commands(client, prefix):
     key = prefix + "k"
     check(client.ping(), True)
     check(client.echo("a b"), b"a b")
+    check(abs(client.time()[0] - time.time()) < 60, True)
     check(client.set(key, "1"), True)
     check(client.get(key), b"1")
     check(client.get(prefix + "none"), None)
@@ -141,6 +142,13 @@ def transactions(client, other, prefix):
     check([seen[0], seen[-1], client.get(key)], [1, 2, b"4"])
 
 
+def failed_watch(client):
+    """Checks the next user of a connection that has returned to its pool without UNWATCH."""
+    check("over the limit" in error(client.transaction, lambda _: None, "k" * 70_000), True)
+    check("a WATCH on this connection has failed" in error(client.pipeline().set("pooled", 1).execute), True)
+    check(client.pipeline().get("pooled").execute(), [None])
+
+
 def locks(client):
     """Runs the recipe of the guide."""
     page = pathlib.Path(__file__).parents[2] / "src/guide/lock_a_resource.md"
@@ -157,6 +165,7 @@ def locks(client):
     check(first.reacquire() and client.ttl("lock:report") <= 100, True)
     client.pexpire("lock:report", 1)
     check(second.acquire(), True)
+    check(second.local.fencing_token > first.local.fencing_token > tokens[1], True)
     for late in (first.reacquire, lambda: first.extend(1), first.release):
         try:
             late()
@@ -252,7 +261,7 @@ def repeated_writes(port, protocol):
 
     def write():
         client = redis.Redis(port=port, protocol=protocol)
-        session = client.execute_command("SESSION")
+        session = retry(client.execute_command, "SESSION")
         for number in range(1, writes + 1):
             retry(client.execute_command, "ONCE", session, number, number - 1, "INCR", key)
             written[session] = number
@@ -263,7 +272,9 @@ def repeated_writes(port, protocol):
         thread.start()
     for least in (writes // 4, writes // 2):
         while len(written) < writers or min(written.values()) < least:
-            assert all(thread.is_alive() for thread in threads), "a client has failed"
+            # One client may finish while another still waits to reconnect.
+            ended = sum(not thread.is_alive() for thread in threads)
+            assert ended <= list(written.values()).count(writes), "a client has failed"
             time.sleep(0.001)
         request(f"kill {port}")
         request("restart the killed server")
@@ -291,6 +302,7 @@ def main():
         texts = connect(ports[1], protocol, decode_responses=True)
         texts.set("text", UNICODE)
         check(texts.get("text"), UNICODE)
+        failed_watch(redis.Redis(port=ports[1], protocol=protocol))
         locks(texts)
         locks(redis.Redis(port=ports[2], protocol=protocol))
         ports = [int(port) for port in leader_first(ports)]

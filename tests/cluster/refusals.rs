@@ -88,7 +88,7 @@ fn missing_files_and_used_ports_are_reported() {
 
 #[test]
 fn servers_of_another_cluster_are_refused() {
-    let mut cluster = HARNESS.start("other_cluster", 3);
+    let mut cluster = HARNESS.start_with("other_cluster", 3, &LONG_REQUESTS);
     let leader = cluster.leader();
     let other = (leader + 1) % 3;
     cluster.kill(other);

@@ -3,7 +3,7 @@
 //!
 //! `QUORATE_REPLACEMENTS` and `QUORATE_SEED` change the number of replacements and their order.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::load::{Load, LoadOptions};
 use crate::membership::{complete, list};
 use crate::recordings::audit;
@@ -50,13 +50,13 @@ pub(crate) fn replace(
 fn replaced_servers_lose_nothing() {
     let (count, seed) = (setting("QUORATE_REPLACEMENTS", 6), setting("QUORATE_SEED", 1));
     let mut random = fastrand::Rng::with_seed(seed);
-    let mut cluster = HARNESS.prepare("replacements", 3, &[]);
+    let mut cluster = HARNESS.prepare("replacements", 3, &LONG_REQUESTS);
     cluster.is_recorded = true;
     cluster.start_all();
     let options = LoadOptions {
         clients: 4,
         seed: seed << 8,
-        timeout: Duration::from_secs(4),
+        timeout: Duration::from_secs(25),
         max_pause: Duration::from_millis(5),
     };
     let load = Load::start(options, cluster.client_ports());

@@ -158,3 +158,27 @@ fn a_name_that_certificates_cannot_hold_works_with_a_warning() {
         run(&["restore", &backup, "--id=1", "--cluster=a..b", "--data", &restored]);
     assert!(code == Some(0) && stderr.contains(warning), "{stderr}");
 }
+
+#[test]
+fn operator_commands_take_one_address_with_or_without_at() {
+    let cluster = HARNESS.start("address_forms", 1);
+    let port = cluster.ports[0].clients.to_string();
+    let file = cluster.directory.join("backup").display().to_string();
+    let (port, file) = (port.as_str(), file.as_str());
+    for (command, rest) in [("status", vec![]), ("reset-time", vec![]), ("backup", vec![file])] {
+        let with = |address: &[&str]| run(&[&[command][..], address, &rest[..]].concat());
+        // A new cluster refuses `reset-time` until it has agreed on its version.
+        wait_until("the command succeeds", || with(&[port]).0 == Some(0));
+        for address in [["--at", port], ["--", port]] {
+            let (code, _, stderr) = with(&address);
+            assert_eq!(code, Some(0), "{command} {address:?}: {stderr}");
+        }
+        for both in [["--at", port, port], [port, "--at", port]] {
+            let (code, _, stderr) = with(&both);
+            assert!(code == Some(64) && stderr.contains("together with"), "{command}: {stderr}");
+        }
+    }
+    assert_eq!(run(&["backup", file, "--at", port]).0, Some(0));
+    assert_eq!(run(&["backup", "--at", port]).0, Some(64));
+    assert_eq!(run(&["reset-time"]).0, Some(64));
+}

@@ -3,10 +3,10 @@
 use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::observe::status;
 use quorate_kv::resp::Value;
-use quorate_support::{Client, Cluster, wait_until};
+use quorate_support::{Client, Cluster, Signal, piped, wait_until};
+use std::fs;
+use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
-use std::{fs, thread};
 
 const KEYS: usize = 20;
 
@@ -60,12 +60,26 @@ fn servers_live_longer_than_their_logs() {
     must_have_all_values(&mut client, WRITES);
 }
 
-/// Returns the length of the file in which a snapshot arrives, if there is one.
-fn arrived(cluster: &Cluster, index: usize) -> Option<u64> {
-    let files = fs::read_dir(cluster.data(index)).ok()?;
-    let mut paths = files.filter_map(|file| Some(file.ok()?.path()));
-    let is_unfinished = |path: &PathBuf| path.to_string_lossy().ends_with(".snap.tmp");
-    paths.find(is_unfinished).and_then(|path| Some(path.metadata().ok()?.len()))
+/// Runs a server until it writes beyond this offset of a file, which kills it. Returns the file in
+/// which a snapshot arrives, and its length.
+fn receive_until(cluster: &mut Cluster, index: usize, offset: u64) -> (PathBuf, u64) {
+    let (server, mut shell) = (cluster.command(index), piped("sh".as_ref()));
+    // The parent of the test may ignore the signal. Not every `env` can undo that.
+    let script = format!(
+        "reset='env --default-signal=XFSZ'; $reset true || reset=
+         ulimit -c 0 && ulimit -f {} && exec $reset \"$0\" \"$@\"",
+        offset / 512
+    );
+    shell.args(["-c", &script]).arg(server.get_program()).args(server.get_args());
+    cluster.try_start(index, &mut shell).expect("the system has a shell");
+    let end = cluster.servers[index].take().expect("it was started").wait();
+    assert_eq!(end.signal(), Some(Signal::XFSZ.as_raw()), "{}", cluster.lines(index));
+    let files = fs::read_dir(cluster.data(index)).expect("a directory");
+    let mut paths = files.map(|file| file.expect("a file").path());
+    let path = paths.find(|path| path.to_string_lossy().ends_with(".snap.tmp"));
+    let path = path.expect("a part of a snapshot");
+    let length = path.metadata().expect("it exists").len();
+    (path, length)
 }
 
 #[test]
@@ -83,23 +97,16 @@ fn transfer_resumes_after_a_restart_of_the_follower() {
     }
     // The leader removes the entries in its snapshot when it has another one.
     wait_until("the leader has its last snapshot", || snapshot_index(&cluster, leader) > 100);
-    let wait_for_part = |cluster: &Cluster, least: u64| {
-        let begun = Instant::now();
-        while arrived(cluster, away).is_none_or(|length| length < least) {
-            assert!(begun.elapsed() < Duration::from_secs(30), "the transfer has not begun");
-            thread::sleep(Duration::from_micros(200));
-        }
-    };
+    // After an election or another snapshot, the transfer begins again with another file.
+    wait_until("the follower asks twice for the same snapshot", || {
+        let (file, part) = receive_until(&mut cluster, away, PART);
+        assert_eq!(part, PART);
+        // A transfer from the start would empty the file, and then end at this lower limit.
+        let (next, left) = receive_until(&mut cluster, away, PART / 2);
+        assert!(next != file || left == part, "{left} bytes are left of {part}");
+        next == file
+    });
     cluster.start_server(away, &[]);
-    wait_for_part(&cluster, PART);
-    cluster.kill(away);
-    let part = arrived(&cluster, away).expect("the snapshot is not complete");
-    cluster.start_server(away, &[]);
-    // The part only grows until it is the whole snapshot.
-    while let Some(length) = arrived(&cluster, away) {
-        assert!(length >= part, "{length} bytes are left of {part}");
-        thread::sleep(Duration::from_micros(200));
-    }
     cluster.wait_until_caught_up(away);
     assert!(snapshot_index(&cluster, away) > 0, "it got all entries");
 }

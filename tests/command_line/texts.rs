@@ -12,7 +12,7 @@ fn help_explains_every_command() {
     let commands: Vec<&str> =
         commands.filter(|name| name.starts_with(char::is_alphabetic)).collect();
     assert!(commands.len() > 12 && commands.starts_with(&["check"]), "{commands:?}");
-    for command in commands.into_iter().filter(|command| *command != "help") {
+    for command in commands {
         let explained = session.run(&format!("help {command}"));
         let same = Session::new("texts_same").run(&format!("{command} --help"));
         assert_eq!((explained.code, &explained.stdout), (Some(0), &same.stdout), "{command}");

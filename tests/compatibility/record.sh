@@ -689,9 +689,9 @@ operands() {
 }
 
 subcommands() {
-    "$quorate" "$@" --help | sed -En '/^(Start with|Other commands|Commands):/,/^$/{
+    "$quorate" "$@" --help | sed -En '/^[A-Z][a-z ]*:$/,/^$/{
         /^  help /d
-        s/^  ([a-z-]+) .*/\1/p
+        s/^  ([a-z][a-z-]*) .*/\1/p
     }'
 }
 

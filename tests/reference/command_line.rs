@@ -8,7 +8,14 @@ const PAGE: Page = Page(include_str!("../../src/guide/reference_command_line.md"
 
 /// Returns the documented arguments and options of a subcommand.
 fn options(subcommand: &str) -> Vec<Row> {
-    let mut rows = PAGE.section(&format!("`quorate {subcommand}`")).rows("option");
+    let section = PAGE.section(&format!("`quorate {subcommand}`"));
+    let mut rows = section.rows("option");
+    let shared = PAGE.section("Shared options").rows("option");
+    for name in section.0.lines().filter(|line| line.starts_with("[Shared options]")).flat_map(code)
+    {
+        let row = shared.iter().find(|row| first_word(&code(&row[0])[0]) == name);
+        rows.push(row.expect("a shared option").clone());
+    }
     if subcommand == "serve" {
         rows.extend(settings::PAGE.rows("option"));
     }
@@ -16,12 +23,12 @@ fn options(subcommand: &str) -> Vec<Row> {
 }
 
 #[test]
-fn all_subcommands_have_a_section_and_a_link() {
+fn all_subcommands_have_a_section_and_the_group_of_the_help() {
     let subcommands = Help::of("").subcommands();
     let headings = PAGE.0.lines().filter_map(|line| line.strip_prefix("## `quorate "));
     assert_same("sections", headings.map(|name| name.trim_end_matches('`')), &subcommands);
-    let links = PAGE.rows("purpose").into_iter().flat_map(|row| code(&row[1]));
-    assert_same("links", links, &subcommands);
+    let groups = PAGE.rows("purpose").into_iter().map(|row| (row[0].clone(), code(&row[1])));
+    assert_eq!(groups.collect::<Vec<_>>(), Help::of("").groups());
 }
 
 #[test]

@@ -5,7 +5,7 @@ use crate::{HARNESS, assert_same, source};
 use quorate_kv::commands::COMMANDS;
 use quorate_kv::resp::{self, Value};
 use quorate_kv::{Bytes, Command, Failure, Query, Reply, Store};
-use quorate_support::Client;
+use quorate_support::{Client, ONE_LEADER};
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_commands.md"));
 
@@ -96,7 +96,8 @@ fn commands_have_their_names_and_arities() {
 
 #[test]
 fn error_prefixes_are_those_of_the_source() {
-    let paths = ["src/kv", "src/server/clients", "src/server/operator.rs"];
+    let paths =
+        ["src/kv", "src/server/clients", "src/server/operator.rs", "src/server/proposer.rs"];
     let source = paths.map(|path| source::files(path).concat()).concat();
     let steps = PAGE.names("step").into_iter().map(|reply| first_word(&reply));
     let documented = PAGE.names("prefix").into_iter().chain(steps);
@@ -138,7 +139,7 @@ fn subcommands_and_replies_are_those_of_a_server() {
 
 #[test]
 fn info_has_the_fields_of_a_leader_and_a_follower() {
-    let cluster = HARNESS.start("info", 2);
+    let cluster = HARNESS.start_with("info", 2, &ONE_LEADER);
     let leader = cluster.leader();
     let reply =
         cluster.connect(leader).request_until_done(&["SET", "a", "1"], &["TRYAGAIN", "INDOUBT"]);

@@ -35,6 +35,14 @@ impl Help {
         names.filter(|name| name != "help").collect()
     }
 
+    /// Returns the lists of subcommands, each with its heading in lower case.
+    pub(crate) fn groups(&self) -> Vec<(String, Vec<String>)> {
+        let lists = self.0.split("\n\n").filter_map(|paragraph| paragraph.split_once(":\n"));
+        let groups =
+            lists.map(|(heading, list)| (heading.to_lowercase(), Help(list.into()).subcommands()));
+        groups.filter(|(_, names)| !names.is_empty()).collect()
+    }
+
     pub(crate) fn exit_codes(&self) -> Vec<String> {
         self.words().filter(|word| word.parse::<u8>().is_ok()).collect()
     }

@@ -93,7 +93,7 @@ fn simulate() {
 fn simulate_servers() {
     let sample = report(Path::new("."), "simulate-servers --seeds 1 --servers 1 --duration 1s", 0);
     let mut fields = Fields::of(PAGE, "Simulate-servers");
-    compare_violation_with_source(&mut fields, "src/cli/simulate_servers/render.rs");
+    compare_violation_with_source(&mut fields, "src/cli/verify/simulate_servers/render.rs");
     fields.assert_describes(&[sample]);
 }
 
@@ -105,7 +105,7 @@ fn audit_and_log_lines() {
     cluster.stop(0);
 
     let mut fields = Fields::of(PAGE, "Audit");
-    compare_violation_with_source(&mut fields, "src/cli/audit.rs");
+    compare_violation_with_source(&mut fields, "src/cli/verify/audit.rs");
     let recordings = cluster.recordings();
     let audit = |line: &str| report(&recordings, line, 0);
     fields.assert_describes(&[
@@ -142,7 +142,7 @@ fn junit() {
         names.map(move |attribute| format!("{} {attribute}", first_word(tag)))
     });
     // No check of a correct core fails.
-    let source = source::files("src/cli/ci").concat();
+    let source = source::files("src/cli/verify/ci").concat();
     let failure = source.contains("<failure message=").then(|| "failure message".to_owned());
 
     let documented = PAGE.rows("element").into_iter().flat_map(|row| {

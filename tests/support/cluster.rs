@@ -6,6 +6,7 @@ use crate::ports::Ports;
 use crate::process::{Process, Signal, piped, signal};
 use crate::proxy::Links;
 use crate::wait::{TIMEOUT, or_panic, try_wait_for};
+use quorate_kv::resp::Value;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
@@ -151,10 +152,29 @@ impl Cluster {
         command
     }
 
-    /// Bootstraps the cluster, and waits for a leader.
+    /// Bootstraps the cluster, and waits until a leader has raised its version, unless that is
+    /// held. From then on, only an election adds to an idle log.
     pub fn start_all(&mut self) {
         (0..self.ports.len()).for_each(|index| self.start_server(index, &["--init"]));
         self.leader();
+        if !self.options.iter().any(|option| option == "--hold-version") {
+            for server in self.running() {
+                or_panic(self.try_wait("the cluster has raised its version", || {
+                    self.has_applied(server, self.raised_at(server)?).then_some(())
+                }));
+            }
+        }
+    }
+
+    /// Returns the index of the membership entry of a server, if it is committed and has a version
+    /// above 1.
+    fn raised_at(&self, server: usize) -> Option<u64> {
+        let mut client = Client::connect(self.ports[server].clients, TIMEOUT).ok()?;
+        let Ok(Value::Array(lines)) = client.request(&["MEMBER", "LIST"]) else { return None };
+        let Some(Value::Bulk(first)) = lines.first() else { return None };
+        let first = String::from_utf8_lossy(first);
+        let (index, rest) = first.strip_prefix("index=")?.split_once(" committed=yes version=")?;
+        index.parse().ok().filter(|_| !rest.starts_with("1 "))
     }
 
     /// Starts a server with additional arguments.

@@ -10,6 +10,13 @@ use std::process::Command;
 const OPTIONS: &str = "--segment-bytes 1M --heartbeat 50ms --election-min 300ms \
     --election-max 600ms --request-timeout 3s";
 
+/// Keeps the leader through a stall of a second, for the tests that depend on its identity or term.
+/// The first election also waits for this timeout.
+pub const ONE_LEADER: [&str; 4] = ["--election-min", "1500ms", "--election-max", "2s"];
+
+/// Lets requests outlast an election, which can take 8 s after a sync of a second.
+pub const LONG_REQUESTS: [&str; 2] = ["--request-timeout", "20s"];
+
 /// Waits until no other test of this program runs a cluster. The machine may have only two cores.
 ///
 /// The tests may be threads or processes, so they lock a file beside the program.
@@ -62,11 +69,6 @@ impl Harness {
     pub fn start_with(self, name: &str, count: usize, options: &[&str]) -> Cluster {
         let mut cluster = self.prepare(name, count, options);
         cluster.start_all();
-        // The second entry raises the version of the cluster. After it, an idle log stays as it is.
-        if !options.contains(&"--hold-version") {
-            let is_raised = || (0..count).all(|server| cluster.has_applied(server, 2));
-            crate::wait_until("the cluster has raised its version", is_raised);
-        }
         cluster
     }
 

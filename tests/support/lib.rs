@@ -27,7 +27,7 @@ mod wait;
 
 pub use client::Client;
 pub use cluster::Cluster;
-pub use harness::{Harness, cluster_lock};
+pub use harness::{Harness, LONG_REQUESTS, ONE_LEADER, cluster_lock};
 pub use info::{Info, Leader, info};
 pub use ports::{Ports, free_ports};
 pub use process::{Process, Signal, is_alive, piped, signal};

@@ -1,8 +1,9 @@
 //! Proxies between servers that drop, delay and stall messages.
 //!
-//! A connection between servers carries messages in one direction, and only the answer to the hello
-//! in the other. So cutting a link is a partition in one direction. A proxy loses whole frames, and
-//! the connection stays open. The first frame, with the bytes before it, is the hello.
+//! A connection between servers carries messages in one direction, so cutting a link is a partition
+//! in one direction. The other one has no faults: it carries the answer to the hello, clock readings
+//! and snapshots. A proxy loses whole frames, and the connection stays open. The first frame, with
+//! the bytes before it, is the hello.
 //!
 //! With TLS, a proxy handles each record like a frame. No record after a lost one can be decrypted.
 //! So the receiver closes the connection when the next record arrives, and the sender dials again.

@@ -8,7 +8,7 @@ use std::path::{Component, Path};
 
 /// Returns the lowest memory limit in bytes of this process's groups and their ancestors. `root` is
 /// the root of the file system.
-pub(super) fn memory_limit(root: &Path) -> Option<u64> {
+pub fn memory_limit(root: &Path) -> Option<u64> {
     let read = |file| Some(String::from_utf8_lossy(&fs::read(root.join(file)).ok()?).into_owned());
     let (groups, mounts) = (read("proc/self/cgroup")?, read("proc/self/mountinfo")?);
     mounts.lines().filter_map(Mount::parse).filter_map(|mount| mount.limit(root, &groups)).min()

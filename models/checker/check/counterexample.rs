@@ -1,7 +1,7 @@
 //! Counterexamples: the actions that lead to a violation, in text notation.
 
 use crate::Bounds;
-use crate::check::symmetry::{SYMMETRY, SymmetryCheck};
+use crate::model::symmetry::{SYMMETRY, SymmetryCheck};
 use quorate_cluster::{Action, Cluster, Permute, Setup};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::PropertyInfo;

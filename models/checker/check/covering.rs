@@ -3,10 +3,10 @@
 //! The chapter in `models/checker/fast/covering/mod.rs` explains the search.
 
 use crate::check::limits::memory_used;
-use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::check::search::{self, POLL_INTERVAL, SearchResult};
 use crate::fast::FastModel;
 use crate::fast::covering::{Covering, MAX_UNITS, Outcome, units};
+use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::{Bounds, Counts, Mode, Options, Progress, Report, Search, SearchStatus, StopReason};
 use core::fmt;
 use quorate_specification::custom::Properties;
@@ -23,9 +23,9 @@ const SHALLOW_STATES: u64 = 20_000;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct CoveringCounts {
-    /// Distinct combinations of servers and ghost state.
+    /// Distinct combinations of servers and history.
     pub cores: u64,
-    /// States that no other state covers.
+    /// The kept states: those that no other state covers.
     pub greatest: u64,
     /// Distinct sets of servers. Every search of the fast model reaches the same ones.
     pub server_sets: u64,
@@ -131,13 +131,8 @@ impl fmt::Display for CoveringError {
 
 impl core::error::Error for CoveringError {}
 
-/// Returns the reason why [`check_covering`] refuses these bounds and options, if there is one.
-pub fn why_not_covering(bounds: &Bounds, options: &Options) -> Option<CoveringError> {
-    why_not_covering_with(bounds, options, &Properties::default())
-}
-
-/// Returns the reason why [`check_covering_with`] refuses these arguments, if there is one.
-pub fn why_not_covering_with(
+/// Returns the reason why the covering search refuses these arguments, if there is one.
+pub(super) fn refusal(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
@@ -168,28 +163,11 @@ fn why_not_judged(property: &PropertyInfo) -> Option<CoveringError> {
     reads_messages.then_some(CoveringError::ReadsMessages(property.name))
 }
 
-/// Checks every state within the bounds, like [`check`](crate::check()), but explores only those
-/// that no other state covers. Calls `watch` with the progress at short intervals.
+/// Checks every state within the bounds, but explores only those that no other state covers.
 ///
 /// It ignores the order of the options. Their recorded number and their limit of states count
 /// greatest states.
-///
-/// # Errors
-/// [`why_not_covering`] returns a reason, or the search cannot reach a verdict.
-pub fn check_covering(
-    bounds: &Bounds,
-    options: &Options,
-    watch: &mut dyn FnMut(&CoveringProgress),
-) -> Result<CoveringReport, CoveringError> {
-    check_covering_with(bounds, options, &Properties::default(), watch)
-}
-
-/// Does the same as [`check_covering`], and also checks properties of your own, as
-/// [`check_with`](crate::check_with) does. It keeps all votes if one of them reads votes.
-///
-/// # Errors
-/// [`why_not_covering_with`] returns a reason, or the search cannot reach a verdict.
-pub fn check_covering_with(
+pub(super) fn run(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
@@ -210,7 +188,7 @@ fn run_phases(
     watch: &mut dyn FnMut(&CoveringProgress),
 ) -> Result<CoveringReport, CoveringError> {
     let (counts, phase) = (CoveringCounts::default(), CoveringPhase::Shallow);
-    if let Some(error) = why_not_covering_with(bounds, options, custom) {
+    if let Some(error) = refusal(bounds, options, custom) {
         return Err(error);
     }
     if let Some(report) = options.refusal(bounds, custom) {

@@ -1,7 +1,7 @@
-//! The options of a search.
+//! The settings that a [`Check`](crate::Check) passes to its engine.
 
 use crate::fast::Reductions;
-use crate::{Limits, Stopper};
+use crate::{Limits, Mode, Stopper};
 use quorate_search::Checkpoint;
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{ExtraCheck, Goal};
@@ -16,25 +16,6 @@ pub enum Search {
     Bfs,
     /// Depth first: less memory, long counterexamples.
     Dfs,
-}
-
-/// The representation of states.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Mode {
-    /// [`PlainModel`](crate::PlainModel): simple, and the reference for the fast mode.
-    Plain,
-    /// [`FastModel`](crate::fast::FastModel): fewer states, and less work for each.
-    Fast,
-}
-
-impl Mode {
-    /// Returns the name of this mode.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Mode::Plain => "plain",
-            Mode::Fast => "fast",
-        }
-    }
 }
 
 /// The options of a search.

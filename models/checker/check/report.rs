@@ -1,21 +1,11 @@
 //! The progress and the result of a search.
 
-use crate::{Counterexample, StopReason};
+use crate::{Counterexample, Counts, StopReason};
 use quorate_cluster::ActionKind;
 use quorate_search::on_disk::Totals;
 use quorate_specification::Exercised;
 use std::io::ErrorKind;
 use std::time::Duration;
-
-/// The numbers of states that a search has found.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Counts {
-    /// Distinct states.
-    pub distinct: u64,
-    /// Generated states: the initial one, and one for every action in every state. In fast mode,
-    /// actions that change nothing generate none.
-    pub generated: u64,
-}
 
 /// The progress of a running search.
 #[derive(Clone, Copy, Debug)]
@@ -45,7 +35,8 @@ pub struct Report {
     pub verdict: Verdict,
     /// The states found.
     pub counts: Counts,
-    /// The length of the longest path, in actions.
+    /// The length of the longest path, in actions. It is 0 after a covering search, so prefer
+    /// [`CheckOutcome::depth`](crate::CheckOutcome::depth).
     pub depth: u64,
     /// The number of actions of each kind that led to a state, in the order of declaration.
     pub fired: [u64; ActionKind::COUNT],
@@ -79,7 +70,8 @@ pub enum Verdict {
     /// The search explored every state, but did not reach a required goal. Or it did not begin,
     /// because it would not check the requested property.
     Vacuous,
-    /// The search explored every state, but their number differs from this recorded one.
+    /// The search explored every state, but their number, or that of the sets of servers, differs
+    /// from this recorded one.
     CountChanged(u64),
     /// The search stopped before its end.
     Incomplete(StopReason),

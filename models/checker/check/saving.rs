@@ -1,6 +1,6 @@
 //! Writes periodic checkpoints of a running search.
 
-use crate::check::protocol_model::ProtocolModel;
+use crate::model::protocol_model::ProtocolModel;
 use quorate_search::Exploration;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};

@@ -1,11 +1,11 @@
 //! Runs a search, watches its limits, and computes the verdict.
 
 use crate::check::limits::{memory_used, reaches, time_to_shorten};
-use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
-use crate::check::recoveries::TestedServers;
 use crate::check::saving::Saver;
 use crate::fast::{FastModel, Reductions};
 use crate::hashing::hash64;
+use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
+use crate::model::recoveries::TestedServers;
 use crate::{
     Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
     SearchStatus, StopReason, Stopper, Verdict,
@@ -24,20 +24,8 @@ use std::time::{Duration, Instant};
 /// The interval between two polls of a running search.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Explores every state within the bounds. Calls `watch` with the progress at short intervals.
-pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress)) -> Report {
-    check_with(bounds, options, &Properties::default(), watch)
-}
-
-/// Does the same as [`check`], and also checks properties of your own.
-///
-/// If [`Options::property`] names one of them, the search checks only that one. Otherwise it checks
-/// all of them. A formula that cannot be evaluated ends the search with a counterexample of
-/// [`EVALUATION`](quorate_specification::custom::EVALUATION). After the search,
-/// [`Properties::vacuous`] lists the implications that it has not tested.
-///
-/// The checkpoint of a search with other properties is [refused](crate::SAME_PROPERTIES).
-pub fn check_with(
+/// Explores every state within the bounds in memory, in the order that the options name.
+pub(super) fn in_memory(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
@@ -50,7 +38,7 @@ pub fn check_with(
     let begun = Instant::now();
     let result = Watcher::new(options, begun, false, watch).explore(bounds, custom);
     if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
-        return check_with(bounds, &without_reductions(options), custom, watch);
+        return in_memory(bounds, &without_reductions(options), custom, watch);
     }
     let shortest = match options.finds_shortest() || result.violation.is_none() {
         true => None,
@@ -63,25 +51,7 @@ pub fn check_with(
 /// be one of several. All reach the same verdict, but only process 0 reports the events of all.
 ///
 /// `storage` and `workers` replace the order, the threads and the checkpoint of the options.
-///
-/// # Errors
-/// A folder cannot be used, a process is lost, or a thread panics.
-pub fn check_on_disk(
-    bounds: &Bounds,
-    options: &Options,
-    storage: &Storage,
-    workers: Workers,
-    watch: &mut dyn FnMut(&Progress),
-) -> Result<Report, on_disk::Error> {
-    check_on_disk_with(bounds, options, &Properties::default(), storage, workers, watch)
-}
-
-/// Does the same as [`check_on_disk`], and also checks properties of your own, as [`check_with`]
-/// does. All processes need the same ones.
-///
-/// # Errors
-/// As [`check_on_disk`]. A folder with the checkpoint of other properties cannot be used.
-pub fn check_on_disk_with(
+pub(super) fn on_disk(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,

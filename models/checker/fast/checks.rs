@@ -36,8 +36,8 @@
 //!   run with the comparison of a step, and so see every action of every step of the model.
 //! - **Dropped messages.** A message is dropped only if the comparison of its arrival succeeds.
 
-use crate::check::atomic_step::{AtomicStep, PerformedAction};
-use crate::check::symmetry::{Rename, SYMMETRY, SymmetryCheck};
+use crate::model::atomic_step::{AtomicStep, PerformedAction};
+use crate::model::symmetry::{Rename, SYMMETRY, SymmetryCheck};
 use quorate_cluster::{Action, ActionResult, Cluster};
 use quorate_core::Parameters;
 use quorate_specification::custom::Properties;

@@ -9,7 +9,7 @@
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::state::{FastState, MAX_SERVERS};
-use crate::check::counters::{SHARDS, own_shard};
+use crate::model::counters::{SHARDS, own_shard};
 use quorate_cluster::{Clients, Cluster, History, Network, Server};
 use std::mem;
 use std::sync::{Mutex, MutexGuard, PoisonError};

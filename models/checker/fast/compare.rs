@@ -11,8 +11,8 @@
 
 use super::model::FastModel;
 use super::reductions::Reductions;
-use crate::check::symmetry::permutations;
 use crate::hashing::hash128;
+use crate::model::symmetry::permutations;
 use crate::{BudgetUse, PlainModel, PlainState, SearchStatus, Stopper};
 use quorate_cluster::{Cluster, Permute};
 use quorate_core::ServerId;

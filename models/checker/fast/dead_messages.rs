@@ -24,6 +24,8 @@
 //! run in which the write of the vote finishes before the crash. Only the step that adds the vote
 //! differs, and no check of steps reads votes
 //! ([`Check::Votes`](quorate_specification::Check)).
+//!
+//! If disks can lose everything, no message is dropped: a wiped server may enter an old term again.
 
 use super::summary::{MessageKind, MessageSummary, RoleKind, ServerSummary, place_of};
 use quorate_core::ServerId;

@@ -3,6 +3,8 @@
 //! A search asks the same questions again and again, most of them soon after the first time. A
 //! cache that keeps the newest answer in each slot needs no lock, does not grow, and costs one
 //! memory access. The caller computes a lost answer again.
+//!
+//! Some caches hold only the first million distinct server states, so a model with more is slower.
 
 use crate::hashing::mix;
 use std::sync::atomic::{AtomicU64, Ordering};

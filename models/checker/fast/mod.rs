@@ -49,7 +49,7 @@ mod symmetry;
 #[cfg(test)]
 mod tests;
 
-pub use crate::deprecated::fast::*;
+pub use crate::compat::names::fast::*;
 pub use compare::{Comparison, compare};
 pub use model::FastModel;
 pub use reductions::Reductions;

@@ -13,7 +13,7 @@ use super::state_checks::{RecoveryTests, StateChecks};
 use super::steps::Steps;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use super::symmetry::Symmetry;
-use crate::check::selection::Additions;
+use crate::model::additions::Additions;
 use crate::{ANY, Bounds, BudgetUse, SearchStatus};
 use quorate_cluster::{ActionKind, Cluster, NetworkKind, Permute, Snapshots};
 use quorate_specification::custom::Properties;

@@ -7,7 +7,7 @@
 //! A broken server may return to a term, or vote or become leader in one that it has left. Each step
 //! is tested for that. After such a step, the verdict of the search counts for nothing.
 
-use crate::check::atomic_step::PerformedAction;
+use crate::model::atomic_step::PerformedAction;
 use quorate_cluster::{Cluster, History};
 use quorate_core::{ServerId, ServerSet, Term};
 use quorate_specification::properties::{Check, LeaderVotes, Property, PropertyInfo, VoteOnce};

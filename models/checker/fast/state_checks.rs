@@ -7,7 +7,7 @@ use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
-use crate::check::recoveries::RecoveryCheck;
+use crate::model::recoveries::RecoveryCheck;
 use dashmap::DashSet;
 use quorate_cluster::{ActionKind, Setup};
 use quorate_search::Fingerprint;

@@ -14,7 +14,7 @@ use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::remembered_steps::{Remembered, Step, StepResult};
 use super::state::{FastAction, FastState, LastStep};
-use crate::check::atomic_step::{AtomicStep, PerformedAction, starts_election};
+use crate::model::atomic_step::{AtomicStep, PerformedAction, starts_election};
 use crate::{Bounds, SearchStatus};
 use dashmap::DashMap;
 use quorate_cluster::{

@@ -32,8 +32,8 @@
 use super::parts::Part;
 use super::state::{FastState, Keys, MAX_SERVERS};
 use super::summary::place_of;
-use crate::check::symmetry::permutations;
 use crate::hashing::mix;
+use crate::model::symmetry::permutations;
 use quorate_core::ServerId;
 use quorate_search::Fingerprint;
 use smallvec::SmallVec;
@@ -301,8 +301,8 @@ fn for_each_order(place: usize, order: &mut [u8], ends: &[usize], visit: &mut dy
 #[cfg(test)]
 mod tests {
     use super::{for_each_order, rank};
-    use crate::check::symmetry::permutations;
     use crate::fast::parts::server_at;
+    use crate::model::symmetry::permutations;
     use std::collections::BTreeSet;
 
     #[test]

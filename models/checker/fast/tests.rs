@@ -10,7 +10,7 @@ use super::parts::Part;
 use super::summary::{MessageSummary, ServerSummary, place_of};
 use super::symmetry::Symmetry;
 use super::{Comparison, FastModel, FastState, Reductions};
-use crate::check::protocol_model::ProtocolModel;
+use crate::model::protocol_model::ProtocolModel;
 use crate::{ANY, Bounds, NAMED, SYMMETRY, SearchStatus, Stopper, find};
 use quorate_cluster::{
     Changes, Cluster, Network, NetworkKind, Permutation, Permute, Snapshots, SyncGranularity,
@@ -326,7 +326,7 @@ fn renaming_permutes_views() {
     let model = model(bounds("small"), Reductions::NONE);
     let parts = &model.steps.parts;
     let permutations =
-        crate::check::symmetry::permutations(&[0, 1, 2].map(super::parts::server_at));
+        crate::model::symmetry::permutations(&[0, 1, 2].map(super::parts::server_at));
     let mut distinct = BTreeSet::new();
     for_each_state(&model, |state| {
         let ghost = parts.ghost(state.ghost);

@@ -3,7 +3,7 @@
 use super::case::{Case, Rejected};
 use super::signs::SIGNS;
 use super::step::{CheckedStep, STEPS, place};
-use crate::check::symmetry::permutations;
+use crate::model::symmetry::permutations;
 use quorate_cluster::{Action, Permute};
 use quorate_core::{AbstractAction, Event, Role, ServerId};
 use quorate_specification::{Exercised, place_of};

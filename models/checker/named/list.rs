@@ -2,6 +2,9 @@
 //!
 //! The default comes first, then quick models, then a model for each kind of failure, and then the
 //! large ones. The models of the covering search follow, in which the features meet.
+//!
+//! New models use the covering search. Most models have no Pre-Vote, because it multiplies the
+//! states, and only leaves out elections that they include.
 
 use super::Named;
 use crate::{ANY, Bounds};
@@ -539,13 +542,13 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "shipped-small",
-        purpose: "the parameters of real servers and every feature at once, on two servers, in seconds",
+        purpose: "pre-votes, snapshots, a read, a membership change and a transfer on two servers, without pending writes",
         bounds: Bounds { servers: 2, voters: 1, max_log: 3, elections: 2, ..SHIPPED },
         required: EVERY_FEATURE,
     },
     Named {
         name: "shipped-medium",
-        purpose: "the parameters of real servers and every feature at once, on three servers",
+        purpose: "the features of shipped-small on three servers, without pending writes",
         bounds: SHIPPED,
         required: EVERY_FEATURE,
     },
@@ -678,7 +681,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "shipped",
-        purpose: "the parameters of real servers and every feature at once, with two elections and writes that a crash can lose",
+        purpose: "the features of shipped-small on three servers, with two elections and writes that a crash can lose",
         bounds: Bounds { elections: 2, sync: SyncGranularity::WholeQueue, ..SHIPPED },
         required: EVERY_FEATURE,
     },

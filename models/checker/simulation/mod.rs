@@ -9,16 +9,19 @@
 //!
 //! # Reading order
 //! `plan` (the parameters), `choose` (the next action), `episode` (the checks), `summary`, `run`
-//! (the threads), [`mod@minimise`] (shorter failures).
+//! (the threads), `minimise` (shorter failures).
 
 mod choose;
 mod episode;
+#[doc(hidden)]
 pub mod minimise;
 mod plan;
 mod run;
 mod summary;
 
-pub use crate::deprecated::simulation::*;
+#[doc(hidden)]
+pub use crate::compat::names::simulation::*;
+#[doc(hidden)]
 pub use episode::{episode_setup, run_episode};
 pub use plan::{Checks, Faults, Plan};
 pub use run::{SimulationResult, simulate, simulate_episodes, simulate_with};

@@ -236,7 +236,8 @@ fn other_count_than_the_recorded_one_is_reported() {
 
 #[test]
 fn verdict_names_the_limit_that_stopped_the_search() {
-    let elections = &named("elections").bounds;
+    // The search must not end before a stalled thread looks at the limits.
+    let standard = &named("standard").bounds;
     let millisecond = Duration::from_millis(1);
     let cases = [
         (Limits { time: Some(millisecond), ..Limits::default() }, StopReason::Time(millisecond)),
@@ -248,13 +249,13 @@ fn verdict_names_the_limit_that_stopped_the_search() {
             // An incomplete search is not compared with the record.
             let recorded = Some(1);
             let options = Options { search, threads, limits, recorded, ..Options::default() };
-            let report = quiet(elections, &options);
+            let report = quiet(standard, &options);
             assert!(matches!(report.verdict, Verdict::Incomplete(reason) if reason == expected));
-            assert_ne!(Some(report.counts.distinct), named("elections").recorded(Mode::Fast));
+            assert_ne!(Some(report.counts.distinct), named("standard").recorded(Mode::Fast));
         }
         let options = Options { search, threads, ..Options::default() };
         options.stopper.interrupt();
-        let report = quiet(elections, &options);
+        let report = quiet(standard, &options);
         assert!(matches!(report.verdict, Verdict::Incomplete(StopReason::Interrupted)));
         assert_eq!(report.counts.distinct, 1);
     }
@@ -266,9 +267,12 @@ fn stop_after_the_last_state_changes_nothing() {
     let options = Options { threads: 1, ..Options::default() };
     let stopper = options.stopper.clone();
     // The search has explored its few states before the stop.
-    let report = check(&bounds, &options, &mut |_| {
-        sleep(Duration::from_millis(500));
-        stopper.stop(StopReason::States(1));
+    let all = quiet(&bounds, &options).counts;
+    let report = check(&bounds, &options, &mut |progress| {
+        if progress.counts == all {
+            sleep(Duration::from_millis(500));
+            stopper.stop(StopReason::States(1));
+        }
     });
     assert!(stopper.is_stopped());
     assert!(matches!(report.verdict, Verdict::Exhausted), "{:?}", report.verdict);
@@ -342,20 +346,21 @@ fn both_modes_find_the_same_violations_at_the_same_depth() {
 fn interrupt_also_ends_shortening() {
     let bounds = with_wipe();
     let property = Some("ElectionSafety");
-    let options = Options { search: Search::Dfs, threads: 1, property, ..Options::default() };
-    let mut interrupted: Option<Instant> = None;
-    let stopper = options.stopper.clone();
-    let report = check(&bounds, &options, &mut |progress| {
-        if progress.is_shortening && interrupted.is_none() {
-            stopper.interrupt();
-            interrupted = Some(Instant::now());
-        }
-    });
-    let found = violation(report);
-    assert!(
-        interrupted.expect("the counterexample was being shortened").elapsed()
-            < Duration::from_secs(20)
-    );
-    assert_eq!(found.property, "ElectionSafety");
-    assert!(!found.is_shortest && !found.steps.is_empty());
+    let is_cut_short = |_| {
+        let options = Options { search: Search::Dfs, threads: 1, property, ..Options::default() };
+        let mut interrupted: Option<Instant> = None;
+        let found = violation(check(&bounds, &options, &mut |progress| {
+            if progress.is_shortening && interrupted.is_none() {
+                options.stopper.interrupt();
+                interrupted = Some(Instant::now());
+            }
+        }));
+        let interrupted = interrupted.expect("the counterexample was being shortened");
+        assert!(interrupted.elapsed() < Duration::from_secs(20));
+        assert_eq!(found.property, "ElectionSafety");
+        assert!(!found.steps.is_empty());
+        !found.is_shortest
+    };
+    // Shortening takes milliseconds, so it may end before this thread can interrupt it.
+    assert!((0..10).any(is_cut_short));
 }

@@ -1,5 +1,6 @@
 //! The integration tests of the checker, in one program, so that shared code is compiled once.
 
+mod builder;
 mod check;
 mod checkpoints;
 mod custom;

@@ -80,7 +80,7 @@ impl World {
         };
         let change = Change { kind, place, ..change };
         tracing::info!("{change}");
-        self.note_change_for_clocks();
+        self.clocks.note_change(self.now);
         let id = self.machines[old].id;
         let mut task = Task {
             change,

@@ -27,11 +27,13 @@ impl Exercised {
     pub const ALL: Exercised = Exercised(u64::MAX >> (64 - GUARDS.len()));
 
     /// Returns the set with these bits. Bit `i` is the guard `GUARDS[i]`.
+    #[doc(hidden)]
     pub const fn from_bits(bits: u64) -> Exercised {
         Exercised(bits & Exercised::ALL.0)
     }
 
     /// Returns the bits of the set.
+    #[doc(hidden)]
     pub const fn bits(self) -> u64 {
         self.0
     }
@@ -84,6 +86,7 @@ pub const fn place_of(action: &AbstractAction) -> usize {
 
 impl<C> Abstract<C> {
     /// Returns the guards that an action exercises in this state.
+    #[doc(hidden)]
     pub fn exercised_by(&self, action: &AbstractAction) -> Exercised {
         let place = place_of(action);
         let first: usize = COUNTS[..place].iter().sum();

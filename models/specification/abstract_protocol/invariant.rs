@@ -118,6 +118,7 @@ impl<C: PartialEq> Abstract<C> {
     ///
     /// # Errors
     /// Returns the name of the first lemma that does not hold, and the reason.
+    #[doc(hidden)]
     pub fn check_invariant_but(
         &self,
         left_out: Option<&str>,

@@ -17,7 +17,10 @@
 mod defined;
 mod monitor;
 
-pub use defined::{Defined, EVALUATION, VacuousImplication};
+#[doc(hidden)]
+pub use defined::Defined;
+pub use defined::{EVALUATION, VacuousImplication};
+#[doc(hidden)]
 pub use monitor::Monitor;
 pub use quorate_formula::{Error as FormulaError, Formula, Position, Reads};
 
@@ -159,16 +162,19 @@ impl Properties {
     }
 
     /// Returns whether a violation with this name stems from these properties.
+    #[doc(hidden)]
     pub fn reports(&self, name: &str) -> bool {
         name == EVALUATION || self.contains(name)
     }
 
     /// Returns the properties that are Rust types.
+    #[doc(hidden)]
     pub fn types(&self) -> impl Iterator<Item = &'static PropertyInfo> + Clone {
         self.types.iter().map(|added| added.info)
     }
 
     /// Returns the properties that are formulas.
+    #[doc(hidden)]
     pub fn formulas(&self) -> impl Iterator<Item = &Defined> + Clone {
         self.formulas.iter().map(|formula| &**formula)
     }
@@ -179,6 +185,7 @@ impl Properties {
     }
 
     /// Returns a text that differs for other properties: their names, and the text of the formulas.
+    #[doc(hidden)]
     pub fn identity(&self) -> String {
         let names = self.names().map(|name| format!("{name}\n")).collect::<String>();
         let formulas = self.formulas().map(|formula| formula.formula().text());
@@ -187,11 +194,13 @@ impl Properties {
     }
 
     /// Returns whether a search may merge states that differ only in the names of servers.
+    #[doc(hidden)]
     pub fn is_symmetric(&self) -> bool {
         self.types.iter().all(|added| added.is_symmetric)
     }
 
     /// Returns the first property that reads the messages in flight.
+    #[doc(hidden)]
     pub fn reading_messages(&self) -> Option<&'static str> {
         let is_of_action = |check: &Check| matches!(check, Check::Action(_));
         self.types().find(|info| info.checks.iter().any(is_of_action)).map(|info| info.name)
@@ -243,6 +252,7 @@ impl Properties {
     ///
     /// # Errors
     /// Returns the first violation. For a property that reads messages, it is of [`EVALUATION`].
+    #[doc(hidden)]
     pub fn check_change(
         &self,
         change: &ServerChange<'_>,
@@ -268,6 +278,7 @@ impl Properties {
     ///
     /// # Errors
     /// Returns the first violation.
+    #[doc(hidden)]
     pub fn check_next(&self, transition: &Transition<'_>) -> Result<(), Violation> {
         self.check_step(transition).and_then(|()| self.check_affected(transition))
     }

@@ -39,6 +39,7 @@ pub use messages::NoRefusal;
 pub use monotonic::{CommitMonotonic, MatchMonotonic, NextGtMatch, TermMonotonic};
 pub use reads::ReadNeverStale;
 pub use requests::{Integrity, OneOutcome};
+#[doc(hidden)]
 pub use text::committed_prefix;
 
 use crate::transition::{Transition, Violation};
@@ -94,6 +95,7 @@ impl PropertyInfo {
 
     /// Returns whether a selection includes this property. It is the name of a property,
     /// [`END_TO_END`], or `None` for all properties.
+    #[doc(hidden)]
     pub fn is_selected(&self, selection: Option<&str>) -> bool {
         selection.is_none_or(|name| name == self.name || (name == END_TO_END && self.end_to_end))
     }
@@ -181,6 +183,7 @@ pub fn check_step(transition: &Transition<'_>) -> Result<(), Violation> {
 }
 
 /// Returns the first violation among some properties.
+#[doc(hidden)]
 pub fn first_violation<'a>(
     properties: impl IntoIterator<Item = &'a PropertyInfo>,
     ask: impl Fn(&Check) -> Verdict,

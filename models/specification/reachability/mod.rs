@@ -158,6 +158,7 @@ pub fn seen_in(transition: &Transition<'_>) -> GoalSet {
 
 /// Returns the goals that an action reaches and that are not in `already`. This costs little late
 /// in a search, when most goals are known.
+#[doc(hidden)]
 pub fn newly_seen(transition: &Transition<'_>, already: GoalSet) -> GoalSet {
     let mut seen = 0;
     for (place, goal) in GOALS.iter().enumerate() {
@@ -170,6 +171,7 @@ pub fn newly_seen(transition: &Transition<'_>, already: GoalSet) -> GoalSet {
 }
 
 /// Returns the goals that read other servers and that the acting server makes possible.
+#[doc(hidden)]
 pub fn possible_in(transition: &Transition<'_>) -> GoalSet {
     let places = GOALS.iter().zip(0..);
     let possible = places.filter(|(goal, _)| goal.only_if.is_some_and(|shown| shown(transition)));

@@ -22,6 +22,7 @@ mod status;
 mod steps;
 mod transfer;
 
+#[doc(hidden)]
 pub use cache::RecoveryCache;
 pub use possibility::{Possibility, recover};
 pub use recoverability::RECOVERABILITY;

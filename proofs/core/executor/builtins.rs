@@ -1,4 +1,4 @@
-//! The functions that only the harness can call. The README describes each.
+//! The functions that only the harness can call. `lib.rs` describes them.
 
 use super::machine::{Machine, Rule, describe};
 use super::program::split;

@@ -91,22 +91,24 @@ static ROWS: &[Row] = &[
     Row("command", LOCAL, Keys::None, "server", "Describes the commands."),
     Row("config", LOCAL, Keys::None, "server", "Returns settings."),
     Row("dbsize", READ, Keys::None, "server", "Returns the number of keys."),
+    Row("flushall", WRITE, Keys::None, "server", "Deletes all keys."),
     Row("flushdb", WRITE, Keys::None, "server", "Deletes all keys."),
     Row("info", LOCAL, Keys::None, "server", "Returns the state of the server."),
     Row("resettime", WRITE, Keys::None, "server", "Sets the time of the store back."),
     Row("role", LOCAL, Keys::None, "server", "Returns the role of the server."),
+    Row("time", LOCAL, Keys::None, "server", "Returns the clock of the server."),
 ];
 
 /// The versions of Redis that have introduced the commands.
 const SINCE: &[(&str, &str)] = &[
     ("1.0.0", "auth dbsize decr decrby del echo exists expire flushdb get getset incr incrby"),
-    ("1.0.0", "info keys mget ping quit select set setnx ttl type"),
+    ("1.0.0", "flushall info keys mget ping quit select set setnx ttl type"),
     ("1.0.1", "mset"),
     ("1.2.0", "exec expireat multi"),
     ("2.0.0", "append config discard setex"),
     ("2.2.0", "persist strlen unwatch watch"),
     ("2.4.0", "client"),
-    ("2.6.0", "pexpire pexpireat psetex pttl"),
+    ("2.6.0", "pexpire pexpireat psetex pttl time"),
     ("2.8.0", "scan"),
     ("2.8.12", "role"),
     ("2.8.13", "command"),
@@ -267,7 +269,7 @@ fn map(fields: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
 
 /// Returns the keys of a command. The errors are those of Redis.
 fn keys_of(mut request: Option<Request<'_>>) -> Result {
-    const INVALID: Problem = Problem::Borrowed("ERR Invalid command specified");
+    const INVALID: Problem = Problem::new("ERR Invalid command specified");
     loop {
         let outer = request.ok_or(INVALID)?;
         let (command, Row(_, _, keys, ..)) = find(argument(&outer, 0)).ok_or(INVALID)?;

@@ -69,6 +69,11 @@ impl Deadlines {
         self.get(place).is_some_and(|deadline| deadline <= self.now)
     }
 
+    /// Returns the keys that have expired at this time, in the order of the store.
+    pub(super) fn expired(&self, now: u64) -> impl Iterator<Item = &Place> {
+        self.of_keys.iter().filter(move |(_, deadline)| **deadline <= now).map(|(place, _)| place)
+    }
+
     /// Returns the earliest deadline and its key.
     pub(super) fn first(&self) -> Option<&(u64, Place)> {
         self.in_order.get_min()
@@ -76,8 +81,10 @@ impl Deadlines {
 
     /// Sets a deadline that has not passed.
     pub(super) fn set(&mut self, place: &Place, deadline: u64) {
-        self.remove(place);
-        self.of_keys.insert(place.clone(), deadline);
+        if let Some(before) = self.of_keys.insert(place.clone(), deadline) {
+            self.passed -= usize::from(before <= self.now);
+            self.in_order.remove(&(before, place.clone()));
+        }
         self.in_order.insert((deadline, place.clone()));
     }
 

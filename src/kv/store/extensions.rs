@@ -1,90 +1,227 @@
-//! The effects of transactions, and of the other commands that need cluster version 2.
+//! The effects of transactions, and of the other commands that need cluster version 2 or 3.
+//!
+//! Such a command changes a private copy, which replaces the store at the end. So a transaction can
+//! be undone, and a server can apply it in slices while reads and snapshots see the earlier state.
 
-use super::changes::{Changes, bucket};
+use super::compat::Changes;
 use super::queries::View;
+use super::removals::Removals;
+use super::step_replies::StepReplies;
+use super::watches::Tracking;
 use super::{FREED_BY_OTHERS, Store};
-use crate::extension::{Answer, MAX_COPIED, Step, StepReply};
-use crate::{Command, Extension, Reply, Transaction};
+use crate::request::{Answer, MAX_COPIED, Marked, Step, StepReply};
+use crate::{Command, Expiry, Extension, Query, Reply, Transaction};
+use std::{mem, vec};
 
-/// The number of keys above which FLUSHDB changes every bucket instead of looking at every key.
-const MAX_VISITED: usize = 100_000;
+/// The number of bytes that APPEND copies in the time of a step with one key.
+const COPIED_IN_A_STEP: i64 = 4096;
+
+/// An [`Extension`] that is being applied to a copy of a store.
+#[derive(Clone, Debug, Default)]
+pub struct Execution {
+    next: Store,
+    /// The store before the first step of a transaction.
+    before: Store,
+    /// The size of the command in bytes.
+    size: usize,
+    /// The time from which lifetimes count, in milliseconds since 1970.
+    latest: u64,
+    watched: Marked,
+    /// The number of watched keys that were found unchanged. All are checked before the first step.
+    checked: usize,
+    /// The remaining steps.
+    steps: vec::IntoIter<Step>,
+    replies: StepReplies,
+    /// The number of bytes that APPEND has copied.
+    copied: i64,
+    work: usize,
+    /// The part of the work that slices have counted.
+    counted: usize,
+    /// `Some` once the command has ended.
+    reply: Option<Reply>,
+}
 
 impl Store {
-    /// Executes the content of an envelope with this stamp.
-    pub(super) fn extend(&mut self, extension: &Extension, now: u64) -> Reply {
+    /// Begins to apply an [`Extension`], or returns `None` for any other command.
+    #[doc(hidden)]
+    pub fn begin(&self, command: &Command) -> Option<Execution> {
+        let (extension, stamp) = command.open()?;
+        let (mut next, size) = (self.clone(), command.size());
         // The time moves only here, so no key expires in the middle of a transaction.
-        self.advance(now, FREED_BY_OTHERS);
+        next.advance(stamp.earliest, FREED_BY_OTHERS);
+        let mut execution = Execution { next, size, latest: stamp.latest, ..Execution::default() };
+        execution.reply = execution.begin(extension);
+        Some(execution)
+    }
+}
+
+impl Execution {
+    /// Returns whether [`Store::begin`] may return an execution. This decodes nothing.
+    pub fn is_needed(command: &Command) -> bool {
+        command.version() > 1
+    }
+
+    /// Executes steps until the command ends or the slice is full, and returns whether it is full.
+    /// `used` is the work in the current slice, which consecutive commands share.
+    pub fn run_slice(&mut self, used: &mut usize) -> bool {
+        loop {
+            *used += self.work - self.counted;
+            self.counted = self.work;
+            if *used >= self.next.thresholds.slice_steps.max(1) {
+                *used = 0;
+                return true;
+            }
+            if self.reply.is_some() {
+                return false;
+            }
+            self.reply = self.step().map(Reply::from);
+        }
+    }
+
+    /// Executes the remaining steps, and replaces the store, which must be unchanged since
+    /// [`Store::begin`]. Afterwards the execution only holds the memory that is no longer needed.
+    pub fn finish(&mut self, store: &mut Store) -> Reply {
+        let reply = loop {
+            if let Some(reply) = self.reply.take().or_else(|| self.step().map(Reply::from)) {
+                break reply;
+            }
+        };
+        mem::swap(store, &mut self.next);
+        store.count_command(self.size);
+        reply
+    }
+
+    /// Returns the work so far, in steps with one key. More work leaves more memory to free.
+    pub fn work(&self) -> usize {
+        self.work
+    }
+
+    /// Returns the reply, unless steps must follow.
+    fn begin(&mut self, extension: Extension) -> Option<Reply> {
         match extension {
-            Extension::Transaction(transaction) => self.transact(transaction).into(),
-            Extension::Flush => self.flush(),
-            Extension::ResetTime => self.reset_time(now),
+            Extension::Transaction(transaction) => self.begin_transaction(Vec::new(), transaction),
+            Extension::Guarded(watched, transaction) => {
+                self.begin_transaction(watched, transaction)
+            }
+            Extension::Flush => Some(self.flush()),
+            Extension::ResetTime => Some(self.reset_time()),
             Extension::TrackChanges => {
-                self.changes.get_or_insert_with(Changes::new);
-                Reply::Done
+                if matches!(self.next.tracking, Tracking::Off) {
+                    self.next.tracking = Tracking::Buckets(Changes::new());
+                }
+                Some(Reply::Done)
             }
+            Extension::TrackKeys => {
+                if !matches!(self.next.tracking, Tracking::Keys(_)) {
+                    self.next.tracking = Tracking::Keys(Removals::default());
+                }
+                Some(Reply::Done)
+            }
+            Extension::Refusal(error) => Some(Answer::error(&error).into()),
         }
     }
 
-    fn transact(&mut self, transaction: &Transaction) -> Answer {
-        if !self.is_unchanged(transaction) {
-            return Answer::Aborted;
-        }
-        // The steps change a copy, because a reply that is too large must undo them.
-        let (mut next, mut copied) = (self.clone(), 0);
-        let answer = Answer::of_steps(transaction.steps.iter().map_while(|step| {
-            let reply = match step {
-                Step::Write(command) => StepReply::Plain(next.execute(command)),
-                Step::Flush => StepReply::Plain(next.flush()),
-                step => View::of(&next, 0).step(step),
-            };
-            if let Step::Write(Command::Append { .. }) = step
-                && let StepReply::Plain(Reply::Integer(length)) = reply
-            {
-                copied += length;
-            }
-            (copied <= MAX_COPIED).then_some(reply)
-        }));
-        if copied > MAX_COPIED {
-            return Answer::TooCostly;
-        }
-        if answer != Answer::TooLarge {
-            *self = next;
-        }
-        answer
+    fn begin_transaction(&mut self, watched: Marked, transaction: Transaction) -> Option<Reply> {
+        let is_unchanged = self.next.are_buckets_unchanged(&transaction);
+        (self.watched, self.steps) = (watched, transaction.steps.into_iter());
+        self.before = self.next.clone();
+        (!is_unchanged).then(|| self.abort().into())
     }
 
-    /// Returns whether no watched key of a transaction has changed.
-    pub(super) fn is_unchanged(&self, transaction: &Transaction) -> bool {
-        transaction.watched.iter().all(|&(bucket, since)| {
-            self.changes.as_ref().is_some_and(|changes| changes.is_unchanged(bucket, since))
-        })
+    /// Ends a transaction whose watched keys have changed.
+    fn abort(&mut self) -> Answer {
+        // Decoding the rest was work, too.
+        self.work += self.watched.len() - self.checked + self.steps.len();
+        self.next.pin(&self.watched);
+        Answer::Aborted
+    }
+
+    /// Checks the next watched key, or executes the next step. Returns the answer if the
+    /// transaction has ended.
+    fn step(&mut self) -> Option<Answer> {
+        if let Some(key) = self.watched.get(self.checked..=self.checked) {
+            if !self.next.are_keys_unchanged(key) {
+                return Some(self.abort());
+            }
+            self.checked += 1;
+            self.work += 1;
+            return None;
+        }
+        let Some(mut step) = self.steps.next() else {
+            return Some(Answer::Executed(mem::take(&mut self.replies.list)));
+        };
+        self.count_from_latest(&mut step);
+        self.work += keys_of(&step);
+        let reply = match &step {
+            Step::Write(command) => StepReply::Plain(self.next.execute(command)),
+            Step::Flush => StepReply::Plain(self.flush()),
+            step => View::of(&self.next, 0).step(step),
+        };
+        if let Step::Write(Command::Append { .. }) = step
+            && let StepReply::Plain(Reply::Integer(length)) = reply
+        {
+            self.copied += length;
+            self.work += (length / COPIED_IN_A_STEP) as usize;
+        }
+        if self.copied <= MAX_COPIED && self.replies.push(reply) {
+            return None;
+        }
+        // A transaction over a limit has no effect.
+        mem::swap(&mut self.next, &mut self.before);
+        self.work += self.steps.len();
+        Some(if self.copied > MAX_COPIED { Answer::TooCostly } else { Answer::TooLarge })
+    }
+
+    /// Makes a step count a lifetime from the latest possible time, so that no key expires early.
+    fn count_from_latest(&self, step: &mut Step) {
+        match step {
+            Step::Write(
+                Command::SetExpiring { deadline: Some(deadline), .. }
+                | Command::SetDeadline { deadline: Some(deadline), .. },
+            ) => {
+                if let Expiry::After(time @ 1..) = deadline.expiry {
+                    let lag = self.latest.saturating_sub(self.next.time());
+                    deadline.expiry = Expiry::After(time.saturating_add(lag));
+                }
+            }
+            Step::Read(Query::TimeToLive { now, .. }) => *now = self.latest.max(*now),
+            _ => {}
+        }
     }
 
     fn flush(&mut self) -> Reply {
-        match &mut self.changes {
-            Some(changes) if self.values.len() > MAX_VISITED => {
-                (0..=u16::MAX).for_each(|bucket| changes.record(bucket));
-            }
-            Some(changes) => {
-                let living = self.values.keys().filter(|place| !self.deadlines.has_passed(place));
-                living.for_each(|place| changes.record(bucket(place.hash)));
-            }
-            None => {}
-        }
-        self.values.clear();
-        self.deadlines.clear();
-        self.size = 0;
+        let store = &mut self.next;
+        self.work += store.len();
+        store.record_flush();
+        store.values.clear();
+        store.deadlines.clear();
+        store.size = 0;
         Reply::Done
     }
 
     /// Sets the time back, and replies by how many milliseconds. Expired keys are freed first, or
     /// they would return. The others keep their time to live.
-    fn reset_time(&mut self, now: u64) -> Reply {
-        let lead = self.time() - now;
+    fn reset_time(&mut self) -> Reply {
+        let store = &mut self.next;
+        let lead = store.time().saturating_sub(self.latest);
         if lead > 0 {
-            self.advance(now, usize::MAX);
-            self.deadlines.set_back(lead);
+            self.work += store.expiring();
+            store.advance(self.latest, usize::MAX);
+            store.deadlines.set_back(lead);
         }
         Reply::Integer(i64::try_from(lead).unwrap_or(i64::MAX))
     }
 }
+
+/// Returns the number of keys in a step. A step without keys counts as having one.
+fn keys_of(step: &Step) -> usize {
+    match step {
+        Step::Write(Command::SetMany(pairs)) => pairs.len(),
+        Step::Write(Command::Delete(keys))
+        | Step::Read(Query::GetMany(keys) | Query::Exists(keys)) => keys.len(),
+        _ => 1,
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,11 +1,12 @@
 //! Answers queries, and tells when an answer depends on the time.
 
-use super::changes::bucket;
+use super::step_replies::StepReplies;
+use super::watches::Tracking;
 use super::{Place, Store, count, value};
 use crate::command::{MAX_LISTED, MAX_SCANNED};
-use crate::extension::{Answer, Question, Step, StepReply};
 use crate::pattern::matches_in;
-use crate::{Bytes, Command, Extension, Failure, Query, Reply};
+use crate::request::{Answer, Question, Step, StepReply};
+use crate::{Bytes, Command, Extension, Failure, Query, Reply, Transaction};
 
 /// The size of keys at which a SCAN ends early, in bytes.
 pub(super) const MAX_RETURNED: usize = 1024 * 1024;
@@ -29,8 +30,14 @@ impl Store {
 
     /// Returns the command that must be applied before a linearizable query at this time, in
     /// milliseconds since 1970. It expires the keys that the query would still find, or prepares
-    /// the store for its first WATCH.
+    /// the store for its first WATCH at cluster version 2.
     pub fn prerequisite(&self, query: &Query, now: u64) -> Option<Command> {
+        self.prerequisite_in(2, query, now)
+    }
+
+    /// Returns the [prerequisite](Store::prerequisite) of a query at a cluster version.
+    #[doc(hidden)]
+    pub fn prerequisite_in(&self, version: u16, query: &Query, now: u64) -> Option<Command> {
         let is_due = |key: &Bytes| self.deadline(key).is_some_and(|deadline| deadline <= now);
         let meets_due_key = match query {
             Query::Get(key)
@@ -39,13 +46,23 @@ impl Store {
             | Query::ExpiryTime { key, .. } => is_due(key),
             Query::GetMany(keys) | Query::Exists(keys) => keys.iter().any(is_due),
             Query::Size | Query::Keys(_) | Query::Scan { .. } => match query.open() {
-                Some(Question::Watch(_)) if self.changes.is_none() => {
-                    return Some(Extension::TrackChanges.at(now));
-                }
-                Some(Question::Watch(keys)) => keys.iter().any(is_due),
+                Some(Question::Watch(keys)) => match &self.tracking {
+                    Tracking::Off | Tracking::Buckets(_) if version >= 3 => {
+                        return Some(Extension::TrackKeys.at(now));
+                    }
+                    Tracking::Off => return Some(Extension::TrackChanges.at(now)),
+                    Tracking::Buckets(_) | Tracking::Keys(_) => keys.iter().any(is_due),
+                },
                 Some(Question::Type(key)) => is_due(&key),
                 Some(Question::LastIndex) => false,
-                Some(Question::Transaction(_)) | None => self.has_due_keys(now),
+                Some(Question::Guarded(watched, _)) if self.needs_pins(&watched) => {
+                    // A query cannot pin its keys, so an empty transaction does.
+                    let empty = Transaction { watched: Vec::new(), steps: Vec::new() };
+                    return Some(Extension::Guarded(watched, empty).at(now));
+                }
+                Some(Question::Transaction(_) | Question::Guarded(..)) | None => {
+                    self.has_due_keys(now)
+                }
             },
         };
         meets_due_key.then_some(Command::Expire { now })
@@ -71,7 +88,7 @@ impl<'a> View<'a> {
             }
             Query::Exists(keys) => count(keys.iter().filter(|key| self.get(key).is_some()).count()),
             Query::Length(key) => count(self.get(key).map_or(0, |value| value.len())),
-            Query::Size => count(self.store.len() - self.store.deadlines.passed_at(self.now)),
+            Query::Size => count(self.len()),
             Query::Keys(pattern) => self.keys(pattern),
             Query::Scan { cursor, pattern, count } => self.scan(*cursor, pattern.as_ref(), *count),
             Query::TimeToLive { key, now, in_seconds } => {
@@ -83,18 +100,24 @@ impl<'a> View<'a> {
     }
 
     fn answer(&self, question: &Question) -> Answer {
-        match (question, &self.store.changes) {
-            (Question::Type(key), _) => Answer::Single(self.type_of(key)),
-            (Question::Watch(keys), Some(changes)) => {
-                let buckets = keys.iter().map(|key| bucket(Place::of(key).hash));
-                Answer::Watched(buckets.collect(), changes.count)
-            }
-            (Question::Watch(_), None) | (Question::LastIndex, _) => Answer::OldVersion,
-            (Question::Transaction(transaction), _) if self.store.is_unchanged(transaction) => {
-                Answer::of_steps(transaction.steps.iter().map(|step| self.step(step)))
-            }
-            (Question::Transaction(_), _) => Answer::Aborted,
+        match question {
+            Question::Type(key) => Answer::Single(self.type_of(key)),
+            Question::Watch(keys) => self.store.watch(keys),
+            Question::LastIndex => Answer::OldVersion,
+            Question::Transaction(transaction) => self.transact(&[], transaction),
+            Question::Guarded(watched, transaction) => self.transact(watched, transaction),
         }
+    }
+
+    /// Executes a transaction without writes.
+    fn transact(&self, watched: &[(Bytes, u64)], transaction: &Transaction) -> Answer {
+        if !self.store.are_buckets_unchanged(transaction) || !self.store.are_keys_unchanged(watched)
+        {
+            return Answer::Aborted;
+        }
+        let mut replies = StepReplies::default();
+        let fits = transaction.steps.iter().all(|step| replies.push(self.step(step)));
+        if fits { Answer::Executed(replies.list) } else { Answer::TooLarge }
     }
 
     /// Executes a step of a transaction, unless it writes.
@@ -110,7 +133,12 @@ impl<'a> View<'a> {
     /// Returns the value of a key that has not expired.
     pub(super) fn get(&self, key: &Bytes) -> Option<&'a Bytes> {
         let place = Place::of(key);
-        self.store.values.get(&place).filter(|_| self.is_alive(&place))
+        self.store.values.get(&place).filter(|_| self.is_alive(&place)).map(|stored| &stored.value)
+    }
+
+    /// Returns the number of keys that have not expired.
+    fn len(&self) -> usize {
+        self.store.len() - self.store.deadlines.passed_at(self.now)
     }
 
     fn is_alive(&self, place: &Place) -> bool {
@@ -133,13 +161,15 @@ impl<'a> View<'a> {
     }
 
     fn keys(&self, pattern: &Bytes) -> Reply {
-        if self.store.len() > MAX_LISTED {
+        if self.len() > MAX_LISTED {
             return Reply::Failed(Failure::TooManyKeys(MAX_LISTED as u64));
         }
         let (mut keys, mut work) = (Vec::new(), 0);
+        // Any number of keys may have expired, so a lookup for each would take too long.
+        let mut expired = self.store.deadlines.expired(self.now).peekable();
         for place in self.store.values.keys() {
             let key = &place.key;
-            if matches_in(pattern, key, &mut work) && self.is_alive(place) {
+            if expired.next_if_eq(&place).is_none() && matches_in(pattern, key, &mut work) {
                 keys.push(Some(key.clone()));
             }
             if work >= MAX_COMPARED {

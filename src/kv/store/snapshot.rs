@@ -2,8 +2,10 @@
 //!
 //! Equal stores write equal bytes. `src/guide/reference_formats.md` specifies them.
 
-use super::Store;
-use super::changes::Changes;
+use super::compat::Changes;
+use super::removals::{Generations, Removals, Rows};
+use super::watches::Tracking;
+use super::{Place, Store};
 use crate::{Bytes, Thresholds};
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -18,6 +20,9 @@ const LONGEST: u64 = 1 << 32;
 
 /// The version of the data that have a table of changes after their keys.
 const WITH_CHANGES: u8 = 2;
+
+/// The version of the data that have the removals and the last change of each key after their keys.
+const WITH_REMOVALS: u8 = 3;
 
 impl Store {
     /// Counts an executed command. A snapshot is due when the commands since the last one are as
@@ -38,6 +43,16 @@ impl Store {
         self.changed == 0
     }
 
+    /// Returns the version of the data of its snapshot, and so the cluster version they need.
+    #[doc(hidden)]
+    pub fn snapshot_version(&self) -> u16 {
+        match self.tracking {
+            Tracking::Off => 1,
+            Tracking::Buckets(_) => WITH_CHANGES.into(),
+            Tracking::Keys(_) => WITH_REMOVALS.into(),
+        }
+    }
+
     /// Writes the data of a snapshot.
     ///
     /// # Errors
@@ -47,15 +62,26 @@ impl Store {
         for number in [self.changed, self.last_size, now, count] {
             out.write_all(&number.to_le_bytes())?;
         }
-        for (place, value) in &self.values {
-            for bytes in [&place.key, value] {
+        for (place, stored) in &self.values {
+            for bytes in [&place.key, &stored.value] {
                 out.write_all(&(bytes.len() as u64).to_le_bytes())?;
                 out.write_all(bytes)?;
             }
             let deadline = self.deadlines.get(place).unwrap_or(0);
             out.write_all(&deadline.to_le_bytes())?;
         }
-        self.changes.as_ref().map_or(Ok(()), |changes| write_changes(changes, out))
+        match &self.tracking {
+            Tracking::Off => Ok(()),
+            Tracking::Buckets(changes) => write_changes(changes, out),
+            Tracking::Keys(removals) => {
+                out.write_all(&[WITH_REMOVALS])?;
+                out.write_all(&self.last_change.to_le_bytes())?;
+                write_removals(removals, out)?;
+                self.values
+                    .values()
+                    .try_for_each(|stored| out.write_all(&stored.change.to_le_bytes()))
+            }
+        }
     }
 
     /// Reads the data of a snapshot.
@@ -76,7 +102,12 @@ impl Store {
         store.deadlines.advance(now);
         let mut next = read_byte(data)?;
         if next == Some(WITH_CHANGES) {
-            store.changes = Some(read_changes(data)?);
+            store.tracking = Tracking::Buckets(read_changes(data)?);
+            next = read_byte(data)?;
+        } else if next == Some(WITH_REMOVALS) {
+            store.last_change = read_number(data)?;
+            store.tracking = Tracking::Keys(read_removals(data)?);
+            store.read_last_changes(data)?;
             next = read_byte(data)?;
         }
         match next {
@@ -84,6 +115,52 @@ impl Store {
             Some(_) => Err(io::Error::new(ErrorKind::InvalidData, "more data than keys")),
         }
     }
+
+    /// Reads the last change of each key. The map has no mutable iterator, and a copy of all keys
+    /// would need much memory, so this takes them in batches.
+    fn read_last_changes(&mut self, data: &mut dyn Read) -> io::Result<()> {
+        const BATCH: usize = 1000;
+        let mut places: Vec<Place> = self.values.keys().take(BATCH).cloned().collect();
+        while let Some(last) = places.last().cloned() {
+            for place in &places {
+                if let Some(stored) = self.values.get_mut(place) {
+                    stored.change = read_number(data)?;
+                }
+            }
+            let later = self.values.range(last..).skip(1);
+            places = later.take(BATCH).map(|(place, _)| place.clone()).collect();
+        }
+        Ok(())
+    }
+}
+
+fn write_removals(removals: &Removals, out: &mut dyn Write) -> io::Result<()> {
+    let Removals { forgotten, recent, pinned } = removals;
+    out.write_all(&forgotten.to_le_bytes())?;
+    for rows in [&recent.young, &recent.old, &pinned.young, &pinned.old] {
+        out.write_all(&(rows.len() as u64).to_le_bytes())?;
+        for (hash, change) in rows {
+            out.write_all(&hash.to_le_bytes())?;
+            out.write_all(&change.to_le_bytes())?;
+        }
+    }
+    Ok(())
+}
+
+fn read_removals(data: &mut dyn Read) -> io::Result<Removals> {
+    Ok(Removals {
+        forgotten: read_number(data)?,
+        recent: Generations { young: read_rows(data)?, old: read_rows(data)? },
+        pinned: Generations { young: read_rows(data)?, old: read_rows(data)? },
+    })
+}
+
+fn read_rows(data: &mut dyn Read) -> io::Result<Rows> {
+    let mut rows = Rows::new();
+    for _ in 0..read_number(data)? {
+        rows.insert(read_number(data)?, read_number(data)?);
+    }
+    Ok(rows)
 }
 
 fn write_changes(changes: &Changes, out: &mut dyn Write) -> io::Result<()> {

@@ -121,11 +121,16 @@ fn repeated_keys_count_repeatedly() {
     assert!(store.is_empty());
 }
 
-fn key(number: usize) -> Bytes {
+pub(super) fn expiring(key: Bytes, expiry: Expiry) -> Command {
+    let (condition, deadline) = (Condition::Always, Some(Deadline { now: 0, expiry }));
+    Command::SetExpiring { key, value: "".into(), condition, get: false, deadline }
+}
+
+pub(super) fn key(number: usize) -> Bytes {
     Bytes::from(&*format!("key:{number}"))
 }
 
-fn store_of(count: usize) -> Store {
+pub(super) fn store_of(count: usize) -> Store {
     let mut store = Store::new();
     store.apply(&Command::SetMany((0..count).map(|number| (key(number), "".into())).collect()));
     store
@@ -176,6 +181,11 @@ fn keys_has_a_limit() {
     assert_eq!(store.query(&Query::Keys("key:9999?".into())), Reply::Failed(failure));
     let expected = "ERR KEYS is not possible with more than 100000 keys; use SCAN";
     assert_eq!(failure.to_string(), expected);
+    // An expired key does not count, even before its memory is free.
+    store.apply(&expiring("more".into(), Expiry::At(5)));
+    let query = Query::Keys("more".into());
+    assert_eq!(store.query_at(&query, 4), Reply::Failed(failure));
+    assert_eq!(store.query_at(&query, 5), Reply::Values(Vec::new()));
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 use crate::commands::parse;
 use crate::resp::{self, Requests};
-use crate::{Command, ConnectionState, Failure, Host, Info, Limits, Parsed, Reply, Right, Store};
+use crate::{
+    Command, ConnectionState, Failure, Host, Info, Limits, Parsed, Reply, Right, Stamp, Store,
+};
 
 const NOW: u64 = 1 << 40;
 const YEAR: u64 = 365 * 86_400_000;
@@ -11,12 +13,18 @@ const YEAR: u64 = 365 * 86_400_000;
 struct Server {
     store: Store,
     now: u64,
+    version: u16,
     states: [ConnectionState; 2],
 }
 
-struct NoHost;
+/// A host that knows only its cluster version.
+struct AtVersion(u16);
 
-impl Host for NoHost {
+impl Host for AtVersion {
+    fn cluster_version(&self) -> u16 {
+        self.0
+    }
+
     fn info(&self) -> Info {
         Info::default()
     }
@@ -37,7 +45,7 @@ impl Host for NoHost {
 impl Server {
     fn new() -> Server {
         let states = [1, 2].map(|id| ConnectionState::new(id, String::new(), Limits::default()));
-        Server { store: Store::new(), now: NOW, states }
+        Server { store: Store::new(), now: NOW, version: 3, states }
     }
 
     fn parse(&mut self, client: usize, line: &str) -> Parsed {
@@ -47,7 +55,7 @@ impl Server {
         let mut requests = Requests::new(resp::Limits::default());
         requests.feed(&bytes);
         let request = requests.next_request().expect("valid").expect("complete");
-        parse(&request, &mut self.states[client], &NoHost, self.now)
+        parse(&request, &mut self.states[client], &AtVersion(self.version), self.now)
     }
 
     /// Sends commands that `; ` separates. Returns the last reply, with spaces for line breaks.
@@ -59,7 +67,10 @@ impl Server {
             match parsed {
                 Parsed::Reply(value) => value.write(state.protocol(), &mut out),
                 Parsed::Read(query) => {
-                    self.store.prerequisite(&query, self.now).map(|first| self.store.apply(&first));
+                    if let Some(first) = self.store.prerequisite_in(self.version, &query, self.now)
+                    {
+                        self.store.apply(&first);
+                    }
                     let reply = state.on_reply(&query, self.store.query(&query));
                     reply.write(state.protocol(), &mut out);
                 }
@@ -101,7 +112,8 @@ fn queued_commands_take_effect_together_at_exec() {
 #[test]
 fn an_error_while_queueing_aborts_all_and_one_while_executing_nothing() {
     let (mut server, large) = (Server::new(), format!("SET b {}", "x".repeat((1 << 20) + 1)));
-    let refused = ["NOSUCH", "GET", "MULTI x", "CLIENT NOSUCH", "KEYS *", "SCAN 0", "SESSION"];
+    let refused =
+        ["NOSUCH", "GET", "MULTI x", "CLIENT NOSUCH", "CLIENT ID x", "KEYS *", "SCAN 0", "SESSION"];
     let local = ["HELLO", "AUTH p", "READONLY", "CLIENT SETNAME n", "MEMBER LIST", "TRANSFER"];
     for line in refused.iter().chain(&local).chain(&["ONCE 1 1 0 DEL a", "RESETTIME", &large]) {
         assert!(server.ask(&format!("MULTI; SET a 1; {line}")).starts_with("-ERR"), "{line:.20}");
@@ -151,8 +163,8 @@ fn watch_sees_every_change_of_its_keys_and_no_other() {
     let changes = changes.into_iter().chain(["SET none 1; DEL none", "MULTI; INCR a; EXEC"]);
     let others = ["SET b 1", "GET a", "SET a 2 NX", "DEL none", "MULTI; INCR a; DISCARD"];
     let all = changes.map(|line| (line, "*-1")).chain(others.map(|line| (line, "*1 +OK")));
-    for (line, expected) in all {
-        let mut server = Server::new();
+    for (version, (line, expected)) in all.flat_map(|case| [(2, case), (3, case)]) {
+        let mut server = Server { version, ..Server::new() };
         assert_eq!(server.ask("SET a 1 PX 50; WATCH a none"), "+OK");
         server.ask_on(1, line);
         // A second WATCH does not forget the first one, and neither does a snapshot.
@@ -171,8 +183,8 @@ fn watch_sees_every_change_of_its_keys_and_no_other() {
 
 #[test]
 fn expiry_is_a_change_but_freeing_the_memory_is_none() {
-    for step in ["GET b", "SET b 1"] {
-        let mut server = Server::new();
+    for (version, step) in [(2, "GET b"), (2, "SET b 1"), (3, "GET b"), (3, "SET b 1")] {
+        let mut server = Server { version, ..Server::new() };
         server.store = Store::new()
             .with_thresholds(crate::Thresholds { freed_keys: 0, ..crate::Thresholds::default() });
         server.ask("SET a 1 PX 50; WATCH a");
@@ -184,12 +196,115 @@ fn expiry_is_a_change_but_freeing_the_memory_is_none() {
 }
 
 #[test]
-fn exec_aborts_after_a_watch_without_a_reply() {
-    let mut server = Server::new();
-    server.parse(0, "WATCH a");
-    assert_eq!(server.ask("WATCH b; MULTI; SET a 1; EXEC"), "*-1");
-    server.states[0].on_refused_command(None);
-    assert_eq!(server.ask("MULTI; SET a 1; EXEC"), "*-1");
+fn one_exec_gets_an_error_after_a_failed_watch() {
+    let failures: [fn(&mut Server); 4] = [
+        |server| _ = server.parse(0, "WATCH a"),
+        |server| _ = server.ask(&format!("WATCH {}", "a".repeat(70_000))),
+        |server| server.states[0].on_refused_command(None),
+        |server| {
+            server.version = 2;
+            server.parse(0, "WATCH a");
+        },
+    ];
+    for fail in failures {
+        for between in ["PING", "WATCH b", "GET a; WATCH a; WATCH a"] {
+            let mut server = Server::new();
+            fail(&mut server);
+            let reply = server.ask(&format!("{between}; MULTI; INCR a; EXEC"));
+            assert!(reply.starts_with("-EXECABORT") && reply.contains("WATCH"), "{reply}");
+            assert_eq!(server.ask("MULTI; INCR a; EXEC"), "*1 :1");
+            fail(&mut server);
+            assert_eq!(server.ask("UNWATCH; MULTI; INCR a; EXEC"), "*1 :2");
+        }
+    }
+}
+
+#[test]
+fn a_failed_watch_can_be_repeated() {
+    for (line, expected) in [("GET a", "*1 :1"), ("SET a 5", "*-1")] {
+        let mut server = Server::new();
+        (0..3).for_each(|_| _ = server.parse(0, "WATCH a"));
+        assert_eq!(server.ask(&format!("PING; WATCH a; {line}; MULTI; INCR a; EXEC")), expected);
+    }
+}
+
+#[test]
+fn a_watch_guards_across_the_rise_of_the_version() {
+    let mut server = Server { version: 2, ..Server::new() };
+    server.ask("WATCH a; MULTI; INCR a");
+    assert!(matches!(server.parse(0, "EXEC"), Parsed::Write(exec) if exec.version() == 2));
+    server.ask("WATCH a; SET a 1");
+    server.version = 3;
+    assert_eq!(server.ask("WATCH a; MULTI; INCR a; EXEC"), "*-1");
+    assert_eq!(server.ask("WATCH a; MULTI; INCR a; EXEC"), "*1 :2");
+}
+
+#[test]
+fn queued_commands_and_watched_keys_are_counted_and_bounded() {
+    let (mut server, key) = (Server::new(), "k".repeat(60_000));
+    server.ask(&format!("WATCH {key} {key}; WATCH {key}; MULTI; SET {key} 1"));
+    assert!((120_000..121_000).contains(&server.states[0].transaction_bytes()));
+    server.states[0].drop_transaction();
+    server.ask("SET a 1; TIME");
+    assert_eq!(server.states[0].transaction_bytes(), 0);
+    assert!(server.ask("EXEC").starts_with("-EXECABORT"));
+    server.states[0].limits.command = 70_000;
+    (0..45).for_each(|number| _ = server.ask(&format!("WATCH {number}{key}")));
+    assert!(server.ask("MULTI; SET a 1; EXEC").ends_with("watch fewer keys"));
+    assert_eq!((server.store.len(), server.states[0].transaction_bytes()), (0, 0));
+}
+
+#[test]
+fn a_long_transaction_without_writes_goes_through_the_log_if_the_version_allows() {
+    for version in [2, 3] {
+        let mut server = Server { version, ..Server::new() };
+        server.states[0].access.right = Right::Read;
+        server.ask(&format!("MULTI{}", "; GET a".repeat(super::MAX_QUERY_STEPS + 1)));
+        let exec = server.parse(0, "EXEC");
+        assert!(matches!((version, exec), (2, Parsed::Read(_)) | (3, Parsed::Write(_))));
+    }
+}
+
+#[test]
+fn lifetimes_count_from_the_latest_time_and_keys_expire_by_the_earliest() {
+    let cases = [
+        ("SET a 1 PX 50".to_owned(), true, format!(":{}", NOW + 80)),
+        ("GETEX a PX 50".into(), true, format!(":{}", NOW + 80)),
+        (format!("PEXPIREAT a {}", NOW + 5), false, format!(":{}", NOW + 5)),
+        ("SET a 2 KEEPTTL".into(), false, format!(":{}", NOW + 1)),
+        ("PEXPIRE a 0".into(), false, ":-2".into()),
+        ("GETDEL a".into(), false, ":-2".into()),
+    ];
+    for (line, needs_latest, deadline) in cases {
+        for (before, last) in [("PING".into(), &line[..]), (format!("MULTI; {line}"), "EXEC")] {
+            let mut server = Server::new();
+            server.ask(&format!("SET a 1 PX 1; {before}"));
+            let Parsed::Write(mut command) = server.parse(0, last) else { panic!("no write") };
+            command.prepare_to_forward();
+            assert_eq!(command.needs_latest_time(), needs_latest, "{line}");
+            command.prepare(3, Stamp { earliest: NOW, latest: NOW + 30 });
+            server.store.apply(&command);
+            assert_eq!(server.ask("PEXPIRETIME a"), deadline, "{before}; {last}");
+        }
+    }
+}
+
+#[test]
+fn flushall_is_a_write_and_time_is_that_of_exec() {
+    let mut server = Server { now: 7005, ..Server::new() };
+    assert_eq!(server.ask("SET a 1; FLUSHALL ASYNC; DBSIZE"), ":0");
+    server.ask("MULTI; SET a 1; FLUSHALL; TIME; DBSIZE");
+    server.now = 9000;
+    assert_eq!(server.ask("EXEC"), "*4 +OK +OK *2 $1 9 $1 0 :0");
+    server.now = 9005;
+    server.states[0].access.right = Right::Read;
+    assert_eq!(server.ask("TIME"), "*2 $1 9 $4 5000");
+    assert_eq!(server.ask("MULTI; TIME; EXEC"), "*1 *2 $1 9 $4 5000");
+    for lines in ["FLUSHALL", "ONCE 1 1 0 FLUSHALL", "MULTI; FLUSHALL"] {
+        assert!(server.ask(lines).starts_with("-NOPERM"), "{lines}");
+    }
+    server.states[0].access.right = Right::Login;
+    assert!(server.ask("TIME").starts_with("-NOAUTH"));
 }
 
 #[test]
@@ -250,7 +365,7 @@ fn an_envelope_without_a_stamp_fails_as_on_an_old_server() {
 
 #[test]
 fn only_watch_changes_the_format_of_a_snapshot() {
-    let mut server = Server::new();
+    let mut server = Server { version: 2, ..Server::new() };
     server.ask("MULTI; SET a 1; EXEC");
     let length = server.snapshot().len();
     assert_eq!(length, 4 * 8 + 3 * 8 + 2);

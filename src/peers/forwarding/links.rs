@@ -2,10 +2,11 @@
 //! requests.
 
 use crate::addresses::{Announcement, Overrides};
+use crate::clocks::{ClockBounds, ClockReading};
 use crate::forwarding::packet::{BatchId, Packet, PacketOf, RequestError, RequestResult, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Forwarded;
-use crate::handshake::{HandshakeError, Identity};
+use crate::handshake::{HandshakeError, Identity, RETIRED};
 use crate::introduction::{self, IntroductionError};
 use crate::network::{Connect, Event, Handlers, Network, PeerStatus};
 use crate::replicated::Replicated;
@@ -15,7 +16,7 @@ use quorate_runtime::{
     SnapshotStore, Transport,
 };
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, Weak};
 use std::time::Instant;
 
@@ -35,6 +36,7 @@ pub struct PeerLinks<M: Replicated> {
     observer: Box<dyn Fn(&Event) + Send + Sync>,
     sent: AtomicU64,
     executed: AtomicU64,
+    cluster_version: AtomicU16,
 }
 
 /// The network, while the transport runs.
@@ -67,6 +69,7 @@ impl<M: Replicated> PeerLinks<M> {
             observer: Box::new(observer),
             sent: AtomicU64::new(0),
             executed: AtomicU64::new(0),
+            cluster_version: AtomicU16::new(0),
         });
         let transport = PeerTransport {
             links: Arc::clone(&links),
@@ -126,6 +129,18 @@ impl<M: Replicated> PeerLinks<M> {
         self.network()
             .as_ref()
             .map_or(unix_time, |network| network.cluster_time(now, unix_time, reached))
+    }
+
+    /// Returns the bounds of the true time, given the clocks of this server.
+    #[doc(hidden)]
+    pub fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
+        self.network().as_ref().map_or(ClockBounds::UNKNOWN, |network| network.clock_bounds(now))
+    }
+
+    /// Returns the version of the cluster at the end of the log, or 0 for a closed system.
+    #[doc(hidden)]
+    pub fn cluster_version(&self) -> u16 {
+        self.cluster_version.load(Ordering::Relaxed)
     }
 
     /// Returns how far the clock of each recently heard peer is ahead of `unix_time`, in milliseconds.
@@ -193,8 +208,8 @@ impl<M: Replicated> PeerLinks<M> {
         is_refused: bool,
     ) -> Result<Route, RequestError> {
         if let Some(index) = self.removed_at.get() {
-            let why = "this server is not a member, and its id is retired, see index";
-            return Err(RequestError::Unavailable(format!("{why} {index}; use another server")));
+            let why = format!("this server {RETIRED}, see index {index}; use another server");
+            return Err(RequestError::Unavailable(why));
         }
         let is_connected = |leader| self.is_connected(leader);
         let are_writes = requests.are_writes();
@@ -385,6 +400,7 @@ impl<M: Replicated> Transport for PeerTransport<M> {
     }
 
     fn cluster_changed(&mut self, cluster: &Arc<ClusterStatus>) {
+        self.links.cluster_version.store(cluster.membership.version, Ordering::Relaxed);
         if cluster.is_committed && cluster.membership.has_removed(self.links.id) {
             let _ = self.links.removed_at.set(cluster.index);
         }

@@ -5,12 +5,12 @@
 //! with serializable commands, queries and replies.
 //!
 //! # Reading order
-//! 1. [`Packet`]: the messages between servers.
+//! 1. `Packet`: the messages between servers.
 //! 2. [`Sessions`]: a state machine that executes a retried command only once.
 //! 3. `reply_batch`: collects the results of a batch of requests.
 //! 4. `table`: the batches that the leader executes for this server.
-//! 5. [`PeerLinks`]: sends and receives packets. [`PeerTransport`] is its interface to the runtime.
-//! 6. [`Router`]: finds the leader for each batch, and retries it if the leader fails.
+//! 5. `PeerLinks`: sends and receives packets. `PeerTransport` is its interface to the runtime.
+//! 6. `Router`: finds the leader for each batch, and retries it if the leader fails.
 //!    `own_session` numbers its writes.
 
 mod links;
@@ -23,6 +23,10 @@ mod table;
 pub use crate::replicated::{Replicated, Wire};
 #[doc(inline)]
 pub use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
+#[doc(hidden)]
 pub use links::{PeerLinks, PeerTransport};
-pub use packet::{BatchId, Packet, PacketOf, RequestError, RequestResult, Requests};
+pub use packet::RequestError;
+#[doc(hidden)]
+pub use packet::{BatchId, Packet, PacketOf, RequestResult, Requests};
+#[doc(hidden)]
 pub use router::{PendingBatch, Router};

@@ -9,6 +9,9 @@
 //!
 //! No function here blocks. The owner of a [`PendingBatch`] is woken when there is something to
 //! [`poll`](PendingBatch::poll), and polls again at its [`deadline`](PendingBatch::deadline).
+//!
+//! A batch is resent as soon as a new leader is known, because a connection to a hung one takes
+//! seconds to break. It is resent as a whole, because pipelining clients rely on the order.
 
 use crate::forwarding::links::{self, PeerLinks, Route};
 use crate::forwarding::own_session::{Admission, OwnSession};

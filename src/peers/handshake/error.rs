@@ -6,7 +6,7 @@ use quorate_core::{Conflict, Index, ServerId};
 use std::fmt;
 
 /// The words for a server that was removed or whose id was skipped. Peers cannot tell which.
-pub(super) const RETIRED: &str = "is not a member, and its id is retired";
+pub(crate) const RETIRED: &str = "is not a member, and its id is retired";
 
 /// The reason why a server refuses another one.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,7 +2,6 @@
 
 use crate::common::*;
 use quorate_core::{Founders, Index, LogId, LogPosition, Message, ServerSet, Stage};
-use quorate_peers::Config;
 use quorate_peers::certificates::Certificates;
 use quorate_peers::frame::{self, FrameError};
 use quorate_peers::handshake::Identity;
@@ -10,6 +9,7 @@ use quorate_peers::introduction;
 use quorate_peers::mesh::{Mesh, StartError};
 use quorate_peers::network::{Handlers, Network};
 use quorate_peers::testing::{accept, connect};
+use quorate_peers::{ClockBounds, ClockReading, Config};
 use quorate_runtime::ClusterStatus;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -54,7 +54,7 @@ fn restarted_peer_is_reconnected() {
     let address = second.mesh.address();
     let (config, first_address) = (second_config(&first), first.mesh.address().to_string());
     drop(second.mesh);
-    first.wait_for_line("the connection from n2 ended: closed by the other side");
+    first.wait_for_line("the connection from n2 ended");
     first.wait_for_line("lost the connection to n2");
     // No server listens, so packets are lost and counted.
     first.wait_for_line("cannot connect to n2 at 127.0.0.1");
@@ -226,6 +226,27 @@ fn server_follows_the_changes_of_the_cluster() {
     let mut again = TcpStream::connect(first.mesh.address()).expect("it listens");
     let error = connect(&mut again, &identity(2), server(1)).expect_err("removed").to_string();
     assert!(error.contains("id is retired, see the configuration at index 9"), "{error}");
+}
+
+#[test]
+fn the_bounds_of_the_time_need_a_majority_of_version_3() {
+    let listeners = [listen(), listen(), listen()];
+    let addresses = listeners.each_ref().map(address_of);
+    let all = [1, 2, 3].map(|number: u8| (number, &*addresses[usize::from(number) - 1]));
+    let [one, two, three] = listeners;
+    let first = Server::start(config(1, &all[1..]), one);
+    first.mesh.follow(&cluster(&all, 3));
+    let bounds = || first.mesh.clock_bounds(ClockReading::now());
+    let mut old = config(2, &all[..1]);
+    old.me.version = 2;
+    let second = Server::start(old, two);
+    first.wait_for_line("accepted n2");
+    second.wait_for_line("accepted n1");
+    assert_eq!(bounds(), ClockBounds::UNKNOWN);
+    let _third = Server::start(config(3, &all[..1]), three);
+    first.wait_for_status("an answer", |_| bounds().width() < Duration::from_secs(1));
+    let (before, bounds, after) = (ClockReading::now(), bounds(), ClockReading::now());
+    assert!(before.unix_time() <= bounds.latest && bounds.earliest <= after.unix_time());
 }
 
 #[test]

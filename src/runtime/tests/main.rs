@@ -1,6 +1,7 @@
 //! The integration tests of this crate. One binary compiles faster than several.
 #![cfg(not(quorate_loom))]
 
+mod backlog;
 mod batches;
 mod cluster;
 mod common;

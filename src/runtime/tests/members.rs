@@ -221,13 +221,14 @@ fn votes_from_another_log_do_not_count() {
 #[test]
 fn the_version_rises_when_all_servers_know_it() {
     let newer = |config| Config { version: 2, ..config };
+    let newest = |config| Config { version: 3, ..config };
     let version = |cluster: &Cluster, number| {
         let cluster = cluster.client(number).status().cluster;
         (cluster.membership.version, cluster.is_committed)
     };
     let mut cluster = Cluster::new(founders([1, 2, 3].map(member).to_vec()));
-    cluster.start_server(1, newer);
-    cluster.start_server(2, newer);
+    cluster.start_server(1, newest);
+    cluster.start_server(2, newest);
     cluster.start_server(3, |config| config);
     cluster.write(1);
     assert_eq!(version(&cluster, 1), (1, true));
@@ -239,6 +240,10 @@ fn the_version_rises_when_all_servers_know_it() {
     cluster.servers.remove(&3);
     let refused = cluster.try_start(3, |config| config).expect_err("the release is too old");
     assert!(refused.to_string().contains("the cluster has version 2"), "{refused}");
+    cluster.start_server(3, newest);
+    wait_until("all servers have the newest version", || {
+        [1, 2, 3].iter().all(|number| version(&cluster, *number) == (3, true))
+    });
 }
 
 #[test]

@@ -4,6 +4,8 @@
 //! commands of operators. Any other command needs the place of a client: a free one, or that of
 //! the client that has been idle for longest, which is *evicted*. So a server with room never
 //! closes an idle connection, and only a client that has logged in can evict another.
+//!
+//! An idle timeout would break connection pools even on a server with room.
 
 use quorate_kv::ClientTimes;
 use std::collections::BTreeMap;

@@ -67,8 +67,7 @@ impl BatchBuilder {
     /// Adds a write, whose keys and values have this size in bytes.
     pub(crate) fn add_write(&mut self, mut command: SessionCommand<Command>, size: usize) {
         if let SessionCommand::Once(_, command) | SessionCommand::Always(command) = &mut command {
-            // A leader of the previous release would append the stamp as it is.
-            command.remove_stamp();
+            command.prepare_to_forward();
         }
         self.size += size;
         self.writes.push(command);
@@ -98,7 +97,7 @@ pub(crate) fn has_failed(result: &RequestResult<SessionReply<Reply>>) -> bool {
     !matches!(result, Ok(SessionReply::Reply(_) | SessionReply::Registered(_)))
 }
 
-/// Shows the replies to envelopes to the connection, and explains those of an old cluster.
+/// Turns the store's replies into the client's. The connection takes note of those to WATCH.
 pub(crate) fn settle(
     requests: &Requests<SessionCommand<Command>, Query>,
     results: &mut [RequestResult<SessionReply<Reply>>],
@@ -108,16 +107,15 @@ pub(crate) fn settle(
         let Ok(SessionReply::Reply(reply)) = result else { continue };
         match requests {
             Requests::Reads(queries) => {
-                if let Some(query) = queries.get(place).filter(|query| query.is_envelope()) {
-                    let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-                    *reply = state.on_reply(query, mem::replace(reply, Reply::Done));
+                if let Some(query) = queries.get(place) {
+                    query.finish(reply, || state.lock().unwrap_or_else(PoisonError::into_inner));
                 }
             }
             Requests::Writes(writes) => {
                 if let Some(SessionCommand::Once(_, command) | SessionCommand::Always(command)) =
                     writes.get(place)
                 {
-                    *reply = command.explain(mem::replace(reply, Reply::Done));
+                    command.finish(reply);
                 }
             }
         }

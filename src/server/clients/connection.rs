@@ -17,10 +17,11 @@ mod read_ahead;
 use crate::clients::admission::{Activity, RESERVE_TIMEOUT, is_operator_command};
 use crate::clients::backlog::Backlog;
 use crate::clients::batch::{self, BatchBuilder, ParsedCommand};
+use crate::clients::budget::{SMALL_REPLY, Share};
 use crate::clients::inbox::NewConnection;
 use crate::clients::read_window::ReadWindow;
 use crate::clients::registry::{ClientRegistry, FULL};
-use crate::clients::replies::{reply_size, write_reply, write_result};
+use crate::clients::replies::{over_budget, reply_size, write_reply, write_result};
 use crate::operator::PendingCommand;
 use crate::stale_reads::NOT_REBUILT;
 use crate::state_machine::SharedStore;
@@ -54,6 +55,8 @@ const AFTER_FAILURE: &str =
     "TRYAGAIN a write before this command failed on this connection; the command had no effect";
 const OVERFLOWED: &str = "ERR the pipeline exceeds the server's max-input-bytes, so the command had \
                           no effect; send fewer commands before reading the replies";
+const OVER_BUDGET: &str = "ERR the transactions and buffers of all clients exceed the server's \
+                           max-input-bytes, so EXEC will fail; retry later, or with fewer commands";
 
 /// The resources of a thread, which it lends to each connection in turn.
 pub(crate) struct LoopContext {
@@ -79,6 +82,9 @@ pub(crate) struct Connection<S> {
     id: u64,
     slot: usize,
     requests: Requests,
+    share: Share,
+    /// Whether the budget had room when this turn began.
+    has_room: bool,
     backlog: Backlog,
     /// The last time at which the backlog grew.
     buffered_at: Instant,
@@ -135,7 +141,9 @@ impl<S: Stream> Connection<S> {
             id,
             slot,
             requests: Requests::new(request_limits(needs_login, context)),
-            backlog: Backlog::new(Arc::clone(&context.registry.input)),
+            share: Share::new(Arc::clone(&context.registry.budget)),
+            has_room: true,
+            backlog: Backlog::new(Arc::clone(&context.registry.budget)),
             buffered_at: context.now,
             overflow: None,
             needs_login,
@@ -194,6 +202,7 @@ impl<S: Stream> Connection<S> {
             context.registry.on_late_login(context.now);
             return Err(ErrorKind::TimedOut.into());
         }
+        self.has_room = self.share.has_room();
         self.socket.borrow_buffer(&mut context.output);
         let next = self.serve(context).inspect_err(|error| {
             // TLS has failed, or is missing. Other errors mean that the client is gone.
@@ -219,12 +228,23 @@ impl<S: Stream> Connection<S> {
         });
         self.socket.return_buffer(&mut context.output);
         self.requests.return_buffer(&mut context.input);
+        self.count_replies(context);
         let has_replied = self.results.len() == 0 && self.socket.unwritten() == 0;
         if has_replied && !self.is_executing() {
             self.activity.set_idle(self.active_at);
             self.is_closing |= self.has_overflow_ended(context.now);
         }
         if has_replied && self.is_closing { self.linger(context) } else { next }
+    }
+
+    /// Counts the unread replies against the budget. Results that are not encoded yet count once
+    /// the client is blocked, except on the leader, where they share the memory of the store.
+    fn count_replies(&mut self, context: &LoopContext) {
+        let (server, mut bytes) = (&context.registry.server, self.socket.unwritten());
+        if self.is_blocked(context.now) && server.client.status().leader != Some(server.id) {
+            bytes += self.results.as_slice().iter().map(reply_size).sum::<usize>();
+        }
+        self.share.set_replies(bytes);
     }
 
     /// Leaves the reserve when the time there is over. Returns `false` if the server has no room,
@@ -311,14 +331,19 @@ impl<S: Stream> Connection<S> {
         let Some(mut results) = pending.poll(context.now, &mut context.router) else {
             return false;
         };
+        if !pending.are_writes() {
+            let bytes = results.iter().map(reply_size).sum();
+            self.window.on_replies(results.len(), bytes);
+            if !self.share.admits_reply(bytes) {
+                let large = results.iter_mut().filter(|result| reply_size(result) > SMALL_REPLY);
+                large.for_each(|result| *result = over_budget());
+            }
+        }
         batch::settle(pending.requests(), &mut results, &self.state);
         if pending.are_writes() && results.iter().any(batch::has_failed) {
             self.has_failed = true;
             // Unread bytes have arrived behind the write, too.
             self.socket.can_read = true;
-        }
-        if !pending.are_writes() {
-            self.window.on_replies(results.len(), results.iter().map(reply_size).sum());
         }
         self.results = results.into_iter();
         self.pending = None;
@@ -342,7 +367,11 @@ impl<S: Stream> Connection<S> {
 
     /// Returns the number of unread bytes at which the client gets no more replies.
     fn max_output(&self, context: &LoopContext) -> usize {
-        if self.needs_login { BEFORE_LOGIN } else { context.registry.settings().max_output }
+        match context.registry.settings().max_output {
+            _ if self.needs_login => BEFORE_LOGIN,
+            limit if self.has_room => limit,
+            limit => limit.min(SMALL_REPLY),
+        }
     }
 
     /// Parses commands until a batch starts or the input ends.
@@ -403,6 +432,8 @@ impl<S: Stream> Connection<S> {
             self.login_until = context.now + LOGIN_TIMEOUT;
             self.requests.set_limits(request_limits(self.needs_login, context));
         }
+        // A reply to WATCH, or a refused command, may have changed the transaction.
+        self.share.set_transaction(state.transaction_bytes());
         let before = state.protocol();
         let answer = |request| {
             Ok(Some(ParsedCommand { request, is_stale_read: false, before, after: before }))
@@ -444,6 +475,10 @@ impl<S: Stream> Connection<S> {
             self.reserve_until = None;
         }
         let request = commands::parse(&request, state, &*context.registry, context.unix_time);
+        if !self.share.admit_transaction(state) {
+            context.registry.on_overflow(self.id, "transactions", context.now);
+            return answer(Parsed::Reply(Value::Error(OVER_BUDGET.into())));
+        }
         let (is_stale_read, after) = (state.is_readonly(), state.protocol());
         Ok(Some(ParsedCommand { request, is_stale_read, before, after }))
     }
@@ -473,6 +508,9 @@ impl<S: Stream> Connection<S> {
             }
             Parsed::Read(query) if command.is_stale_read => {
                 match context.registry.read_stale(&query) {
+                    Some(reply) if !self.share.admits_reply(reply.size()) => {
+                        write_result(over_budget(), command.before, out);
+                    }
                     Some(reply) => write_reply(&reply, command.before, out),
                     None => resp::write_error(out, NOT_REBUILT),
                 }

@@ -7,6 +7,7 @@
 //!
 //! # Reading order
 //! 1. `registry`: the connected clients. `settings`: their limits. `admission`: a full server.
+//!    `budget`: the memory that they share.
 //! 2. `batch`, `read_window`, `backlog`, `connection` and `replies`: one client.
 //! 3. `inbox`, `deadlines` and `event_loop`: all connections of one thread. `expiry`: the removal
 //!    of expired keys, for which one thread has a timer.
@@ -15,6 +16,7 @@
 mod admission;
 mod backlog;
 mod batch;
+mod budget;
 mod connection;
 mod deadlines;
 mod event_loop;

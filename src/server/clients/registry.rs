@@ -1,12 +1,13 @@
 //! Tracks the connected clients, and answers their queries about the server.
 
 use crate::clients::admission::Admission;
-use crate::clients::backlog::InputBudget;
+use crate::clients::budget::ClientBudget;
 use crate::clients::inbox::NewConnection;
 use crate::clients::settings::ClientSettings;
 use crate::cluster_clock::ClusterClock;
 use crate::health::{Findings, Health, StoreGauges};
 use crate::member_list::MemberList;
+use crate::quota::MemoryLimit;
 use crate::rate_limit::RateLimit;
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{Machine, SharedStore};
@@ -41,6 +42,7 @@ pub(crate) struct Server {
     pub(crate) store: SharedStore,
     pub(crate) clock: ClusterClock,
     pub(crate) stale: StaleReads,
+    pub(crate) memory: Arc<MemoryLimit>,
     /// The client address.
     pub(crate) address: SocketAddr,
 }
@@ -63,7 +65,7 @@ pub(crate) struct ClientRegistry {
     started: Instant,
     open: Mutex<Open>,
     pub(crate) counters: Counters,
-    pub(crate) input: Arc<InputBudget>,
+    pub(crate) budget: Arc<ClientBudget>,
     pub(crate) findings: Arc<Findings>,
     pub(crate) store_gauges: StoreGauges,
     overflows: RateLimit,
@@ -88,7 +90,7 @@ impl ClientRegistry {
             started: now,
             open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
-            input: Arc::default(),
+            budget: Arc::default(),
             findings: Arc::default(),
             store_gauges: StoreGauges::default(),
             overflows: RateLimit::new(LOG_INTERVAL),
@@ -188,11 +190,11 @@ impl ClientRegistry {
         }
     }
 
-    /// Logs a pipeline that exceeds the input budget.
-    pub(crate) fn on_overflow(&self, id: u64, now: Instant) {
+    /// Logs a pipeline or a transaction that exceeds the budget.
+    pub(crate) fn on_overflow(&self, id: u64, what: &str, now: Instant) {
         if let Some(refused) = self.overflows.record(now) {
-            let limit = self.input.limit();
-            tracing::warn!(client = id, limit, refused, "refused pipelines above max-input-bytes");
+            let limit = self.budget.limit();
+            tracing::warn!(client = id, limit, refused, "refused {what} above max-input-bytes");
         }
     }
 
@@ -318,9 +320,16 @@ impl Host for ClientRegistry {
     fn usage(&self) -> Usage {
         let mut usage = Usage::default();
         usage.memory = resident_memory().or_else(peak_memory).unwrap_or(0);
-        usage.buffered_input = self.input.used() as u64;
+        usage.buffered_input = self.budget.input.load(Ordering::Relaxed) as u64;
+        usage.clients = self.budget.used() as u64;
+        usage.store = self.store_gauges.read(&self.server.store).bytes;
+        usage.quota = self.server.memory.effective();
         usage.commands = self.counters.commands.load(Ordering::Relaxed);
         usage
+    }
+
+    fn cluster_version(&self) -> u16 {
+        self.server.client.status().cluster.membership.version
     }
 
     fn health_fields(&self) -> Vec<(String, String)> {
@@ -362,13 +371,13 @@ impl Host for ClientRegistry {
             ("appendonly", "yes".into()),
             ("appendfsync", "always".into()),
             ("databases", "1".into()),
-            ("maxmemory", "0".into()),
+            ("maxmemory", self.server.memory.configured().to_string()),
             ("maxmemory-policy", "noeviction".into()),
             ("maxclients", settings.max_clients.to_string()),
             ("max-pipeline", settings.pipeline.to_string()),
             ("max-key-bytes", settings.sizes.key.to_string()),
             ("max-value-bytes", settings.sizes.value.to_string()),
-            ("max-input-bytes", self.input.limit().to_string()),
+            ("max-input-bytes", self.budget.limit().to_string()),
             ("max-output-bytes", settings.max_output.to_string()),
             ("output-timeout", format!("{}ms", settings.output_timeout.as_millis())),
         ]

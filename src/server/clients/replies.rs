@@ -13,6 +13,12 @@ const OUTDATED: &str = "ERR the reply to this command was confirmed or is over a
                         no longer kept; this copy had no effect; an earlier copy may have had one; \
                         read before sending it again";
 
+/// Returns the result of a read whose reply does not fit into the budget.
+pub(super) fn over_budget() -> RequestResult<SessionReply<Reply>> {
+    let why = "the unread replies of other clients fill the server's max-input-bytes";
+    Err(RequestError::Unavailable(why.into()))
+}
+
 /// Writes the reply to a command, or the error that the client reads.
 pub(super) fn write_result(
     result: RequestResult<SessionReply<Reply>>,

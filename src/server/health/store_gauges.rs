@@ -13,6 +13,8 @@ const PAUSE: Duration = Duration::from_millis(1);
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Reading {
     pub(crate) keys: u64,
+    /// The estimated memory.
+    pub(crate) bytes: u64,
     /// The latest timestamp that any command has carried, in milliseconds since 1970.
     pub(crate) time: u64,
 }
@@ -27,7 +29,8 @@ impl StoreGauges {
         let last = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for _ in 0..ATTEMPTS {
             if let Some(store) = store.try_lock() {
-                *last() = Reading { keys: store.len() as u64, time: store.time() };
+                let (keys, bytes) = (store.len() as u64, store.footprint());
+                *last() = Reading { keys, bytes, time: store.time() };
                 break;
             }
             thread::sleep(PAUSE);

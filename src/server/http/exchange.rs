@@ -2,6 +2,8 @@
 //!
 //! Only the head of a request is read: GET and HEAD have no body. The connection is closed after
 //! the response [Fielding22 §9.6].
+//!
+//! The HTTP server is our own, because it must enforce strict limits on time and size.
 
 use super::format::Format;
 use super::pages::page;

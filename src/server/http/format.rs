@@ -1,6 +1,8 @@
 //! The two formats of `/metrics`: OpenMetrics, and the Prometheus text format 0.0.4.
 //!
 //! Both have the same samples. They differ in the comments that describe a metric.
+//!
+//! No document is valid in both. Scrapers ask for OpenMetrics, but tools fed by `curl` do not.
 
 use std::fmt::Write;
 

@@ -11,7 +11,7 @@ use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 use quorate_core::ServerSet;
-use quorate_kv::Host;
+use quorate_kv::{Host, Usage};
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{
     ClusterStatus, FollowerStatus, Histogram, OutcomeCounts, RoleName, StepDowns,
@@ -25,7 +25,8 @@ pub(super) fn text(watcher: &Watcher) -> Result<String, fmt::Error> {
     registry.register_collector(Box::new(HealthMetrics {
         health: watcher.health(),
         keys: watcher.registry.store_gauges.read(&watcher.registry.server.store).keys,
-        memory: watcher.registry.usage().memory,
+        usage: watcher.registry.usage(),
+        quota_refusals: watcher.registry.server.memory.refused(),
     }));
     let mut out = String::new();
     text::encode(&mut out, &registry)?;
@@ -253,8 +254,8 @@ impl Metrics {
 struct HealthMetrics {
     health: Health,
     keys: u64,
-    /// In bytes.
-    memory: u64,
+    usage: Usage,
+    quota_refusals: u64,
 }
 
 impl Collector for HealthMetrics {
@@ -269,7 +270,15 @@ impl Collector for HealthMetrics {
         )?;
         out.gauge("keys", "Keys in the store, including expired ones not yet freed.", self.keys)?;
         let help = "The resident memory of the process, or its peak on systems without /proc.";
-        out.gauge_with_unit("resident_memory", help, Unit::Bytes, self.memory as f64)?;
+        out.gauge_with_unit("resident_memory", help, Unit::Bytes, self.usage.memory as f64)?;
+        let help = "The estimated memory of the keys, values and deadlines.";
+        out.gauge_with_unit("store", help, Unit::Bytes, self.usage.store as f64)?;
+        let help = "The quota of the store on this server, or 0 if it has none.";
+        out.gauge_with_unit("store_limit", help, Unit::Bytes, self.usage.quota as f64)?;
+        let help = "Buffered pipelines, open transactions and unread replies.";
+        out.gauge_with_unit("client_buffers", help, Unit::Bytes, self.usage.clients as f64)?;
+        let help = "Writes that this server has refused as the leader, because of its quota.";
+        out.counter("quota_refusals", help, self.quota_refusals)?;
         let help = "The clock of the peer minus that of this server. Network delay lowers it.";
         let unit = Unit::Seconds;
         let mut offsets =

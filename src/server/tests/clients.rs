@@ -253,7 +253,7 @@ fn client_that_never_reads_is_disconnected() {
 }
 
 /// Returns a number of INFO.
-fn info(connection: &mut Connection, field: &str) -> u64 {
+pub(crate) fn info(connection: &mut Connection, field: &str) -> u64 {
     let Value::Bulk(text) = connection.ask("INFO") else { panic!("no text") };
     let text = String::from_utf8(text).expect("UTF-8");
     let value = text.lines().find_map(|line| line.strip_prefix(field)?.strip_prefix(':'));

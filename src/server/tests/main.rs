@@ -6,6 +6,7 @@ mod common;
 mod expiry;
 mod forwarding;
 mod health;
+mod memory;
 mod time;
 mod transactions;
 mod users;

@@ -1,32 +1,87 @@
 //! Tests expiry and the version of the cluster on one server, whose clock the test controls.
 //!
-//! Its monotonic clock stands still, so its timer never removes a key.
+//! Its monotonic clock stands still unless a test moves it, so its timer removes no key.
 
 use crate::common::{Connection, encode, server, wait_until};
 use mio::Poll;
+use quorate_core::ServerId;
 use quorate_kv::resp::Value;
 use quorate_kv::{Command, Condition, Deadline, Expiry};
+use quorate_peers::certificates::Certificates;
 use quorate_peers::forwarding::SessionCommand;
+use quorate_peers::handshake::Identity;
 use quorate_peers::mesh::MeshThread;
+use quorate_peers::network::{Network, PeerStatus};
 use quorate_peers::socket::Readiness;
 use quorate_peers::testing::identity;
 use quorate_peers::tls_stream::MaybeTlsStream;
+use quorate_peers::{ClockBounds, ClockReading};
 use quorate_runtime::memory::{Disk, MemoryStorage};
-use quorate_runtime::{Config, Operation, SystemClock};
+use quorate_runtime::{ClusterStatus, Config, Operation, SnapshotSource, SystemClock};
 use quorate_server::simulation::ManualKvServer;
 use quorate_server::{ClientSettings, Environment, LogCommand, Machine};
 use std::net::{TcpListener, TcpStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
 const NOW: u64 = 1 << 40;
 const YEAR: u64 = 365 * 86_400_000;
 
+/// The network of one server, with the clocks of three: the second is ahead by `offset`
+/// milliseconds, and the third is absent.
+struct TwoClocks<P> {
+    network: Box<dyn Network<P>>,
+    offset: Arc<AtomicI64>,
+}
+
+impl<P> Network<P> for TwoClocks<P> {
+    fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
+        let own = self.network.clock_bounds(now);
+        let other = now.unix_time().saturating_add_signed(self.offset.load(Ordering::Relaxed));
+        ClockBounds { earliest: own.earliest.min(other), latest: own.latest.max(other) }
+    }
+
+    fn clock_offsets(&self, _: Instant, _: u64) -> Vec<(ServerId, i64)> {
+        vec![(server(1), self.offset.load(Ordering::Relaxed))]
+    }
+
+    fn send(&self, packets: &mut Vec<P>) -> usize {
+        self.network.send(packets)
+    }
+
+    fn is_connected(&self, peer: ServerId) -> bool {
+        self.network.is_connected(peer)
+    }
+
+    fn follow(&self, cluster: &Arc<ClusterStatus>) {
+        self.network.follow(cluster);
+    }
+
+    fn me(&self) -> &Identity {
+        self.network.me()
+    }
+
+    fn certificates(&self) -> &Certificates {
+        self.network.certificates()
+    }
+
+    fn snapshots(&self) -> Arc<dyn SnapshotSource> {
+        self.network.snapshots()
+    }
+
+    fn status(&self) -> Vec<PeerStatus> {
+        self.network.status()
+    }
+}
+
 /// A server with one client.
 struct Single {
     server: ManualKvServer<MemoryStorage<LogCommand>, Poll>,
     client: Connection,
-    started: Instant,
+    now: Instant,
     unix_time: u64,
+    offset: Arc<AtomicI64>,
 }
 
 impl Single {
@@ -40,11 +95,16 @@ impl Single {
         config.timing.election_max = Duration::from_millis(3);
         change(&mut config);
         let mesh = MeshThread::new(quorate_peers::Config::new(me, Vec::new()), listen());
+        let connect = quorate_replica::connect::<Machine>(mesh.expect("valid"));
+        let offset = Arc::new(AtomicI64::new(0));
+        let shared = Arc::clone(&offset);
         let environment = Environment {
             storage: disk.storage(),
             recovered: disk.recovered(),
             clock: SystemClock::new(),
-            connect: quorate_replica::connect::<Machine>(mesh.expect("valid")),
+            connect: Box::new(move |handlers| {
+                Ok(Box::new(TwoClocks { network: connect(handlers)?, offset: shared }))
+            }),
             incarnation: 1,
             recorder: None,
         };
@@ -57,7 +117,24 @@ impl Single {
         let (tcp, address) = listener.accept().expect("a connection");
         tcp.set_nonblocking(true).expect("a socket");
         server.accept(MaybeTlsStream::plain(mio::net::TcpStream::from_std(tcp)), address, started);
-        Single { server, client, started, unix_time: NOW }
+        Single { server, client, now: started, unix_time: NOW, offset }
+    }
+
+    fn set_clocks(&mut self, own: u64, other: u64) {
+        self.unix_time = own;
+        self.offset.store(other as i64 - own as i64, Ordering::Relaxed);
+    }
+
+    /// Proposes a key with a deadline, and checks that it waits.
+    fn propose_waiting(&mut self, key: &str) {
+        let deadline = Some(Deadline { now: 0, expiry: Expiry::After(500) });
+        let (key, value, condition) = (key.into(), "v".into(), Condition::Always);
+        let command = Command::SetExpiring { key, value, condition, get: false, deadline };
+        let (write, before) = (SessionCommand::Always(command).into(), self.last_index());
+        self.server.set_time(self.now, self.unix_time);
+        self.server.client().request(Operation::Write(write)).expect("there is room");
+        self.turn();
+        assert_eq!(self.last_index(), before);
     }
 
     /// Sends commands that `; ` separates as one pipeline, and returns the last reply.
@@ -78,7 +155,7 @@ impl Single {
 
     fn turn(&mut self) {
         let readiness = Readiness { is_readable: true, is_writable: true, is_ended: false };
-        self.server.serve_clients((self.started, self.unix_time), [(0, readiness)]);
+        self.server.serve_clients((self.now, self.unix_time), [(0, readiness)]);
         let runtime = &mut self.server.runtime;
         while runtime.driver_is_ready() {
             assert_eq!(runtime.run_driver(), None);
@@ -181,6 +258,16 @@ fn keys_expire_again_after_a_reset_of_the_time() {
 }
 
 #[test]
+fn a_deadline_behind_a_reset_does_not_count_from_the_old_time() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.unix_time += 5000;
+    single.ask("MULTI; SET lock 1 PX 500; EXEC");
+    single.unix_time = NOW;
+    assert_eq!(single.ask("RESETTIME; SET k 1 PX 700; PTTL k"), Value::Integer(700));
+    assert_eq!(single.ask("PTTL lock"), Value::Integer(500));
+}
+
+#[test]
 fn a_new_cluster_has_transactions_and_secret_sessions_at_once() {
     let first = |lines| Single::start(&Disk::new(), |_| {}).ask(lines);
     assert_eq!(first("MULTI; INCR n; EXEC"), Value::Array(vec![Value::Integer(1)]));
@@ -211,4 +298,74 @@ fn a_held_version_refuses_what_an_old_server_could_not_apply() {
     let mut single = Single::start(&disk, |_| {});
     let reply = single.ask(&format!("SESSION; MULTI; INCR k; ONCE {session} 1 0 EXEC"));
     assert_eq!(reply, Value::Array(vec![Value::Integer(2)]));
+}
+
+#[test]
+fn in_doubt_a_deadline_counts_from_the_later_clock_and_passes_by_the_earlier_one() {
+    let commands =
+        ["SET k 7 PX 500", "PEXPIRE k 500 LT", "GETEX k PX 500", "MULTI; PEXPIRE k 500; EXEC"];
+    for command in commands {
+        for [own, other] in [[NOW, NOW + 3000], [NOW + 3000, NOW]] {
+            let mut single = Single::start(&Disk::new(), |_| {});
+            // The time of the store lies between the two clocks.
+            single.unix_time += 1000;
+            single.ask("MULTI; MSET k 7 a 1 b 1; EXEC");
+            single.set_clocks(own, other);
+            single.ask(&format!("SET unapplied 1 PX 500; {command}"));
+            assert_eq!(single.ask("PTTL unapplied"), Value::Integer(500));
+            assert_eq!(single.ask("PTTL k"), Value::Integer(500), "{command}");
+            assert_eq!(single.ask("PEXPIRE k 499 GT"), Value::Integer(0));
+            assert_eq!(single.ask("EXPIRE a 0; EXPIRE b -1; EXISTS a b"), Value::Integer(0));
+            assert_eq!(single.ask("RESETTIME"), Value::Integer(0));
+            single.set_clocks(NOW, NOW);
+            assert_eq!(single.ask("PTTL k"), Value::Integer(500), "no more than it was given");
+            single.set_clocks(own + 3499, other + 3499);
+            assert_eq!(single.ask("READONLY; PTTL k"), Value::Integer(0));
+            assert_eq!(single.ask("READWRITE; SETNX k 8; GET k"), Value::bulk("7"));
+            single.unix_time += 1;
+            assert_eq!(single.ask("GET k"), Value::Null);
+        }
+    }
+}
+
+#[test]
+fn clocks_a_year_apart_refuse_new_deadlines_and_end_no_lock() {
+    let (fast, slow) = (NOW + YEAR, NOW - YEAR);
+    for [own, other] in [[fast, NOW], [slow, NOW], [NOW, fast], [NOW, slow]] {
+        let mut single = Single::start(&Disk::new(), |_| {});
+        let Value::Integer(session) = single.ask("SESSION") else { panic!("no session") };
+        let lock = format!("ONCE {session} 1 0 SET lock 1 NX PX 500");
+        assert_eq!(single.ask(&lock), Value::OK);
+        single.set_clocks(own, other);
+        single.propose_waiting("k");
+        single.now += Duration::from_millis(500);
+        let clock =
+            format!("n70001 is 31536000.0 s {}", if other < own { "behind" } else { "ahead" });
+        for lines in
+            ["SET k 1 EX 9", "GETEX lock PX 1", "MULTI; DEL lock; SETEX k 9 1; EXEC", "RESETTIME"]
+        {
+            let reply = single.ask(lines);
+            assert!(is_error(&reply, "CLOCKSKEW") && is_error(&reply, &clock), "{reply:?}");
+        }
+        assert_eq!(single.ask(&lock), Value::OK, "a retry gets the first reply");
+        assert_eq!(single.ask("SET n 1; MULTI; INCR n; EXEC; GETDEL n"), Value::bulk("2"));
+        assert_eq!(single.ask("READONLY; EXISTS lock k"), Value::Integer(1));
+        single.set_clocks(NOW + 499, NOW + 499);
+        assert_eq!(single.ask("READWRITE; SET lock 2 NX PX 500"), Value::Null);
+        single.unix_time += 1;
+        assert_eq!(single.ask("SET lock 2 NX PX 500"), Value::OK);
+    }
+}
+
+#[test]
+fn a_deadline_waits_for_the_answer_of_a_right_clock() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.ask("SESSION; SET other 1");
+    for key in ["a", "b"] {
+        single.set_clocks(NOW, NOW + YEAR);
+        single.propose_waiting(key);
+        single.set_clocks(NOW, NOW);
+        assert_eq!(single.ask(&format!("SET other 1; PTTL {key}")), Value::Integer(500));
+        single.now += Duration::from_secs(1);
+    }
 }

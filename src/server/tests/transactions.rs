@@ -41,11 +41,24 @@ fn a_transaction_takes_effect_once_and_its_watch_survives_a_failover() {
 fn exec_aborts_after_an_oversized_watch_only() {
     let cluster = Cluster::start(1);
     let mut client = cluster.connect(cluster.leader());
-    let executed = Value::Array(vec![Value::Integer(1)]);
-    for (name, expected) in [("watch", Value::Null), ("GET", executed)] {
+    let [after_watch, after_get] = ["watch", "GET"].map(|name| {
         let reply = client.ask(&format!("{name} {}", "k".repeat(5_000_000)));
         assert!(has_prefix(&reply, "ERR the command is over"), "{reply:?}");
-        assert_eq!(pipeline(&mut client, ["MULTI", "INCR n", "EXEC"])[2], expected, "{name}");
+        pipeline(&mut client, ["MULTI", "INCR n", "EXEC"])[2].clone()
+    });
+    assert!(has_prefix(&after_watch, "EXECABORT"), "{after_watch:?}");
+    assert_eq!(after_get, Value::Array(vec![Value::Integer(1)]));
+}
+
+#[test]
+fn a_write_to_another_key_aborts_no_transaction() {
+    let cluster = Cluster::start(1);
+    let mut client = cluster.connect(cluster.leader());
+    wait_until("the version has risen", || client.ask("FLUSHDB") == Value::OK);
+    // At cluster version 2, these keys share a bucket.
+    let order = ["WATCH account:2670", "INCR next-order", "MULTI", "INCR account:2670", "EXEC"];
+    for balance in [1, 2] {
+        assert_eq!(pipeline(&mut client, order)[4], Value::Array(vec![Value::Integer(balance)]));
     }
 }
 

@@ -103,7 +103,7 @@ fn measure_invariants() -> Result<Vec<Figure>, String> {
     };
     let ratio = |_| Ok(seconds(&["--invariant", INVARIANTS])? / seconds(&[])?);
     let rounds = (0..MAX_ROUNDS).map(ratio).collect::<Result<Vec<f64>, String>>()?;
-    let name = format!("{}: seconds with seven invariants by without", MODELS[0]);
+    let name = format!("{}: slowdown with seven invariants", MODELS[0]);
     Ok(vec![Figure { name, rounds, unit: "x", goal: Some(INVARIANTS_RATIO) }])
 }
 
@@ -193,8 +193,8 @@ fn reduction(fast: &Checked, plain: &Checked) -> Vec<Figure> {
     vec![
         figure("distinct states, plain", plain.counts.distinct as f64, "", None),
         figure("distinct states, fast", fast.counts.distinct as f64, "", None),
-        figure("plain by fast, with equal verdicts", ratio, "x", Some(REDUCTION)),
-        figure("seconds, plain by fast", plain.seconds / fast.seconds, "x", None),
+        figure("plain relative to fast, with equal verdicts", ratio, "x", Some(REDUCTION)),
+        figure("seconds, plain relative to fast", plain.seconds / fast.seconds, "x", None),
     ]
 }
 

@@ -5,9 +5,7 @@
 
 use crate::figure::{Figure, Goal};
 use quorate_models::fast::{FastModel, Reductions};
-use quorate_models::{
-    BOUNDS, Bounds, Options, Report, SearchStatus, Stopper, Verdict, check, check_covering, find,
-};
+use quorate_models::{BOUNDS, Bounds, Check, SearchStatus, Stopper, Verdict, find};
 use quorate_support::footprint::cpu_seconds;
 use stateright::{Checker, Model};
 use std::thread;
@@ -67,18 +65,18 @@ fn bounds(name: &str, changes: &[(&str, &str)]) -> Result<Bounds, String> {
 fn run(engine: Engine, bounds: Bounds, threads: usize) -> Result<Cost, String> {
     eprintln!("-- {engine:?}, threads {threads}: {}", bounds.in_words());
     let used = || cpu_seconds(std::process::id()).ok_or("the system does not report CPU times");
-    let (begun, before, options) =
-        (Instant::now(), used()?, Options { threads, ..Options::default() });
-    let memory_of = |report: Report| match report.verdict {
-        Verdict::Exhausted => Ok(report.memory),
-        verdict => Err(format!("{engine:?}: {verdict:?}")),
+    let (begun, before) = (Instant::now(), used()?);
+    let memory_of = |own: quorate_models::Engine| -> Result<Option<u64>, String> {
+        let result = Check::new(bounds).engine(own).threads(threads).run(&mut |_| ());
+        let report = result.map_err(|error| error.to_string())?.report;
+        match report.verdict {
+            Verdict::Exhausted => Ok(report.memory),
+            verdict => Err(format!("{engine:?}: {verdict:?}")),
+        }
     };
     let memory = match engine {
-        Engine::Covering => {
-            let result = check_covering(&bounds, &options, &mut |_| ());
-            memory_of(result.map_err(|error| error.to_string())?.report)?
-        }
-        Engine::DepthFirst => memory_of(check(&bounds, &options, &mut |_| ()))?,
+        Engine::Covering => memory_of(quorate_models::Engine::Covering)?,
+        Engine::DepthFirst => memory_of(quorate_models::Engine::DepthFirst)?,
         Engine::Stateright => {
             let status = SearchStatus::new(Stopper::default());
             let model = FastModel::new(bounds, Reductions::ALL, None, status).with_recovery(true);

@@ -98,16 +98,13 @@ impl Figure {
         goal.target.map(|target| goal.is_reached(self.judged(goal), target))
     }
 
-    /// Returns the row of the figure in MEASUREMENTS.md, with the judged value and the target.
+    /// Returns the row of the figure in MEASUREMENTS.md, with the judged value.
     pub(crate) fn row(&self) -> String {
         let value = self.goal.map_or(self.best_and_median().0, |goal| self.judged(goal));
         let is_count = self.unit.is_empty() && value.fract() == 0.0;
         let value = if is_count { grouped(value as u64) } else { two_digits(value) };
-        let with_unit = |number: String| format!("{number} {}", self.unit).trim_end().to_owned();
-        let target = self.goal.and_then(|goal| goal.target).map(|target| with_unit(plain(target)));
-        let aim = self.goal.and_then(|goal| goal.aim).map(|aim| format!(", aim {}", plain(aim)));
-        let target = target.unwrap_or_default() + &aim.unwrap_or_default();
-        format!("| {} | {} | {target} |", self.name, with_unit(value))
+        let result = format!("{value} {}", self.unit);
+        format!("| {} | {} |", self.name, result.trim_end())
     }
 
     /// Returns the value that must reach the target.
@@ -118,11 +115,6 @@ impl Figure {
             Judged::Median => median,
         }
     }
-}
-
-/// Formats a target with all its digits.
-fn plain(number: f64) -> String {
-    if number >= 1_000.0 { grouped(number as u64) } else { number.to_string() }
 }
 
 /// Formats a value. Large values are counts without decimals.
@@ -206,14 +198,14 @@ mod tests {
     }
 
     #[test]
-    fn rows_contain_the_judged_value_and_the_target() {
-        assert_eq!(figure(None).row(), "| x | 1.0 us |  |");
+    fn rows_contain_the_judged_value_and_no_target() {
+        assert_eq!(figure(None).row(), "| x | 1.0 us |");
         let goal = Goal::at_most(4_008.0).aiming_at(0.3);
-        assert_eq!(figure(Some(goal)).row(), "| x | 1.0 us | 4,008 us, aim 0.3 |");
-        assert_eq!(figure(Some(goal.by_median())).row(), "| x | 2.0 us | 4,008 us, aim 0.3 |");
+        assert_eq!(figure(Some(goal)).row(), "| x | 1.0 us |");
+        assert_eq!(figure(Some(goal.by_median())).row(), "| x | 2.0 us |");
         let count = |value, goal| Figure { rounds: vec![value], unit: "", ..figure(goal) }.row();
-        assert_eq!(count(0.0, Some(Goal::at_most(0.0))), "| x | 0 | 0 |");
-        assert_eq!([count(12.0, None), count(4.123, None)], ["| x | 12 |  |", "| x | 4.1 |  |"]);
+        assert_eq!(count(0.0, Some(Goal::at_most(0.0))), "| x | 0 |");
+        assert_eq!([count(12.0, None), count(4.123, None)], ["| x | 12 |", "| x | 4.1 |"]);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! The cost of the default check in plain mode.
 
 use crate::figure::{Figure, Goal};
-use quorate_models::{Mode, Named, Options, Verdict, check, find};
+use quorate_models::{Check, Engine, Mode, Named, Verdict, find};
 
 const ROUNDS: usize = 3;
 /// The maximum duration of the check in seconds.
@@ -15,12 +15,11 @@ pub(crate) fn measure() -> Result<Vec<Figure>, String> {
 }
 
 fn figures(named: &Named, rounds: usize) -> Result<Vec<Figure>, String> {
-    let mode = Mode::Plain;
-    let options = Options { mode, recorded: named.recorded(mode), ..Options::default() };
     let mut seconds = Vec::new();
     let mut per_state = Vec::new();
     for _ in 0..rounds {
-        let report = check(&named.bounds, &options, &mut |_| ());
+        let check = Check::named(named).engine(Engine::DepthFirst).mode(Mode::Plain);
+        let report = check.run(&mut |_| ()).map_err(|error| error.to_string())?.report;
         if !matches!(report.verdict, Verdict::Exhausted) {
             return Err(format!("{}: {:?}", named.name, report.verdict));
         }
@@ -46,6 +45,7 @@ mod tests {
         let tiny = Named {
             name: "tiny",
             bounds: Bounds { servers: 1, crashes: 0, ..Bounds::LEAST },
+            required: &[],
             ..NAMED[0]
         };
         assert_eq!(figures(&tiny, 1).map(|figures| figures.len()), Ok(2));

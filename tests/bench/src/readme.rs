@@ -93,7 +93,7 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
          `cargo xtask reproduce models` repeats this table.\n\n"
     );
     out.push_str(
-        "| model | distinct states | greatest states | sets of servers | depth | CPU ± 50 % \
+        "| model | distinct states | kept states | sets of servers | depth | CPU ± 50 % \
          | memory ± 20 % |\n|---|---|---|---|---|---|---|\n",
     );
     for named in NAMED {
@@ -125,26 +125,11 @@ fn counts(named: &Named) -> [String; 3] {
 
 /// Returns the section about a model.
 fn section(named: &Named) -> String {
-    let Named { name, purpose, bounds, required } = named;
+    let Named { name, purpose, bounds, .. } = named;
     let flags = differing_flags(bounds, &Bounds::LEAST);
     let flags = if flags.is_empty() { "none".into() } else { format!("`{}`", flags.join(" ")) };
-    let required = required.iter().map(|goal| format!("`{goal}`")).collect::<Vec<_>>();
-    let mode = bounds.mode(Mode::Fast);
-    let modes = match (bounds.why_plain(), mode, named.recorded(Mode::Plain), recorded(named)) {
-        (Some(why), ..) => format!("only plain, because {why}."),
-        _ if named.covers_by_default() => "fast, with the covering search.".to_owned(),
-        (None, Mode::Fast, Some(plain), Some(fast)) => format!(
-            "fast. Plain mode has {} distinct states, {} times as many.",
-            grouped(plain),
-            two_digits(plain as f64 / fast.max(1) as f64),
-        ),
-        _ => "fast. No search in plain mode has ended.".to_owned(),
-    };
-    format!(
-        "\n### {name}\n\n`quorate check {name}`: {purpose}.\n\n\
-         - **Flags**: {flags}\n- **Must reach**: {}\n- **Mode**: {modes}\n",
-        required.join(", "),
-    )
+    let (first, rest) = purpose.split_at(1);
+    format!("\n### {name}\n\n{}{rest}.\n\n{flags}\n", first.to_uppercase())
 }
 
 /// Returns the name of a model as a link to its section.
@@ -215,7 +200,7 @@ mod tests {
     fn models_without_counts_and_costs_have_a_row() {
         let new = Named { name: "new", bounds: Bounds::LEAST, ..NAMED[0] };
         assert_eq!(row(&new, None), "| [new](#new) | - | - | - | - | - | - |\n");
-        assert!(super::section(&new).contains("with the covering search."));
+        assert!(super::section(&new).ends_with("\n\nnone\n"));
     }
 
     #[test]

@@ -37,9 +37,10 @@ fn figures(short: [f64; 3], long: [f64; 3]) -> Vec<Figure> {
     };
     let costs = COSTS.into_iter().zip(short).zip(long);
     let pairs = costs.map(|(((cost, unit, target), short), long)| {
+        let growth = format!("replay: {cost} of 10,000 relative to 1,000");
         [
             figure(format!("replay: {cost} of 1,000 writes"), short, unit, target),
-            figure(format!("replay: {cost} of 10,000 by 1,000"), long / short, "x", Some(GROWTH)),
+            figure(growth, long / short, "x", Some(GROWTH)),
         ]
     });
     pairs.flatten().collect()

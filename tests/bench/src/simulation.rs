@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 pub(crate) fn measure() -> Result<Vec<Figure>, String> {
     let program = build_command()?;
     let figure = |(load, rate)| {
-        let name = format!("simulation: {load}, simulated by real time");
+        let name = format!("simulation: {load}, relative to real time");
         let rounds = vec![run(&program, rate)?];
         Ok(Figure { name, rounds, unit: "x", goal: Some(Goal::more()) })
     };

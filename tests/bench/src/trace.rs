@@ -38,7 +38,7 @@ pub(crate) fn measure() -> Result<Vec<Figure>, String> {
         };
         figures.extend([
             figure("CPU time of 1,000,000 lines", column(0), "s", Goal::at_most(5.0)),
-            figure("CPU time by 100,000 lines", ratios, "x", Goal::at_most(15.0).by_median()),
+            figure("time relative to 100,000 lines", ratios, "x", Goal::at_most(15.0).by_median()),
             figure("memory of 1,000,000 lines", column(1), "MiB", Goal::at_most(128.0)),
         ]);
     }

@@ -14,7 +14,7 @@ use crate::observe::status;
 use crate::readiness::wait_for_check;
 use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
-use quorate_support::{Cluster, wait_until};
+use quorate_support::{Client, Cluster, wait_until};
 use std::path::Path;
 
 /// The errors after which a request is repeated.
@@ -29,6 +29,7 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     torture.end();
     commands_check_who_answers("who_answered", Some(Path::new(&previous)));
     a_held_version_rises_only_at_the_end(Path::new(&previous));
+    version_2_keeps_the_way_back(Path::new(&previous));
 }
 
 /// Upgrades and downgrades a cluster that the previous release holds at version 1.
@@ -54,7 +55,7 @@ fn a_held_version_rises_only_at_the_end(previous: &Path) {
         for through in 0..3 {
             let is_refused = matches!(transaction(&cluster, through), Value::Error(_));
             assert!(is_refused, "a transaction at version 1");
-            assert_eq!(status(&cluster, through)["cluster"]["version"], 1);
+            assert_eq!(version(&cluster, through), 1);
         }
     }
     cluster.programs.clear();
@@ -65,6 +66,113 @@ fn a_held_version_rises_only_at_the_end(previous: &Path) {
         cluster.wait_until_caught_up(index);
     }
     wait_until("transactions work", || transaction(&cluster, 0) == Value::Array(vec![Value::OK]));
+    wait_for_version(&cluster, NEWEST_VERSION);
+}
+
+/// Upgrades and downgrades a cluster of version 2 with watched keys and deadlines. Each release
+/// starts from snapshots of the other, and fetches them. Then the version rises.
+fn version_2_keeps_the_way_back(previous: &Path) {
+    let mut cluster = HARNESS.prepare("way_back", 3, &["--max-log-bytes", "4M"]);
+    cluster.programs.extend((0..3).map(|index| (index, previous.to_owned())));
+    cluster.start_all();
+    wait_for_version(&cluster, 2);
+    assert_eq!(ask(&mut cluster.connect(0), "SET lock mine EX 3600"), Value::OK);
+    check_watch_and_deadlines(&cluster);
+    for index in (0..3).chain(0..3) {
+        cluster.stop(index);
+        outrun_the_log(&cluster);
+        if cluster.programs.remove(&index).is_none() {
+            cluster.programs.insert(index, previous.to_owned());
+        }
+        cluster.start_server(index, &["--hold-version"]);
+        cluster.wait_until_caught_up(index);
+        assert!(status(&cluster, index)["snapshot"]["fetched"].as_u64() > Some(0));
+        complete(&cluster, &format!("TRANSFER {}", index + 1));
+        check_watch_and_deadlines(&cluster);
+        assert_eq!([0, 1, 2].map(|index| version(&cluster, index)), [2; 3]);
+    }
+    cluster.programs.clear();
+    let restart = |cluster: &mut Cluster, index| {
+        cluster.stop(index);
+        cluster.start_server(index, &[]);
+        cluster.wait_until_caught_up(index);
+        check_watch_and_deadlines(cluster);
+    };
+    (0..2).for_each(|index| restart(&mut cluster, index));
+    // This WATCH straddles the rise of the version.
+    let mut watcher = cluster.connect(0);
+    wait_until("the key is watched", || watch(&mut watcher, "straddled"));
+    assert_eq!(version(&cluster, 0), 2);
+    restart(&mut cluster, 2);
+    wait_for_version(&cluster, NEWEST_VERSION);
+    check_watch_and_deadlines(&cluster);
+    assert_eq!(ask(&mut cluster.connect(1), "SET straddled 1"), Value::OK);
+    assert_ne!(commits(&mut watcher), Some(true));
+    outrun_the_log(&cluster);
+    restart(&mut cluster, 0);
+}
+
+/// Returns the version of records and commands that a server uses.
+fn version(cluster: &Cluster, index: usize) -> u64 {
+    status(cluster, index)["cluster"]["version"].as_u64().expect("a number")
+}
+
+fn wait_for_version(cluster: &Cluster, expected: u16) {
+    let has_it = |index| version(cluster, index) == u64::from(expected);
+    wait_until(&format!("all servers use version {expected}"), || (0..3).all(has_it));
+}
+
+/// Repeats a command until there is a leader, and room in its log.
+fn ask(client: &mut Client, line: &str) -> Value {
+    let words: Vec<&str> = line.split(' ').collect();
+    client.request_until_done(&words, &["TRYAGAIN", "INDOUBT", "OOM"])
+}
+
+/// Writes twelve times the limit of the log, so that an absent server needs a snapshot.
+fn outrun_the_log(cluster: &Cluster) {
+    let mut client = cluster.connect(cluster.leader());
+    let line = format!("SET filler {}", "x".repeat(100_000));
+    (0..500).for_each(|_| assert_eq!(ask(&mut client, &line), Value::OK));
+}
+
+/// Watches only this key. Returns whether a leader has answered.
+fn watch(client: &mut Client, key: &str) -> bool {
+    assert_eq!(ask(client, "UNWATCH"), Value::OK);
+    client.request(&["WATCH", key]).expect("a reply") == Value::OK
+}
+
+/// Sets a short deadline in a transaction. Returns whether it commits, or `None` after an error.
+fn commits(client: &mut Client) -> Option<bool> {
+    let commands = [&["MULTI"][..], &["SET", "brief", "1", "PX", "50"], &["EXEC"]];
+    match commands.map(|words| client.request(words).expect("a reply")) {
+        [.., Value::Error(_)] => None,
+        [.., reply] => Some(reply == Value::Array(vec![Value::OK])),
+    }
+}
+
+/// Checks through each server that only a change aborts a watcher, and only due keys expire.
+fn check_watch_and_deadlines(cluster: &Cluster) {
+    for through in 0..3 {
+        let mut client = cluster.connect(through);
+        for is_changed in [true, false] {
+            let mut outcome = None;
+            wait_until("a leader answers the transaction", || {
+                if watch(&mut client, "key") {
+                    if is_changed {
+                        let mut other = cluster.connect((through + 1) % 3);
+                        assert_eq!(ask(&mut other, "SET key changed"), Value::OK);
+                    }
+                    outcome = commits(&mut client);
+                }
+                outcome.is_some()
+            });
+            assert_eq!(outcome, Some(!is_changed), "through n{}", through + 1);
+        }
+        wait_until("the key expires", || ask(&mut client, "EXISTS brief") == Value::Integer(0));
+        let left = ask(&mut client, "TTL lock");
+        assert!(matches!(left, Value::Integer(1800..=3600)), "{left:?}");
+    }
+    assert_equal_data(cluster, &[0, 1, 2]);
 }
 
 impl Torture {
@@ -72,17 +180,21 @@ impl Torture {
     /// the cluster rises only when no server can return. From then on, the servers are recorded.
     pub(super) fn upgrade(&mut self, previous: &Path) {
         // A cluster begins with version 1, and its first leader raises that.
-        wait_until("the version has risen", || (0..3).all(|index| self.version(index) > 1));
-        let before = self.version(0);
+        wait_until("the version has risen", || {
+            (0..3).all(|index| version(&self.cluster, index) > 1)
+        });
+        let before = version(&self.cluster, 0);
         let sessions = &mut Vec::new();
         self.add_session(sessions);
         self.restart_all("upgrade", None, &["--hold-version"], sessions);
         self.restart_all("downgrade", Some(previous), &[], sessions);
-        assert!((0..3).all(|index| self.version(index) == before), "the version has changed");
+        assert!(
+            (0..3).all(|index| version(&self.cluster, index) == before),
+            "the version has changed"
+        );
         self.cluster.is_recorded = true;
         self.restart_all("upgrade for good", None, &[], sessions);
-        let is_newest = |index| self.version(index) == u64::from(NEWEST_VERSION);
-        wait_until("all servers use the newest version", || (0..3).all(is_newest));
+        wait_for_version(&self.cluster, NEWEST_VERSION);
         self.add_session(sessions);
         println!("the version of the cluster was {before}, and is {NEWEST_VERSION}");
         // On a busy machine, a server may stop before it knows the result of a write.
@@ -116,11 +228,6 @@ impl Torture {
             !matches!(&reply, Value::Error(why) if AGAIN.iter().any(|word| why.starts_with(word)))
         });
         reply
-    }
-
-    /// Returns the version of records and commands that a server uses.
-    fn version(&self, index: usize) -> u64 {
-        status(&self.cluster, index)["cluster"]["version"].as_u64().expect("a number")
     }
 
     /// Restarts one server after another, with another release or this one.

@@ -4,6 +4,7 @@
 //! failed tests. `cargo xtask help` describes the other commands.
 
 mod alerts;
+mod api;
 mod artifacts;
 mod bench;
 mod commands;

@@ -18,7 +18,7 @@ pub(crate) mod compile;
 mod harness;
 mod matrix;
 mod patch;
-mod tree;
+pub(crate) mod tree;
 mod twins;
 mod verdict;
 

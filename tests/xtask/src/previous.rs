@@ -1,4 +1,4 @@
-//! The steps that compare this tree with the previous release: examples, API and upgrade.
+//! The steps that compare this tree with the previous release: examples and upgrade.
 //!
 //! The release comes from the history of the repository, and is built in a folder of its own. So no
 //! binary has to be kept anywhere, and a later run builds only what has changed.
@@ -20,23 +20,13 @@ const FILE: &str = "tests/previous_release";
 pub(crate) const PROGRAM: &str = "QUORATE_PREVIOUS";
 
 /// The folder of its source.
-const SOURCE: &str = "target/previous/source";
+pub(crate) const SOURCE: &str = "target/previous/source";
 
 /// Copies the files of a commit, with its time. So cargo compiles only those of another commit.
 const COPY: &str = r#"rm -rf "$0" && mkdir -p "$0" && git archive "$1" | tar -x -C "$0""#;
 
 /// Builds the program like that of the tests: optimized, with assertions.
 const BUILD: &[&str] = &["build", "--locked", "--profile", "test", "--bin", "quorate"];
-
-/// Refuses every breaking change, whatever the version numbers are.
-const API: &[&str] = &[
-    "target/tools/bin/cargo-semver-checks",
-    "semver-checks",
-    "--workspace",
-    "--release-type=minor",
-    "--baseline-root",
-    SOURCE,
-];
 
 /// The arguments of `find` that list the examples of the published crates.
 const EXAMPLES: &[&str] = &[SOURCE, "-path", "*/examples/*.rs", "-not", "-path", "*/fuzz/*"];
@@ -72,33 +62,6 @@ fn compile_examples() -> Result<Tally, String> {
     Ok(files.lines().map(compile).sum())
 }
 
-/// The step `api`: compares the Rust API of all published crates with that of the release.
-pub(crate) fn api() -> Tally {
-    if let Err(tally) = unpack("api") {
-        return tally;
-    }
-    let lock = |folder| fs::read_to_string(workspace_root().join(folder).join("Cargo.lock"));
-    let (today, release) = match (lock("."), lock(SOURCE)) {
-        (Ok(today), Ok(release)) => (today, release),
-        (Err(error), _) | (_, Err(error)) => {
-            return Tally::failure(&format!("Cargo.lock: {error}"));
-        }
-    };
-    // The tool fails on a crate that the release lacks.
-    let excluded = new_crates(&today, &release).into_iter().flat_map(|name| ["--exclude", name]);
-    // The tool makes a project for each crate. In one build directory, they share their dependencies.
-    let shared = workspace_root().join("target/api").display().to_string();
-    let words: Vec<&str> = API.iter().copied().chain(excluded).collect();
-    run_line("api", &words, &[("CARGO_BUILD_BUILD_DIR", &shared)])
-}
-
-/// Returns our crates that only the first of two lock files has.
-fn new_crates<'a>(today: &'a str, release: &str) -> Vec<&'a str> {
-    let new = today.lines().filter(|line| !release.lines().any(|known| known == *line));
-    let names = new.filter_map(|line| line.strip_prefix("name = \"")?.strip_suffix('"'));
-    names.filter(|name| name.starts_with("quorate-")).collect()
-}
-
 /// The step `upgrade`: upgrades and downgrades servers under load.
 pub(crate) fn upgrade() -> Tally {
     match build("upgrade") {
@@ -119,18 +82,24 @@ pub(crate) fn commit() -> Result<String, String> {
 /// Copies the source of the release to [`SOURCE`], and returns its commit. The error is the result
 /// of the step with this name.
 fn unpack(name: &str) -> Result<String, Tally> {
-    let not_run = |why, how: &str| {
-        let not_run = vec![NotRun { name: name.into(), why, how: how.into() }];
-        Tally { not_run, ..Tally::default() }
-    };
-    let commit = commit().map_err(|why| not_run(why, "name a commit in this file"))?;
-    GIT.ensure().map_err(|why| not_run(why, GIT.install))?;
-    if !has(&commit) {
-        let why = format!("this clone has no commit {commit}, which {FILE} names");
-        return Err(not_run(why, "git fetch --unshallow"));
+    let commit = commit().map_err(|why| not_run(name, why, "name a commit in this file"))?;
+    unpack_commit(name, &commit)?;
+    Ok(commit)
+}
+
+/// Copies the source of any release to [`SOURCE`], as [`unpack`] does.
+pub(crate) fn unpack_commit(name: &str, commit: &str) -> Result<(), Tally> {
+    GIT.ensure().map_err(|why| not_run(name, why, GIT.install))?;
+    if !has(commit) {
+        let why = format!("this clone has no commit {commit}, which is a release");
+        return Err(not_run(name, why, "git fetch --unshallow"));
     }
-    let copied = run_line(name, &["sh", "-c", COPY, SOURCE, &commit], &[]);
-    if copied.failed > 0 { Err(copied) } else { Ok(commit) }
+    let copied = run_line(name, &["sh", "-c", COPY, SOURCE, commit], &[]);
+    if copied.failed > 0 { Err(copied) } else { Ok(()) }
+}
+
+fn not_run(name: &str, why: String, how: &str) -> Tally {
+    Tally { not_run: vec![NotRun { name: name.into(), why, how: how.into() }], ..Tally::default() }
 }
 
 /// Builds the program of the release, and returns its path. The error is the result of the step
@@ -156,14 +125,7 @@ fn has(commit: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{commit, has, new_crates};
-
-    #[test]
-    fn only_our_new_crates_are_excluded() {
-        let release = "name = \"quorate-core\"\n";
-        let today = format!("{release} \"quorate-a\",\nname = \"quorate-a\"\nname = \"strsim\"\n");
-        assert_eq!(new_crates(&today, release), ["quorate-a"]);
-    }
+    use super::{commit, has};
 
     #[test]
     fn the_file_names_a_whole_commit() {

@@ -6,7 +6,7 @@ use crate::programs::{
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
-use crate::{alerts, coq, explorer, mutants, previous, proofs, readers, test_programs};
+use crate::{alerts, api, coq, explorer, mutants, previous, proofs, readers, test_programs};
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
 const LINT_FOLDER: (&str, &str) = ("CARGO_TARGET_DIR", "target/clippy");
@@ -362,7 +362,7 @@ pub(crate) const FULL: &[Step] = &[
         needs: &[CARGO, GIT, Z3],
         work: Work::Parts(proofs::OF_MUTATED_CORES),
     },
-    Step { name: "api", needs: &[CARGO, GIT, SEMVER_CHECKS], work: Work::Call(previous::api) },
+    Step { name: "api", needs: &[CARGO, GIT, SEMVER_CHECKS], work: Work::Call(api::run) },
     Step { name: "upgrade", needs: &[CARGO, GIT], work: Work::Call(previous::upgrade) },
     Step { name: "variants", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_variants) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_others) },

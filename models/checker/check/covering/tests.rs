@@ -1,11 +1,13 @@
 //! The verdicts, limits and refusals of a covering search.
 
 use super::{
-    CoveringCounts, CoveringError, CoveringPhase, CoveringReport, check_covering, run_phases,
-    why_not_covering, why_not_judged,
+    CoveringCounts, CoveringError, CoveringPhase, CoveringReport, run_phases, why_not_judged,
 };
 use crate::fast::FastModel;
-use crate::{ANY, Bounds, Counterexample, Limits, Mode, Options, StopReason, Verdict, check, find};
+use crate::{
+    ANY, Bounds, Counterexample, Limits, Mode, Options, StopReason, Verdict, check, check_covering,
+    find, why_not_covering,
+};
 use quorate_cluster::{NetworkKind, SyncGranularity};
 use quorate_specification::custom::Properties;
 use quorate_specification::reachability;

@@ -24,6 +24,8 @@
 //! and change its supplies, so supplies are compared under all such renamings. The greatest states
 //! are then a property of the model, and their number depends neither on the order nor on threads.
 //!
+//! On small bounds, tests compare the kept states with the greatest that stateright reaches.
+//!
 //! # Reading order
 //! - `supplies` and `budgets`: a supply as a set of bits
 //! - `cores` and `queue`: what the threads share
@@ -47,9 +49,9 @@ pub(crate) use budgets::{MAX_UNITS, units};
 use super::model::FastModel;
 use super::state::FastState;
 use super::state_checks::servers_fingerprint;
-use crate::check::counters::Counters;
-use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
-use crate::check::recoveries::TestedServers;
+use crate::model::counters::Counters;
+use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
+use crate::model::recoveries::TestedServers;
 use budgets::Budgets;
 use cores::Cores;
 use queue::Queue;

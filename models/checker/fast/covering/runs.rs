@@ -6,9 +6,9 @@
 
 use super::trail::tag;
 use crate::Counts;
-use crate::check::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::fast::model::FastModel;
 use crate::fast::state::{FastAction, FastState};
+use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use quorate_search::Fingerprint;
 use rustc_hash::FxHashSet;
 use stateright::{Model, Path};

@@ -26,13 +26,38 @@ type Time = u64;
 const KEYS: usize = 4;
 
 /// The time after which clients use other keys.
-const EPOCH: Time = 2_000_000_000;
+pub(crate) const EPOCH: Time = 2_000_000_000;
 
 /// The longest time after which a key expires.
 pub(crate) const MAX_TIME_TO_LIVE: Time = 1_000_000_000;
 
 /// Commands that a client sends together, each with its words.
 type Calls = Vec<(Call, Vec<String>)>;
+
+/// The watches that only a change of their keys may abort.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum ExactWatches {
+    #[default]
+    None,
+    OfExistingKeys,
+    All,
+}
+
+/// The times of a request that sets a deadline.
+#[derive(Clone, Copy)]
+pub(crate) struct Lifetime {
+    pub(crate) sent: Time,
+    /// Without a reply, the request may take effect at any later time.
+    pub(crate) answered: Option<Time>,
+    pub(crate) time_to_live: Time,
+}
+
+impl Lifetime {
+    /// Returns the time by which exact clocks have ended the key.
+    pub(crate) fn end(self) -> Option<Time> {
+        self.answered.map(|at| at + self.time_to_live)
+    }
+}
 
 /// A request without a reply.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,6 +85,8 @@ pub(crate) enum Anomaly {
     LostWrite(String),
     /// A reply does not fit its request.
     WrongReply(String),
+    /// The quota has refused a request that cannot grow the store.
+    WrongRefusal(String),
 }
 
 /// All requests of a run.
@@ -70,6 +97,10 @@ pub(crate) struct Recorder {
     pub(crate) transactions: TransactionRecorder,
     /// The keys that were written once, and their values.
     pub(crate) acknowledged: Vec<(String, String)>,
+    /// The keys whose only write the quota has refused.
+    pub(crate) refused: Vec<String>,
+    /// The times of the replies that have refused a deadline because of the clocks.
+    pub(crate) clock_refusals: Vec<Time>,
     next: u64,
     /// The length of the longest value.
     pub(crate) longest: usize,
@@ -184,19 +215,7 @@ impl Recorder {
     ) -> Result<bool, Anomaly> {
         // For an error: whether the request may still have an effect.
         let error = match &reply {
-            Value::Error(why) if why.starts_with("TRYAGAIN ") || why.starts_with("OOM ") => {
-                Some(false)
-            }
-            Value::Error(why)
-                if why.contains("needs cluster version")
-                    && matches!(call, Call::Transaction(_)) =>
-            {
-                Some(false)
-            }
-            Value::Error(why) if why.starts_with("INDOUBT ") => Some(true),
-            Value::Error(why) => {
-                return Err(WrongReply(format!("{call:?} was answered with {why:?}")));
-            }
+            Value::Error(why) => Some(self.note_error(&call, why, now)?),
             _ => None,
         };
         match (call, error) {
@@ -243,6 +262,39 @@ impl Recorder {
         }
         self.completed += 1;
         Ok(true)
+    }
+
+    /// Checks that an error fits its request. Returns whether the request may still have an effect.
+    fn note_error(&mut self, call: &Call, why: &str, now: Time) -> Result<bool, Anomaly> {
+        let answered = || format!("{call:?} was answered with {why:?}");
+        match (why.split(' ').next().unwrap_or_default(), call) {
+            ("INDOUBT", _) => return Ok(true),
+            ("OOM", _) if why.contains("'maxmemory'") => match call {
+                Call::Once { key, .. } => self.refused.push(key.clone()),
+                _ if self.may_grow(call) => {}
+                _ => return Err(Anomaly::WrongRefusal(answered())),
+            },
+            // A full log refuses any command.
+            ("TRYAGAIN" | "OOM", _) => {}
+            ("CLOCKSKEW", Call::Transaction(call)) if self.transactions.sets_deadline(*call) => {
+                self.clock_refusals.push(now);
+            }
+            ("CLOCKSKEW", Call::Status("OK")) => self.clock_refusals.push(now),
+            ("EXECABORT", Call::Transaction(call)) if self.transactions.has_failed_watch(*call) => {
+            }
+            (_, Call::Transaction(_)) if why.contains("needs cluster version") => {}
+            _ => return Err(WrongReply(answered())),
+        }
+        Ok(false)
+    }
+
+    fn may_grow(&self, call: &Call) -> bool {
+        match call {
+            Call::Shared(id) => self.history.get(*id).is_some_and(|shared| may_grow(&shared.op)),
+            Call::Transaction(call) => self.transactions.may_grow(*call),
+            Call::Once { .. } | Call::Status("OK") => true,
+            Call::Status(_) | Call::Echo(_) | Call::Check { .. } => false,
+        }
     }
 
     /// Converts the reply to an operation on shared keys.
@@ -303,14 +355,19 @@ impl Recorder {
     }
 
     /// Searches for an order of all requests that explains their results. Returns false if the
-    /// search was too long.
+    /// search was too long. `clocks` returns the errors of a deadline.
     ///
     /// # Errors
     /// There is no such order.
-    pub(crate) fn check(&self, clocks: &ClockErrors) -> Result<bool, Anomaly> {
+    pub(crate) fn check(&self, clocks: &dyn Fn(Lifetime) -> ClockErrors) -> Result<bool, Anomaly> {
         let is_decided = search::<KeyValue>(&self.history)?;
         Ok(self.transactions.check(clocks)? && is_decided)
     }
+}
+
+/// Returns whether a request can make the store larger.
+fn may_grow(request: &Request) -> bool {
+    !matches!(request, Request::Get(_) | Request::GetAll(_) | Request::Delete(_))
 }
 
 /// Checks one history. Returns false if the search was too long.

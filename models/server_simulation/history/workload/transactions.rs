@@ -7,7 +7,10 @@
 //! them. No request that is sent after a deadline may see the key. A request that is under way may,
 //! so each lease is checked on its own.
 
-use super::{Anomaly, Call, Calls, EPOCH, MAX_TIME_TO_LIVE, Time, search, text};
+use super::{
+    Anomaly, Call, Calls, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Time, may_grow, search,
+    text,
+};
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{self as basic, Bytes, bytes};
 use quorate_linearizability::transactions::{
@@ -15,20 +18,31 @@ use quorate_linearizability::transactions::{
 };
 use quorate_linearizability::{History, OperationId};
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 const MILLISECOND: Time = 1_000_000;
 
 /// The distance between two written numbers. Increments lead to none of the others.
 const STRIDE: u64 = 100_000;
 
-/// The amount by which the clocks of the servers may move a deadline.
-#[derive(Default)]
+/// For the first epochs, the suffix that puts the counter into the same bucket as the first value.
+/// At cluster version 2, WATCH cannot tell such keys apart: their SipHash ends in the same 16 bits.
+const COLLISIONS: [u32; 10] =
+    [139_857, 171_509, 59_730, 4_898, 180_824, 52_586, 56_868, 5_891, 27_547, 156_809];
+
+/// The amounts by which the clocks of the servers may move a deadline. `None` is no bound.
 pub(crate) struct ClockErrors {
-    /// The usual bound.
-    pub(crate) most: Time,
-    /// The periods without a bound.
-    pub(crate) unbounded: Vec<Range<Time>>,
+    /// Counted from the request.
+    pub(crate) early: Option<Time>,
+    /// Counted from the reply.
+    pub(crate) late: Option<Time>,
+}
+
+#[cfg(test)]
+impl ClockErrors {
+    /// Returns the same bound for both directions.
+    pub(crate) fn within(most: Time) -> ClockErrors {
+        ClockErrors { early: Some(most), late: Some(most) }
+    }
 }
 
 /// An operation without a reply.
@@ -42,9 +56,11 @@ pub(crate) struct TransactionCall {
 enum CallKind {
     Single,
     Watch,
-    /// An EXEC. After a WATCH it may abort, also without a reason.
     Exec {
-        may_abort: bool,
+        /// The WATCH before it.
+        watch: Option<OperationId>,
+        /// Whether it may abort only if a watched key has changed.
+        is_exact: bool,
     },
 }
 
@@ -52,6 +68,8 @@ enum CallKind {
 struct OpenWatch {
     id: OperationId,
     epoch: u64,
+    /// The promise at the time of the WATCH.
+    exact: ExactWatches,
 }
 
 /// A step that sets a deadline.
@@ -108,7 +126,10 @@ impl Draft<'_> {
         let key = &shared_key(epoch, self.random.bool());
         match self.random.u8(..16) {
             0..7 => self.get(key),
-            7..10 => self.increment(&format!("total{epoch}")),
+            7..10 => {
+                let suffix = COLLISIONS.get(epoch as usize).unwrap_or(&0);
+                self.increment(&format!("total{epoch}:{suffix}"));
+            }
             10..13 => {
                 let value = self.new_value();
                 let set = basic::Request::Set(bytes(key), bytes(&value));
@@ -140,6 +161,9 @@ pub(crate) struct TransactionRecorder {
     pub(crate) history: History<Request, Response>,
     /// Whether all servers have transactions and exact expiry. Release 59e9f2e has neither.
     pub(crate) is_enabled: bool,
+    pub(crate) exact_watches: ExactWatches,
+    /// The time at which a read was sent that has found each key, for the last such reply.
+    found: BTreeMap<Bytes, Time>,
     watches: BTreeMap<u64, OpenWatch>,
     leases: Vec<Lease>,
     last: u64,
@@ -187,7 +211,11 @@ impl TransactionRecorder {
             return words.into_iter().map(|words| (call(CallKind::Single), words)).collect();
         }
         let mut calls = queued(words);
-        calls.push((call(CallKind::Exec { may_abort: open.is_some() }), vec!["EXEC".into()]));
+        let is_exact = open.as_ref().is_some_and(|open| self.is_exact(open));
+        calls.push((
+            call(CallKind::Exec { watch: open.map(|open| open.id), is_exact }),
+            vec!["EXEC".into()],
+        ));
         calls
     }
 
@@ -198,7 +226,7 @@ impl TransactionRecorder {
         self.last += 1;
         let watch = Watch::new(keys.iter().map(|key| bytes(key)).collect(), self.last);
         let id = self.history.invoke(client, Request::Watch(watch), now);
-        self.watches.insert(client, OpenWatch { id, epoch });
+        self.watches.insert(client, OpenWatch { id, epoch, exact: self.exact_watches });
         let words = ["WATCH".into()].into_iter().chain(keys.iter().cloned()).collect();
         (Call::Transaction(TransactionCall { id, kind: CallKind::Watch }), words)
     }
@@ -209,6 +237,41 @@ impl TransactionRecorder {
             Request::Watch(ref watch) => Some(watch.clone()),
             _ => None,
         }
+    }
+
+    /// Returns whether an EXEC that is sent now may abort only if a watched key has changed.
+    fn is_exact(&self, open: &OpenWatch) -> bool {
+        let reply = self.history.get(open.id).and_then(|watch| watch.completed.as_ref());
+        let Some((watch, (since, _))) = self.confirmed(open).zip(reply) else { return false };
+        // A key that was found after the WATCH has either existed then, or has changed.
+        let is_found = |key: &Bytes| self.found.get(key).is_some_and(|at| at > since);
+        match open.exact {
+            ExactWatches::None => false,
+            ExactWatches::OfExistingKeys => watch.keys.iter().all(is_found),
+            ExactWatches::All => true,
+        }
+    }
+
+    /// Returns whether this is an EXEC whose WATCH got an error.
+    pub(super) fn has_failed_watch(&self, call: TransactionCall) -> bool {
+        let CallKind::Exec { watch: Some(id), .. } = call.kind else { return false };
+        self.history.get(id).is_none()
+    }
+
+    fn steps(&self, call: TransactionCall) -> &[Step] {
+        match self.history.get(call.id).map(|operation| &operation.op) {
+            Some(Request::Execute(_, steps)) => steps,
+            _ => &[],
+        }
+    }
+
+    pub(super) fn sets_deadline(&self, call: TransactionCall) -> bool {
+        self.steps(call).iter().any(|step| matches!(step, Step::SetExpiring(..) | Step::Lock(..)))
+    }
+
+    pub(super) fn may_grow(&self, call: TransactionCall) -> bool {
+        let grows = |step: &Step| matches!(step, Step::Basic(request) if may_grow(request));
+        self.sets_deadline(call) || self.steps(call).iter().any(grows)
     }
 
     pub(super) fn unwatch(&mut self, client: u64) {
@@ -249,9 +312,14 @@ impl TransactionRecorder {
         now: Time,
     ) -> Result<(), String> {
         let operation = self.history.get(call.id).ok_or("a reply to a discarded request")?;
+        // Only earlier releases answer nil after a WATCH that has failed.
+        if self.has_failed_watch(call) && self.exact_watches != ExactWatches::None {
+            return Err(format!("EXEC was answered with {reply:?}, although its WATCH has failed"));
+        }
         let response = match (call.kind, &operation.op, reply) {
             (CallKind::Watch, _, Value::Simple(_)) => Response::Done,
-            (CallKind::Exec { may_abort: true }, _, Value::Null) => {
+            (CallKind::Exec { is_exact: true, .. }, _, Value::Null) => Response::Aborted,
+            (CallKind::Exec { watch: Some(_), .. }, _, Value::Null) => {
                 self.fail(call, false);
                 return Ok(());
             }
@@ -263,21 +331,32 @@ impl TransactionRecorder {
             }
             (_, request, reply) => return Err(format!("{request} was answered with {reply:?}")),
         };
+        if let (Request::Execute(_, steps), Response::Committed(replies)) =
+            (&operation.op, &response)
+        {
+            for pair in steps.iter().zip(replies) {
+                if let (Step::Basic(basic::Request::Get(key)), basic::Response::Value(Some(_))) =
+                    pair
+                {
+                    self.found.insert(key.clone(), operation.invoked);
+                }
+            }
+        }
         self.history.complete(call.id, now, response).map_err(|error| error.to_string())
     }
 
     /// Adds the expiries to the history, and checks it. Returns false if the search was too long.
-    pub(super) fn check(&self, clocks: &ClockErrors) -> Result<bool, Anomaly> {
+    pub(super) fn check(&self, clocks: &dyn Fn(Lifetime) -> ClockErrors) -> Result<bool, Anomaly> {
         let mut history = self.history.clone();
         for Lease { id, deadline, time_to_live, is_exact } in &self.leases {
             let Some(set) = self.history.get(*id) else { continue };
-            let latest = set.completed.as_ref().map(|(at, _)| at + time_to_live + clocks.most);
-            let is_bounded = clocks.unbounded.iter().all(|period| {
-                period.end < set.invoked || latest.is_some_and(|latest| latest < period.start)
-            });
-            let lives = if is_bounded { time_to_live.saturating_sub(clocks.most) } else { 0 };
+            let answered = set.completed.as_ref().map(|(at, _)| *at);
+            let life = Lifetime { sent: set.invoked, answered, time_to_live: *time_to_live };
+            let ClockErrors { early, late } = clocks(life);
+            let lives = early.map_or(0, |early| time_to_live.saturating_sub(early));
             history.invoke(set.client, Request::Expire(deadline.clone()), set.invoked + lives);
-            if let Some(latest) = latest.filter(|_| is_bounded && *is_exact) {
+            if let Some((end, late)) = life.end().zip(late).filter(|_| *is_exact) {
+                let latest = end + late;
                 let passed =
                     history.invoke(set.client, Request::IsPending(deadline.clone()), latest);
                 // The operation is pending.

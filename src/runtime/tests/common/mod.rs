@@ -17,7 +17,11 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone, Default)]
 pub(crate) struct Journal {
     commands: Arc<Mutex<Vec<u64>>>,
+    has_worked_ahead: bool,
 }
+
+/// A command that takes two batches.
+pub(crate) const LONG: u64 = u64::MAX - 1;
 
 /// A command at which the journal panics.
 pub(crate) const POISON: u64 = u64::MAX;
@@ -38,6 +42,15 @@ impl StateMachine for Journal {
         let mut commands = self.commands.lock().unwrap();
         commands.push(*command);
         commands.len() as u64
+    }
+
+    fn may_be_long(command: &u64) -> bool {
+        *command == LONG
+    }
+
+    fn work_ahead(&mut self, _index: Index, _command: &u64) -> bool {
+        self.has_worked_ahead = !self.has_worked_ahead;
+        self.has_worked_ahead
     }
 
     fn query(&self, _query: &()) -> u64 {

@@ -1,6 +1,6 @@
 //! Whole servers with an in-memory disk, network and clock.
 
-use crate::common::{Journal, config, id, parts};
+use crate::common::{Journal, LONG, config, id, parts};
 use crate::{Preemptions, in_every_order};
 use quorate_core::{Index, Payload};
 use quorate_runtime::memory::{Disk, ManualClock, Network};
@@ -66,6 +66,16 @@ fn write_is_durable_before_its_reply() {
         let SingleServer { server, disk, .. } = SingleServer::start_leader();
         assert_eq!(server.propose(7), Ok(1));
         assert_eq!(disk.entries(), 2, "acknowledged before it is durable");
+        assert_eq!(server.shutdown(), Ok(()));
+    });
+}
+
+/// At most 2 preemptions.
+#[test]
+fn long_command_continues_whichever_thread_has_begun_it() {
+    in_every_order(Preemptions::AtMost(2), || {
+        let SingleServer { server, .. } = SingleServer::start_leader();
+        assert_eq!(server.propose(LONG), Ok(1));
         assert_eq!(server.shutdown(), Ok(()));
     });
 }

@@ -4,6 +4,8 @@
 //! pipeline *overflows*: the connection only counts the remaining commands, and answers each with
 //! an error. Then it ends, because the refused commands may have changed the meaning of later
 //! ones, as MULTI does.
+//!
+//! Closing the connection at once would make the client's library resend the whole pipeline.
 
 use super::{Connection, LoopContext};
 use quorate_peers::socket::{Next, ReadResult, Stream};
@@ -36,6 +38,11 @@ impl<S: Stream> Connection<S> {
         self.stalled_since.map(|since| since.max(self.buffered_at))
     }
 
+    /// Returns whether the client has read nothing for a while.
+    pub(super) fn is_blocked(&self, now: Instant) -> bool {
+        self.stalled_since.is_some_and(|since| since + BLOCKED_AFTER <= now)
+    }
+
     /// Returns the next time at which a function of this file acts without an event.
     pub(super) fn read_ahead_deadline(&self, now: Instant) -> Option<Instant> {
         let blocked = self.stalled_since.map(|since| since + BLOCKED_AFTER);
@@ -47,9 +54,8 @@ impl<S: Stream> Connection<S> {
     /// Takes one piece of input, if unread replies have paused the connection.
     pub(super) fn read_ahead(&mut self, context: &mut LoopContext) -> io::Result<Next> {
         let now = context.now;
-        let has_lasted = |since: Option<Instant>, time| since.is_some_and(|at| at + time <= now);
         let is_paused = self.socket.unwritten() > self.max_output(context);
-        if !is_paused || self.needs_login || !has_lasted(self.stalled_since, BLOCKED_AFTER) {
+        if !is_paused || self.needs_login || !self.is_blocked(now) {
             return Ok(Next::Wait);
         }
         if self.overflow.is_some() {
@@ -58,15 +64,15 @@ impl<S: Stream> Connection<S> {
         if !self.socket.can_read || self.is_ended {
             return Ok(Next::Wait);
         }
-        if context.registry.input.has_room() {
+        if self.share.has_room() {
             match self.socket.read(&mut context.arrived)? {
                 ReadResult::Bytes(bytes) => self.backlog.push(bytes),
                 ReadResult::Nothing => return Ok(Next::Wait),
                 ReadResult::End => self.is_ended = true,
             }
             self.buffered_at = now;
-        } else if has_lasted(self.stuck_since(), OVERFLOW_AFTER) {
-            context.registry.on_overflow(self.id, now);
+        } else if self.stuck_since().is_some_and(|since| since + OVERFLOW_AFTER <= now) {
+            context.registry.on_overflow(self.id, "pipelines", now);
             self.overflow = Some(Overflow::default());
         } else {
             return Ok(Next::Wait);

@@ -21,7 +21,7 @@ pub(super) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
         let limit = disk_limit(scale.data()).round();
         vec![
             figure("disk of a server", disk, "MiB", Some(limit)),
-            figure("memory of a server: second half by first", growth, "x", Some(GROWTH)),
+            figure("memory in the second half, relative to the first", growth, "x", Some(GROWTH)),
         ]
     });
     summary.add("endurance", figures);

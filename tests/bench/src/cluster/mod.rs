@@ -97,7 +97,7 @@ fn measure_load(directory: &Path, summary: &mut Summary) {
     for (system, samples) in &rounds.systems {
         summary.add(system.name(), samples.as_ref().map(|_| Vec::new()));
     }
-    summary.add("the limit", rounds.limit.as_ref().map(|_| Vec::new()));
+    summary.add("disks alone", rounds.limit.as_ref().map(|_| Vec::new()));
     summary.add("load", Ok::<_, String>([rounds.targets(), rounds.ratios()].concat()));
     println!("{}", if prints_rows() { rounds.document() } else { rounds.tables() });
 }

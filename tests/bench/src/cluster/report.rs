@@ -21,7 +21,7 @@ const QUANTITIES: [Quantity; 3] = [
     ("p99", "ms", |latencies| latencies.percentile(99)),
 ];
 
-/// A row of a table: the rounds of one system, or of the limit.
+/// A row of a table: the rounds of one system, or of disks alone.
 struct Row<'a> {
     name: &'static str,
     rounds: Vec<&'a Latencies>,
@@ -61,7 +61,7 @@ impl Rounds {
         });
         let limit = self.limit.iter().filter(|_| operation == Operation::Set).map(|limit| {
             let rounds = limit[clients].iter().collect();
-            Row { name: "the limit", rounds, costs: String::new() }
+            Row { name: "disks alone", rounds, costs: String::new() }
         });
         systems.chain(limit).collect()
     }
@@ -140,7 +140,11 @@ impl Rounds {
                 let rates = ours.values(Latencies::rate).into_iter();
                 let rates = rates.zip(reference.values(Latencies::rate));
                 figures.push(Figure {
-                    name: format!("{}: rate by {}", title(operation, clients), reference.name),
+                    name: format!(
+                        "{}: rate relative to {}",
+                        title(operation, clients),
+                        reference.name
+                    ),
                     rounds: rates.map(|(ours, reference)| ours / reference).collect(),
                     unit: "x",
                     goal: Some(Goal::more()),
@@ -200,8 +204,8 @@ mod tests {
         let figures = rounds([20_000, 40_000], [40_000, 50_000]).ratios();
         let find =
             |name: &str| &figures.iter().find(|figure| figure.name == name).expect(name).rounds;
-        assert_eq!(*find("GET, 64 clients: rate by redis"), [0.5, 0.8]);
-        assert_eq!(*find("SET, 1 client: rate by the limit"), [0.25, 0.5]);
+        assert_eq!(*find("GET, 64 clients: rate relative to redis"), [0.5, 0.8]);
+        assert_eq!(*find("SET, 1 client: rate relative to disks alone"), [0.25, 0.5]);
         assert_eq!(figures.len(), 9);
     }
 
@@ -226,8 +230,11 @@ mod tests {
         };
         let expected = "quorate 40.0 20.0 to 40.0 4.00 4.00 20.0 5.0 20 %";
         assert_eq!(row("SET, 64 clients", "quorate"), expected);
-        assert_eq!(row("SET, 64 clients", "the limit"), "the limit 80.0 80.0 to 80.0 1.00 1.00");
-        assert!(!tables.split("GET, 1 client").nth(1).expect("a title").contains("the limit"));
+        assert_eq!(
+            row("SET, 64 clients", "disks alone"),
+            "disks alone 80.0 80.0 to 80.0 1.00 1.00"
+        );
+        assert!(!tables.split("GET, 1 client").nth(1).expect("a title").contains("disks alone"));
     }
 
     #[test]
@@ -235,7 +242,7 @@ mod tests {
         let document = rounds([20_000, 40_000], [40_000, 50_000]).document();
         let rows: Vec<&str> = document.lines().collect();
         assert_eq!(rows[0], "| SET, quorate: rate | 40 k/s | 40 k/s | 40 k/s |");
-        assert_eq!(rows[7], "| SET, the limit: p50 | 1.0 ms | 1.0 ms | 1.0 ms |");
+        assert_eq!(rows[7], "| SET, disks alone: p50 | 1.0 ms | 1.0 ms | 1.0 ms |");
         assert_eq!(rows.len(), 3 * (3 + 2));
     }
 }

@@ -65,8 +65,8 @@ fn save(servers: &mut Servers, data: Data) -> Result<Vec<Figure>, String> {
         figure("snapshot: longest pause of a driver", pause, "ms", Some(1.0)),
         figure("SET: p99 without a snapshot", quiet, "ms", None),
         figure("SET: p99 while servers save snapshots", busy, "ms", None),
-        figure("SET: p99 while saving, by that without", busy / quiet, "x", Some(2.0)),
-        figure("memory while saving, by that before", growth, "x", Some(1.4)),
+        figure("SET: p99 while saving, relative to not saving", busy / quiet, "x", Some(2.0)),
+        figure("memory while saving, relative to before", growth, "x", Some(1.4)),
         figure("disk of a server", most(|usage| usage.disk), "MiB", Some(disk_limit(data).round())),
     ])
 }
@@ -156,7 +156,7 @@ fn install(servers: &mut Servers, data: Data) -> Result<Vec<Figure>, String> {
         most = most.max(usage.memory);
         Ok(usage.last_applied >= last)
     })?;
-    let name = "memory while installing, by that before";
+    let name = "memory while installing, relative to before";
     Ok(vec![figure(name, most / before.memory, "x", Some(2.1))])
 }
 

@@ -57,7 +57,7 @@ fn figures(rounds: &[[Sample; 2]]) -> Vec<Figure> {
     vec![
         rate("SET with TLS", |[tls, _]| tls.latencies.rate()),
         rate("SET without TLS", |[_, plain]| plain.latencies.rate()),
-        of("SET with TLS by that without", "x", ratio, |[tls, plain]| {
+        of("SET throughput with TLS, relative to plain TCP", "x", ratio, |[tls, plain]| {
             tls.latencies.rate() / plain.latencies.rate()
         }),
         time("servers with TLS", |[tls, _]| tls.server_time()),

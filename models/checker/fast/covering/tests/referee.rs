@@ -3,12 +3,12 @@
 //! The referee keeps all votes, and computes the greatest states from hashes of renamed parts. It
 //! shares neither the bits nor the canonical names with the search.
 
-use crate::check::protocol_model::ProtocolModel;
-use crate::check::symmetry::permutations;
 use crate::fast::covering::Covering;
 use crate::fast::covering::supplies::has;
 use crate::fast::parts::{Ghost, Part};
 use crate::fast::{FastAction, FastModel, FastState};
+use crate::model::protocol_model::ProtocolModel;
+use crate::model::symmetry::permutations;
 use quorate_core::{ServerId, Term};
 use stateright::{Checker, Model, Property};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,256 @@
+//! Sets up a check, and runs it with one of the engines.
+
+use crate::check::{covering, search};
+use crate::{
+    Bounds, CheckError, CheckOutcome, CheckProgress, CoveringError, CoveringPhase,
+    CoveringProgress, Engine, Limits, Mode, Named, Options, Progress, Search, Stopper,
+};
+use quorate_search::Checkpoint;
+use quorate_search::on_disk::{Storage, Workers};
+use quorate_specification::custom::Properties;
+use quorate_specification::{ExtraCheck, Goal};
+use std::sync::Arc;
+use std::time::Instant;
+
+/// An exhaustive check: it tests all properties in every state within some bounds.
+///
+/// ```
+/// use quorate_models::{Bounds, Check, Engine, Verdict};
+///
+/// let bounds = Bounds { servers: 2, crashes: 1, ..Bounds::LEAST };
+/// let outcome = Check::new(bounds).engine(Engine::Fastest).run(&mut |_progress| {})?;
+/// assert!(matches!(outcome.report.verdict, Verdict::Exhausted));
+/// # Ok::<(), quorate_models::CheckError>(())
+/// ```
+#[must_use]
+pub struct Check {
+    bounds: Bounds,
+    model: Option<Named>,
+    compares_counts: bool,
+    properties: Properties,
+    engine: Engine,
+    disk: Option<(Storage, Workers)>,
+    begun: Option<Instant>,
+    options: Options,
+}
+
+impl Check {
+    /// Creates a check of these bounds.
+    pub fn new(bounds: Bounds) -> Check {
+        Check::with_options(bounds, Options::default())
+    }
+
+    /// Creates a check that must also reach the goals of a model, and find its recorded counts.
+    pub fn named(model: &Named) -> Check {
+        Check { model: Some(*model), ..Check::new(model.bounds) }
+    }
+
+    pub(crate) fn with_options(bounds: Bounds, options: Options) -> Check {
+        Check {
+            bounds,
+            model: None,
+            compares_counts: true,
+            properties: Properties::default(),
+            engine: Engine::Default,
+            disk: None,
+            begun: None,
+            options,
+        }
+    }
+
+    /// Replaces the bounds. The goals and counts of a named model apply only to its own bounds.
+    pub fn bounds(self, bounds: Bounds) -> Check {
+        Check { bounds, ..self }
+    }
+
+    /// Also checks properties of your own, without the reductions that could hide their violation.
+    ///
+    /// A formula that cannot be evaluated ends the search with a counterexample of
+    /// `custom::EVALUATION`. After the search,
+    /// [`Properties::vacuous`] lists the implications that it has not tested.
+    pub fn properties(self, properties: &Properties) -> Check {
+        Check { properties: properties.clone(), ..self }
+    }
+
+    /// Sets the engine.
+    pub fn engine(self, engine: Engine) -> Check {
+        Check { engine, ..self }
+    }
+
+    /// Searches on disk, with these workers instead of the threads. If there are several processes,
+    /// all need the same check and reach the same verdict. Process 0 reports the events of all.
+    pub fn on_disk(self, storage: Storage, workers: Workers) -> Check {
+        Check { engine: Engine::OnDisk, disk: Some((storage, workers)), ..self }
+    }
+
+    /// Searches depth first, resumes from this checkpoint, and renews it. The checkpoint of a search
+    /// with other properties gives the verdict `Vacuous`.
+    pub fn checkpoint(mut self, checkpoint: Arc<Checkpoint>) -> Check {
+        self.options.checkpoint = Some(checkpoint);
+        self.engine(Engine::DepthFirst)
+    }
+
+    /// Sets the limits. By default there are none.
+    pub fn limits(self, limits: Limits) -> Check {
+        Check { options: Options { limits, ..self.options }, ..self }
+    }
+
+    /// Sets the number of threads. The default is one per CPU.
+    pub fn threads(self, threads: usize) -> Check {
+        Check { options: Options { threads, ..self.options }, ..self }
+    }
+
+    /// Lets another thread stop the search.
+    pub fn stopper(self, stopper: Stopper) -> Check {
+        Check { options: Options { stopper, ..self.options }, ..self }
+    }
+
+    /// Sets the mode. The default is fast, unless the bounds [need plain mode](Bounds::why_plain).
+    pub fn mode(self, mode: Mode) -> Check {
+        Check { options: Options { mode, ..self.options }, ..self }
+    }
+
+    /// Selects one property, or the group `end-to-end`. Selecting a built-in one skips none of your
+    /// own. If the name is unknown or other settings exclude it, the verdict is `Vacuous`.
+    pub fn property(self, property: Option<&'static str>) -> Check {
+        Check { options: Options { property, ..self.options }, ..self }
+    }
+
+    /// Looks for a goal instead of checking the built-in properties. A run that reaches it is
+    /// reported as a violation.
+    pub fn goal(self, goal: Option<&'static Goal>) -> Check {
+        Check { options: Options { goal, ..self.options }, ..self }
+    }
+
+    /// Sets whether the cluster must recover from every set of servers. By default it must.
+    pub fn recovery(self, recovery: bool) -> Check {
+        Check { options: Options { recovery, ..self.options }, ..self }
+    }
+
+    /// Sets whether fast mode repeats every step under all names of the servers, to test symmetry.
+    pub fn validate(self, validate: bool) -> Check {
+        Check { options: Options { validate, ..self.options }, ..self }
+    }
+
+    /// Adds a check of every abstract action.
+    #[doc(hidden)]
+    pub fn extra_check(self, extra_check: Option<Arc<dyn ExtraCheck>>) -> Check {
+        Check { options: Options { extra_check, ..self.options }, ..self }
+    }
+
+    /// Counts the time limit from this instant, instead of from the start of the search.
+    pub fn begun(self, begun: Instant) -> Check {
+        Check { begun: Some(begun), ..self }
+    }
+
+    /// Sets whether the search must find the recorded counts of a named model. By default it must.
+    pub fn compare_counts(self, compares_counts: bool) -> Check {
+        Check { compares_counts, ..self }
+    }
+
+    /// Returns the engine that will run: never `Default` or `Fastest`.
+    pub fn chosen_engine(&self) -> Engine {
+        self.engine.choose(self.model.as_ref(), self.why_not_covering().is_none())
+    }
+
+    /// Returns the reason why the covering search would refuse this check, if there is one.
+    pub fn why_not_covering(&self) -> Option<CoveringError> {
+        covering::refusal(&self.bounds, &self.options, &self.properties)
+    }
+
+    /// Returns the goals that the search must reach.
+    pub fn required_goals(&self) -> &'static [&'static str] {
+        let Some(model) = &self.model else { return self.options.required };
+        // The abstract protocol adds states, but no behaviour.
+        let bounds = Bounds { refinement: model.bounds.refinement, ..self.bounds };
+        if bounds == model.bounds && self.options.goal.is_none() { model.required } else { &[] }
+    }
+
+    /// Returns the number of states that the search must find.
+    pub fn recorded_states(&self) -> Option<u64> {
+        let Some(model) = self.counted_model() else { return self.options.recorded };
+        match self.chosen_engine() {
+            Engine::Covering => model.recorded_covering(),
+            _ => model.recorded(self.bounds.mode(self.options.mode)),
+        }
+    }
+
+    /// Returns the number of sets of servers that the search must find, if it counts them.
+    pub fn recorded_sets(&self) -> Option<u64> {
+        self.counted_model()?.recorded_sets().filter(|_| self.is_fast())
+    }
+
+    /// Returns the named model, if this check has the states that were counted for it.
+    fn counted_model(&self) -> Option<&Named> {
+        use quorate_specification::Check::{Action, Votes};
+        let Options { property, goal, .. } = self.options;
+        let custom = self.properties.select(property);
+        let mut checks = custom.types().flat_map(|property| property.checks);
+        // These properties switch off a reduction.
+        let adds_states =
+            !custom.is_symmetric() || checks.any(|check| matches!(check, Action(_) | Votes(_)));
+        let applies = self.compares_counts && goal.is_none() && !adds_states;
+        let bounds = Bounds { refinement: self.bounds.compares(property), ..self.bounds };
+        self.model.as_ref().filter(|model| applies && model.bounds == bounds)
+    }
+
+    fn is_fast(&self) -> bool {
+        self.bounds.mode(self.options.mode) == Mode::Fast
+    }
+
+    /// Runs the check. Calls `watch` with the progress at short intervals.
+    ///
+    /// # Errors
+    /// The covering search or a search on disk reaches no verdict. The other engines never fail.
+    pub fn run(self, watch: &mut dyn FnMut(&CheckProgress)) -> Result<CheckOutcome, CheckError> {
+        let (engine, recorded_sets) = (self.chosen_engine(), self.recorded_sets());
+        let options = &Options {
+            search: if engine == Engine::BreadthFirst { Search::Bfs } else { Search::Dfs },
+            begun: self.begun.unwrap_or_else(Instant::now),
+            required: self.required_goals(),
+            recorded: self.recorded_states(),
+            ..self.options.clone()
+        };
+        let (bounds, custom, mut counts_sets) = (&self.bounds, &self.properties, self.is_fast());
+        let of_all = |now: &Progress| CheckProgress { search: *now, phase: None, covering: None };
+        let (report, phase, covering) = match engine {
+            Engine::Covering => {
+                let watch = &mut |now: &CoveringProgress| {
+                    let covering = (now.phase != CoveringPhase::Shallow).then_some(now.counts);
+                    watch(&CheckProgress {
+                        search: now.progress,
+                        phase: Some(now.phase),
+                        covering,
+                    });
+                };
+                let end =
+                    covering::run(bounds, options, custom, watch).map_err(CheckError::Covering)?;
+                let counts = (end.phase != CoveringPhase::Shallow).then_some(end.counts);
+                (end.report, Some(end.phase), counts)
+            }
+            Engine::OnDisk => {
+                let (storage, workers) = self.disk.ok_or(CheckError::NoStorage)?;
+                counts_sets &= workers.processes == 1;
+                let watch = &mut |now: &Progress| watch(&of_all(now));
+                let report = search::on_disk(bounds, options, custom, &storage, workers, watch);
+                (report.map_err(CheckError::OnDisk)?, None, None)
+            }
+            _ => {
+                let watch = &mut |now: &Progress| watch(&of_all(now));
+                (search::in_memory(bounds, options, custom, watch), None, None)
+            }
+        };
+        let sets = covering.map(|counts| counts.server_sets).or(report.recoveries);
+        let mut outcome = CheckOutcome {
+            engine,
+            depth: (engine != Engine::Covering).then_some(report.depth),
+            server_sets: sets.filter(|_| counts_sets && report.restored == 0),
+            report,
+            phase,
+            covering,
+            changed_sets: None,
+        };
+        outcome.compare_sets(recorded_sets);
+        Ok(outcome)
+    }
+}

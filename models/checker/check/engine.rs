@@ -1,0 +1,44 @@
+//! The search engines, and the rules that choose one.
+
+use crate::{Mode, Named};
+
+/// The number of states up to which the covering search gains nothing.
+const FEW_STATES: u64 = 100_000;
+
+/// A way to search the states of a model. All engines reach the same verdict.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Engine {
+    /// The engine that `quorate check` uses for a named model, and otherwise depth first.
+    Default,
+    /// The covering search, unless it cannot do the check or gains nothing on the named model.
+    Fastest,
+    /// Visits all states, in little memory.
+    DepthFirst,
+    /// Visits all states, the nearest ones first.
+    BreadthFirst,
+    /// Skips each state that differs from another one only by fewer messages or smaller remaining
+    /// budgets. Counts and limits refer to the states that it keeps.
+    Covering,
+    /// Breadth first, with the states on disk. It needs [`Check::on_disk`](crate::Check::on_disk).
+    OnDisk,
+}
+
+impl Engine {
+    /// Replaces `Default` and `Fastest` by the engine that they stand for.
+    pub(super) fn choose(self, model: Option<&Named>, can_cover: bool) -> Engine {
+        match self {
+            Engine::Default if model.is_some_and(Named::covers_by_default) => Engine::Covering,
+            Engine::Fastest if can_cover && model.is_none_or(gains_by_covering) => Engine::Covering,
+            Engine::Default | Engine::Fastest => Engine::DepthFirst,
+            engine => engine,
+        }
+    }
+}
+
+/// Returns whether the covering search is faster. A single server has no messages to skip.
+fn gains_by_covering(model: &Named) -> bool {
+    let is_large = model.recorded(Mode::Fast).is_some_and(|states| states > FEW_STATES);
+    let gains = is_large && model.bounds.servers > 1;
+    model.covers_by_default() || (gains && model.recorded_covering().is_some())
+}

@@ -1,0 +1,66 @@
+//! The interface between a check and its models, plain and fast.
+
+use crate::SearchStatus;
+use crate::model::recoveries::TestedServers;
+use crate::model::status::Notes;
+use quorate_cluster::Action;
+use quorate_search::{Fingerprint, Resumable};
+use quorate_specification::custom::{Defined, Properties};
+use stateright::{Model, Path};
+use std::hash::Hash;
+
+/// A violated property, and the actions that lead to the violation.
+pub(crate) type ViolatingPath = (&'static str, Vec<Action>);
+
+/// A model of the protocol that a check can search.
+pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
+    /// Returns the status of the search.
+    fn status(&self) -> &SearchStatus;
+
+    /// Returns the sets of servers from which recovery was tested, if it was.
+    fn recoveries(&self) -> Option<&TestedServers>;
+
+    /// Returns the properties besides the built-in ones.
+    fn custom(&self) -> &Properties;
+
+    /// Explains a violation that the search reported under the name `discovered`.
+    fn explain(
+        &self,
+        discovered: &'static str,
+        path: Path<Self::State, Self::Action>,
+    ) -> ViolatingPath;
+}
+
+/// Encodes the custom properties of a search, with their text. Its notes begin with them.
+pub(crate) fn beginning_of_notes(custom: &Properties) -> Vec<u8> {
+    postcard::to_allocvec(&custom.identity()).expect("a text can be encoded")
+}
+
+/// Encodes the notes of a search. The tested sets of servers follow, which can be millions.
+pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
+    let premises: Vec<u64> = model.custom().formulas().map(Defined::premises).collect();
+    let mut bytes = beginning_of_notes(model.custom());
+    let numbers = postcard::to_allocvec(&(model.status().notes(), premises));
+    bytes.extend(numbers.expect("numbers can be encoded"));
+    if let Some(recoveries) = model.recoveries() {
+        bytes.reserve_exact(recoveries.count() as usize * Fingerprint::BYTES);
+        recoveries.reached().for_each(|servers| bytes.extend_from_slice(&servers.bytes()));
+    }
+    bytes
+}
+
+/// Adds the notes of another process. Returns whether they are valid.
+pub(crate) fn restore_notes(model: &impl ProtocolModel, bytes: &[u8]) -> bool {
+    let numbers = bytes.strip_prefix(&beginning_of_notes(model.custom())[..]);
+    let decoded = numbers.map(postcard::take_from_bytes::<(Notes, Vec<u64>)>);
+    let Some(Ok(((notes, premises), rest))) = decoded else { return false };
+    let (reached, []) = rest.as_chunks() else { return false };
+    model.status().add_notes(&notes);
+    model.custom().formulas().zip(premises).for_each(|(formula, bits)| formula.note_premises(bits));
+    if let Some(recoveries) = model.recoveries() {
+        for servers in reached {
+            recoveries.insert(Fingerprint::from_bytes(*servers));
+        }
+    }
+    true
+}

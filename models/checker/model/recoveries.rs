@@ -1,0 +1,102 @@
+//! Tests the possibility properties from each reachable set of server states.
+//!
+//! A cluster that does nothing satisfies every safety property. So a search also tests for every
+//! state whether the cluster still commits a command and completes a transfer after the last fault
+//! ([`quorate_specification::recovery`]). A test begins with the loss of all messages and reads no
+//! history. Its result depends only on the servers, and there are far fewer sets of servers than
+//! states.
+
+use crate::model::counters::{SHARDS, own_shard};
+use crate::model::symmetry::permutations;
+use dashmap::DashSet;
+use quorate_cluster::{Cluster, Permute, Setup, State};
+use quorate_core::ServerId;
+use quorate_search::Fingerprint;
+use quorate_specification::recovery::{Possibility, RecoveryCache};
+use rustc_hash::{FxBuildHasher, FxHasher};
+use std::array;
+use std::hash::BuildHasherDefault;
+use std::sync::{Mutex, PoisonError};
+
+/// The number of server states that the cache of one thread holds. Each takes about a kilobyte.
+const CACHED_STATES: usize = 1 << 16;
+
+/// The sets of servers that a search has tested, as fingerprints.
+#[derive(Debug, Default)]
+pub(crate) struct TestedServers {
+    reached: DashSet<Fingerprint, FxBuildHasher>,
+    /// The sets from which a recovery succeeded.
+    recovering: DashSet<Fingerprint, FxBuildHasher>,
+}
+
+impl TestedServers {
+    /// Adds a set that the search has reached. Returns whether it is new.
+    pub(crate) fn insert(&self, servers: Fingerprint) -> bool {
+        self.reached.insert(servers)
+    }
+
+    /// Returns whether the cluster recovers from a set. Runs `test` unless the result is known.
+    pub(crate) fn recover(&self, servers: Fingerprint, test: impl FnOnce() -> bool) -> bool {
+        if self.recovering.contains(&servers) {
+            return true;
+        }
+        let recovers = test();
+        if recovers {
+            self.recovering.insert(servers);
+        }
+        recovers
+    }
+
+    /// Returns the sets that the search has reached.
+    pub(crate) fn reached(&self) -> impl Iterator<Item = Fingerprint> {
+        self.reached.iter().map(|servers| *servers)
+    }
+
+    /// Returns the number of sets that the search has reached.
+    pub(crate) fn count(&self) -> u64 {
+        self.reached.len() as u64
+    }
+}
+
+/// The tests of one search.
+#[derive(Debug)]
+pub(crate) struct RecoveryCheck {
+    setup: Setup,
+    possibilities: Vec<Possibility>,
+    pub(crate) tested: TestedServers,
+    /// One cache for each thread.
+    caches: Box<[Mutex<RecoveryCache<BuildHasherDefault<FxHasher>>>; SHARDS]>,
+}
+
+impl RecoveryCheck {
+    /// Returns the tests of these properties, unless there are none.
+    pub(crate) fn new(setup: Setup, possibilities: &[Possibility]) -> Option<RecoveryCheck> {
+        let cache = |_| Mutex::new(RecoveryCache::new(setup.parameters, CACHED_STATES));
+        (!possibilities.is_empty()).then(|| RecoveryCheck {
+            setup,
+            possibilities: possibilities.to_vec(),
+            tested: TestedServers::default(),
+            caches: Box::new(array::from_fn(cache)),
+        })
+    }
+
+    /// Returns whether these servers pass all tests under their own names. If they do not,
+    /// [`RecoveryCheck::violated`] decides.
+    pub(crate) fn passes<'a>(&self, servers: impl Iterator<Item = &'a State>) -> bool {
+        let mut cache = self.caches[own_shard()].lock().unwrap_or_else(PoisonError::into_inner);
+        cache.hold(&self.possibilities, servers)
+    }
+
+    /// Returns the first property that a cluster violates under all names of its servers. A
+    /// schedule breaks ties by name, but the fast model does not distinguish names.
+    pub(crate) fn violated(&self, cluster: &Cluster) -> Option<&'static str> {
+        let orders = permutations(&self.setup.ids().collect::<Vec<ServerId>>());
+        let renamed = |order: &Vec<ServerId>| {
+            cluster.permute(&|server: ServerId| order[server.get() as usize - 1])
+        };
+        let always_fails = |possibility: &&Possibility| {
+            orders.iter().all(|order| possibility.check(&self.setup, &renamed(order)).is_err())
+        };
+        self.possibilities.iter().find(always_fails).map(|possibility| possibility.name())
+    }
+}

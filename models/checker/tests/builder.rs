@@ -1,0 +1,73 @@
+//! `Check` chooses the engine, and holds a named model to its records.
+
+use quorate_models::Engine::{BreadthFirst, Covering, DepthFirst, Fastest, OnDisk};
+use quorate_models::{Bounds, Check, CheckError, Engine, Mode, Named, Verdict, find};
+use quorate_specification::custom::Properties;
+use quorate_specification::{Check as Rule, Property};
+
+/// One server, with four states.
+const TINY: Bounds = Bounds { servers: 1, ..Bounds::LEAST };
+
+fn named(name: &str) -> Check {
+    Check::named(find(name).expect("a model"))
+}
+
+#[test]
+fn engine_follows_the_model_and_what_the_covering_search_can_do() {
+    for (check, expected) in [
+        (named("small"), [DepthFirst, DepthFirst]),
+        (named("single"), [DepthFirst, DepthFirst]),
+        (named("refinement"), [DepthFirst, DepthFirst]),
+        (named("standard"), [DepthFirst, Covering]),
+        (named("shipped"), [Covering, Covering]),
+        (named("shipped").mode(Mode::Plain), [Covering, DepthFirst]),
+        (Check::new(TINY), [DepthFirst, Covering]),
+    ] {
+        assert_eq!([check.chosen_engine(), check.engine(Fastest).chosen_engine()], expected);
+    }
+}
+
+#[test]
+fn outcome_has_only_the_counts_of_its_engine() {
+    let run = |engine| Check::new(TINY).engine(engine).run(&mut |_| {});
+    let [all, kept] = [Engine::Default, Fastest].map(|engine| run(engine).expect("a verdict"));
+    assert_eq!((all.engine, all.depth, all.covering), (DepthFirst, Some(3), None));
+    assert_eq!((kept.engine, kept.depth, kept.server_sets), (Covering, None, Some(4)));
+    assert_eq!(run(OnDisk).err(), Some(CheckError::NoStorage));
+}
+
+#[test]
+fn wrong_recorded_sets_of_servers_fail_the_library() {
+    // This name has recorded sets of servers, but no recorded number of all states.
+    let model = Named { name: "shipped-small", purpose: "", bounds: TINY, required: &[] };
+    let run = |check: Check| check.engine(BreadthFirst).run(&mut |_| {}).expect("a verdict");
+    let check = || Check::named(&model);
+    let outcome = run(check());
+    assert!(matches!(outcome.report.verdict, Verdict::CountChanged(7_829)), "{outcome:?}");
+    assert_eq!(outcome.changed_sets, Some(4));
+    for exempt in [
+        check().compare_counts(false),
+        check().mode(Mode::Plain),
+        check().recovery(false),
+        check().bounds(Bounds { crashes: 1, ..TINY }),
+    ] {
+        assert!(matches!(run(exempt).report.verdict, Verdict::Exhausted));
+    }
+}
+
+struct ReadsVotes;
+
+impl Property for ReadsVotes {
+    const NAME: &'static str = "ReadsVotes";
+    const CITATION: &'static str = "";
+    const READING: &'static str = "Always true.";
+    const CHECKS: &'static [Rule] = &[Rule::Votes(|_, _| Ok(()))];
+}
+
+#[test]
+fn records_do_not_apply_to_a_check_with_other_states() {
+    let votes = Properties::default().with_symmetric::<ReadsVotes>().expect("a new name");
+    for check in [named("shipped").properties(&votes), named("pair").property(Some("VoteOnce"))] {
+        assert_eq!((check.recorded_states(), check.recorded_sets()), (None, None));
+    }
+}

@@ -1,0 +1,158 @@
+//! `quorate backup`: saves the data of a running cluster to a single file.
+//!
+//! The file includes every write that was acknowledged before the command began. Only the leader
+//! can guarantee this, so the data comes from the leader. It is sent like a snapshot, over the peer
+//! port. The handshake there must name the leader of the cluster that the operator has named.
+
+use crate::cli::operate::client::no_answer;
+use crate::cli::operate::compat::marker::Marker;
+use crate::cli::operate::known_cluster::{Contact, KnownCluster};
+use crate::cli::operate::operator::OperatorCredentials;
+use crate::cli::operate::snapshot::{describe, read, write};
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::output_file::must_be_writable;
+use crate::cli::shell::terminal::print;
+use crate::cli::shell::values::{Expected, client_address};
+use quorate_peers::certificates::Certificates;
+use quorate_peers::handshake::Identity;
+use quorate_peers::snapshots::fetch_state_of;
+use quorate_runtime::StateMachine;
+use quorate_server::Machine;
+use quorate_wal::{RealFiles, save_snapshot};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+/// The number of attempts, which is enough to outlast most elections.
+const ATTEMPTS: u32 = 10;
+/// The pause between two attempts.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Back up the data of a running cluster to a file
+#[derive(clap::Args)]
+#[command(override_usage = "quorate backup <ADDRESS> <FILE>\n       \
+                            quorate backup --at <ADDRESS> <FILE>")]
+pub(crate) struct BackupArguments {
+    /// Client address (--client-listen) of any server in the cluster; a bare port means localhost
+    #[arg(value_name = "ADDRESS")]
+    first: Option<PathBuf>,
+    /// Backup file; an existing file is replaced once the backup is complete
+    #[arg(value_name = "FILE")]
+    second: Option<PathBuf>,
+    /// The same address as an option, instead of ADDRESS
+    #[arg(long, value_name = "ADDRESS", value_parser = client_address)]
+    at: Option<String>,
+}
+
+impl BackupArguments {
+    /// Returns the address and the file. Clap assigns arguments by their position, so with `--at`
+    /// the first one is the file. Its `allow_missing_positional` would refuse `-- ADDRESS FILE`.
+    fn address_and_file(&self, line: &CommandLine) -> Result<(String, &Path), Failure> {
+        let refuse = |why: &str| Failure::usage(format_args!("{why}; try {}", line.help()));
+        let (address, file) = match (&self.at, &self.first, &self.second) {
+            (Some(at), file, None) => (at.clone(), file),
+            (None, Some(word), file) => (parse_address(&word.to_string_lossy(), line)?, file),
+            (None, None, _) => return Err(refuse("ADDRESS: none; expected one")),
+            (Some(_), _, Some(_)) => {
+                return Err(refuse("--at: together with [ADDRESS]; expected one of them"));
+            }
+        };
+        Ok((address, file.as_deref().ok_or_else(|| refuse("FILE: none; expected one"))?))
+    }
+}
+
+fn parse_address(word: &str, line: &CommandLine) -> Result<String, Failure> {
+    client_address(word).map_err(|Expected { what, correction }| {
+        let remedy = line.suggestion("", word, &correction);
+        Failure::usage(format_args!("ADDRESS: {word:?}; expected {what}; try {remedy}"))
+    })
+}
+
+pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    let (address, file) = arguments.address_and_file(line)?;
+    must_be_writable("FILE", Some(file))?;
+    if file.exists() && !file.is_file() {
+        let text = format!("FILE: {}; expected a regular file, which is replaced", file.display());
+        return Err(Failure::new(Exit::CannotWrite, text));
+    }
+    let (mut attempt, mut others) = (1, Vec::new());
+    let state = loop {
+        match fetch(&Contact::with_member(&address)?, &mut others) {
+            Ok(state) => break state,
+            Err(why) if attempt == ATTEMPTS => return Err(no_answer(&address, &why)),
+            Err(_) => attempt += 1,
+        }
+        thread::sleep(PAUSE);
+    };
+    let unusable = |why: String| Failure::new(Exit::CannotWrite, why);
+    save_snapshot(&RealFiles, file, &mut |out| write(&state, out))
+        .map_err(|error| unusable(format!("{}: {error}", file.display())))?;
+    print(&describe(file, &read(file).map_err(unusable)?))?;
+    Ok(Exit::Holds)
+}
+
+/// Fetches the data from the leader that `named` knows. `others` has the ids of the clusters that
+/// have proved to be other ones.
+fn fetch(named: &Contact, others: &mut Vec<Option<String>>) -> Result<Machine, String> {
+    let leader = named.members.facts.get("leader");
+    let name = leader.filter(|name| *name != "-").ok_or("it has no leader")?;
+    let certificates = &OperatorCredentials::get().map_err(|error| error.to_string())?.certificates;
+    let mut cluster = KnownCluster::of(named);
+    let addresses = cluster.peer_addresses(name);
+    if !cluster.is_identified() {
+        let marker = Marker::write(&named.address).map_err(|why| {
+            format!("its peer port does not confirm its cluster, and a marker key fails: {why}")
+        })?;
+        // This copy of the data has the marker, so it is not the backup.
+        let identify = |address: &str| find_cluster(address, certificates, &marker, others);
+        cluster.identify(at_any(name, &addresses, identify)?);
+    }
+    at_any(name, &addresses, |address| {
+        let check = |who: &Identity| cluster.check_peer(name, who);
+        Machine::read(&mut fetch_state_of(address, certificates, check)?)
+    })
+}
+
+/// Returns the id of the cluster whose leader has this peer address, if its data has the marker.
+/// Otherwise, adds the id to `others`, whose data is not read again.
+fn find_cluster(
+    address: &str,
+    certificates: &Certificates,
+    marker: &Marker,
+    others: &mut Vec<Option<String>>,
+) -> io::Result<Option<String>> {
+    const OTHER: &str = "a server of another cluster answers there";
+    let mut id = None;
+    let data = fetch_state_of(address, certificates, |who| {
+        id = who.cluster_id();
+        if others.contains(&id) { Err(OTHER.into()) } else { Ok(()) }
+    })?;
+    if marker.is_in(data)? {
+        return Ok(id);
+    }
+    others.push(id);
+    Err(io::Error::other(OTHER))
+}
+
+/// Returns the first result that `read` gets from a peer address of the leader `name`.
+fn at_any<T>(
+    name: &str,
+    addresses: &[String],
+    mut read: impl FnMut(&str) -> io::Result<T>,
+) -> Result<T, String> {
+    let mut first = None;
+    for address in addresses {
+        match read(address) {
+            Ok(found) => return Ok(found),
+            Err(error) => first = first.or(Some(format!("sends no data from {address}: {error}"))),
+        }
+    }
+    let why = first.unwrap_or_else(|| "its address is unknown".into());
+    let id = name.trim_start_matches('n');
+    Err(format!(
+        "{name} leads, and {why}; give it a peer address that this machine reaches, with \
+         --peer-advertise or quorate member move {id}=HOST:PORT"
+    ))
+}

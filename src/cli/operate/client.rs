@@ -1,0 +1,135 @@
+//! A RESP client for the operator commands `INFO`, `MEMBER`, `TRANSFER` and `RESETTIME`.
+
+use crate::cli::operate::operator::OperatorCredentials;
+use crate::cli::shell::exit::{Exit, Failure};
+use quorate_cluster::CollectMap;
+use quorate_kv::resp::{self, Value, decode};
+use quorate_peers::tls_stream::MaybeTlsStream;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io::{self, Read, Write};
+use std::time::{Duration, Instant};
+
+/// The timeout for one reply. A leader spends up to two seconds trying to reach a new server.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The maximum size of a reply, in bytes.
+const MAX_LENGTH: usize = 1 << 20;
+
+/// The reason why a server did not reply as expected.
+#[derive(Debug)]
+pub(crate) enum ClientError {
+    /// The connection failed or the request timed out.
+    NoAnswer(io::Error),
+    /// The reply does not come from a quorate server.
+    WrongAnswer(String),
+}
+
+impl fmt::Display for ClientError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            ClientError::NoAnswer(error) => write!(f, "{error}"),
+            ClientError::WrongAnswer(why) => {
+                let why: String = why.chars().take(100).collect();
+                write!(f, "not a server of quorate: {why:?}")
+            }
+        }
+    }
+}
+
+impl From<io::Error> for ClientError {
+    fn from(error: io::Error) -> ClientError {
+        // The error kind of a timed-out read differs between platforms.
+        let is_late = error.kind() == io::ErrorKind::WouldBlock;
+        let late = || io::Error::new(io::ErrorKind::TimedOut, "no answer in time");
+        ClientError::NoAnswer(if is_late { late() } else { error })
+    }
+}
+
+/// Returns the failure for a command that could be retried on any other server in the cluster.
+pub(crate) fn no_answer(address: &str, why: &dyn fmt::Display) -> Failure {
+    let expected = "expected a running server; try another one of the cluster";
+    Failure::new(Exit::Unavailable, format_args!("{address}: {why}; {expected}"))
+}
+
+/// The fields of an `INFO` reply, by name.
+pub(crate) type Facts = BTreeMap<String, String>;
+
+/// Asks the server at an address for its state.
+pub(crate) fn info(address: &str, timeout: Duration) -> Result<Facts, ClientError> {
+    Connection::open(address, timeout)?.info()
+}
+
+/// A connection to a client port.
+pub(crate) struct Connection {
+    stream: MaybeTlsStream,
+    /// The time limit of each request.
+    timeout: Duration,
+    /// The end of the current request.
+    until: Instant,
+    /// The bytes after the last value.
+    received: Vec<u8>,
+}
+
+impl Connection {
+    /// Connects to a server, and logs in if the operator has a password.
+    pub(crate) fn open(address: &str, timeout: Duration) -> Result<Connection, ClientError> {
+        let until = Instant::now() + timeout;
+        let operator = OperatorCredentials::get()?;
+        let stream = operator.certificates.connect(address, until)?;
+        let mut connection = Connection { stream, timeout, until, received: Vec::new() };
+        if let Some(password) = &operator.password {
+            // A server without users rejects the login but executes later commands.
+            connection.request(&["AUTH", "operator", password])?;
+        }
+        Ok(connection)
+    }
+
+    /// Asks the server for its state.
+    pub(crate) fn info(&mut self) -> Result<Facts, ClientError> {
+        let request = ["INFO", "server", "clients", "replication", "quorate", "health"];
+        let text = match self.request(&request)? {
+            Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
+            other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
+        };
+        let pairs = text.lines().filter_map(|line| line.split_once(':'));
+        let facts: Facts = pairs.map(|(name, value)| (name.into(), value.into())).collect_map();
+        if facts.contains_key("quorate_version") && facts.contains_key("commit_index") {
+            Ok(facts)
+        } else {
+            Err(ClientError::WrongAnswer("its INFO lacks quorate_version".into()))
+        }
+    }
+
+    /// Sends one command and reads the reply.
+    pub(crate) fn request(&mut self, words: &[&str]) -> Result<Value, ClientError> {
+        let mut out = Vec::new();
+        resp::write_array(&mut out, words.len());
+        words.iter().for_each(|word| resp::write_bulk(&mut out, word.as_bytes()));
+        self.until = Instant::now() + self.timeout;
+        self.stream.block_until(self.until)?;
+        self.stream.write_all(&out)?;
+        self.read()
+    }
+
+    fn read(&mut self) -> Result<Value, ClientError> {
+        let mut buffer = [0; 4096];
+        loop {
+            if let Some((value, length)) =
+                decode(&self.received).map_err(ClientError::WrongAnswer)?
+            {
+                self.received.drain(..length);
+                return Ok(value);
+            }
+            if self.received.len() > MAX_LENGTH {
+                return Err(ClientError::WrongAnswer("its reply is too long".into()));
+            }
+            self.stream.block_until(self.until)?;
+            match self.stream.read(&mut buffer)? {
+                0 => return Err(ClientError::WrongAnswer("it closed the connection".into())),
+                count => self.received.extend_from_slice(&buffer[..count]),
+            }
+        }
+    }
+}

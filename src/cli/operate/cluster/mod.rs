@@ -1,0 +1,209 @@
+//! `quorate cluster`: runs a whole cluster on this machine.
+
+mod directory;
+mod processes;
+
+use crate::cli::operate::client::Facts;
+use crate::cli::operate::serve::settings::even_number;
+use crate::cli::operate::status_page;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::interrupt::stop_signals;
+use crate::cli::shell::program;
+use crate::cli::shell::terminal::{note, print};
+use crate::cli::shell::text::{count, shell_word, shown};
+use crate::cli::shell::values::number;
+use crate::cli::verify::explore::show_live;
+use directory::{ClusterDirectory, free_ports, ports_from};
+use processes::{Process, Processes};
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::Duration;
+
+/// How often the servers are polled.
+const POLL: Duration = Duration::from_millis(100);
+/// The number of attempts to start on new ports when another process has taken one.
+const ATTEMPTS: usize = 5;
+
+/// Run a local cluster to try out with redis-cli
+#[derive(clap::Args)]
+pub(crate) struct ClusterArguments {
+    /// Number of servers, 1 to 7 [default: 3, or as many as --data holds]
+    #[arg(long, value_name = "N", value_parser = number::<usize>(1..=7, 3))]
+    servers: Option<usize>,
+    /// Keep the logs in this directory for the next start
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
+    /// Client port of n1; the other client ports follow, then the peer and HTTP ports [default: free
+    /// ports]
+    #[arg(long, value_name = "PORT", value_parser = crate::cli::shell::values::port(1))]
+    port: Option<u16>,
+}
+
+pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
+    let (_sender, stop) = stop_signals()?;
+    let directory = ClusterDirectory::open(arguments.data.as_deref(), arguments.servers)?;
+    if directory.servers.is_multiple_of(2) {
+        note(&format!("quorate: warning: {}", even_number(directory.servers)));
+    }
+    for attempt in 1.. {
+        let mut cluster = Cluster::start(&directory, arguments.port)?;
+        print(&cluster.introduction(&directory))?;
+        match cluster.watch(&stop)? {
+            End::Stopped => {
+                print("stopping\n")?;
+                let killed = cluster.servers.stop();
+                if killed > 0 {
+                    note(&format!(
+                        "quorate: {killed} servers did not stop in time and were killed"
+                    ));
+                }
+                return Ok(Exit::Holds);
+            }
+            End::PortTaken if attempt < ATTEMPTS => {
+                note("quorate: another process has taken a port; starting again")
+            }
+            End::PortTaken | End::AllEnded => break,
+        }
+    }
+    let show = directory.path.display();
+    let what = format!("{show}: no server is left; expected some; try cat {show}/n1.log");
+    Err(Failure::new(Exit::Failed, what))
+}
+
+/// Why [`Cluster::watch`] has ended.
+enum End {
+    /// A signal has stopped the command.
+    Stopped,
+    /// A server did not start because its port was in use.
+    PortTaken,
+    /// Every server has exited.
+    AllEnded,
+}
+
+/// A running cluster.
+struct Cluster {
+    servers: Processes,
+    /// The leader that was printed last, with its term.
+    leader: Option<(String, u64)>,
+    /// Whether there was a leader at any time.
+    has_led: bool,
+}
+
+impl Cluster {
+    fn start(directory: &ClusterDirectory, first_port: Option<u16>) -> Result<Cluster, Failure> {
+        let ports = match first_port {
+            Some(first) => ports_from(first, directory.servers)?,
+            None => free_ports(directory.servers).ok_or_else(|| {
+                let expected = "expected free ports between 10000 and 32000; try quorate cluster";
+                Failure::new(Exit::Unavailable, format_args!("ports: none; {expected}"))
+            })?,
+        };
+        directory.configure(&ports)?;
+        let mut servers = Processes::default();
+        for (number, ports) in (1..).zip(ports) {
+            let server = Process::start(&directory.path, number, ports);
+            servers.0.push(server.map_err(|error| {
+                let what = format_args!("n{number}: {error}; expected a new process");
+                Failure::new(Exit::Unavailable, what)
+            })?);
+        }
+        Ok(Cluster { servers, leader: None, has_led: false })
+    }
+
+    fn introduction(&self, directory: &ClusterDirectory) -> String {
+        let servers = count(self.servers.0.len(), "server");
+        let (path, cleanup) = (shown(&directory.path), directory.cleanup_note());
+        let mut out = format!("{servers} on loopback; logs in {path}, {cleanup}\n");
+        for Process { number, client_port, .. } in &self.servers.0 {
+            out.push_str(&format!("  n{number}  redis-cli -p {client_port}\n"));
+        }
+        for Process { number, http_port, .. } in &self.servers.0 {
+            out.push_str(&format!("  n{number}  http://127.0.0.1:{http_port}/status\n"));
+        }
+        out.push_str("Ctrl-C stops all\n");
+        out
+    }
+
+    /// Reports leader changes and server exits until the cluster stops.
+    fn watch(&mut self, stop: &Receiver<()>) -> Result<End, Failure> {
+        while stop.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
+            for server in &mut self.servers.0 {
+                let Some(status) = server.ended() else { continue };
+                if !self.has_led && status.code() == Some(Exit::Unavailable as i32) {
+                    return Ok(End::PortTaken);
+                }
+                print(&end_of(server, status))?;
+            }
+            if !self.servers.0.iter().any(Process::is_running) {
+                return Ok(End::AllEnded);
+            }
+            self.print_new_leader()?;
+        }
+        Ok(End::Stopped)
+    }
+
+    /// Asks all servers for the leader, and trusts the answer with the highest term.
+    fn print_new_leader(&mut self) -> Result<(), Failure> {
+        let leader_and_term = |facts: Facts| {
+            Some((facts.get("leader")?.clone(), facts.get("term")?.parse::<u64>().ok()?))
+        };
+        let facts = self.servers.0.iter().filter_map(Process::facts);
+        let known = facts.filter_map(leader_and_term).filter(|(name, _)| name != "none");
+        let leader = known.max_by_key(|(_, term)| *term);
+        if leader == self.leader {
+            return Ok(());
+        }
+        match &leader {
+            Some((name, term)) => {
+                print(&format!("{name} leads in term {term}\n"))?;
+                if !self.has_led {
+                    let port = self.servers.0.first().map_or(0, |server| server.client_port);
+                    print(&format!("try: redis-cli -p {port} set greeting hello\n"))?;
+                    self.show_page()?;
+                }
+                self.has_led = true;
+            }
+            None => print("there is no leader\n")?,
+        }
+        self.leader = leader;
+        Ok(())
+    }
+
+    /// Shows the servers on a web page. The cluster works without it.
+    fn show_page(&self) -> Result<(), Failure> {
+        let addresses =
+            self.servers.0.iter().map(|server| format!("127.0.0.1:{}", server.http_port));
+        match show_live(addresses.collect(), status_page::fetch) {
+            Ok(url) => print(&format!("watch: {url}\n")),
+            Err(Failure { message, .. }) => {
+                note(&format!("quorate: there is no page: {message}"));
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Describes a server's exit, with the command that restarts it.
+fn end_of(server: &Process, status: ExitStatus) -> String {
+    let Process { number, config, .. } = server;
+    let word = |path: &Path| shell_word(&path.to_string_lossy());
+    let (last_line, program, config) = (server.last_line(), program_words(), word(config));
+    format!(
+        "n{number} has ended: {status}; its last line: {last_line}\n  to start it again: {program} serve --config {config}\n"
+    )
+}
+
+/// Returns the words with which a shell starts this program.
+fn program_words() -> String {
+    let word = |word: &OsStr| shell_word(&word.to_string_lossy());
+    match program::command() {
+        // A path in /proc stands for a replaced file, and means something else to another process.
+        Ok(command) if !Path::new(command.get_program()).starts_with("/proc") => {
+            let words = [command.get_program()].into_iter().chain(command.get_args());
+            words.map(word).collect::<Vec<_>>().join(" ")
+        }
+        _ => std::env::args_os().next().map_or_else(|| "quorate".into(), |name| word(&name)),
+    }
+}

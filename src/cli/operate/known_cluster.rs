@@ -1,0 +1,305 @@
+//! Connects to the servers of one cluster, and to no others.
+//!
+//! The operator names one server, and all other addresses come from the cluster. They can be out of
+//! date, or mean something else on this machine. So each connection first asks who answers, and
+//! only then carries a command.
+
+use crate::cli::operate::client::{ClientError, Connection, Facts, TIMEOUT, no_answer};
+use crate::cli::operate::compat::cluster_id::{self, Port};
+use crate::cli::operate::compat::marker::Marker;
+use crate::cli::operate::members::{Member, Members};
+use crate::cli::shell::exit::Failure;
+use crate::cli::shell::values::host_and_port;
+use quorate_kv::resp::Value;
+use quorate_peers::addresses::{is_loopback, is_wildcard, with_host_of};
+use quorate_peers::handshake::Identity;
+use std::fmt;
+
+/// A connection to the client port of a server, with what the server says about itself.
+pub(crate) struct Contact {
+    connection: Connection,
+    pub(crate) address: String,
+    pub(crate) facts: Facts,
+    /// The members of its cluster. The list may be stale.
+    pub(crate) members: Members,
+}
+
+impl Contact {
+    /// Connects to whichever server is at an address.
+    fn open(address: &str) -> Result<Contact, ClientError> {
+        let mut connection = Connection::open(address, TIMEOUT)?;
+        let members = Members::ask(&mut connection)?;
+        let facts = connection.info()?;
+        Ok(Contact { connection, address: address.to_owned(), facts, members })
+    }
+
+    /// Connects to the server that the operator has named. It must not have been removed.
+    pub(crate) fn with_member(address: &str) -> Result<Contact, Failure> {
+        let contact = Contact::with_any(address)?;
+        match contact.members.facts.get("removed") {
+            Some(index) => {
+                Err(no_answer(address, &format_args!("its id is retired, index {index}")))
+            }
+            None => Ok(contact),
+        }
+    }
+
+    /// Connects to the server that the operator has named.
+    pub(crate) fn with_any(address: &str) -> Result<Contact, Failure> {
+        Contact::open(address).map_err(|error| no_answer(address, &error))
+    }
+
+    /// Returns the name of the server, like `n3`.
+    pub(crate) fn name(&self) -> &str {
+        self.facts.get("server").map_or("?", String::as_str)
+    }
+
+    /// Sends a command to the server.
+    pub(crate) fn request(&mut self, words: &[&str]) -> Result<Value, ClientError> {
+        self.connection.request(words)
+    }
+
+    /// Returns the id of the server's cluster, if there is evidence of it.
+    fn cluster_id(&self) -> Option<String> {
+        self.members.facts.get("cluster_id").cloned().or_else(|| {
+            let peers = self.members.server(self.name())?.address("peers")?;
+            cluster_id::from_peer_port(self.name(), peers, Port::Clients, &self.address)
+        })
+    }
+
+    /// Returns the client addresses of other servers in `INFO`, which does not say whose they are.
+    fn replication_addresses(&self) -> Vec<String> {
+        let leader = self.facts.get("master_host").zip(self.facts.get("master_port"));
+        let followers = self.facts.values().filter_map(|value| {
+            let (host, rest) = value.strip_prefix("ip=")?.split_once(",port=")?;
+            Some(format!("{host}:{}", rest.split(',').next()?))
+        });
+        leader.map(|(host, port)| format!("{host}:{port}")).into_iter().chain(followers).collect()
+    }
+}
+
+/// The reason why there is no connection to a server of the cluster.
+pub(crate) enum Miss {
+    /// Nothing answers, or no server of quorate.
+    Silent(ClientError),
+    /// The address leads to another server or to none, for this reason.
+    Wrong(String),
+    /// A server with the right name answers, but its cluster or that of the first one is unknown.
+    Unconfirmed(Box<Contact>),
+}
+
+impl Miss {
+    fn other_cluster(address: &str) -> Miss {
+        Miss::Wrong(format!("a server of another cluster answers at {address}"))
+    }
+}
+
+impl fmt::Display for Miss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Miss::Silent(error) => write!(f, "{error}"),
+            Miss::Wrong(why) => f.write_str(why),
+            Miss::Unconfirmed(contact) => write!(
+                f,
+                "an older release cannot confirm that {} belongs to this cluster",
+                contact.address
+            ),
+        }
+    }
+}
+
+/// The cluster of the server that the operator has named.
+pub(crate) struct KnownCluster {
+    /// See [`Identity::cluster_id`]. Without it, only the named address counts as the cluster's.
+    id: Option<String>,
+    /// The address that the operator has named.
+    named: String,
+    /// The servers, in the order of discovery.
+    servers: Vec<KnownServer>,
+    /// The key that identifies the cluster if ids do not.
+    marker: Option<Marker>,
+}
+
+/// The addresses at which a server may be.
+#[derive(Default)]
+struct KnownServer {
+    name: String,
+    /// The client addresses that the cluster has for it.
+    clients: Vec<String>,
+    /// The client addresses that follow from a wildcard or a loopback address.
+    guesses: Vec<String>,
+    /// The peer addresses that the cluster has for it.
+    peers: Vec<String>,
+}
+
+/// Appends the addresses that a list lacks.
+fn add_new(list: &mut Vec<String>, addresses: impl IntoIterator<Item = String>) {
+    for address in addresses {
+        if host_and_port(&address).is_some() && !list.contains(&address) {
+            list.push(address);
+        }
+    }
+}
+
+impl KnownCluster {
+    /// Returns the cluster of the server that the operator has named.
+    pub(crate) fn of(named: &Contact) -> KnownCluster {
+        let (id, address) = (named.cluster_id(), named.address.clone());
+        let mut cluster = KnownCluster { id, named: address, servers: Vec::new(), marker: None };
+        cluster.add(named.name(), &named.address);
+        cluster.learn(named);
+        cluster
+    }
+
+    /// Returns whether the cluster can be told from others.
+    pub(crate) fn is_identified(&self) -> bool {
+        self.id.is_some()
+    }
+
+    /// Sets the id of the cluster, from a peer port that has proved to belong to it.
+    pub(crate) fn identify(&mut self, id: Option<String>) {
+        self.id = id;
+    }
+
+    /// Adds a client address of a server.
+    pub(crate) fn add(&mut self, name: &str, address: &str) {
+        add_new(&mut self.server_mut(name).clients, [address.to_owned()]);
+    }
+
+    /// Adds the addresses that a server of the cluster knows.
+    pub(crate) fn learn(&mut self, contact: &Contact) {
+        for member in &contact.members.servers {
+            let server = self.server_mut(&member.name);
+            add_new(&mut server.clients, member.addresses("clients"));
+            add_new(&mut server.peers, member.addresses("peers"));
+            add_new(&mut server.guesses, guesses(member, contact));
+        }
+    }
+
+    fn server_mut(&mut self, name: &str) -> &mut KnownServer {
+        let place = self.place(name).unwrap_or_else(|| {
+            self.servers.push(KnownServer { name: name.to_owned(), ..KnownServer::default() });
+            self.servers.len() - 1
+        });
+        &mut self.servers[place]
+    }
+
+    fn place(&self, name: &str) -> Option<usize> {
+        self.servers.iter().position(|server| server.name == name)
+    }
+
+    /// Returns the name of the server to ask if this one fails.
+    pub(crate) fn after(&self, name: &str) -> String {
+        let next = self.place(name).map_or(0, |place| (place + 1) % self.servers.len());
+        self.servers[next].name.clone()
+    }
+
+    /// Connects to a server, at the first of its addresses at which it answers.
+    pub(crate) fn connect(&self, name: &str) -> Result<Contact, Miss> {
+        self.connect_with(name, |_| None)
+    }
+
+    /// Connects as [`KnownCluster::connect`] does. If no id confirms a server, a [`Marker`] may.
+    pub(crate) fn connect_or_mark(&mut self, name: &str) -> Result<Contact, Miss> {
+        let mut marker = self.marker.take();
+        let connected = self.connect_with(name, |contact| {
+            if !marker.as_ref().is_some_and(Marker::is_fresh) {
+                marker = Marker::write(&self.named).ok();
+            }
+            marker.as_ref()?.is_at(&mut contact.connection)
+        });
+        self.marker = marker;
+        connected
+    }
+
+    /// Tries the addresses of a server. `is_ours` may know the cluster of a server if ids do not.
+    fn connect_with(
+        &self,
+        name: &str,
+        mut is_ours: impl FnMut(&mut Contact) -> Option<bool>,
+    ) -> Result<Contact, Miss> {
+        let unknown = || Miss::Wrong("its address for clients is unknown".into());
+        let server = &self.servers[self.place(name).ok_or_else(unknown)?];
+        let (wildcards, known): (Vec<_>, Vec<_>) = server
+            .clients
+            .iter()
+            .partition(|address| is_wildcard(address) && **address != self.named);
+        let guesses = server.guesses.iter().filter(|guess| !known.contains(guess));
+        let mut first = None;
+        for address in known.iter().copied().chain(guesses) {
+            match self.connect_at(name, address, &mut is_ours) {
+                Ok(contact) => return Ok(contact),
+                Err(miss @ Miss::Unconfirmed(_)) => first = Some(miss),
+                // A wrong guess says nothing about the server.
+                Err(miss) if known.contains(&address) => first = first.or(Some(miss)),
+                Err(_) => {}
+            }
+        }
+        let no_host = |address: &&String| {
+            Miss::Wrong(format!("its address {address} names no host; set its --client-advertise"))
+        };
+        Err(first.or_else(|| wildcards.first().map(no_host)).unwrap_or_else(unknown))
+    }
+
+    fn connect_at(
+        &self,
+        name: &str,
+        address: &str,
+        is_ours: impl FnOnce(&mut Contact) -> Option<bool>,
+    ) -> Result<Contact, Miss> {
+        let mut contact = Contact::open(address).map_err(Miss::Silent)?;
+        let theirs = self.id.as_ref().and_then(|_| contact.cluster_id());
+        let is_named = self.id.is_none() && address == self.named;
+        match theirs {
+            Some(_) if theirs != self.id => Err(Miss::other_cluster(address)),
+            _ if contact.name() != name => Err(Miss::Wrong(format!(
+                "another server has its address for clients on this machine: {} answers at {address}",
+                contact.name()
+            ))),
+            None if !is_named => match is_ours(&mut contact) {
+                Some(true) => Ok(contact),
+                Some(false) => Err(Miss::other_cluster(address)),
+                None => Err(Miss::Unconfirmed(Box::new(contact))),
+            },
+            _ => Ok(contact),
+        }
+    }
+
+    /// Returns the peer addresses at which a server may be: those that the cluster has, and then
+    /// their ports on the hosts of its client addresses.
+    pub(crate) fn peer_addresses(&self, name: &str) -> Vec<String> {
+        let Some(server) = self.place(name).map(|place| &self.servers[place]) else {
+            return Vec::new();
+        };
+        let mut addresses = server.peers.clone();
+        for host in server.clients.iter().chain(&server.guesses) {
+            add_new(&mut addresses, server.peers.iter().map(|peers| with_host_of(peers, host)));
+        }
+        addresses.retain(|address| !is_wildcard(address) || is_wildcard(&self.named));
+        addresses
+    }
+
+    /// Checks that a peer port is that of the server with this name.
+    pub(crate) fn check_peer(&self, name: &str, who: &Identity) -> Result<(), String> {
+        if !self.is_identified() || who.cluster_id() != self.id {
+            return Err(format!("a server of another cluster, {:?}, answers there", who.cluster));
+        }
+        let other = who.id().to_string();
+        if other == name { Ok(()) } else { Err(format!("{other} answers there")) }
+    }
+}
+
+/// Returns the addresses at which a member may be, if its client address does not name its machine.
+fn guesses(member: &Member, contact: &Contact) -> Vec<String> {
+    let is_vague = |address: &&str| is_wildcard(address) || is_loopback(address);
+    let Some(clients) = member.usable_address("clients").filter(is_vague) else {
+        return Vec::new();
+    };
+    let hosts = member.addresses("peers").chain([contact.address.clone()]);
+    let mut guesses: Vec<String> = hosts.map(|host| with_host_of(clients, &host)).collect();
+    if is_wildcard(clients) {
+        guesses.extend(contact.replication_addresses());
+    }
+    guesses.retain(|guess| !is_wildcard(guess) || is_wildcard(&contact.address));
+    guesses
+}

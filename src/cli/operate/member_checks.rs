@@ -1,0 +1,167 @@
+//! Checks a membership change against the members that a server lists just before each request.
+//!
+//! The leader may run an earlier release, which accepts a server that is too old, and a replacement
+//! that only removes a voter. So the program makes these checks too.
+
+use crate::cli::operate::members::{Members, names};
+use crate::cli::operate::operator::OperatorCredentials;
+use crate::cli::shell::text::count;
+use crate::cli::shell::values::ServerAt;
+use quorate_core::{Membership, ServerId, ServerSet};
+use quorate_peers::introduction::{ask, visitor};
+use quorate_runtime::{check_replacement, check_version};
+use std::time::Duration;
+
+/// The time in which the peer port of a new server must answer.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The purpose of a command.
+#[derive(Clone, Copy)]
+pub(crate) enum Intent<'a> {
+    Add(&'a ServerAt),
+    Promote(ServerId),
+    Replace(ServerId, &'a ServerAt),
+    Remove,
+    RemoveLearner(ServerId),
+    /// Neither the members nor their votes change.
+    KeepMembers,
+}
+
+/// The checks of one command, and what they have seen.
+pub(crate) struct MemberChecks<'a> {
+    intent: Intent<'a>,
+    /// The newest cluster version against which the new server has been checked.
+    version: u16,
+    /// The voters in the last list, without the outgoing ones.
+    voters: ServerSet,
+    /// The server that the command adds, until it may have a vote.
+    removable: Option<ServerId>,
+}
+
+impl<'a> MemberChecks<'a> {
+    pub(crate) fn new(intent: Intent<'a>) -> MemberChecks<'a> {
+        let removable = match intent {
+            Intent::Add(new) | Intent::Replace(_, new) => Some(new.id),
+            _ => None,
+        };
+        let (version, voters) = (Membership::FIRST_VERSION, ServerSet::EMPTY);
+        MemberChecks { intent, version, voters, removable }
+    }
+
+    /// Checks that the request may go to a server with this list. `leads` is false for a follower,
+    /// whose list may be far behind, and which only names the leader.
+    pub(crate) fn check(&mut self, members: &Members, leads: bool) -> Result<(), String> {
+        let listed = |id: ServerId| members.server(&id.to_string());
+        let has_vote = |id: ServerId| listed(id).is_some_and(|server| server.vote != "learner");
+        self.voters = voters_of(members);
+        self.removable = self.removable.filter(|id| !has_vote(*id));
+        match self.intent {
+            Intent::Add(new) => self.check_release(members, new.id, &new.address),
+            Intent::Promote(id) => match listed(id).and_then(|server| server.address("peers")) {
+                Some(address) => self.check_release(members, id, address),
+                None => Ok(()),
+            },
+            Intent::Replace(old, new) => {
+                if leads {
+                    check_replacement(self.voters, old, new.id)?;
+                }
+                self.check_release(members, new.id, &new.address)
+            }
+            // A voter never becomes a learner again, so the list of a follower is enough.
+            Intent::RemoveLearner(id) if has_vote(id) => Err(format!(
+                "{id} has a vote, so it stays; to keep the number of voters, use member replace {} \
+                 NEW=ADDRESS",
+                id.get()
+            )),
+            Intent::Remove | Intent::RemoveLearner(_) | Intent::KeepMembers => Ok(()),
+        }
+    }
+
+    /// Checks that a server knows the version of the cluster, if this machine reaches its peer port.
+    fn check_release(
+        &mut self,
+        members: &Members,
+        id: ServerId,
+        address: &str,
+    ) -> Result<(), String> {
+        let version = members.facts.get("version").and_then(|text| text.parse::<u16>().ok());
+        let Some(version) = version.filter(|version| *version > self.version) else {
+            return Ok(());
+        };
+        self.version = version;
+        let Ok(credentials) = OperatorCredentials::get() else { return Ok(()) };
+        let cluster = members.facts.get("cluster_id");
+        match ask(address, &visitor(), &credentials.certificates, TIMEOUT) {
+            Ok(who) if who.id() == id && who.cluster_id().as_ref() == cluster => {
+                check_version(id, who.version, version)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Notes that the leader has begun a step from this list. If the new server is on it, the step
+    /// gives that server its vote.
+    pub(crate) fn note_step(&mut self, before: &Members) {
+        self.removable = self.removable.filter(|id| before.server(&id.to_string()).is_none());
+    }
+
+    /// Returns the command that undoes the steps so far, if there is one. It refuses if the leader
+    /// lists the new server with a vote just before the request.
+    pub(crate) fn undo(&self, at: &str) -> Option<String> {
+        Some(format!("quorate member remove {} --if-learner --at {at}", self.removable?.get()))
+    }
+
+    /// Describes the fault tolerance after a complete change, if the command can change the voters.
+    pub(crate) fn tolerance(&self) -> Option<String> {
+        let voters = names(self.voters.iter());
+        let failures = count(self.voters.len().saturating_sub(1) / 2, "failure");
+        matches!(self.intent, Intent::Promote(_) | Intent::Replace(..) | Intent::Remove).then(
+            || format!("voters: {voters}; if all are running, the cluster survives {failures}"),
+        )
+    }
+}
+
+fn voters_of(members: &Members) -> ServerSet {
+    let voters = members.servers.iter().filter(|server| server.vote == "voter");
+    voters
+        .filter_map(|server| ServerId::new(server.name.strip_prefix('n')?.parse().ok()?))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Intent, MemberChecks, Members, ServerId};
+    use crate::cli::shell::values::server_at;
+
+    /// Returns a list in which n1, n2, ... have these votes.
+    fn list(votes: &str) -> Members {
+        let mut lines = vec!["index=1".to_owned()];
+        lines.extend((1..).zip(votes.split(' ')).map(|(id, vote)| format!("n{id} {vote}")));
+        Members::parse(&lines).expect("a list")
+    }
+
+    #[test]
+    fn undo_is_offered_until_the_new_server_may_vote() {
+        let (old, new) =
+            (ServerId::new(1).expect("an id"), server_at("2=127.0.0.1:1").expect("valid"));
+        let mut checks = MemberChecks::new(Intent::Replace(old, &new));
+        checks.note_step(&list("voter"));
+        assert!(checks.undo("6379").is_some());
+        checks.note_step(&list("voter learner"));
+        assert_eq!(checks.undo("6379"), None);
+        for intent in [Intent::Replace(old, &new), Intent::Add(&new)] {
+            let mut resumed = MemberChecks::new(intent);
+            assert_eq!(resumed.check(&list("outgoing voter"), true), Ok(()));
+            assert_eq!(resumed.undo("6379"), None);
+        }
+    }
+
+    #[test]
+    fn no_leader_is_asked_for_a_replacement_that_lowers_the_tolerance() {
+        let (old, new) =
+            (ServerId::new(1).expect("an id"), server_at("2=127.0.0.1:1").expect("valid"));
+        let mut checks = MemberChecks::new(Intent::Replace(old, &new));
+        assert!(checks.check(&list("voter voter voter"), true).is_err());
+        assert_eq!(checks.check(&list("voter voter voter voter"), true), Ok(()));
+    }
+}

@@ -1,0 +1,156 @@
+//! Loads a server's certificates and users, and reloads them when their files change.
+
+use crate::cli::shell::exit::{Exit, Failure};
+use quorate_core::ServerId;
+use quorate_peers::certificates::{Certificates, certified_name};
+use quorate_server::Users;
+use std::io::ErrorKind;
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::time::{Duration, Instant, SystemTime};
+
+/// The name of the users file.
+pub(crate) const USERS: &str = "users";
+/// The maximum size of the users file.
+const MAX_USERS_BYTES: u64 = 16 << 20;
+
+/// How often the files are checked for changes.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// How long before a certificate expires the warnings begin.
+const RENEWAL: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// The interval between warnings about an expiring certificate.
+const REMINDER: Duration = Duration::from_secs(24 * 60 * 60);
+
+/// A server's certificates and users, and the directory that holds them.
+pub(crate) struct Credentials {
+    folder: Option<PathBuf>,
+    /// The name of the server in its certificate.
+    name: String,
+    is_insecure: bool,
+    pub(crate) certificates: Certificates,
+    pub(crate) users: Users,
+    /// The contents of the users file, if there is one.
+    users_text: Option<String>,
+    /// The time of the last comparison.
+    compared: Instant,
+    /// The reason why the files cannot be used, and whether it is reported.
+    problem: Option<(String, bool)>,
+    /// The time of the last warning about an expiry.
+    reminded: Option<Instant>,
+}
+
+impl Credentials {
+    /// Reads the files in a directory, if there is one.
+    pub(crate) fn open(
+        folder: Option<&PathBuf>,
+        is_insecure: bool,
+        (id, cluster): (ServerId, &str),
+    ) -> Result<Credentials, Failure> {
+        let mut credentials = Credentials {
+            folder: folder.cloned(),
+            name: certified_name(id, cluster),
+            is_insecure,
+            certificates: Certificates::new(is_insecure),
+            users: Users::default(),
+            users_text: None,
+            compared: Instant::now(),
+            problem: None,
+            reminded: None,
+        };
+        let loaded = credentials.load();
+        loaded.map_err(|why| Failure::new(Exit::NoInput, format_args!("credentials: {why}")))?;
+        credentials.remind(Instant::now());
+        Ok(credentials)
+    }
+
+    /// Reads the files. Returns whether anything has changed.
+    fn load(&mut self) -> Result<bool, String> {
+        let Some(folder) = &self.folder else { return Ok(false) };
+        let are_new = self.certificates.load(folder, Some(&self.name))?;
+        let file = folder.join(USERS);
+        let at_file = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
+        let text = match quorate_text::read(&file, MAX_USERS_BYTES) {
+            Err(error) if error.kind() == ErrorKind::NotFound && self.users_text.is_none() => {
+                return Ok(are_new);
+            }
+            text => text.map_err(|error| at_file(&error))?,
+        };
+        if self.users_text.as_ref() == Some(&text) {
+            return Ok(are_new);
+        }
+        self.users.load(&text).map_err(|why| at_file(&why))?;
+        self.users_text = Some(text);
+        Ok(true)
+    }
+
+    /// Checks that a listener is not open to unauthenticated clients on other machines, unless
+    /// `--insecure` allows it.
+    pub(crate) fn protect(&self, name: &str, listener: &TcpListener) -> Result<(), Failure> {
+        let address = listener.local_addr().ok().filter(|address| !address.ip().is_loopback());
+        let Some(address) = address else { return Ok(()) };
+        // Peers authenticate with their certificates.
+        let needs_users = name != "peer-listen";
+        let expected = match &self.folder {
+            _ if self.is_insecure => {
+                tracing::warn!("--{name}: --insecure lets unauthenticated clients use {address}");
+                return Ok(());
+            }
+            None => "expected certificates in --credentials; try quorate help certificates".into(),
+            Some(folder) if needs_users && self.users_text.is_none() => {
+                let file = folder.join(USERS);
+                format!("expected users in {}; try quorate help certificates", file.display())
+            }
+            Some(_) => return Ok(()),
+        };
+        Err(Failure::usage(format_args!(
+            "{name}: other machines can connect to {address}; {expected}, or --insecure on a trusted \
+             network"
+        )))
+    }
+
+    /// Reloads the files if they have changed.
+    pub(super) fn update(&mut self, now: Instant) {
+        if self.folder.is_none() || now.saturating_duration_since(self.compared) < INTERVAL {
+            return;
+        }
+        self.compared = now;
+        match self.load() {
+            Ok(false) => self.problem = None,
+            Ok(true) => {
+                (self.problem, self.reminded) = (None, None);
+                tracing::info!("uses changed certificates or users");
+            }
+            Err(why) => match &mut self.problem {
+                Some((known, is_reported)) if *known == why => {
+                    if !std::mem::replace(is_reported, true) {
+                        tracing::warn!("keeps the previous certificates and users: {why}");
+                    }
+                }
+                // The files may be only partly updated.
+                problem => *problem = Some((why, false)),
+            },
+        }
+        self.remind(now);
+    }
+
+    /// Warns once a day if the certificate or its authority expires soon.
+    fn remind(&mut self, now: Instant) {
+        if self.reminded.is_some_and(|last| now.saturating_duration_since(last) < REMINDER) {
+            return;
+        }
+        let today = SystemTime::now();
+        if let Some(end) = self.certificates.authority_expiry().filter(|end| *end < today + RENEWAL)
+        {
+            self.reminded = Some(now);
+            let state = if end < today { "has expired" } else { "expires within 30 days" };
+            tracing::warn!(
+                "the authority in ca.crt {state}, and most clients refuse an expired one; renew it: \
+                 remove authority/ca.crt, repeat quorate certificates, and give the new files to all \
+                 servers and clients"
+            );
+        } else if self.certificates.expire_within(RENEWAL) {
+            self.reminded = Some(now);
+            tracing::warn!("the certificate ends within 30 days; try quorate help certificates");
+        }
+    }
+}

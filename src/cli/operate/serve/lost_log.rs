@@ -1,0 +1,43 @@
+//! Stops a server that has joined again under its old id, after the loss of its disk.
+//!
+//! A joining server learns only the initial members, so a later member cannot see at its start that
+//! the cluster lists another log for it. Its peers say so when they refuse its connections.
+
+use crate::cli::shell::exit::{Exit, Failure};
+use quorate_core::{Conflict, Index, ServerId};
+use quorate_peers::handshake::Refusal;
+use quorate_peers::network::Event;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Looks for that refusal in the events of the connections. Clones share the result.
+#[derive(Clone)]
+pub(super) struct LostLog {
+    server: ServerId,
+    /// The refusal, which peers of all releases send only as text.
+    refusal: Option<String>,
+    is_refused: Arc<AtomicBool>,
+}
+
+impl LostLog {
+    /// Creates the detector for a server whose log ends at `last_index`.
+    pub(super) fn new(server: ServerId, last_index: Index) -> LostLog {
+        // A leader has accepted a log that has entries, so a peer that refuses it may be outdated.
+        let refusal = (last_index == Index::ZERO).then(|| Refusal::OtherLog(server).to_string());
+        LostLog { server, refusal, is_refused: Arc::default() }
+    }
+
+    /// Notes an event. Returns whether it is the first refusal, at which the server must stop.
+    pub(super) fn note(&self, event: &Event) -> bool {
+        self.refusal.as_deref().is_some_and(|refusal| event.to_string().contains(refusal))
+            && !self.is_refused.swap(true, Ordering::SeqCst)
+    }
+
+    /// Fails after a refusal, with the error that an initial member gets at its start.
+    pub(super) fn check(&self) -> Result<(), Failure> {
+        if self.is_refused.load(Ordering::SeqCst) {
+            return Err(Failure::new(Exit::BadData, Conflict::Replaced { server: self.server }));
+        }
+        Ok(())
+    }
+}

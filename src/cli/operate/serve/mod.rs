@@ -1,0 +1,338 @@
+//! `quorate serve`: runs one server of a cluster.
+
+mod advertised;
+mod config_file;
+pub(crate) mod credentials;
+mod failures;
+mod file_limit;
+mod first_start;
+mod logging;
+mod lost_log;
+mod monitor;
+mod relative_paths;
+pub(crate) mod settings;
+mod system_memory;
+
+pub(crate) use failures::refused;
+
+use crate::cli::shell::allocator::share_memory;
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::interrupt::{ignore_hangups, stop_signals, stop_when_input_ends};
+use crate::cli::shell::usage;
+use clap::{Args, Command as Options, FromArgMatches};
+use credentials::Credentials;
+use file_limit::available_clients;
+use first_start::FirstStart;
+use logging::LogFormat;
+use lost_log::LostLog;
+use quorate_core::{Addresses, ServerId};
+use quorate_peers::network::Event;
+use quorate_replica::Config;
+use quorate_replica::startup::{Connected, Progress, Startup};
+use quorate_runtime::SystemClock;
+use quorate_server::http::Http;
+use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
+use quorate_wal::Recovered;
+use settings::{Identity, MaxMemory, Settings, even_number, uncertifiable};
+use std::ffi::OsString;
+use std::io;
+use std::net::TcpListener;
+use std::path::PathBuf;
+use std::sync::mpsc::{Receiver, Sender};
+use std::time::Instant;
+
+/// Run one server of a cluster
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ServeArguments {
+    /// File with settings in TOML, like id = 1; options have precedence
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// Bootstrap a cluster with all --peer servers, at the first start: create the log
+    #[arg(long)]
+    init: bool,
+    /// Like --init, but for every start: use the log if there is one. --peer may also name this
+    /// server; with --join, a server that --peer does not name joins instead
+    #[arg(long, conflicts_with = "init")]
+    init_if_empty: bool,
+    /// Keep the version of log and messages when all servers know a newer one, so that they can
+    /// return to the previous release
+    #[arg(long)]
+    hold_version: bool,
+    /// Let other machines connect without encryption, if the network is trusted
+    #[arg(long)]
+    insecure: bool,
+    /// Stop also at the end of standard input
+    #[arg(long)]
+    stop_on_eof: bool,
+    #[command(flatten)]
+    settings: Settings,
+}
+
+impl ServeArguments {
+    /// Adds the settings of the configuration file to those of the command line. Also returns
+    /// warnings about the file.
+    fn with_file(mut self, line: &CommandLine) -> Result<(ServeArguments, Vec<String>), Failure> {
+        let Some(file) = &self.config else { return Ok((self, Vec::new())) };
+        let mut options = config_file::read(file)?;
+        if !self.settings.peers.is_empty() {
+            let is_peer = |option: &OsString| option.to_string_lossy().starts_with("--peer=");
+            options.retain(|option| !is_peer(option));
+        }
+        // The last value of an option counts.
+        options.extend_from_slice(line.options());
+        let command = Options::new("serve").no_binary_name(true).args_override_self(true);
+        let command = ServeArguments::augment_args(command);
+        let matches = command.clone().try_get_matches_from(options);
+        let mut merged = matches
+            .and_then(|matches| ServeArguments::from_arg_matches(&matches))
+            .map_err(|error| usage::failure(command, &error, line))?;
+        let warnings = relative_paths::resolve(&mut merged.settings, &mut self.settings, file);
+        Ok((merged, warnings))
+    }
+
+    /// Returns what the server does without a log, and adjusts the peers to that.
+    fn first_start(&mut self) -> Result<FirstStart, Failure> {
+        let options = first_start::Options { init: self.init, init_if_empty: self.init_if_empty };
+        FirstStart::new(&options, &mut self.settings)
+    }
+
+    /// Returns the settings that [`Startup`] reads.
+    fn replica(&self, identity: &Identity, first: &FirstStart, clients: &ClientSettings) -> Config {
+        let (Identity { id, data, cluster, .. }, settings) = (identity, &self.settings);
+        Config {
+            peers: first
+                .peers(settings)
+                .iter()
+                .map(|peer| (peer.id, peer.address.clone()))
+                .collect(),
+            create: first.is_bootstrap(),
+            join: first.join().map(str::to_owned),
+            certificates: clients.certificates.clone(),
+            log: settings.log(),
+            ..Config::new(cluster, *id, data, &settings.peer_listen)
+        }
+    }
+
+    /// Warns if the settings name an even number of initial members.
+    fn check_number_of_servers(&self) {
+        let servers = self.settings.peers.len() + 1;
+        if servers.is_multiple_of(2) {
+            tracing::warn!("{}", even_number(servers));
+        }
+    }
+}
+
+pub(crate) fn run(arguments: ServeArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    ignore_hangups();
+    share_memory();
+    let (mut arguments, warnings) = arguments.with_file(line)?;
+    let first = arguments.first_start()?;
+    let settings = &arguments.settings;
+    let identity = settings.identity(line)?;
+    let _guard = logging::start(identity.id, settings.log_format, settings.log_level);
+    warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+    match serve(&arguments, &identity, &first) {
+        // Programs expect JSON in the last line too.
+        Err(failure) if settings.log_format == LogFormat::Json => {
+            tracing::error!("{}", failure.message);
+            Ok(failure.exit)
+        }
+        ended => ended,
+    }
+}
+
+/// Runs a server until a signal or an error stops it.
+fn serve(
+    arguments: &ServeArguments,
+    identity: &Identity,
+    first: &FirstStart,
+) -> Result<Exit, Failure> {
+    let settings = &arguments.settings;
+    let mut runtime = settings.runtime(identity)?;
+    runtime.hold_version = arguments.hold_version;
+    let recorder = settings.recorder(&identity.cluster)?;
+    let (sender, stop) = stop_signals()?;
+    if arguments.stop_on_eof {
+        stop_when_input_ends(sender.clone())?;
+    }
+    arguments.check_number_of_servers();
+    let mut clients = settings.clients();
+    clients.max_clients = available_clients(clients.max_clients);
+    let owner = (identity.id, identity.cluster.as_str());
+    let mut credentials =
+        Credentials::open(settings.credentials.as_ref(), arguments.insecure, owner)?;
+    clients.certificates = credentials.certificates.clone();
+    clients.users = credentials.users.clone();
+    // Ports are opened before the disk is touched, because another process may use them.
+    let ports = Ports::open(settings, &credentials)?;
+    let addresses = ports.addresses();
+    let (peers_at, clients_at) = (addresses.peers.clone(), addresses.clients.clone());
+    let config = arguments.replica(identity, first, &clients);
+    // Reading a long log takes time, during which a liveness probe must succeed.
+    let http = ports.http.map(|listener| Http::start(listener, &clients)).transpose();
+    let http = http.map_err(|error| no_thread(&error))?;
+    let startup = open_log(&config, first)?;
+    let startup = startup.advertising(settings.peer_advertise.is_some());
+    // The client port is closed during the bootstrap. A command that waited there could take effect
+    // long after its client has given up.
+    let client_port = startup.recovered().is_started.then_some(ports.clients);
+    let is_stopped = || {
+        // A wrong certificate may be the reason why this server waits.
+        credentials.update(Instant::now());
+        stop.try_recv().is_ok()
+    };
+    let log = progress_log(&config, &clients);
+    let Connected { wal, recovered, mesh, founders, incarnation, .. } =
+        match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
+            Ok(connected) => connected,
+            Err(error) => return failures::not_connected(error),
+        };
+    runtime.founders = founders;
+    let client_port = client_port.map_or_else(|| listen("client-listen", &clients_at), Ok)?;
+    tracing::info!(
+        "quorate {} serves clients on {clients_at}, servers on {} and http on {}, with its log in {}",
+        env!("CARGO_PKG_VERSION"),
+        peers_at,
+        http.as_ref().map_or_else(|| "no port".into(), |http| http.address().to_string()),
+        identity.data.display()
+    );
+    let connect = quorate_replica::connect::<Machine>(mesh);
+    let clock = SystemClock::new();
+    let lost_log = LostLog::new(identity.id, recovered.log.last_index());
+    let (storage, recovered) = (wal, recovered.into());
+    let environment = Environment { storage, recovered, clock, connect, incarnation, recorder };
+    let observer = connection_observer(&clients, lost_log.clone(), sender);
+    let node = KvServer::start(runtime, clients, client_port, environment, observer);
+    let node = node.map_err(failures::not_started)?;
+    node.set_max_input(settings.max_input_bytes);
+    if let Some(http) = &http {
+        http.show(node.watcher());
+    }
+    watch(node, identity.id, settings.max_memory, credentials, &stop)?;
+    drop(http);
+    lost_log.check()?;
+    tracing::info!("has stopped");
+    Ok(Exit::Holds)
+}
+
+/// Returns a function that logs the events of connections, and stops a server whose log is refused.
+fn connection_observer(
+    clients: &ClientSettings,
+    lost_log: LostLog,
+    stop: Sender<()>,
+) -> impl Fn(&Event) + Send + Sync + use<> {
+    let log = monitor::connection_log(clients.strangers.clone());
+    move |event| {
+        log(event);
+        if lost_log.note(event) {
+            // Without a receiver, the server has already stopped.
+            let _ = stop.send(());
+        }
+    }
+}
+
+/// Logs the events of a server until a signal or an error stops it. A leader hands over first.
+fn watch(
+    node: KvServer,
+    id: ServerId,
+    max_memory: MaxMemory,
+    credentials: Credentials,
+    stop: &Receiver<()>,
+) -> Result<(), Failure> {
+    let events = monitor::log_events(node.client().clone()).map_err(|error| no_thread(&error))?;
+    monitor::watch(&node, max_memory, credentials, stop);
+    tracing::info!("stops");
+    node.client().hand_over();
+    node.shutdown().map_err(|error| failures::stopped(id, &error))?;
+    // The last lines tell whether the server has handed over. A panic has been reported.
+    let _ = events.join();
+    Ok(())
+}
+
+fn no_thread(error: &io::Error) -> Failure {
+    Failure::new(Exit::Unavailable, format_args!("thread: {error}; expected a new one"))
+}
+
+fn listen(name: &str, address: &str) -> Result<TcpListener, Failure> {
+    TcpListener::bind(address).map_err(|error| {
+        Failure::new(
+            Exit::Unavailable,
+            format_args!(
+                "--{name}: {address:?}: {error}; try another port or address of this machine"
+            ),
+        )
+    })
+}
+
+/// The open ports of a server.
+struct Ports {
+    peers: TcpListener,
+    clients: TcpListener,
+    http: Option<TcpListener>,
+}
+
+impl Ports {
+    fn open(settings: &Settings, credentials: &Credentials) -> Result<Ports, Failure> {
+        let bind = |name: &str, address: &str| {
+            let listener = listen(name, address)?;
+            credentials.protect(name, &listener).map(|()| listener)
+        };
+        Ok(Ports {
+            peers: bind("peer-listen", &settings.peer_listen)?,
+            clients: bind("client-listen", &settings.client_listen)?,
+            http: settings.http_listen().map(|address| bind("http-listen", address)).transpose()?,
+        })
+    }
+
+    fn addresses(&self) -> Addresses {
+        let (peers, clients) = (shown(&self.peers), shown(&self.clients));
+        Addresses { peers, clients, http: self.http.as_ref().map(shown) }
+    }
+}
+
+/// Returns the address of a listener.
+fn shown(listener: &TcpListener) -> String {
+    listener.local_addr().map_or_else(|error| error.to_string(), |address| address.to_string())
+}
+
+/// Opens the log. At the first start, creates it if the options allow that.
+fn open_log<'a>(
+    config: &'a Config,
+    first: &FirstStart,
+) -> Result<Startup<'a, LogCommand>, Failure> {
+    let mut startup = Startup::open_log(config).map_err(refused)?;
+    if *first == FirstStart::BootstrapOnce {
+        startup = startup.refuse_second_bootstrap().map_err(refused)?;
+    }
+    let Recovered { term, log, notes, is_started, .. } = startup.recovered();
+    if let Some(warning) = uncertifiable(&config.cluster).filter(|_| !is_started) {
+        tracing::warn!("{warning}");
+    }
+    first.check_single_bootstrap(config, startup.recovered())?;
+    if let Some(trimmed) = &notes.trimmed {
+        let (file, offset) = (trimmed.file.display(), trimmed.offset);
+        tracing::warn!("trimmed a torn write: {file}, offset {offset}");
+    }
+    let (last, bytes) = (log.last_index(), notes.bytes);
+    tracing::info!("opened its log: term {term}, last index {last}, {bytes} bytes");
+    Ok(startup)
+}
+
+/// Returns a function that logs the progress of a server that joins or bootstraps its cluster.
+fn progress_log(config: &Config, clients: &ClientSettings) -> impl Fn(Progress<'_>) {
+    let (cluster, address) = (&config.cluster, config.join.as_deref().unwrap_or_default());
+    let log_connection = monitor::connection_log(clients.strangers.clone());
+    move |progress| match progress {
+        Progress::Joining => {
+            tracing::info!("joins the cluster {cluster} of the server at {address}");
+        }
+        Progress::JoinDelayed(why) => tracing::warn!("cannot join at {address} yet: {why}"),
+        Progress::Bootstrapping => tracing::info!(
+            "bootstraps the cluster {cluster}, which starts when all of its servers are connected"
+        ),
+        Progress::Connection(event) => log_connection(event),
+        Progress::Addresses(text) => tracing::warn!("{text}"),
+        _ => {}
+    }
+}

@@ -1,0 +1,107 @@
+//! The verdict of `quorate status --check`: whether any one server may be stopped now.
+
+use super::reply::{Reply, committed};
+use crate::cli::operate::client::info;
+use crate::cli::operate::known_cluster::Contact;
+use crate::cli::operate::members::Members;
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The time in which each voter must apply what was committed when the servers were asked.
+const PATIENCE: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(50);
+
+/// Returns the first reason why the cluster of `named` is not healthy, with its remedy.
+pub(super) fn obstacle(named: &Contact, replies: &[Reply]) -> Option<String> {
+    // A learner that lags may not know all voters.
+    if let Some(why) = named.facts.get("not_ready") {
+        return Some(format!("{} reports: {why}", named.name()));
+    }
+    reported_obstacle(&named.members, replies).or_else(|| {
+        // Earlier releases do not report their readiness, and under load no lag is ever 0.
+        let index = committed(replies);
+        let lags = |reply: &Reply| {
+            reply.number("last_applied") < Some(index)
+                && !applies_soon(reply.address.as_ref().unwrap_or(&named.address), index)
+        };
+        let (name, _) = voters(&named.members, replies).into_iter().find(|voter| lags(voter.1))?;
+        Some(format!("{name} has not applied index {index}; wait until it has caught up"))
+    })
+}
+
+fn voters<'a>(members: &'a Members, replies: &'a [Reply]) -> Vec<(&'a str, &'a Reply)> {
+    let voters = members.servers.iter().zip(replies).filter(|(server, _)| server.vote != "learner");
+    voters.map(|(server, reply)| (server.name.as_str(), reply)).collect()
+}
+
+/// Returns the first obstacle that the replies themselves show.
+fn reported_obstacle(members: &Members, replies: &[Reply]) -> Option<String> {
+    let voters = voters(members, replies);
+    for (name, reply) in &voters {
+        if let Some(why) = &reply.down {
+            return Some(format!("{name} is down: {why}; start it, or replace it"));
+        }
+        if reply.is_unconfirmed {
+            return Some(format!("{name} may belong to another cluster; upgrade it"));
+        }
+        if let Some(problem) = reply.problems().first() {
+            return Some(format!("{name} reports: {problem}"));
+        }
+    }
+    // Without the leader, the others must reach each other.
+    for (name, reply) in &voters {
+        let is_voter = |peer: &&str| voters.iter().any(|(voter, _)| voter == peer);
+        if let Some(peer) = reply.fact("unconnected").split(',').find(is_voter) {
+            return Some(format!("{name} has no connection to {peer}; its log names the reason"));
+        }
+    }
+    // The list of a server that is cut off or was removed may lack voters.
+    let leader = members.facts.get("leader").map_or("", String::as_str);
+    let is_led = voters.iter().any(|(name, _)| *name == leader)
+        && voters.iter().all(|(_, reply)| reply.fact("leader") == leader);
+    if !is_led {
+        return Some("the servers do not agree on a leader; wait, or name another server".into());
+    }
+    if members.facts.get("committed").is_some_and(|committed| committed == "no")
+        || members.servers.iter().any(|server| server.vote == "outgoing")
+    {
+        return Some("a membership change is under way; wait until it has ended".into());
+    }
+    let too_few = "with fewer than 3 voters, a majority needs all of them; try quorate help member";
+    (voters.len() < 3).then(|| too_few.into())
+}
+
+/// Waits a moment until the server at an address has applied an index. Returns whether it has.
+fn applies_soon(address: &str, index: u64) -> bool {
+    let until = Instant::now() + PATIENCE;
+    let applied = || info(address, PATIENCE).ok()?.get("last_applied")?.parse::<u64>().ok();
+    while applied() < Some(index) {
+        if Instant::now() >= until {
+            return false;
+        }
+        thread::sleep(POLL);
+    }
+    true
+}
+
+#[test]
+fn only_three_voters_without_problems_are_healthy() {
+    // As in earlier releases, the first two servers report nothing about their health.
+    let obstacle = |third: &str, name: &str, value: &str| {
+        let lines =
+            ["index=9 committed=yes leader=n1", "n1 voter", "n2 voter", third, "n4 learner"];
+        let members = Members::parse(&lines.map(String::from)).expect("a list");
+        let up = || Reply { facts: [("leader".into(), "n1".into())].into(), ..Reply::default() };
+        let mut replies = [up(), up(), up(), Reply::missing("no answer".into())];
+        replies[2].facts.insert(name.into(), value.into());
+        reported_obstacle(&members, &replies).unwrap_or_default()
+    };
+    assert_eq!(obstacle("n3 voter", "ready", "yes"), "");
+    assert_eq!(obstacle("n3 voter", "not_ready", "it lags"), "n3 reports: it lags");
+    assert_eq!(obstacle("n3 voter", "problem0", "a clock"), "n3 reports: a clock");
+    assert_eq!(obstacle("n3 voter", "unconnected", "n4"), "");
+    assert!(obstacle("n3 voter", "unconnected", "n2,n4").contains("no connection to n2"));
+    assert!(obstacle("n3 voter", "leader", "none").contains("do not agree"));
+    assert!(obstacle("n3 outgoing", "ready", "yes").contains("under way"));
+    assert!(obstacle("n3 learner", "ready", "yes").contains("fewer than 3"));
+}

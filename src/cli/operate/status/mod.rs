@@ -1,0 +1,77 @@
+//! `quorate status`: shows the state of a running server, or of its whole cluster.
+
+mod check;
+mod overview;
+mod reply;
+
+use crate::cli::operate::client::{Facts, TIMEOUT, info};
+use crate::cli::operate::known_cluster::Contact;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::terminal::print;
+use crate::cli::shell::values::client_address;
+
+/// The output labels, with the names of the corresponding `INFO` fields.
+const LINES: [(&str, &str); 8] = [
+    ("leader", "leader"),
+    ("last index", "last_index"),
+    ("durable index", "durable_index"),
+    ("commit index", "commit_index"),
+    ("last applied", "last_applied"),
+    ("log bytes", "log_bytes"),
+    ("clients", "connected_clients"),
+    ("up for seconds", "uptime_in_seconds"),
+];
+
+/// Show the role, term and log of a running server, or of all servers
+#[derive(clap::Args)]
+pub(crate) struct StatusArguments {
+    /// Client address (--client-listen) of the server; a bare port means localhost
+    #[arg(value_name = "ADDRESS", value_parser = client_address, default_value = "127.0.0.1:6379")]
+    address: String,
+    /// The same address as an option, instead of ADDRESS
+    #[arg(long, value_name = "ADDRESS", value_parser = client_address, conflicts_with = "address")]
+    at: Option<String>,
+    /// Show all servers of its cluster and their problems, including those that are down
+    #[arg(long)]
+    all: bool,
+    /// Like --all, but exit with 1 unless any one server may be stopped now
+    #[arg(long)]
+    check: bool,
+}
+
+pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
+    let address = arguments.at.as_ref().unwrap_or(&arguments.address);
+    if arguments.all || arguments.check {
+        let named = Contact::with_member(address)?;
+        let replies = overview::ask_all(&named);
+        let states = overview::rows(&named.members, &replies);
+        print(&format!("{states}\n{}", overview::health_rows(&named.members, &replies)))?;
+        if arguments.check {
+            if let Some(why) = check::obstacle(&named, &replies) {
+                return Err(Failure::new(Exit::Violated, format_args!("not healthy: {why}")));
+            }
+            print("\nhealthy: any one server may be stopped\n")?;
+        }
+        return Ok(Exit::Holds);
+    }
+    let facts = info(address, TIMEOUT).map_err(|error| {
+        let expected = "expected a running server; try quorate help status";
+        Failure::new(Exit::Unavailable, format_args!("{address}: {error}; {expected}"))
+    })?;
+    print(&report(address, &facts))?;
+    Ok(Exit::Holds)
+}
+
+fn report(address: &str, facts: &Facts) -> String {
+    let fact = |name: &str| facts.get(name).map_or("?", String::as_str);
+    let mut out = format!(
+        "{} at {address}: {}, term {}\n",
+        fact("server"),
+        fact("quorate_role"),
+        fact("term")
+    );
+    for (shown, name) in LINES {
+        out.push_str(&format!("  {shown:15} {}\n", fact(name)));
+    }
+    out
+}

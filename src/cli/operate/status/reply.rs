@@ -1,0 +1,49 @@
+//! The answer of one server to `quorate status --all`.
+
+use crate::cli::operate::client::Facts;
+use crate::cli::operate::known_cluster::Contact;
+
+/// The answer of one server.
+#[derive(Default)]
+pub(super) struct Reply {
+    pub(super) facts: Facts,
+    /// The address at which it has answered.
+    pub(super) address: Option<String>,
+    /// The reason why the server does not answer.
+    pub(super) down: Option<String>,
+    /// Whether its cluster is unknown.
+    pub(super) is_unconfirmed: bool,
+}
+
+impl Reply {
+    pub(super) fn of(contact: Contact, is_unconfirmed: bool) -> Reply {
+        Reply { facts: contact.facts, address: Some(contact.address), down: None, is_unconfirmed }
+    }
+
+    pub(super) fn missing(why: String) -> Reply {
+        Reply { down: Some(why), ..Reply::default() }
+    }
+
+    /// Returns a field of `INFO`, or `-` if the server does not report it.
+    pub(super) fn fact(&self, name: &str) -> &str {
+        self.facts.get(name).map_or("-", String::as_str)
+    }
+
+    pub(super) fn number(&self, name: &str) -> Option<u64> {
+        self.fact(name).parse().ok()
+    }
+
+    /// Returns the reason why the server is not ready, and its other problems.
+    pub(super) fn problems(&self) -> Vec<&str> {
+        let reason = self.facts.get("not_ready");
+        let listed =
+            (0_u32..u32::MAX).map_while(|place| self.facts.get(&format!("problem{place}")));
+        let others = listed.filter(|text| reason.is_none_or(|why| !why.contains(text.as_str())));
+        reason.into_iter().chain(others).map(String::as_str).collect()
+    }
+}
+
+/// Returns the greatest commit index among the replies.
+pub(super) fn committed(replies: &[Reply]) -> u64 {
+    replies.iter().filter_map(|reply| reply.number("commit_index")).max().unwrap_or(0)
+}

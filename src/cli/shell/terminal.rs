@@ -1,0 +1,160 @@
+//! Terminal output: results go to standard output, notes and progress to standard error.
+//!
+//! All of it is escaped here, because any text may contain a comment, a file name or a reply.
+
+use crate::cli::shell::escape;
+use crate::cli::shell::exit::{Exit, Failure};
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, IsTerminal, Write};
+use std::sync::{LazyLock, Once};
+use std::time::Duration;
+
+/// Stands for the escape character of a colour until the text is printed. It is random, so no input
+/// contains it.
+static COLOUR: LazyLock<String> =
+    LazyLock::new(|| format!("{:016x}", RandomState::new().hash_one(())));
+
+/// Prints to standard output. A closed pipe is not an error.
+pub(crate) fn print(text: &str) -> Result<(), Failure> {
+    print_unescaped(&escape::lines(text).replace(&*COLOUR, "\x1b"))
+}
+
+/// Prints commands for a terminal or a CI system. The caller escapes all other text in them.
+pub(crate) fn print_unescaped(text: &str) -> Result<(), Failure> {
+    let mut out = io::stdout().lock();
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(Failure::new(Exit::CannotWrite, format_args!("standard output: {error}")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Prints one line to standard error, and ignores a failure to do so.
+pub(crate) fn note(line: &str) {
+    let _ = writeln!(io::stderr().lock(), "{}", escape::line(line));
+}
+
+/// Standard output for a report that is too long to collect. The caller flushes it at the end.
+#[derive(Default)]
+pub(crate) struct LongReport(Vec<u8>);
+
+impl Write for LongReport {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0.extend_from_slice(bytes);
+        // Only whole lines can be escaped.
+        if self.0.len() >= 8 << 10 && bytes.ends_with(b"\n") {
+            self.flush()?;
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let text = escape::lines(&String::from_utf8_lossy(&std::mem::take(&mut self.0)));
+        let mut out = io::stdout().lock();
+        out.write_all(text.as_bytes()).and_then(|()| out.flush())
+    }
+}
+
+/// The colour of a verdict.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Colour {
+    Green = 32,
+    Yellow = 33,
+    Red = 31,
+}
+
+/// Colours the first word of a verdict if standard output is a terminal. `NO_COLOR` switches
+/// colours off.
+pub(crate) fn coloured(verdict: &str, colour: Colour) -> String {
+    let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+    if !io::stdout().is_terminal() || is_set("NO_COLOR") {
+        return verdict.to_owned();
+    }
+    let end = verdict.find([' ', ':', ',']).unwrap_or(verdict.len());
+    let (word, rest) = verdict.split_at(end);
+    format!("{0}[1;{1}m{word}{0}[0m{rest}", *COLOUR, colour as u8)
+}
+
+/// The time after which a command that computes in an unoptimised build prints [`BUILD_HINT`].
+const BUILD_HINT_AFTER: Duration = Duration::from_secs(20);
+
+/// Says how to get a build that searches at full speed.
+pub(crate) const BUILD_HINT: &str = "this build is not optimised, so it searches much more \
+    slowly than a release build; for long runs, try cargo run --release -- with the same arguments";
+
+/// The progress of a long command: one line that is rewritten on a terminal, and a line every ten
+/// seconds elsewhere.
+pub(crate) struct ProgressLine {
+    is_terminal: bool,
+    last: Option<Duration>,
+    is_written: bool,
+    /// Whether an optimised build would do the work faster.
+    is_slow_build: bool,
+}
+
+impl ProgressLine {
+    /// Creates the progress line of a computation. It first appears after the usual interval.
+    pub(crate) fn new() -> ProgressLine {
+        ProgressLine { is_slow_build: !quorate_models::IS_OPTIMISED, ..ProgressLine::waiting() }
+    }
+
+    /// Like [`ProgressLine::new`], for a command that waits for other programs.
+    pub(crate) fn waiting() -> ProgressLine {
+        ProgressLine { last: Some(Duration::ZERO), ..ProgressLine::at_once() }
+    }
+
+    /// Creates a progress line that appears as soon as there is something to show.
+    pub(crate) fn at_once() -> ProgressLine {
+        let is_terminal = io::stderr().is_terminal();
+        ProgressLine { is_terminal, last: None, is_written: false, is_slow_build: false }
+    }
+
+    /// Returns the advice to use a release build, if it is due.
+    fn build_hint(&self, elapsed: Duration) -> Option<&'static str> {
+        (self.is_slow_build && elapsed >= BUILD_HINT_AFTER).then_some(BUILD_HINT)
+    }
+
+    /// Writes the line if the last one is old enough.
+    pub(crate) fn show(&mut self, elapsed: Duration, line: impl FnOnce() -> String) {
+        static HINTED: Once = Once::new();
+        if let Some(hint) = self.build_hint(elapsed) {
+            HINTED.call_once(|| {
+                self.end();
+                note(hint);
+            });
+        }
+        let interval = Duration::from_millis(if self.is_terminal { 200 } else { 10_000 });
+        // A second search counts its time from zero again.
+        let last = self.last.map(|last| if elapsed < last { Duration::ZERO } else { last });
+        if last.is_some_and(|last| elapsed.saturating_sub(last) < interval) {
+            self.last = last;
+            return;
+        }
+        self.last = Some(elapsed);
+        let line = line();
+        if self.is_terminal {
+            self.is_written = true;
+            let line = escape::line(&line);
+            // With auto-wrap off, the terminal truncates a long line instead of wrapping it.
+            let _ = write!(io::stderr().lock(), "\r\x1b[K\x1b[?7l{line}\x1b[?7h");
+        } else {
+            note(&line);
+        }
+    }
+
+    /// Removes the line from the terminal.
+    pub(crate) fn end(&self) {
+        if self.is_written {
+            let _ = write!(io::stderr().lock(), "\r\x1b[K");
+        }
+    }
+}
+
+#[test]
+fn only_a_long_computation_in_an_unoptimised_build_suggests_a_release_build() {
+    let expected = (!quorate_models::IS_OPTIMISED).then_some(BUILD_HINT);
+    assert_eq!(ProgressLine::new().build_hint(BUILD_HINT_AFTER), expected);
+    assert_eq!(ProgressLine::new().build_hint(BUILD_HINT_AFTER / 2), None);
+    assert_eq!(ProgressLine::waiting().build_hint(BUILD_HINT_AFTER), None);
+}

@@ -1,0 +1,174 @@
+//! `quorate audit --trace`: checks the trace of any Raft implementation against the proved protocol.
+
+use crate::cli::shell::escape;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::output_file::{self, must_be_writable, must_differ};
+use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print};
+use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
+use crate::cli::shell::values::Format;
+use crate::cli::verify::invariants;
+use quorate_explorer::foreign;
+use quorate_specification::custom::Properties;
+use quorate_trace::{Finding, Options, Report, ServerSummary, Source, Unreadable, audit, rules};
+use serde_json::{Value, json};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// The page of the manual that specifies the format.
+const FORMAT: &str =
+    concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/main/src/guide/reference_traces.md");
+
+pub(crate) fn run(
+    files: &[PathBuf],
+    custom: &Properties,
+    html: Option<&Path>,
+    format: Format,
+) -> Result<Exit, Failure> {
+    must_be_writable("--html", html)?;
+    must_differ(files, &[("--html", html)])?;
+    let (begun, mut line) = (Instant::now(), ProgressLine::new());
+    let mut progress = |events| {
+        let elapsed = begun.elapsed();
+        line.show(elapsed, || format!("{}: {}", seconds(elapsed), rate(events, elapsed)));
+    };
+    let mut options = Options::default();
+    options.has_frames = html.is_some();
+    options.properties = custom.clone();
+    options.progress = Some(&mut progress);
+    let sources: Result<Vec<Source<'_>>, _> = files.iter().map(|file| Source::open(file)).collect();
+    let result = sources.and_then(|sources| audit(sources, options));
+    line.end();
+    let report = result.map_err(|Unreadable { message, is_missing, .. }| match is_missing {
+        true => Failure::new(Exit::NoInput, format_args!("{message}; try quorate help audit")),
+        false => Failure::new(Exit::BadData, format_args!("{message}; see {FORMAT}")),
+    })?;
+    let elapsed = begun.elapsed();
+    // A trace without a header has nothing to show.
+    let html = html.filter(|_| !report.frames.is_empty());
+    if let Some(file) = html {
+        output_file::write(file, &page(&report, custom))?;
+    }
+    match format {
+        Format::Human => print(&text(&report, custom, html, elapsed))?,
+        Format::Json => print(&format!("{:#}\n", as_json(&report, custom, elapsed)))?,
+    }
+    Ok(verdict(&report).1)
+}
+
+/// Returns the machine-readable verdict and the exit code.
+fn verdict(report: &Report) -> (&'static str, Exit) {
+    match report.violation {
+        Some(_) => ("violated", Exit::Violated),
+        None if report.holds() => ("holds", Exit::Holds),
+        None => ("incomplete", Exit::Incomplete),
+    }
+}
+
+fn counted(number: u64, one: &str) -> String {
+    count(usize::try_from(number).unwrap_or(usize::MAX), one)
+}
+
+fn rate(events: u64, elapsed: Duration) -> String {
+    let rate = grouped((events as f64 / elapsed.as_secs_f64().max(0.001)) as u64);
+    format!("{}, {rate} a second", counted(events, "event"))
+}
+
+fn place(finding: &Finding) -> String {
+    format!("{}:{}", shown(Path::new(&finding.file)), finding.line)
+}
+
+/// Returns the verdict in one sentence, and its colour.
+fn headline(report: &Report, custom: &Properties) -> (String, Colour) {
+    let (events, servers) =
+        (counted(report.events(), "event"), count(report.servers.len(), "server"));
+    match &report.violation {
+        Some(Finding { rule, why, .. }) => {
+            (format!("VIOLATED {rule}: {}", escape::line(why)), Colour::Red)
+        }
+        None if report.holds() => invariants::holds(
+            custom,
+            &format!("HOLDS: {events} of {servers} follow the proved protocol"),
+        ),
+        None => (format!("INCOMPLETE: no verdict after {events}"), Colour::Yellow),
+    }
+}
+
+fn text(report: &Report, custom: &Properties, html: Option<&Path>, elapsed: Duration) -> String {
+    let (headline, colour) = headline(report, custom);
+    let own = report.violation.as_ref().filter(|found| custom.contains(&found.rule));
+    let headline = match own {
+        Some(found) => invariants::violation(custom, &found.rule, &escape::line(&found.why)),
+        None => wrapped(&headline, 2),
+    };
+    let mut out = coloured(&headline, colour);
+    if report.violation.is_none() {
+        out.push_str(&invariants::rows(custom));
+    }
+    let mut line =
+        |label: &str, text: &str| out.push_str(&labelled(label, 10, &escape::line(text)));
+    if let Some(found) = &report.violation {
+        line("at", &place(found));
+        rules()
+            .filter(|(name, _)| *name == found.rule && own.is_none())
+            .for_each(|(_, rule)| line("rule", rule));
+    }
+    report.missing.iter().for_each(|missing| line("because", missing));
+    for waiting in &report.waiting {
+        line("waiting", &format!("{}: {}", place(waiting), waiting.why));
+    }
+    for ServerSummary { name, events, restarts, term, last_index, .. } in &report.servers {
+        let (events, restarts) = (counted(*events, "event"), counted(*restarts, "restart"));
+        let end = format!("term {term} and index {}", grouped(*last_index));
+        line("server", &format!("{name}: {events}, {restarts}, up to {end}"));
+    }
+    let (leaders, committed) = (counted(report.leaders, "leader"), grouped(report.committed));
+    line("reached", &format!("{leaders}, commit index {committed}"));
+    line("limits", &report.limits().join(" "));
+    html.into_iter().for_each(|file| line("page", &shown(file)));
+    line("took", &format!("{}, {}", seconds(elapsed), rate(report.events(), elapsed)));
+    out
+}
+
+/// Returns the explorer with the last events.
+fn page(report: &Report, custom: &Properties) -> String {
+    let title = match &report.violation {
+        Some(found) => format!("A trace violates {} in {}", found.rule, place(found)),
+        None => headline(report, custom).0,
+    };
+    let events = counted(report.frames.len() as u64 - 1, "event");
+    let order = if report.is_merged { ", in an order that the check has chosen" } else { "" };
+    let mut about = vec![title, format!("The page shows the last {events}{order}.")];
+    about.extend(report.missing.iter().map(|missing| format!("Incomplete, because {missing}.")));
+    about.push(report.limits().join(" "));
+    let own = custom.formulas().map(|defined| (defined.name(), defined.formula().text()));
+    let mut checked: Vec<(&str, &str)> = rules().collect();
+    checked.splice(..0, own);
+    foreign(&about, &report.frames, checked.into_iter())
+}
+
+fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
+    let server =
+        |ServerSummary { name, events, restarts, term, last_index, .. }: &ServerSummary| {
+            json!({
+                "name": name,
+                "events": events,
+                "restarts": restarts,
+                "term": term,
+                "last_index": last_index,
+            })
+        };
+    let finding = |Finding { rule, why, server, file, line, .. }: &Finding| json!({ "property": rule, "why": why, "server": server, "file": file, "line": line });
+    json!({
+        "verdict": verdict(report).0,
+        "seconds": elapsed.as_secs_f64(),
+        "merged": report.is_merged,
+        "leaders": report.leaders,
+        "committed": report.committed,
+        "servers": report.servers.iter().map(server).collect::<Vec<Value>>(),
+        "missing": report.missing,
+        "limits": report.limits(),
+        "invariant": invariants::json(custom, report.violation.is_some()),
+        "violation": report.violation.as_ref().map(finding),
+        "waiting": report.waiting.iter().map(finding).collect::<Vec<Value>>(),
+    })
+}

@@ -1,0 +1,368 @@
+//! The arguments of `quorate check`.
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::Failure;
+use crate::cli::shell::values::{self, Format, one_of};
+use crate::cli::verify::check::selection::AnyName;
+use crate::cli::verify::invariants::Invariants;
+use crate::cli::verify::memory;
+use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
+use quorate_cluster::NetworkKind;
+use quorate_models::on_disk::has_checkpoint;
+use quorate_models::{BOUNDS, Bound, Bounds, Check, Domain, Engine, Limits, Mode, NAMED, Named};
+use quorate_specification::recovery::Possibility;
+use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
+use std::fmt::Display;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The name of the leaderless quorum demonstration, which is not a model of the protocol.
+pub(crate) const QUORUM_WITHOUT_LEADER: &str = "quorum-without-leader";
+
+/// The heading of the options for a distributed search.
+const PROCESSES: &str = "Distributed search (always on disk)";
+
+/// The values of `--search`.
+pub(crate) const ENGINES: [(&str, Engine); 4] = [
+    ("dfs", Engine::DepthFirst),
+    ("bfs", Engine::BreadthFirst),
+    ("disk", Engine::OnDisk),
+    ("covering", Engine::Covering),
+];
+
+/// Explore every interleaving of a small cluster
+#[derive(clap::Args, Clone, Debug)]
+pub(crate) struct CheckArguments {
+    /// Model from `quorate list` [default: a quick inductive check, then standard]
+    #[arg(value_name = "MODEL", value_parser = model(), hide_possible_values = true)]
+    name: Option<&'static str>,
+    #[command(flatten)]
+    pub(crate) invariants: Invariants,
+    /// Check only this property from `quorate list` or --invariant, or only the end-to-end ones
+    #[arg(long, value_name = "NAME", value_parser = AnyName, hide_possible_values = true)]
+    pub(crate) property: Option<&'static str>,
+    /// Also report goals, actions and bounds, and every effect in a counterexample
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
+    /// Save a counterexample for `quorate explore` and `quorate replay`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) save: Option<PathBuf>,
+    /// Save the counterexample as an HTML page
+    #[arg(long, value_name = "FILE")]
+    pub(crate) html: Option<PathBuf>,
+    /// Output format
+    #[arg(long, value_parser = values::format(), default_value = "human")]
+    pub(crate) format: Format,
+    /// Threads per process [default: one per CPU]
+    #[arg(long, value_name = "N", value_parser = values::threads)]
+    threads: Option<usize>,
+    /// Depth-first, breadth-first, breadth-first on disk, or only the states that no other state
+    /// covers [default: covering if `quorate list` marks the model; else dfs, then disk if memory
+    /// runs out]
+    #[arg(long, value_parser = one_of(ENGINES))]
+    pub(crate) search: Option<Engine>,
+    /// Stop after this time, such as 90s, 5m or 2h
+    #[arg(long, value_name = "TIME", value_parser = values::time_limit)]
+    pub(crate) time_limit: Option<Duration>,
+    /// Stop after this many distinct states
+    #[arg(long, value_name = "N", value_parser = values::number::<u64>(1..=u64::MAX, 1_000_000))]
+    state_limit: Option<u64>,
+    /// Memory limit per process, such as 800M or 4G [default: 90% of available memory]
+    #[arg(long, value_name = "SIZE", value_parser = values::size)]
+    memory_limit: Option<u64>,
+    /// Save checkpoints in this directory, and resume from them on the next run
+    #[arg(long, value_name = "DIR")]
+    pub(crate) checkpoint: Option<PathBuf>,
+    /// Check, from every combination of server states, that the cluster recovers once faults end
+    #[arg(long, action = ArgAction::Set, value_parser = one_of([("yes", true), ("no", false)]), default_value = "yes")]
+    pub(crate) recovery: bool,
+    /// After a violation of a local rule, check the end-to-end properties for at most this time
+    #[arg(long, value_name = "TIME|no", value_parser = time_or_no, default_value = "10s")]
+    pub(crate) end_to_end: Duration,
+    /// Add the goals, actions and guards reached to a file for `quorate coverage`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) coverage: Option<PathBuf>,
+    /// Evaluate the formulas of the proofs on every abstract action
+    #[arg(long)]
+    pub(crate) formulas: bool,
+    /// Use the plain model, which compares whole cluster states: simple but slow
+    #[arg(long)]
+    plain: bool,
+    /// Validate symmetry reduction: repeat every step under each permutation of server ids
+    #[arg(long)]
+    pub(crate) validate: bool,
+    /// Record the state count as the expected count for this model
+    #[arg(long)]
+    pub(crate) update_counts: bool,
+    /// Start this many processes on this machine
+    #[arg(long, value_name = "N", value_parser = values::number::<usize>(1..=64, 2), help_heading = PROCESSES)]
+    processes: Option<usize>,
+    /// Join the processes listed in a file, one HOST:PORT per line
+    #[arg(long, value_name = "FILE", help_heading = PROCESSES)]
+    pub(crate) hosts: Option<PathBuf>,
+    /// Index of this process in the hosts file, from 0; process 0 prints the report
+    #[arg(long, value_name = "I", value_parser = values::number::<usize>(0..=65_535, 0), help_heading = PROCESSES)]
+    pub(crate) process: Option<usize>,
+    /// Time to wait for the other processes to start
+    #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "60s", help_heading = PROCESSES)]
+    pub(crate) connect_timeout: Duration,
+    #[command(flatten)]
+    changes: BoundOptions,
+}
+
+/// Parses a time limit, or `no` as zero.
+fn time_or_no(text: &str) -> Result<Duration, values::Expected> {
+    if values::is_name(text, "no") { Ok(Duration::ZERO) } else { values::time_limit(text) }
+}
+
+fn model() -> impl clap::builder::TypedValueParser<Value = &'static str> {
+    let names = NAMED.iter().map(|model| model.name).chain([QUORUM_WITHOUT_LEADER]);
+    one_of(names.map(|name| (name, name)))
+}
+
+impl CheckArguments {
+    /// Returns the model, or `None` for the leaderless quorum demonstration.
+    pub(crate) fn model(&self) -> Option<&'static Named> {
+        self.name.map_or(Some(&NAMED[0]), quorate_models::find)
+    }
+
+    /// Returns a model's bounds with the overrides from the command line.
+    pub(crate) fn bounds(&self, model: &Named) -> Bounds {
+        let bounds = self.changes.apply(model.bounds);
+        // Other properties do not need the refinement check.
+        let refinement = bounds.refinement && self.property.is_none_or(needs_refinement);
+        Bounds { refinement, ..bounds }
+    }
+
+    /// Returns how states are compared. Some bounds allow only the plain mode.
+    pub(crate) fn mode(&self, model: &Named) -> Mode {
+        self.bounds(model).mode(if self.plain { Mode::Plain } else { Mode::Fast })
+    }
+
+    /// Returns the check of a model that these arguments describe, without its resources.
+    pub(crate) fn check(&self, model: &Named) -> Check {
+        Check::named(model)
+            .bounds(self.bounds(model))
+            .engine(self.search.unwrap_or(Engine::Default))
+            .mode(self.mode(model))
+            .property(self.property)
+            .recovery(self.recovery)
+            .validate(self.validate)
+    }
+
+    /// Returns whether the search is the covering one.
+    pub(crate) fn covers(&self, model: &Named) -> bool {
+        self.check(model).chosen_engine() == Engine::Covering
+    }
+
+    /// Returns the options that override the bounds, as they were given.
+    pub(crate) fn changes(&self) -> String {
+        let changes = self.changes.0.iter();
+        changes.map(|(bound, value)| format!(" --{} {value}", bound.flag)).collect()
+    }
+
+    /// Returns whether an inductive check precedes the search. It finds many bugs within a second.
+    pub(crate) fn begins_with_induction(&self) -> bool {
+        let is_default = self.name.is_none() && self.property.is_none() && !self.plain;
+        let is_default = is_default && !self.formulas && self.changes.0.is_empty();
+        let is_default = is_default && !self.invariants.is_given();
+        is_default && self.save.is_none() && self.format == Format::Human
+    }
+
+    /// Returns the number of processes that share this machine.
+    pub(crate) fn local_processes(&self) -> usize {
+        self.processes.unwrap_or(1)
+    }
+
+    /// Returns the number of threads in each process.
+    pub(crate) fn threads(&self) -> usize {
+        self.threads.unwrap_or_else(|| (values::processors() / self.local_processes()).max(1))
+    }
+
+    /// Returns whether the search starts or resumes on disk.
+    pub(crate) fn is_on_disk(&self) -> bool {
+        let resumes = || self.checkpoint.as_deref().is_some_and(has_checkpoint);
+        self.processes.is_some()
+            || self.hosts.is_some()
+            || self.search.map_or_else(resumes, |engine| engine == Engine::OnDisk)
+    }
+
+    pub(crate) fn limits(&self) -> Limits {
+        let share = |bytes| bytes / self.local_processes() as u64;
+        let memory = self.memory_limit.or_else(|| memory::default_limit().map(share));
+        Limits { time: self.time_limit, states: self.state_limit, memory }
+    }
+
+    /// Rejects a property that the other options exclude.
+    fn validate_property(&self, model: &Named, line: &CommandLine) -> Result<(), Failure> {
+        let Some(property) = self.property else { return Ok(()) };
+        let bounds = self.changes.apply(model.bounds);
+        let is_given = self.changes.0.iter().any(|(bound, _)| bound.flag == "refinement");
+        let subject = format!("--property: {property:?}");
+        if Possibility::named(property).is_some() && !self.recovery {
+            return refuse(&subject, "--recovery yes", &line.with("--recovery", "yes"));
+        }
+        if property == FORMULAS && !self.formulas {
+            return refuse(&subject, "--formulas", &format!("{line} --formulas"));
+        }
+        if needs_refinement(property) && !bounds.refinement {
+            return refuse(&subject, "--refinement yes", &line.with("--refinement", "yes"));
+        }
+        if !needs_refinement(property) && bounds.refinement && is_given {
+            let expected = "a property of the refinement";
+            return refuse(&subject, expected, &line.with("--property", REFINEMENT));
+        }
+        Ok(())
+    }
+
+    /// Rejects conflicts between the engine and process options.
+    fn validate_engine(&self, model: &Named, line: &CommandLine) -> Result<(), Failure> {
+        let on_disk = line.with("--search", "disk");
+        if self.hosts.is_some() && self.processes.is_some() {
+            let expected = "either --processes or --hosts";
+            return refuse("--processes", expected, &line.without("--processes"));
+        }
+        if self.hosts.is_some() && self.process.is_none() {
+            return refuse("--hosts", "--process too", &line.with("--process", "0"));
+        }
+        if self.hosts.is_none() && self.process.is_some() {
+            let local = line.without("--process").with("--processes", "2");
+            return refuse("--process", "--hosts too", &local);
+        }
+        let is_distributed = self.processes.is_some() || self.hosts.is_some();
+        let is_in_memory = matches!(self.search, Some(Engine::DepthFirst | Engine::BreadthFirst));
+        if is_distributed && (is_in_memory || self.covers(model)) {
+            return refuse("--search", "disk with several processes", &on_disk);
+        }
+        if self.checkpoint.is_some() && self.covers(model) {
+            let subject = "--checkpoint: the covering search saves none";
+            let resumable = if self.checkpoint.as_deref().is_some_and(has_checkpoint) {
+                on_disk
+            } else {
+                line.with("--search", "dfs")
+            };
+            return refuse(subject, "a depth-first or on-disk search", &resumable);
+        }
+        if self.checkpoint.is_some() && self.search == Some(Engine::BreadthFirst) {
+            return refuse("--checkpoint", "a depth-first or on-disk search", &on_disk);
+        }
+        Ok(())
+    }
+
+    /// Rejects incompatible options.
+    pub(crate) fn validate_together(&self, line: &CommandLine) -> Result<(), Failure> {
+        let Some(model) = self.model() else {
+            let is_other = |word: &&std::ffi::OsString| {
+                let word = word.to_string_lossy();
+                word.starts_with('-') && !word.starts_with("--format")
+            };
+            return match line.options().iter().find(is_other) {
+                Some(word) => refuse(
+                    &format!("option: {word:?}"),
+                    &format!("no option but --format with {QUORUM_WITHOUT_LEADER}"),
+                    &format!("quorate check {QUORUM_WITHOUT_LEADER}"),
+                ),
+                None => Ok(()),
+            };
+        };
+        self.validate_property(model, line)?;
+        self.validate_engine(model, line)?;
+        let bounds = self.changes.apply(model.bounds);
+        let is_given = |flag| self.changes.0.iter().any(|(bound, _)| bound.flag == flag);
+        if self.formulas && !self.bounds(model).refinement {
+            let expected = "a comparison with the abstract protocol";
+            return refuse(
+                "--formulas: no abstract actions",
+                expected,
+                &"quorate check refinement --formulas",
+            );
+        }
+        if is_given("duplicates") && bounds.duplicates > 0 && bounds.network == NetworkKind::Facts {
+            let expected = "0 in the network of facts, which repeats any message";
+            return refuse("--duplicates", expected, &line.with("--network", "in-flight"));
+        }
+        if self.validate && self.mode(model) == Mode::Plain {
+            return refuse(
+                "--validate: plain mode",
+                "the fast mode",
+                &"quorate check small --validate",
+            );
+        }
+        if self.update_counts && (self.property.is_some() || bounds != model.bounds) {
+            let suggestion = format!("quorate check {} --update-counts", model.name);
+            return refuse(
+                "--update-counts",
+                "every property and the bounds of the model",
+                &suggestion,
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Rejects an option and suggests a replacement.
+fn refuse(subject: &str, expected: &str, suggestion: &dyn Display) -> Result<(), Failure> {
+    Err(Failure::usage(format_args!("{subject}; expected {expected}; try {suggestion}")))
+}
+
+/// Returns whether a property belongs to the refinement check.
+fn needs_refinement(property: &str) -> bool {
+    [REFINEMENT, COUPLED, FORMULAS].contains(&property)
+}
+
+/// Overrides of a model's bounds: one option for each row of [`BOUNDS`].
+#[derive(Clone, Debug)]
+pub(crate) struct BoundOptions(Vec<(&'static Bound, String)>);
+
+impl BoundOptions {
+    pub(crate) fn apply(&self, mut bounds: Bounds) -> Bounds {
+        for (bound, value) in &self.0 {
+            bound.parse(&mut bounds, value).expect("the command line was parsed");
+        }
+        bounds
+    }
+}
+
+impl clap::Args for BoundOptions {
+    fn augment_args(command: Command) -> Command {
+        command.next_help_heading("Bounds (override the model's)").args(BOUNDS.iter().map(argument))
+    }
+
+    fn augment_args_for_update(command: Command) -> Command {
+        Self::augment_args(command)
+    }
+}
+
+/// Returns the option that sets a bound.
+fn argument(bound: &'static Bound) -> clap::Arg {
+    let (first, rest) = bound.meaning.split_at(1);
+    let help = first.to_uppercase() + rest;
+    let argument = clap::Arg::new(bound.flag).long(bound.flag).help(help);
+    let (name, range) = match bound.domain {
+        Domain::Word(words) => {
+            let words = words.iter().map(|word| (*word, (*word).to_owned()));
+            return argument.value_name("WORD").value_parser(one_of(words));
+        }
+        Domain::Number(least, most) => ("N", least..=most),
+        Domain::Budget(most) => ("N|any", 0..=most),
+    };
+    let parse = move |text: &str| match values::number::<u64>(range.clone(), 1)(text) {
+        Ok(number) => Ok(number.to_string()),
+        Err(_) if name == "N|any" && values::is_name(text, "any") => Ok("any".to_owned()),
+        Err(wrong) => Err(values::Expected::new(bound.domain, wrong.correction)),
+    };
+    argument.value_name(name).value_parser(parse)
+}
+
+impl FromArgMatches for BoundOptions {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let given =
+            |bound: &'static Bound| Some((bound, matches.get_one::<String>(bound.flag)?.clone()));
+        Ok(BoundOptions(BOUNDS.iter().filter_map(given).collect()))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}

@@ -1,0 +1,91 @@
+//! A finished check, with the facts that its text and JSON reports share.
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::end_to_end::EndToEnd;
+use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
+use quorate_models::{Bounds, Check, CheckOutcome, Coverage, FINGERPRINT_BITS, Named, Report};
+use quorate_proofs::evaluate::Evaluated;
+use quorate_specification::GOALS;
+use quorate_specification::custom::Properties;
+use std::path::PathBuf;
+
+/// A finished check.
+pub(crate) struct Finished<'a> {
+    pub(crate) arguments: &'a CheckArguments,
+    pub(crate) line: &'a CommandLine,
+    pub(crate) model: &'a Named,
+    /// The properties of `--invariant` that were checked.
+    pub(crate) custom: &'a Properties,
+    pub(crate) outcome: CheckOutcome,
+    /// The verdict of the search that followed the violation of a local property.
+    pub(crate) end_to_end: Option<EndToEnd>,
+    /// Statistics on the proof formulas, if they were evaluated.
+    pub(crate) evaluated: Option<Evaluated>,
+    /// The merged coverage of the file to which this run was added.
+    pub(crate) merged: Option<Coverage>,
+    /// The checkpoint directory, if the search wrote any checkpoints.
+    pub(crate) folder: Option<PathBuf>,
+    pub(crate) processes: usize,
+}
+
+impl Finished<'_> {
+    pub(crate) fn bounds(&self) -> Bounds {
+        self.arguments.bounds(self.model)
+    }
+
+    /// Returns the check, which knows the required goals and the recorded counts.
+    pub(crate) fn check(&self) -> Check {
+        self.arguments.check(self.model)
+    }
+
+    /// Returns the kinds of actions that the bounds allow.
+    pub(crate) fn possible_actions(&self) -> impl Iterator<Item = ActionKind> {
+        let bounds = self.bounds();
+        ActionKind::all().filter(move |kind| is_possible(&bounds, *kind))
+    }
+
+    /// Returns the possible actions that never led to a state.
+    pub(crate) fn missing_actions(&self) -> Vec<&'static str> {
+        let actions = self.possible_actions();
+        actions
+            .filter(|kind| self.outcome.report.fired[*kind as usize] == 0)
+            .map(ActionKind::name)
+            .collect()
+    }
+
+    /// Returns the goals that were neither reached nor required.
+    pub(crate) fn unreached_goals(&self) -> Vec<&'static str> {
+        let Report { reached, missing, .. } = &self.outcome.report;
+        let names = GOALS.iter().map(|goal| goal.name);
+        names.filter(|name| !reached.contains(name) && !missing.contains(name)).collect()
+    }
+
+    /// Returns the odds of a fingerprint collision, as one in this number.
+    pub(crate) fn collision_one_in(&self) -> f64 {
+        let distinct = self.outcome.report.counts.distinct as f64;
+        2.0_f64.powi(FINGERPRINT_BITS as i32) / (distinct * distinct / 2.0).max(1.0)
+    }
+}
+
+fn is_possible(bounds: &Bounds, kind: ActionKind) -> bool {
+    match kind {
+        ActionKind::ElectionTimeout | ActionKind::Sync => bounds.elections > 0,
+        ActionKind::Deliver => bounds.servers > 1,
+        ActionKind::HeartbeatTimeout => bounds.heartbeats > 0,
+        ActionKind::Duplicate => {
+            bounds.duplicates > 0 && bounds.servers > 1 && bounds.network != NetworkKind::Facts
+        }
+        ActionKind::Crash => bounds.crashes > 0,
+        ActionKind::Wipe => bounds.wipes > 0,
+        // Immediate snapshots are a part of other steps.
+        ActionKind::Compact => bounds.snapshots == Snapshots::AnyTime,
+        ActionKind::Propose => bounds.commands > 0,
+        ActionKind::Read => bounds.reads > 0,
+        ActionKind::Change => bounds.changes > 0,
+        ActionKind::Transfer => bounds.transfers > 0,
+        // A message that is never delivered is equivalent to a lost one, so the checker's networks
+        // need no explicit faults.
+        ActionKind::Drop | ActionKind::Cut | ActionKind::Heal => false,
+    }
+}

@@ -1,0 +1,102 @@
+//! Renders the report of a check as JSON.
+
+use crate::cli::verify::check::arguments::ENGINES;
+use crate::cli::verify::check::finished::Finished;
+use crate::cli::verify::end_to_end::EndToEnd;
+use crate::cli::verify::{coverage, formulas, invariants};
+use quorate_cluster::CollectMap;
+use quorate_models::{BOUNDS, Counterexample, FINGERPRINT_BITS, Verdict, memory_peak};
+use quorate_specification::{Scenario, frames};
+use serde_json::{Map, Value, json};
+
+impl Finished<'_> {
+    /// Returns the report as one object.
+    pub(crate) fn json(&self) -> Value {
+        let Finished { arguments, model, outcome, .. } = self;
+        let (report, check) = (&outcome.report, self.check());
+        let search = ENGINES.iter().find(|(_, engine)| *engine == outcome.engine);
+        let (verdict, stopped_by) = match &report.verdict {
+            Verdict::Exhausted => ("exhausted", None),
+            Verdict::Violated(_) => ("violated", None),
+            Verdict::Vacuous => ("vacuous", None),
+            Verdict::CountChanged(_) => ("count changed", None),
+            Verdict::Incomplete(reason) => ("incomplete", Some(reason.to_string())),
+        };
+        let violation = match &report.verdict {
+            Verdict::Violated(counterexample) => violation(counterexample),
+            _ => Value::Null,
+        };
+        let bounds =
+            BOUNDS.iter().map(|bound| (bound.flag.to_owned(), json!(bound.show(&self.bounds()))));
+        let fired = |kind| json!(report.fired[kind as usize]);
+        let actions = self.possible_actions().map(|kind| (kind.name().to_owned(), fired(kind)));
+        let covering = outcome.covering.map(|counts| {
+            json!({ "cores": counts.cores, "greatest": counts.greatest, "explored": counts.explored })
+        });
+        let recorded = check.recorded_states().map(|distinct| {
+            // Generated states are not recorded. The deprecated field agrees with every run.
+            let (sets, generated) = (check.recorded_sets(), report.counts.generated);
+            json!({ "distinct": distinct, "server_sets": sets, "generated": generated })
+        });
+        json!({
+            "model": model.name,
+            "bounds": bounds.collect_map::<Map<String, Value>>(),
+            "property": arguments.property,
+            "invariant": invariants::json(self.custom, !violation.is_null()),
+            "mode": arguments.mode(model).name(),
+            "search": search.map(|(name, _)| name),
+            "verdict": verdict,
+            "distinct": report.counts.distinct,
+            "generated": report.counts.generated,
+            "covering": covering,
+            "server_sets": outcome.server_sets,
+            "recorded": recorded,
+            "depth": report.depth,
+            "seconds": report.elapsed.as_secs_f64(),
+            "memory_bytes": report.memory,
+            "processes": self.processes,
+            "disk_bytes": report.on_disk.map(|totals| totals.disk_bytes),
+            "sent_bytes": report.on_disk.map(|totals| totals.sent_bytes),
+            "validated": arguments.validate.then_some(report.validated),
+            "recoveries": report.recoveries,
+            "formulas": self.evaluated.as_ref().map(formulas::json),
+            // The kernel updates its memory counters in batches, so its peak can be lower than an
+            // earlier measurement.
+            "peak_memory_bytes": memory_peak().max(report.memory),
+            "actions": actions.collect_map::<Map<String, Value>>(),
+            "never_fired": self.missing_actions(),
+            "abstract": report.exercised.map(coverage::abstract_json),
+            "coverage": self.merged.as_ref().map(coverage::json),
+            "required": check.required_goals(),
+            "reached": report.reached,
+            "missing": report.missing,
+            "unseen": self.unreached_goals(),
+            "fingerprint_bits": FINGERPRINT_BITS,
+            // Programs read an integer. The cast saturates, which only overstates the risk.
+            "collision_one_in": self.collision_one_in() as u64,
+            "stopped_by": stopped_by,
+            "violation": violation,
+            "end_to_end": self.end_to_end.as_ref().map(EndToEnd::json),
+        })
+    }
+}
+
+fn violation(found: &Counterexample) -> Value {
+    let steps = found.steps.iter().map(|step| json!({ "action": step.action, "did": step.did }));
+    json!({
+        "property": found.property,
+        "why": found.why,
+        "length": found.steps.len(),
+        "shortest": found.is_shortest,
+        "steps": steps.collect::<Vec<Value>>(),
+        "script": found.script,
+        "frames": frames_of(&found.script),
+    })
+}
+
+/// Returns the states of a counterexample as data.
+fn frames_of(script: &str) -> Value {
+    let scenario = Scenario::parse(script);
+    let frames = scenario.and_then(|scenario| frames(&scenario));
+    frames.ok().map_or(Value::Null, |frames| json!(frames))
+}

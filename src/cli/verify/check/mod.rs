@@ -1,0 +1,287 @@
+//! `quorate check`: explores a model exhaustively.
+
+pub(crate) mod arguments;
+mod checkpoint;
+mod counts;
+mod covering;
+mod finished;
+mod json;
+mod on_disk;
+#[cfg(feature = "distributed")]
+mod processes;
+mod progress;
+pub(crate) mod render;
+mod selection;
+mod without_leader;
+
+use crate::cli::shell::allocator::request_huge_pages;
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::interrupt;
+use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
+use crate::cli::shell::terminal::{note, print};
+use crate::cli::shell::values::Format;
+use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
+use crate::cli::verify::{coverage, explore, formulas, inductive, invariants};
+use arguments::CheckArguments;
+use checkpoint::Subject;
+use finished::Finished;
+use progress::ProgressPrinter;
+use quorate_models::on_disk::{ErrorKind, Workers};
+use quorate_models::{
+    Check, CheckError, CheckOutcome, Coverage, Named, Report, StopReason, Verdict,
+};
+use quorate_proofs::evaluate::Formulas;
+use quorate_specification::ExtraCheck;
+use quorate_specification::custom::{EVALUATION, Properties};
+use std::path::PathBuf;
+use std::process::Child;
+use std::sync::Arc;
+use std::time::Instant;
+
+pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    let begun = on_disk::first_start();
+    let (custom, mut arguments) = (arguments.invariants.load()?, arguments.clone());
+    let resolve = |word| selection::resolve(word, &custom, line);
+    arguments.property = arguments.property.map(resolve).transpose()?;
+    let (custom, arguments) = (&custom.select(arguments.property), &arguments);
+    arguments.validate_together(line)?;
+    let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
+    must_be_writable("--save", arguments.save.as_deref())?;
+    must_be_writable("--html", arguments.html.as_deref())?;
+    coverage::must_be_mergeable(arguments.coverage.as_deref())?;
+    request_huge_pages();
+    let formulas = arguments.formulas.then(formulas::prepared);
+    let run = Run { arguments, line, model, custom, begun, formulas };
+    if !arguments.is_on_disk() {
+        return run.in_memory();
+    }
+    let mut children = Vec::new();
+    let exit = run.on_disk(&mut children);
+    children.iter_mut().for_each(|child| drop(child.wait()));
+    exit
+}
+
+/// A run of the command for a model of the protocol.
+struct Run<'a> {
+    arguments: &'a CheckArguments,
+    line: &'a CommandLine,
+    model: &'static Named,
+    /// The properties of `--invariant` that are checked.
+    custom: &'a Properties,
+    begun: Instant,
+    formulas: Option<Arc<Formulas>>,
+}
+
+impl Run<'_> {
+    fn in_memory(&self) -> Result<Exit, Failure> {
+        let Run { arguments, line, model, custom, begun, .. } = *self;
+        let checkpoint = checkpoint::open(arguments, model, custom)?;
+        let resources = self.resources()?;
+        let mut check = self.check(&resources);
+        if let Some(checkpoint) = &checkpoint {
+            check = check.checkpoint(checkpoint.clone());
+        }
+        covering::must_be_possible(&check, line)?;
+        if arguments.begins_with_induction()
+            && !inductive::precede(resources.threads, arguments.time_limit, &resources.stopper)?
+        {
+            return Ok(Exit::Violated);
+        }
+        let mut printer = self.announce();
+        let outcome = check.run(&mut move |progress| printer.show(progress)).map_err(incomplete)?;
+        if let Verdict::Incomplete(StopReason::Memory(limit)) = outcome.report.verdict
+            && arguments.search.is_none()
+            && !arguments.covers(model)
+            // Never discard the work of earlier runs unless the user asks.
+            && outcome.report.restored == 0
+            && !resources.stopper.is_interrupted()
+        {
+            // A checkpoint that cannot be deleted only costs space.
+            checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
+            return Err(on_disk::start_again(line, limit, begun));
+        }
+        self.finish(&resources, outcome, arguments.checkpoint.clone(), 1)
+    }
+
+    /// Searches on disk. Adds the processes that it starts to `children`.
+    fn on_disk(&self, children: &mut Vec<Child>) -> Result<Exit, Failure> {
+        let Run { arguments, line, model, custom, .. } = *self;
+        checkpoint::must_not_be_in_memory(arguments)?;
+        on_disk::reserve_files(arguments.threads())?;
+        let subject = Subject::of(arguments, model, custom)?;
+        let workers = self.workers(&subject, children)?;
+        let Workers { process, processes, .. } = workers;
+        let storage = on_disk::storage(arguments, &subject, processes);
+        let mut resources = self.resources()?;
+        // A child shares its terminal with process 0, which reports for it and enforces the limits.
+        let is_child = process > 0 && arguments.hosts.is_none();
+        if is_child {
+            (resources.limits.time, resources.limits.states) = (None, None);
+        }
+        let mut printer = (!is_child).then(|| self.announce());
+        let check = self.check(&resources).on_disk(storage.clone(), workers);
+        let result =
+            check.run(&mut move |now| printer.iter_mut().for_each(|printer| printer.show(now)));
+        if arguments.checkpoint.is_none() {
+            // This succeeds only after all workers have deleted their files.
+            let _ = std::fs::remove_dir(&storage.folder);
+        }
+        let report = match result {
+            Ok(outcome) if process == 0 => {
+                return self.finish(&resources, outcome, Some(storage.folder), processes);
+            }
+            Ok(outcome) => outcome.report,
+            Err(CheckError::OnDisk(error))
+                if is_child && (error.kind, error.process) != (ErrorKind::Lost, Some(0)) =>
+            {
+                return Ok(Exit::Incomplete);
+            }
+            Err(CheckError::OnDisk(error)) => {
+                return Err(on_disk::failure(&error, arguments, line));
+            }
+            Err(error) => return Err(incomplete(error)),
+        };
+        match report.verdict {
+            Verdict::Incomplete(why) if !is_child || matches!(why, StopReason::Memory(_)) => {
+                note(&format!("process {process}: INCOMPLETE: stopped by {why}"));
+            }
+            _ if is_child => {}
+            _ => note(&format!("process {process}: done; process 0 prints the report")),
+        }
+        Ok(exit(&report.verdict))
+    }
+
+    #[cfg_attr(not(feature = "distributed"), allow(unused_variables, clippy::ptr_arg))]
+    fn workers(&self, subject: &Subject, children: &mut Vec<Child>) -> Result<Workers, Failure> {
+        let Run { arguments, line, .. } = *self;
+        match (arguments.local_processes(), &arguments.hosts) {
+            (1, None) => Ok(Workers::threads(arguments.threads())),
+            #[cfg(feature = "distributed")]
+            _ => processes::connect(arguments, line, subject, children),
+            #[cfg(not(feature = "distributed"))]
+            _ => Err(Failure::new(
+                Exit::Unavailable,
+                "several processes; expected a build with the feature `distributed`; try cargo \
+                 install --locked --path . --features distributed",
+            )),
+        }
+    }
+
+    /// Returns the resources of the search. From here on, a signal stops it gracefully.
+    fn resources(&self) -> Result<Resources, Failure> {
+        let (threads, limits) = (self.arguments.threads(), self.arguments.limits());
+        Ok(Resources { threads, limits, begun: self.begun, stopper: interrupt::stopper()? })
+    }
+
+    fn check(&self, resources: &Resources) -> Check {
+        let formulas = self.formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas });
+        self.arguments
+            .check(self.model)
+            .properties(self.custom)
+            .extra_check(formulas)
+            .compare_counts(!self.arguments.update_counts)
+            .threads(resources.threads)
+            .limits(resources.limits)
+            .begun(resources.begun)
+            .stopper(resources.stopper.clone())
+    }
+
+    /// Announces the start of the search.
+    fn announce(&self) -> ProgressPrinter {
+        let Run { arguments, model, .. } = *self;
+        if arguments.format == Format::Human {
+            let bounds = arguments.bounds(model);
+            let subject = render::subject(model.name, &arguments.changes(), &bounds);
+            note(&format!("checking {subject}"));
+        }
+        ProgressPrinter::new(arguments.check(model).recorded_states()).with_hint(self.hint())
+    }
+
+    /// Prints the report, and saves the files that the options name.
+    fn finish(
+        &self,
+        resources: &Resources,
+        mut outcome: CheckOutcome,
+        folder: Option<PathBuf>,
+        processes: usize,
+    ) -> Result<Exit, Failure> {
+        let Run { arguments, line, model, custom, .. } = *self;
+        let report = &mut outcome.report;
+        // With overridden bounds, the model's required goals may be unreachable, so they are only
+        // listed.
+        let required = model.required.iter().copied();
+        report.missing = required.filter(|name| !report.reached.contains(name)).collect();
+        // A search may have taken hours, so its report comes before any error in saving these
+        // files.
+        let (merged, failure) = match self.save_files(report) {
+            Ok(merged) => (merged, None),
+            Err(failure) => (None, Some(failure)),
+        };
+        if let Verdict::Violated(found) = &report.verdict {
+            let save = || line.with("--save", COUNTEREXAMPLE).to_string();
+            let saved = arguments.save.as_deref().filter(|_| failure.is_none());
+            let next = saved.map_or_else(save, explore::command);
+            invariants::must_be_verdict(found.property, &found.why, next)?;
+        }
+        let evaluated = self.formulas.as_ref().map(|formulas| formulas.evaluated());
+        let finished = Finished {
+            end_to_end: self.end_to_end(resources, report),
+            arguments,
+            line,
+            model,
+            custom,
+            outcome,
+            evaluated,
+            merged,
+            folder,
+            processes,
+        };
+        match arguments.format {
+            Format::Human => print(&finished.text())?,
+            Format::Json => print(&format!("{:#}\n", finished.json()))?,
+        };
+        let report = &finished.outcome.report;
+        if arguments.update_counts {
+            match report.verdict {
+                Verdict::Exhausted => counts::record(&finished)?,
+                _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
+            }
+        }
+        failure.map_or(Ok(exit(&report.verdict)), Err)
+    }
+
+    /// Checks the end-to-end properties, if a search for all properties has ended at a local one.
+    fn end_to_end(&self, resources: &Resources, report: &Report) -> Option<EndToEnd> {
+        let Run { arguments, model, .. } = *self;
+        let time = arguments.end_to_end;
+        let is_open =
+            matches!(&report.verdict, Verdict::Violated(found) if is_local(found.property));
+        (is_open && arguments.property.is_none() && !time.is_zero()).then(|| {
+            EndToEnd::search(&arguments.bounds(model), arguments.mode(model), resources, time)
+        })
+    }
+
+    /// Saves the counterexample and the coverage. Returns the merged coverage.
+    fn save_files(&self, report: &Report) -> Result<Option<Coverage>, Failure> {
+        let arguments = self.arguments;
+        if let Verdict::Violated(found) = &report.verdict {
+            arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
+            explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
+        }
+        coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(report))
+    }
+}
+
+fn incomplete(error: CheckError) -> Failure {
+    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}"))
+}
+
+fn exit(verdict: &Verdict) -> Exit {
+    match verdict {
+        Verdict::Exhausted => Exit::Holds,
+        Verdict::Violated(found) if found.property == EVALUATION => Exit::BadData,
+        Verdict::Violated(_) | Verdict::Vacuous | Verdict::CountChanged(_) => Exit::Violated,
+        Verdict::Incomplete(_) => Exit::Incomplete,
+    }
+}

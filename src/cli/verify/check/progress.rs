@@ -1,0 +1,114 @@
+//! Reports the progress of a check on standard error.
+
+use crate::cli::shell::terminal::{ProgressLine, note};
+use crate::cli::shell::text::{grouped, memory, seconds};
+use quorate_models::{CheckProgress, CoveringCounts, CoveringPhase, Progress};
+use std::time::Duration;
+
+/// The time after which a search is long enough for a hint.
+const LONG: Duration = Duration::from_secs(20);
+
+pub(super) struct ProgressPrinter {
+    line: ProgressLine,
+    /// The expected number of states, if it is known.
+    recorded: Option<u64>,
+    has_begun: bool,
+    has_warned: bool,
+    /// A line to print once, if the search is long.
+    hint: Option<String>,
+}
+
+impl ProgressPrinter {
+    pub(super) fn new(recorded: Option<u64>) -> ProgressPrinter {
+        let line = ProgressLine::new();
+        ProgressPrinter { line, recorded, has_begun: false, has_warned: false, hint: None }
+    }
+
+    pub(super) fn with_hint(mut self, hint: Option<String>) -> ProgressPrinter {
+        self.hint = hint;
+        self
+    }
+
+    /// Returns the hint when the search has become long.
+    fn due_hint(&mut self, elapsed: Duration) -> Option<String> {
+        self.hint.take_if(|_| elapsed >= LONG)
+    }
+
+    pub(super) fn show(&mut self, progress: &CheckProgress) {
+        let CheckProgress { search, phase, covering, .. } = progress;
+        let Some(phase) = phase else { return self.show_all_states(search) };
+        self.line.show(search.elapsed, || match (phase, covering) {
+            (CoveringPhase::Shortening, _) | (_, None) => describe(search, None),
+            // The record counts the states without old votes.
+            (CoveringPhase::AllVotes, Some(counts)) => describe_covering(search, counts, None),
+            (_, Some(counts)) => describe_covering(search, counts, self.recorded),
+        });
+    }
+
+    fn show_all_states(&mut self, progress: &Progress) {
+        if !self.has_begun && progress.restored > 0 {
+            note(&format!("resuming with {} states", grouped(progress.restored)));
+        }
+        self.has_begun = true;
+        if let Some(why) = progress.unsaved.filter(|_| !self.has_warned) {
+            self.has_warned = true;
+            note(&format!("--checkpoint: {why}; the search continues without new checkpoints"));
+        }
+        if let Some(hint) = self.due_hint(progress.elapsed).filter(|_| !progress.is_shortening) {
+            self.line.end();
+            note(&hint);
+        }
+        self.line.show(progress.elapsed, || describe(progress, self.recorded));
+    }
+}
+
+impl Drop for ProgressPrinter {
+    fn drop(&mut self) {
+        self.line.end();
+    }
+}
+
+/// Describes the progress of a search, with an estimate if the number of states is recorded.
+fn describe(progress: &Progress, recorded: Option<u64>) -> String {
+    let distinct = progress.counts.distinct;
+    let found = distinct.saturating_sub(progress.restored);
+    let rate = found as f64 / progress.elapsed.as_secs_f64().max(0.001);
+    let left = match recorded {
+        _ if progress.is_shortening => ", shortening the counterexample".to_owned(),
+        Some(recorded) => {
+            let share = distinct * 100 / recorded.max(1);
+            let left = recorded.saturating_sub(distinct) as f64 / rate.max(1.0);
+            format!(" ({share} %), {left:.0} s left")
+        }
+        None => String::new(),
+    };
+    let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
+    let (elapsed, rate, depth) = (seconds(progress.elapsed), grouped(rate as u64), progress.depth);
+    let disk = progress.on_disk.map_or_else(String::new, |totals| {
+        format!("; {} pending, {} on disk", grouped(totals.pending), memory(totals.disk_bytes))
+    });
+    let distinct = grouped(distinct);
+    format!("{elapsed}: {distinct} states{left}, {rate} a second, depth {depth}{used}{disk}")
+}
+
+/// Describes the progress of a covering search. It has no estimate of the remaining time, because
+/// the number of kept states can fall.
+fn describe_covering(
+    progress: &Progress,
+    counts: &CoveringCounts,
+    recorded: Option<u64>,
+) -> String {
+    let rate = counts.greatest as f64 / progress.elapsed.as_secs_f64().max(0.001);
+    let of = recorded.map_or_else(String::new, |recorded| format!(" of {}", grouped(recorded)));
+    let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
+    let [kept, rate, sets] = [counts.greatest, rate as u64, counts.server_sets].map(grouped);
+    let elapsed = seconds(progress.elapsed);
+    format!("{elapsed}: {kept}{of} states kept, {rate} a second, {sets} sets of servers{used}")
+}
+
+#[test]
+fn a_long_search_gives_its_hint_once() {
+    let mut printer = ProgressPrinter::new(None).with_hint(Some("hint".into()));
+    let hints = [LONG / 2, LONG, LONG * 2].map(|elapsed| printer.due_hint(elapsed));
+    assert_eq!(hints, [None, Some("hint".into()), None]);
+}

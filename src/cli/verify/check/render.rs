@@ -1,0 +1,417 @@
+//! Renders the report of a check as text: a short summary, or a counterexample.
+
+use crate::cli::shell::output_file::COUNTEREXAMPLE;
+use crate::cli::shell::terminal::{Colour, coloured};
+use crate::cli::shell::text::{count, grouped, labelled, memory, seconds, wrapped};
+use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
+use crate::cli::verify::check::finished::Finished;
+use crate::cli::verify::end_to_end::{self, EndToEnd};
+use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
+use quorate_cluster::{ActionKind, SyncGranularity};
+use quorate_models::{
+    Bounds, CheckOutcome, Counterexample, Counts, Engine, FINGERPRINT_BITS, Mode, NAMED,
+    StopReason, Verdict,
+};
+use quorate_specification::properties::END_TO_END;
+use std::fmt::Write;
+use std::path::Path;
+
+/// The width of labels.
+const WIDTH: usize = 10;
+
+/// The state count above which every report states the fingerprint size. With 64 bits, the odds of
+/// missing a state would exceed 1 in 10,000.
+const MANY_STATES: u64 = 60_000_000;
+
+fn line(label: &str, text: &str) -> String {
+    labelled(label, WIDTH, text)
+}
+
+/// Describes what a check is about to do, in one line.
+pub(crate) fn subject(name: &str, changes: &str, bounds: &Bounds) -> String {
+    format!("{name}{changes}: {}", in_short(bounds))
+}
+
+/// Summarises the bounds by the numbers that matter most.
+fn in_short(bounds: &Bounds) -> String {
+    let Bounds { elections, crashes, wipes, commands, reads, duplicates, heartbeats, .. } = *bounds;
+    let budgets = [
+        ("elections", elections),
+        ("crashes", crashes),
+        ("wipes", wipes),
+        ("commands", commands),
+        ("reads", reads),
+        ("duplicates", duplicates),
+        ("heartbeats", heartbeats),
+    ];
+    let (servers, term, log) = (bounds.servers, bounds.max_term, bounds.max_log);
+    let mut out = format!("servers {servers}, terms to {term}, logs to {log}");
+    for (name, budget) in budgets.into_iter().filter(|(_, budget)| *budget > 0) {
+        let _ = match budget {
+            quorate_models::ANY => write!(out, ", any {name}"),
+            _ => write!(out, ", {name} {budget}"),
+        };
+    }
+    out
+}
+
+/// Says which count differs from the recorded one.
+pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
+    let (what, found) = match outcome.changed_sets {
+        Some(sets) => ("sets of servers", sets),
+        None => ("states", outcome.report.counts.distinct),
+    };
+    format!("{} {what} are recorded, not {}", grouped(recorded), grouped(found))
+}
+
+impl Finished<'_> {
+    /// Returns the report as text.
+    pub(crate) fn text(&self) -> String {
+        if let Verdict::Violated(counterexample) = &self.outcome.report.verdict {
+            return self.violation(counterexample);
+        }
+        let (verdict, colour) = self.verdict();
+        let mut out = coloured(&wrapped(&verdict, 2), colour);
+        let bounds = self.bounds();
+        out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
+        out.push_str(&line("checked", &self.checked()));
+        out.push_str(&invariants::rows(self.custom));
+        out.push_str(&line("states", &self.states()));
+        out.push_str(&self.skipped());
+        out.push_str(&line("actions", &self.actions()));
+        out.push_str(&line("goals", &self.goals()));
+        out.push_str(&self.took());
+        out.push_str(&self.extra());
+        if self.arguments.verbose {
+            out.push_str(&self.details());
+        }
+        if self.arguments.verbose || self.outcome.report.counts.distinct > MANY_STATES {
+            out.push_str(&self.collision());
+        }
+        out.push_str(&next(&self.next_commands()));
+        out
+    }
+
+    fn verdict(&self) -> (String, Colour) {
+        let states = grouped(self.outcome.report.counts.distinct);
+        match &self.outcome.report.verdict {
+            Verdict::Exhausted => {
+                let holds = match self.arguments.property {
+                    Some(property) => format!("{property} holds"),
+                    None => "every property holds".to_owned(),
+                };
+                let states = match self.outcome.covering {
+                    Some(_) => "all states within the bounds".to_owned(),
+                    None => format!("all {states} states"),
+                };
+                invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"))
+            }
+            Verdict::Vacuous => {
+                let missing = self.outcome.report.missing.join(", ");
+                let text = format!("VACUOUS: no violation, but the model never reached {missing}");
+                (text, Colour::Red)
+            }
+            Verdict::CountChanged(recorded) => {
+                let change = changed_count(&self.outcome, *recorded);
+                (format!("COUNT CHANGED: no violation, but {change}"), Colour::Red)
+            }
+            Verdict::Incomplete(reason) => {
+                let text =
+                    format!("INCOMPLETE: stopped by {reason}; no violation in {states} states");
+                (text, Colour::Yellow)
+            }
+            Verdict::Violated(found) => (format!("VIOLATED {}", found.property), Colour::Red),
+        }
+    }
+
+    /// Names the checks that every state has passed.
+    fn checked(&self) -> String {
+        let mut checks = vec![match self.arguments.property {
+            Some(property) => format!("{property} and the assertions of servers"),
+            None => count(quorate_specification::PROPERTIES.len(), "property").replace("ys", "ies"),
+        }];
+        if let Some(sets) = self.outcome.report.recoveries {
+            checks.push(format!("recovery from {} sets of servers", grouped(sets)));
+        }
+        if self.outcome.report.exercised.is_some() {
+            checks.push("refinement of the abstract protocol".to_owned());
+        }
+        checks.join(", ")
+    }
+
+    fn states(&self) -> String {
+        let Counts { distinct, generated } = self.outcome.report.counts;
+        let recorded = match (&self.outcome.report.verdict, self.check().recorded_states()) {
+            (Verdict::Exhausted, Some(_)) => ", as recorded",
+            _ => "",
+        };
+        let (distinct, generated) = (grouped(distinct), grouped(generated));
+        if let Some(counts) = self.outcome.covering {
+            let sets = grouped(counts.server_sets);
+            return format!("{distinct} kept{recorded}; {sets} sets of servers");
+        }
+        let counts = format!("{distinct} distinct{recorded}; {generated} generated");
+        match self.outcome.depth {
+            Some(depth) => format!("{counts}; depth {depth}"),
+            None => counts,
+        }
+    }
+
+    /// Explains which states a covering search does not count.
+    fn skipped(&self) -> String {
+        let text = "states that differ from a kept one only by fewer messages in flight, or by \
+                    fewer remaining faults and requests; they can do nothing that the kept one \
+                    cannot";
+        self.outcome.covering.map_or_else(String::new, |_| line("skipped", text))
+    }
+
+    /// Names the search that ran.
+    fn search(&self) -> &'static str {
+        match self.outcome.engine {
+            Engine::BreadthFirst => "breadth first",
+            Engine::OnDisk => "breadth first on disk",
+            Engine::Covering if self.outcome.covering.is_some() => "covering search",
+            Engine::Covering => "breadth first, before the covering search",
+            _ => "depth first",
+        }
+    }
+
+    fn syncs_at_once(&self) -> bool {
+        self.bounds().sync == SyncGranularity::Immediate
+    }
+
+    /// Returns the possible kinds of actions, each with the number of its steps. An immediate sync
+    /// is a part of another step, so it has no number.
+    fn counted_actions(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let (fired, at_once) = (self.outcome.report.fired, self.syncs_at_once());
+        self.possible_actions()
+            .filter(move |kind| !(at_once && *kind == ActionKind::Sync))
+            .map(move |kind| (kind.name(), fired[kind as usize]))
+    }
+
+    fn actions(&self) -> String {
+        let missing = self.counted_actions().filter(|(_, steps)| *steps == 0);
+        let missing = Vec::from_iter(missing.map(|(name, _)| name)).join(", ");
+        let all = self.counted_actions().count();
+        let text = match self.outcome.report.verdict {
+            _ if missing.is_empty() => format!("all {all} possible kinds happened"),
+            Verdict::Incomplete(_) => format!("{missing} did not happen before the stop"),
+            _ => format!("{missing} never happened within these bounds"),
+        };
+        if self.syncs_at_once() { text + "; every write is durable at once" } else { text }
+    }
+
+    fn goals(&self) -> String {
+        let (required, reached) = (self.check().required_goals(), &self.outcome.report.reached);
+        let found = required.iter().filter(|goal| reached.contains(goal)).count();
+        let hint = if self.arguments.verbose { "" } else { " (-v lists them)" };
+        let others = reached.len() - found;
+        match required.len() {
+            0 => format!("{others} reached{hint}"),
+            all => format!("{found} of {all} required, {others} others{hint}"),
+        }
+    }
+
+    fn took(&self) -> String {
+        let found =
+            self.outcome.report.counts.distinct.saturating_sub(self.outcome.report.restored);
+        let rate = found as f64 / self.outcome.report.elapsed.as_secs_f64().max(0.001);
+        let memory = self
+            .outcome
+            .report
+            .memory
+            .map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
+        let (elapsed, rate) = (seconds(self.outcome.report.elapsed), grouped(rate as u64));
+        line("took", &format!("{elapsed}, {rate} states a second{memory}; {}", self.search()))
+    }
+
+    /// Returns the additional lines requested by options.
+    fn extra(&self) -> String {
+        let mut out = String::new();
+        if self.arguments.validate {
+            let steps = grouped(self.outcome.report.validated);
+            out.push_str(&line(
+                "validated",
+                &format!("{steps} steps under all names of the servers"),
+            ));
+        }
+        out.push_str(&self.storage());
+        if let Some(evaluated) = &self.evaluated {
+            let place = if self.processes > 1 { "in process 0: " } else { "" };
+            out.push_str(&line("formulas", &format!("{place}{}", formulas::in_words(evaluated))));
+        }
+        // If the file cannot be written, an error follows the report.
+        let is_known =
+            self.merged.is_some() || matches!(self.outcome.report.verdict, Verdict::Violated(_));
+        if let Some(file) = self.arguments.coverage.as_ref().filter(|_| is_known) {
+            out.push_str(&line("coverage", &coverage::merged_in_words(file, self.merged.as_ref())));
+        }
+        out
+    }
+
+    /// Returns the lines about disk, network and checkpoint, as far as the search has used them.
+    fn storage(&self) -> String {
+        let mut out = String::new();
+        if let Some(totals) = self.outcome.report.on_disk {
+            let (size, batches) = (memory(totals.disk_bytes), grouped(totals.batches));
+            out.push_str(&line("disk", &format!("{size}, {batches} batches")));
+            if self.processes > 1 {
+                let (processes, sent) = (self.processes, memory(totals.sent_bytes));
+                let each =
+                    totals.sent_bytes as f64 / (totals.visited - totals.restored).max(1) as f64;
+                let text = format!("{processes} processes sent {sent}, {each:.1} bytes a state");
+                out.push_str(&line("network", &text));
+            }
+        }
+        let Some(folder) = self.folder.as_deref().map(Path::display) else { return out };
+        let text = match (&self.outcome.report.verdict, self.outcome.report.restored) {
+            (Verdict::Incomplete(_), _) => format!("the next command resumes from {folder}"),
+            (_, 0) => return out,
+            (_, restored) => {
+                format!("{} states came from {folder}", grouped(restored))
+            }
+        };
+        out + &line("checkpoint", &text)
+    }
+
+    /// Returns the lists of `--verbose`.
+    fn details(&self) -> String {
+        let report = &self.outcome.report;
+        let is_whole = !matches!(report.verdict, Verdict::Incomplete(_));
+        let mut out = line("bounds", &self.bounds().in_words());
+        let mode = match (self.arguments.mode(self.model), self.bounds().why_plain()) {
+            (Mode::Plain, Some(why)) => format!("plain mode, because {why}"),
+            (mode, _) => format!("{} mode", mode.name()),
+        };
+        let order = self.search();
+        let threads = count(self.arguments.threads() * self.processes, "thread");
+        out.push_str(&line("search", &format!("{order}, {threads}, {mode}")));
+        if let Some(counts) = self.outcome.covering {
+            let text = format!("{} combinations of servers and history", grouped(counts.cores));
+            out.push_str(&line("visited", &text));
+        }
+        let fired = |(name, steps): (&str, u64)| format!("{name} {}", grouped(steps));
+        let actions: Vec<String> = self.counted_actions().map(fired).collect();
+        out.push_str(&line("happened", &actions.join(", ")));
+        if let Some(exercised) = report.exercised {
+            out.push_str(&line("abstract", &coverage::abstract_in_words(exercised, is_whole)));
+        }
+        let required = self.check().required_goals();
+        for (label, names) in [
+            ("required", required.to_vec()),
+            ("reached", report.reached.clone()),
+            ("missing", report.missing.clone()),
+            ("unreached", self.unreached_goals()),
+        ] {
+            if !names.is_empty() {
+                out.push_str(&line(label, &names.join(", ")));
+            }
+        }
+        out
+    }
+
+    fn collision(&self) -> String {
+        let odds = format!("odds below 1 in 10^{}", self.collision_one_in().log10().floor());
+        let text = format!("two states share a fingerprint of {FINGERPRINT_BITS} bits with {odds}");
+        line("collision", &text)
+    }
+
+    /// Returns a counterexample step by step, with the verdict at both ends.
+    fn violation(&self, found: &Counterexample) -> String {
+        let length = count(found.steps.len(), "step");
+        let kind =
+            if found.is_shortest { "; no run is shorter" } else { "; shorter runs may exist" };
+        let verdict = format!("VIOLATED {} after {length}{kind}", found.property);
+        let mut out = format!("{}\n\n", coloured(&verdict, Colour::Red));
+        out.push_str(&diagram::of_counterexample(found, self.arguments.verbose));
+        let _ = write!(out, "\n{}", invariants::violation(self.custom, found.property, &found.why));
+        out.extend(self.end_to_end.iter().map(|verdict| end_to_end::line(&verdict.text())));
+        let bounds = self.bounds();
+        out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
+        out.push_str(&line("states", &self.states()));
+        out.push_str(&self.took());
+        out.push_str(&self.extra());
+        let mut commands = self.next_commands();
+        if matches!(self.end_to_end, Some(EndToEnd::Violated(_) | EndToEnd::Incomplete(_))) {
+            // These options would stop that search too, or name the files of this one.
+            let own = ["--time-limit", "--state-limit", "--save", "--html", "--checkpoint"];
+            let line = self.line.without("--refinement").with("--property", END_TO_END);
+            commands.push(own.iter().fold(line, |line, option| line.without(option)).to_string());
+        }
+        out.push_str(&next(&commands));
+        out
+    }
+
+    /// Returns commands to try next.
+    fn next_commands(&self) -> Vec<String> {
+        let name = self.model.name;
+        let with = |option: &str, value: &str| self.line.with(option, value).to_string();
+        let saved = Path::new(COUNTEREXAMPLE);
+        vec![match (&self.outcome.report.verdict, &self.arguments.save) {
+            // Some bugs show up only under other bounds. These commands find most of them.
+            (Verdict::CountChanged(_), _) => {
+                let others = ["figure-8", "refinement"].into_iter().filter(|other| *other != name);
+                let others = others.map(|other| format!("quorate check {other}"));
+                return ["quorate inductive".to_owned()].into_iter().chain(others).collect();
+            }
+            (Verdict::Exhausted, _) if self.arguments.changes().is_empty() => {
+                let place = NAMED.iter().position(|model| model.name == name).unwrap_or(0);
+                match NAMED.get(place + 1).map(|next| next.name) {
+                    Some(next) => {
+                        format!("quorate check {next}{}", self.arguments.invariants.option())
+                    }
+                    None => format!("quorate check {QUORUM_WITHOUT_LEADER}"),
+                }
+            }
+            (Verdict::Exhausted, _) => {
+                with("--crashes", &self.bounds().crashes.saturating_add(1).min(1_000).to_string())
+            }
+            (Verdict::Violated(_), Some(file)) => explore::command(file),
+            (Verdict::Violated(_), None) => {
+                return vec![with("--save", COUNTEREXAMPLE), explore::command(saved)];
+            }
+            (Verdict::Vacuous, _) => "quorate list".to_owned(),
+            (Verdict::Incomplete(StopReason::Time(_)), _) if self.folder.is_some() => {
+                self.line.to_string()
+            }
+            (Verdict::Incomplete(StopReason::Time(limit)), _) => {
+                with("--time-limit", &format!("{}s", limit.as_secs_f64() * 4.0))
+            }
+            (Verdict::Incomplete(StopReason::States(limit)), _) => {
+                with("--state-limit", &limit.saturating_mul(10).to_string())
+            }
+            (Verdict::Incomplete(StopReason::Memory(limit)), _) => {
+                return self.with_more_room(*limit);
+            }
+            (Verdict::Incomplete(StopReason::Interrupted | StopReason::Process(_)), _) => {
+                self.line.to_string()
+            }
+            (Verdict::Incomplete(StopReason::Panicked), _) => with("--threads", "1"),
+        }]
+    }
+
+    /// Suggests commands for a search that has reached this memory limit, in bytes.
+    fn with_more_room(&self, limit: u64) -> Vec<String> {
+        let more = self.line.with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2));
+        // An on-disk search needs its own directory, and has a default one.
+        let on_disk = self.line.without("--checkpoint").with("--search", "disk");
+        match (self.outcome.report.on_disk, &self.folder) {
+            (Some(_), _) => vec![more.to_string()],
+            (None, None) if self.outcome.engine != Engine::Covering => vec![on_disk.to_string()],
+            (None, _) => vec![more.to_string(), on_disk.to_string()],
+        }
+    }
+}
+
+/// Returns the last lines. They are not wrapped, so that commands can be pasted.
+fn next(commands: &[String]) -> String {
+    let labels = std::iter::once("next").chain(std::iter::repeat(""));
+    commands
+        .iter()
+        .zip(labels)
+        .map(|(command, label)| format!("  {label:WIDTH$} {command}\n"))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests;

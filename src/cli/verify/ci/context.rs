@@ -1,0 +1,74 @@
+//! The time, the threads and the progress line of one check of `quorate ci`.
+
+use crate::cli::shell::terminal::ProgressLine;
+use crate::cli::shell::text::{grouped, seconds};
+use crate::cli::verify::simulate::minimise;
+use quorate_models::{StopReason, Stopper};
+use quorate_specification::custom::Properties;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// What the user asks of every check.
+#[derive(Clone)]
+pub(crate) struct Request {
+    pub(crate) threads: usize,
+    /// The properties of `--invariant`.
+    pub(crate) custom: Properties,
+    /// That option, for the end of a command that repeats a check.
+    pub(crate) option: String,
+}
+
+/// The surroundings of a running check.
+pub(crate) struct Context {
+    name: &'static str,
+    pub(crate) begun: Instant,
+    /// The part of the budget that was left at the beginning.
+    pub(crate) limit: Duration,
+    pub(crate) threads: usize,
+    pub(crate) custom: Properties,
+    pub(crate) option: String,
+    pub(crate) stopper: Stopper,
+    line: Mutex<ProgressLine>,
+}
+
+impl Context {
+    /// Begins a check. Interrupts of `stopper` stop it.
+    pub(crate) fn new(
+        name: &'static str,
+        limit: Duration,
+        request: &Request,
+        stopper: &Stopper,
+    ) -> Context {
+        let (stopper, line) = (stopper.follow_up(), Mutex::new(ProgressLine::new()));
+        let Request { threads, custom, option } = request.clone();
+        Context { name, begun: Instant::now(), limit, threads, custom, option, stopper, line }
+    }
+
+    /// Shows the progress, and stops the check at its time limit or after an interrupt.
+    pub(crate) fn watch(&self, states: u64) {
+        let elapsed = self.begun.elapsed();
+        if self.stopper.is_interrupted() {
+            self.stopper.stop(StopReason::Interrupted);
+        }
+        if elapsed >= self.limit {
+            self.stopper.stop(StopReason::Time(self.limit));
+        }
+        let mut line = self.line.lock().unwrap_or_else(PoisonError::into_inner);
+        line.show(elapsed, || format!("{}: {}, {}", self.name, grouped(states), seconds(elapsed)));
+    }
+
+    /// Removes the progress line.
+    pub(crate) fn end_line(&self) {
+        self.line.lock().unwrap_or_else(PoisonError::into_inner).end();
+    }
+
+    /// Returns the time for minimising a failure.
+    pub(crate) fn time_to_minimise(&self) -> Duration {
+        minimise::TIME_LIMIT.min(self.limit.saturating_sub(self.begun.elapsed()))
+    }
+
+    /// Says why the check has stopped.
+    pub(crate) fn why_stopped(&self) -> String {
+        format!("stopped by {}", self.stopper.reason().unwrap_or(StopReason::Interrupted))
+    }
+}

@@ -1,0 +1,59 @@
+//! Writes annotations and a job summary when `quorate ci` runs in GitHub Actions.
+
+use crate::cli::shell::escape;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::terminal::print_unescaped;
+use crate::cli::shell::text::{grouped, seconds};
+use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use quorate_specification::definition;
+use std::env;
+use std::fmt::Write as _;
+use std::fs::File;
+use std::io::Write as _;
+
+/// Prints annotations, and appends a table to the summary of the job.
+pub(crate) fn report(outcomes: &[Outcome], summary: &str) -> Result<(), Failure> {
+    if env::var_os("GITHUB_ACTIONS").is_some() {
+        print_unescaped(&annotations(outcomes))?;
+    }
+    let Some(file) = env::var_os("GITHUB_STEP_SUMMARY") else { return Ok(()) };
+    let written = File::options().create(true).append(true).open(&file);
+    let written = written.and_then(|mut out| out.write_all(markdown(outcomes, summary).as_bytes()));
+    written.map_err(|error| {
+        Failure::new(Exit::CannotWrite, format_args!("{}: {error}", file.to_string_lossy()))
+    })
+}
+
+/// Returns a workflow command for each check that did not pass. A violation refers to the
+/// definition of the property.
+pub(crate) fn annotations(outcomes: &[Outcome]) -> String {
+    let escaped = |text: &str| escape::lines(text.trim()).replace('%', "%25").replace('\n', "%0A");
+    let mut out = String::new();
+    for Outcome { name, kind, verdict, details, property, .. } in outcomes {
+        let level = match kind {
+            Kind::Passed => continue,
+            Kind::Failed => "error",
+            Kind::Incomplete | Kind::NotRun => "warning",
+        };
+        let file = property.and_then(definition).map(|source| format!("file={},", source.file));
+        let (file, details) = (file.unwrap_or_default(), escaped(details));
+        let _ = writeln!(out, "::{level} {file}title=quorate {name}%3A {verdict}::{details}");
+    }
+    out
+}
+
+fn markdown(outcomes: &[Outcome], summary: &str) -> String {
+    let mut out = format!(
+        "### quorate: {summary}\n\n| check | verdict | states | time |\n|---|---|--:|--:|\n"
+    );
+    for Outcome { name, verdict, states, elapsed, .. } in outcomes {
+        let (states, time) = (grouped(*states), seconds(*elapsed));
+        let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
+    }
+    for outcome in outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed) {
+        // No line of the details may close the block.
+        let details = escape::lines(&outcome.details).replace("```", r"\u0060``");
+        let _ = write!(out, "\n**{}**\n```\n{details}```\n", outcome.name);
+    }
+    out + "\n"
+}

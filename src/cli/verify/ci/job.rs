@@ -1,0 +1,124 @@
+//! The checks that `quorate ci` runs, and their order.
+
+use crate::cli::verify::ci::context::{Context, Request};
+use crate::cli::verify::ci::model;
+use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use crate::cli::verify::inductive::render::trace;
+use crate::cli::verify::simulate::minimise::minimise;
+use quorate_cluster::cold_sort;
+use quorate_models::inductive::{self, States, induct};
+use quorate_models::simulation::{self, Checks, Faults, simulate_with};
+use quorate_models::{NAMED, Named, Stopper};
+use std::time::Duration;
+
+/// One check.
+#[derive(Clone)]
+pub(crate) struct Job {
+    pub(crate) name: &'static str,
+    /// An estimate of the CPU time in milliseconds. It decides only the order.
+    cost: u64,
+    work: Work,
+}
+
+#[derive(Clone)]
+enum Work {
+    Inductive {
+        servers: u8,
+        states: u64,
+    },
+    Simulation,
+    #[cfg(feature = "servers")]
+    Servers(std::ops::Range<u64>),
+    Model(&'static Named),
+}
+
+/// The checks besides the named models.
+const OTHERS: &[Job] = &[
+    // An inductive check finds most bugs within its first states, so these run early.
+    Job { name: "inductive", cost: 100, work: Work::Inductive { servers: 3, states: 500 } },
+    // Only an even number of servers tells half of them from a majority.
+    Job { name: "inductive-4", cost: 100, work: Work::Inductive { servers: 4, states: 500 } },
+    Job {
+        name: "inductive-long",
+        cost: 16_000,
+        work: Work::Inductive { servers: 3, states: 10_000 },
+    },
+    Job {
+        name: "inductive-4-long",
+        cost: 27_000,
+        work: Work::Inductive { servers: 4, states: 10_000 },
+    },
+    Job { name: "simulation", cost: 3_000, work: Work::Simulation },
+    #[cfg(feature = "servers")]
+    Job { name: "servers", cost: 15_000, work: Work::Servers(1..41) },
+];
+
+impl Job {
+    /// Returns all checks, the cheapest first.
+    pub(crate) fn all() -> Vec<Job> {
+        let models = NAMED.iter().map(|named| Job {
+            name: named.name,
+            cost: model::cost(named),
+            work: Work::Model(named),
+        });
+        let mut jobs: Vec<Job> = OTHERS.iter().cloned().chain(models).collect();
+        cold_sort(&mut jobs, |job| job.cost);
+        jobs
+    }
+
+    /// Runs the check for at most this time.
+    pub(crate) fn run(&self, limit: Duration, request: &Request, stopper: &Stopper) -> Outcome {
+        let context = Context::new(self.name, limit, request, stopper);
+        let outcome = match &self.work {
+            Work::Inductive { servers, states } => run_inductive(*servers, *states, &context),
+            Work::Simulation => run_simulation(&context),
+            #[cfg(feature = "servers")]
+            Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, &context),
+            Work::Model(named) => model::run(named, &context),
+        };
+        context.end_line();
+        Outcome { name: self.name.into(), elapsed: context.begun.elapsed(), ..outcome }
+    }
+}
+
+fn run_inductive(servers: u8, states: u64, context: &Context) -> Outcome {
+    let states = States::Random(states);
+    let plan = inductive::Plan { servers, terms: 3, logs: 3, seed: 1, states, without: None };
+    let result =
+        induct(&plan, context.threads, &context.stopper, &mut |states, _| context.watch(states));
+    let states = result.summary.states;
+    match &result.failure {
+        Some(found) => {
+            let next = format!("quorate inductive --servers {servers} --only {}", found.number);
+            Outcome::violated(&found.violation, states, &next, &trace(found))
+        }
+        None if result.is_kept() => Outcome::passed("KEPT", states),
+        None if result.is_stopped => Outcome::incomplete(states, context.why_stopped()),
+        None => {
+            let details = "no generated state satisfies the invariant\n".to_owned();
+            Outcome::new(Kind::Failed, "VACUOUS", states, details)
+        }
+    }
+}
+
+fn run_simulation(context: &Context) -> Outcome {
+    let (servers, faults, checks) = (5, Faults::ALL, Checks::All);
+    let plan =
+        simulation::Plan { servers, seed: 1, actions: 200_000, episode: 1_000, faults, checks };
+    let Context { threads, custom, option, stopper, .. } = context;
+    let watch = &mut |done| context.watch(done);
+    let result = simulate_with(&plan, 0..plan.episodes(), *threads, stopper, None, custom, watch);
+    let actions = result.summary.actions;
+    match &result.failure {
+        Some(found) => {
+            context.end_line();
+            let minimal =
+                minimise(found, None, custom, context.time_to_minimise(), stopper).failure;
+            let next =
+                format!("quorate simulate --servers {servers} --only {}{option}", found.episode);
+            Outcome::of_script(&minimal.violation, actions, &next, minimal.script_with(custom))
+        }
+        None if result.is_complete(&plan) => Outcome::passed("SIMULATED", actions),
+        None => Outcome::incomplete(actions, context.why_stopped()),
+    }
+}

@@ -1,0 +1,79 @@
+//! The outcome of one check of `quorate ci`.
+
+use crate::cli::verify::invariants;
+use crate::cli::verify::properties::violation;
+use quorate_specification::Violation;
+use quorate_specification::custom::EVALUATION;
+use std::time::Duration;
+
+/// The kind of an outcome, which decides the exit code.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Kind {
+    Passed,
+    Failed,
+    Incomplete,
+    NotRun,
+}
+
+/// The outcome of a check.
+pub(crate) struct Outcome {
+    pub(crate) name: String,
+    pub(crate) kind: Kind,
+    /// The verdict in one or two words.
+    pub(crate) verdict: &'static str,
+    /// The number of visited states, or of the actions or seeds of a simulation.
+    pub(crate) states: u64,
+    pub(crate) elapsed: Duration,
+    /// The reason for the verdict, and the counterexample.
+    pub(crate) details: String,
+    /// The violated property.
+    pub(crate) property: Option<&'static str>,
+    /// The counterexample as a scenario, or an empty string.
+    pub(crate) script: String,
+}
+
+impl Outcome {
+    /// Returns an outcome that has no name and no time yet.
+    pub(crate) fn new(kind: Kind, verdict: &'static str, states: u64, details: String) -> Outcome {
+        let (name, script, elapsed) = (String::new(), String::new(), Duration::ZERO);
+        Outcome { name, kind, verdict, states, elapsed, details, property: None, script }
+    }
+
+    /// Returns the outcome of a check that passed.
+    pub(crate) fn passed(verdict: &'static str, states: u64) -> Outcome {
+        Outcome::new(Kind::Passed, verdict, states, String::new())
+    }
+
+    /// Returns the outcome of a check that did not end.
+    pub(crate) fn incomplete(states: u64, why: impl Into<String>) -> Outcome {
+        Outcome::new(Kind::Incomplete, "INCOMPLETE", states, why.into())
+    }
+
+    /// Returns the outcome of a violation. `next` is a command that reproduces it, and `steps`
+    /// describes the counterexample.
+    pub(crate) fn violated(found: &Violation, states: u64, next: &str, steps: &str) -> Outcome {
+        let (verdict, reason) = match found.property {
+            EVALUATION => ("ERROR", invariants::error(&found.why) + "\n"),
+            property => ("VIOLATED", violation(property, &found.why, 10)),
+        };
+        let details = format!("{reason}  next       {next}\n\n{}\n", steps.trim());
+        let property = Some(found.property);
+        Outcome { property, ..Outcome::new(Kind::Failed, verdict, states, details) }
+    }
+
+    /// Returns the outcome of a violation whose counterexample is a scenario.
+    pub(crate) fn of_script(found: &Violation, states: u64, next: &str, script: String) -> Outcome {
+        let outcome = Outcome::violated(found, states, next, &script);
+        Outcome { script, ..outcome }
+    }
+
+    /// Returns the outcome of a check that did not begin.
+    pub(crate) fn not_run(name: &str, why: &str) -> Outcome {
+        Outcome { name: name.into(), ..Outcome::new(Kind::NotRun, "NOT RUN", 0, why.to_owned()) }
+    }
+
+    /// Returns whether the check has a counterexample.
+    pub(crate) const fn is_violated(&self) -> bool {
+        self.property.is_some()
+    }
+}

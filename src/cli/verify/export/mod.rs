@@ -1,0 +1,73 @@
+//! Exports runs for other tools: as a Mermaid sequence diagram, and as an ITF trace.
+//!
+//! `scenario` and `recordings` produce the `step`s of a run, and `mermaid` and `itf` write them.
+
+mod documents;
+mod itf;
+mod mermaid;
+mod recordings;
+mod scenario;
+mod step;
+
+use crate::cli::shell::exit::Failure;
+use crate::cli::shell::output_file::{must_be_writable, must_differ};
+use crate::cli::shell::values;
+use documents::Documents;
+use quorate_audit::Report;
+use quorate_specification::Replay;
+use std::path::{Path, PathBuf};
+
+/// The options of a command that exports its run.
+#[derive(clap::Args)]
+pub(crate) struct Export {
+    /// Save the run as a Mermaid sequence diagram
+    #[arg(long, value_name = "FILE")]
+    mermaid: Option<PathBuf>,
+    /// Save the states of the run in the Informal Trace Format of Apalache and Quint
+    #[arg(long, value_name = "FILE")]
+    itf: Option<PathBuf>,
+    /// Export only the last N steps
+    #[arg(long, value_name = "N", value_parser = values::number::<u64>(1..=u64::MAX, 100))]
+    last: Option<u64>,
+}
+
+impl Export {
+    /// Checks the options before the work begins. The command also reads `inputs`, and writes `html`.
+    pub(crate) fn check(&self, inputs: &[PathBuf], html: Option<&Path>) -> Result<(), Failure> {
+        if self.last.is_some() && !self.is_wanted() {
+            let expected = "expected --mermaid or --itf with it; try quorate help replay";
+            return Err(Failure::usage(format_args!("--last: nothing is exported; {expected}")));
+        }
+        let (mermaid, itf) = (self.mermaid.as_deref(), self.itf.as_deref());
+        must_be_writable("--mermaid", mermaid)?;
+        must_be_writable("--itf", itf)?;
+        must_differ(inputs, &[("--html", html), ("--mermaid", mermaid), ("--itf", itf)])
+    }
+
+    /// Exports the run of a scenario, up to its verdict.
+    pub(crate) fn scenario(&self, name: &str, text: &str, run: &Replay) -> Result<(), Failure> {
+        let Some(mut documents) = self.begin(name, run.performed.len() as u64) else {
+            return Ok(());
+        };
+        scenario::export(text, &mut documents)?;
+        documents.save(run.violation.as_ref())
+    }
+
+    /// Exports the steps that an audit has checked. It reads the recordings again.
+    pub(crate) fn audit(&self, directories: &[PathBuf], report: &Report) -> Result<(), Failure> {
+        let inputs = report.servers.iter().map(|coverage| coverage.inputs).sum();
+        let Some(mut documents) = self.begin("audit", inputs) else { return Ok(()) };
+        recordings::export(directories, &mut documents)?;
+        documents.save(report.finding.as_ref().map(|found| &found.violation))
+    }
+
+    const fn is_wanted(&self) -> bool {
+        self.mermaid.is_some() || self.itf.is_some()
+    }
+
+    fn begin(&self, name: &str, steps: u64) -> Option<Documents<'_>> {
+        let first = self.last.map_or(0, |last| steps.saturating_sub(last));
+        let (mermaid, itf) = (self.mermaid.as_deref(), self.itf.as_deref());
+        self.is_wanted().then(|| Documents::new(name, first..=steps, mermaid, itf))
+    }
+}

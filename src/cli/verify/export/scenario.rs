@@ -1,0 +1,38 @@
+//! Produces the steps of a scenario.
+
+use super::documents::Documents;
+use super::step::Step;
+use crate::cli::shell::exit::{Exit, Failure};
+use quorate_cluster::{Action, Server};
+use quorate_explorer::Notes;
+use quorate_specification::{AbridgedFrame, CheckedCluster, Scenario, abridged_frames, guarded};
+
+/// Runs a scenario. Frames have the actions, lines and violations, but no whole logs. So a second
+/// cluster repeats the actions.
+pub(super) fn export(text: &str, documents: &mut Documents<'_>) -> Result<(), Failure> {
+    let fail = |error| Failure::new(Exit::BadData, error);
+    let scenario = Scenario::parse(text).map_err(fail)?;
+    let (parameters, mut notes) = (scenario.setup().parameters, Notes::of(text));
+    let mut cluster = CheckedCluster::begin(&scenario).cluster().clone();
+    let (mut number, mut known) = (0, Vec::new());
+    let frames = abridged_frames(&scenario, |AbridgedFrame { mut frame, .. }| {
+        let action = frame.action.and_then(|text| text.parse::<Action>().ok());
+        if let Some(action) = &action {
+            // The action is possible, and the frame reports a failed assertion.
+            let _ = guarded(|| cluster.perform(&parameters, action));
+        }
+        frame.violated.retain(|(property, _)| !known.contains(property));
+        known.extend(frame.violated.iter().map(|(property, _)| *property));
+        documents.add(&Step {
+            number,
+            action: action.as_ref(),
+            note: notes.before(frame.line).as_deref(),
+            servers: &cluster.servers.iter().collect::<Vec<&Server>>(),
+            history: &cluster.history,
+            violated: &frame.violated,
+        });
+        number += 1;
+        Ok(())
+    });
+    frames.map(drop).map_err(fail)
+}

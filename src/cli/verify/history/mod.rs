@@ -1,0 +1,77 @@
+//! `quorate history`: checks that a client history in one of Jepsen's notations is linearizable.
+//!
+//! `notation` reads the events of a file, `operations` pairs them, `search` looks for an order on
+//! each key of the `register`, and `report` explains the verdict.
+
+mod notation;
+mod operations;
+mod register;
+mod report;
+mod search;
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::terminal::print;
+use crate::cli::shell::text_file::TextFile;
+use crate::cli::shell::values::{self, Expected, Format, one_of};
+use operations::{Kind, Operations};
+use quorate_linearizability::BUDGET;
+use register::Value;
+use report::Report;
+use std::path::PathBuf;
+use std::time::Instant;
+
+const HISTORY: TextFile =
+    TextFile { what: "a history", remedy: "quorate help history", max_bytes: 256 << 20 };
+
+/// Check that a Jepsen history of a register or a key-value store is linearizable
+#[derive(clap::Args)]
+#[command(after_help = "\
+Each operation is an invocation, and later ok, fail or info, in one of these notations:
+  {:process 0, :type :invoke, :f :write, :value 3}
+  {\"process\": 0, \"type\": \"invoke\", \"f\": \"write\", \"value\": 3}
+  INFO jepsen.util - 0 :invoke :write 3
+The functions are read or get, write or put, cas, append and delete.
+A key is the field `key`, or the first part of a value [KEY VALUE].")]
+pub(crate) struct HistoryArguments {
+    /// History as EDN, as JSON, or as Jepsen's log
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// One register, or one for each key [default: kv if the operations have keys]
+    #[arg(long, value_parser = one_of([("register", Kind::Register), ("kv", Kind::KeyValue)]))]
+    object: Option<Kind>,
+    /// Value before the first write, in EDN [default: no value]
+    #[arg(long, value_name = "VALUE", value_parser = initial, allow_negative_numbers = true)]
+    initial: Option<Value>,
+    /// Give up on a key after placing this many operations in an order
+    #[arg(long, value_name = "N", value_parser = values::number::<u64>(1..=u64::MAX, BUDGET), default_value_t = BUDGET)]
+    budget: u64,
+    /// Output format
+    #[arg(long, value_parser = values::format(), default_value = "human")]
+    format: Format,
+}
+
+fn initial(text: &str) -> Result<Value, Expected> {
+    let expected = || Expected::new("one value in EDN, like 0, nil or '\"text\"'", "");
+    notation::value(text).map(|value| Value::of(&value)).ok_or_else(expected)
+}
+
+pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    let HistoryArguments { file, object, initial, budget, format } = arguments;
+    let begun = Instant::now();
+    let text = HISTORY.read(file)?;
+    let read = notation::events(&text)
+        .and_then(|events| Operations::of(&events, *object, initial.as_ref()));
+    let operations = read.map_err(|error| {
+        let message = format_args!("{}: {error}; try {}", file.display(), line.help());
+        Failure::new(Exit::BadData, message)
+    })?;
+    let outcome = search::check(&operations.keys, &operations.initial, *budget);
+    let elapsed = begun.elapsed();
+    let report = Report { operations: &operations, outcome, budget: *budget, elapsed };
+    match format {
+        Format::Human => print(&report.text())?,
+        Format::Json => print(&format!("{:#}\n", report.json()))?,
+    }
+    Ok(report.verdict().1)
+}

@@ -1,0 +1,77 @@
+//! The subcommands that check the protocol, simulated servers or recordings, and that show runs.
+
+mod audit;
+mod audit_trace;
+mod check;
+mod ci;
+mod compat;
+mod coverage;
+mod diagram;
+mod end_to_end;
+pub(crate) mod explore;
+mod explore_models;
+mod export;
+mod formulas;
+mod history;
+mod inductive;
+mod invariants;
+mod list;
+mod memory;
+mod properties;
+mod prove;
+mod replay;
+mod scenario_file;
+mod show;
+mod simulate;
+#[cfg(feature = "servers")]
+mod simulate_servers;
+mod stories;
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use explore::FetchStatus;
+
+/// A subcommand that checks something or shows a run.
+#[derive(clap::Subcommand)]
+pub(crate) enum VerifyCommand {
+    Check(check::arguments::CheckArguments),
+    Explore(explore::ExploreArguments),
+    Show(show::ShowArguments),
+    Simulate(simulate::arguments::SimulateArguments),
+    #[cfg(feature = "servers")]
+    SimulateServers(simulate_servers::arguments::SimulateServersArguments),
+    List(list::ListArguments),
+    Replay(replay::ReplayArguments),
+    Ci(ci::CiArguments),
+    Audit(audit::AuditArguments),
+    History(history::HistoryArguments),
+    Inductive(inductive::arguments::InductiveArguments),
+    Prove(prove::arguments::ProveArguments),
+    Coverage(coverage::CoverageArguments),
+}
+
+impl VerifyCommand {
+    /// Runs the subcommand. Without `fetch`, `explore` refuses to watch live servers.
+    pub(crate) fn run(
+        self,
+        line: &CommandLine,
+        fetch: Option<FetchStatus>,
+    ) -> Result<Exit, Failure> {
+        match self {
+            VerifyCommand::Check(arguments) => check::run(&arguments, line),
+            VerifyCommand::Explore(arguments) => explore::run(&arguments, fetch),
+            VerifyCommand::Show(arguments) => show::run(&arguments),
+            VerifyCommand::Simulate(arguments) => simulate::run(&arguments, line),
+            #[cfg(feature = "servers")]
+            VerifyCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),
+            VerifyCommand::List(_) => list::run(),
+            VerifyCommand::Replay(arguments) => replay::run(&arguments),
+            VerifyCommand::Ci(arguments) => ci::run(&arguments),
+            VerifyCommand::Audit(arguments) => audit::run(&arguments),
+            VerifyCommand::History(arguments) => history::run(&arguments, line),
+            VerifyCommand::Inductive(arguments) => inductive::run(&arguments, line),
+            VerifyCommand::Prove(arguments) => prove::run(&arguments, line),
+            VerifyCommand::Coverage(arguments) => coverage::run(&arguments),
+        }
+    }
+}

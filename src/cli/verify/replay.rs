@@ -1,0 +1,118 @@
+//! `quorate replay`: runs a scenario on the core with all checks enabled.
+
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::output_file::must_be_writable;
+use crate::cli::shell::terminal::{Colour, coloured, print};
+use crate::cli::shell::text::count;
+use crate::cli::verify::compat::old_record;
+use crate::cli::verify::diagram::diagram;
+use crate::cli::verify::explore;
+use crate::cli::verify::export::Export;
+use crate::cli::verify::invariants::{self, Invariants};
+use crate::cli::verify::stories::read;
+use quorate_specification::custom::Properties;
+use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
+use std::fmt::Write;
+use std::path::PathBuf;
+
+/// Run a scenario, a saved counterexample or a built-in story step by step
+#[derive(clap::Args)]
+pub(crate) struct ReplayArguments {
+    /// Scenario file, or story from `quorate list`, such as figure-8
+    #[arg(value_name = "FILE|STORY")]
+    file: PathBuf,
+    #[command(flatten)]
+    invariants: Invariants,
+    /// Print every effect of each line instead of a diagram
+    #[arg(long, short)]
+    verbose: bool,
+    /// Save the run as an HTML page
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    #[command(flatten)]
+    export: Export,
+}
+
+pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
+    let (file, html) = (&arguments.file, arguments.html.as_deref());
+    must_be_writable("--html", html)?;
+    arguments.export.check(std::slice::from_ref(file), html)?;
+    let text = arguments.invariants.put_into(read(file, "replay")?)?;
+    let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
+    let scenario = Scenario::parse(&text).map_err(fail)?;
+    let run = replay(&scenario).map_err(fail)?;
+    let (custom, option) = (scenario.properties(), arguments.invariants.option());
+    let next = explore::command(file) + &option;
+    // The record in the file is of a run with its own properties, and ends at their violation.
+    let is_own_run = option.is_empty();
+    for found in run.unexpected().filter(|_| !is_own_run).chain(&run.violation) {
+        invariants::must_be_verdict(found.property, &found.why, &next)?;
+    }
+    let difference = if is_own_run { difference(&text, &run) } else { String::new() };
+    let steps = match arguments.verbose {
+        true => abridged_record(&text, &run),
+        false => diagram(&text).map_err(fail)? + "\n",
+    };
+    let passed = if is_own_run { String::new() } else { passed(&run, custom) };
+    print(&(steps + &difference + &passed + &report(&run, custom)))?;
+    explore::save_page(html, &file.display().to_string(), &text)?;
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    arguments.export.scenario(&name, &text, &run)?;
+    if run.violation.is_none() {
+        return Ok(Exit::Holds);
+    }
+    print(&format!("  next       {next}\n"))?;
+    Ok(Exit::Violated)
+}
+
+/// The length in bytes below which a line cannot hold a log that a record abridges.
+const SHORT_LINE: usize = 300;
+
+/// Returns the record of a run. It has whole logs only if the text may have long ones.
+fn record_like(text: &str, run: &Replay) -> String {
+    let is_long_result = |line: &str| line.len() > SHORT_LINE && line.trim_start().starts_with('|');
+    let has_long_logs = !text.contains("[..") && text.lines().any(is_long_result);
+    if has_long_logs { record(text, run) } else { abridged_record(text, run) }
+}
+
+/// Returns a line about a run that differs from its record, or an empty string.
+fn difference(text: &str, run: &Replay) -> String {
+    let mut out = String::new();
+    // The record may be in today's words, or in those of release 833d06f.
+    if let Some(line) = first_difference(text, run)
+        && let Some(old) = old_record::first_difference(text, &record_like(text, run))
+    {
+        let line = line.max(old);
+        let _ = writeln!(out, "DIFFERS from the record in the file, from line {line}");
+    }
+    out
+}
+
+/// Returns the violations of the user's properties on the way to the expected violation.
+fn passed(run: &Replay, custom: &Properties) -> String {
+    run.unexpected()
+        .filter(|found| custom.contains(found.property) && run.violation.as_ref() != Some(*found))
+        .map(|found| invariants::violation(custom, found.property, &found.why))
+        .map(|text| coloured(&text, Colour::Red))
+        .collect()
+}
+
+/// Returns the verdict.
+fn report(run: &Replay, custom: &Properties) -> String {
+    let actions = count(run.performed.len(), "action");
+    let holds = format!("HOLDS: every property, after each of {actions}");
+    let (verdict, colour) = match (&run.violation, &run.expected) {
+        (Some(found), expected) => {
+            let other = expected.as_ref().filter(|expected| found.property != **expected);
+            let expected =
+                other.map_or_else(String::new, |property| format!(" (expected {property})"));
+            let why = format!("{}{expected}", found.why);
+            return coloured(&invariants::violation(custom, found.property, &why), Colour::Red);
+        }
+        (None, Some(expected)) => {
+            (format!("{holds}; the scenario expects that {expected} is violated"), Colour::Yellow)
+        }
+        (None, None) => invariants::holds(custom, &holds),
+    };
+    coloured(&(verdict + "\n"), colour) + &invariants::rows(custom)
+}

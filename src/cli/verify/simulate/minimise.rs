@@ -1,0 +1,45 @@
+//! Minimises the failure of a simulation within a time limit, and shows the progress.
+
+use crate::cli::shell::terminal::{ProgressLine, note};
+use crate::cli::shell::text::{count, seconds};
+use quorate_models::Stopper;
+use quorate_models::simulation::Failure;
+use quorate_models::simulation::minimise::{Minimised, minimise_with};
+use quorate_specification::ExtraCheck;
+use quorate_specification::custom::{EVALUATION, Properties};
+use std::time::{Duration, Instant};
+
+/// The time allowed for minimising a failure.
+pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(30);
+
+/// Reports a violation on standard error, before work that takes up to `limit`.
+pub(crate) fn announce(property: &str, why: &str, limit: Duration) {
+    let limit = limit.as_secs_f64().ceil();
+    note(&format!("found a violation of {property}: {why}"));
+    note(&format!("minimising it for up to {limit} s; Ctrl-C ends that early"));
+}
+
+/// Announces a failure, and minimises it until the time limit or an interrupt.
+pub(crate) fn minimise(
+    failure: &Failure,
+    extra_check: Option<&dyn ExtraCheck>,
+    custom: &Properties,
+    limit: Duration,
+    stopper: &Stopper,
+) -> Minimised {
+    if failure.violation.property != EVALUATION {
+        announce(failure.violation.property, &failure.violation.why, limit);
+    }
+    let (begun, mut line, mut performed) = (Instant::now(), ProgressLine::new(), 0.0);
+    let minimised = minimise_with(failure, extra_check, custom, &mut |length| {
+        let elapsed = begun.elapsed();
+        performed += 1.0;
+        line.show(elapsed, || {
+            let (left, rate) = (count(length, "action"), performed / elapsed.as_secs_f64());
+            format!("{}: minimised to {left}, {rate:.0} a second", seconds(elapsed))
+        });
+        elapsed >= limit || stopper.is_interrupted()
+    });
+    line.end();
+    minimised
+}

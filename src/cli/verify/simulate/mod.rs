@@ -1,0 +1,104 @@
+//! `quorate simulate`: runs random schedules with injected faults and checks them.
+
+pub(crate) mod arguments;
+pub(crate) mod minimise;
+mod render;
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::interrupt;
+use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
+use crate::cli::shell::terminal::{ProgressLine, print};
+use crate::cli::shell::text::{grouped, seconds};
+use crate::cli::shell::values::Format;
+use crate::cli::verify::{coverage, explore, formulas, invariants};
+use arguments::SimulateArguments;
+use quorate_models::simulation::{SimulationResult, simulate_with};
+use quorate_models::{Coverage, Stopper};
+use quorate_specification::ExtraCheck;
+use quorate_specification::custom::Properties;
+use render::Finished;
+use std::time::{Duration, Instant};
+
+pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    arguments.validate_together(line)?;
+    must_be_writable("--save", arguments.save.as_deref())?;
+    must_be_writable("--html", arguments.html.as_deref())?;
+    coverage::must_be_mergeable(arguments.coverage.as_deref())?;
+    let custom = &arguments.invariants.load()?;
+    let stopper = interrupt::stopper()?;
+    let formulas = arguments.formulas.then(formulas::prepared);
+    let extra_check = formulas.as_deref().map(|formulas| -> &dyn ExtraCheck { formulas });
+    let begun = Instant::now();
+    let (outcome, is_complete) = execute(arguments, &stopper, extra_check, custom);
+    let elapsed = begun.elapsed();
+    let failure = outcome.failure.as_deref();
+    let minimal = failure.map(|failure| {
+        minimise::minimise(failure, extra_check, custom, minimise::TIME_LIMIT, &stopper)
+    });
+    let checks = arguments.plan().checks;
+    let coverage = failure.is_none().then(|| Coverage::of_simulation(&outcome.summary, checks));
+    let merged = coverage::merge(arguments.coverage.as_deref(), coverage)?;
+    if let Some(minimal) = minimal.as_ref().map(|minimal| &minimal.failure) {
+        let script = minimal.script_with(custom);
+        arguments.save.iter().try_for_each(|file| write(file, &script))?;
+        explore::save_page(arguments.html.as_deref(), minimal.violation.property, &script)?;
+        let save = || line.with("--save", COUNTEREXAMPLE).to_string();
+        let next = arguments.save.as_deref().map_or_else(save, explore::command);
+        invariants::must_be_verdict(minimal.violation.property, &minimal.violation.why, next)?;
+    }
+    let evaluated = formulas.as_ref().map(|formulas| formulas.evaluated());
+    let finished = Finished {
+        arguments,
+        line,
+        custom,
+        outcome,
+        minimal,
+        elapsed,
+        is_complete,
+        evaluated,
+        merged,
+    };
+    match arguments.format {
+        Format::Human => print(&finished.text())?,
+        Format::Json => print(&format!("{:#}\n", finished.json()))?,
+    };
+    Ok(match (&finished.outcome.failure, is_complete) {
+        (Some(_), _) => Exit::Violated,
+        (None, true) => Exit::Holds,
+        (None, false) => Exit::Incomplete,
+    })
+}
+
+/// Runs one episode or all of them. Also returns whether all of them passed.
+fn execute(
+    arguments: &SimulateArguments,
+    stopper: &Stopper,
+    extra_check: Option<&dyn ExtraCheck>,
+    custom: &Properties,
+) -> (SimulationResult, bool) {
+    let (plan, begun) = (arguments.plan(), Instant::now());
+    let (episodes, actions) = match arguments.only {
+        Some(number) => (number..number + 1, plan.length_of(number)),
+        None => (0..plan.episodes(), plan.actions),
+    };
+    let mut line = ProgressLine::new();
+    let mut show = |done| {
+        let elapsed = begun.elapsed();
+        line.show(elapsed, || progress(elapsed, done, actions));
+    };
+    let threads = arguments.threads;
+    let outcome = simulate_with(&plan, episodes, threads, stopper, extra_check, custom, &mut show);
+    line.end();
+    let is_complete = outcome.failure.is_none() && outcome.summary.actions == actions;
+    (outcome, is_complete)
+}
+
+/// Describes the progress of a simulation.
+fn progress(elapsed: Duration, done: u64, of: u64) -> String {
+    let rate = done as f64 / elapsed.as_secs_f64();
+    let left = of.saturating_sub(done) as f64 / rate.max(1.0);
+    let share = done as f64 * 100.0 / of.max(1) as f64;
+    let (elapsed, done, rate) = (seconds(elapsed), grouped(done), grouped(rate as u64));
+    format!("{elapsed}: {done} actions ({share:.0} %), {left:.0} s left, {rate} a second")
+}

@@ -1,0 +1,90 @@
+//! `quorate simulate-servers`: runs a deterministic simulation of whole servers.
+
+pub(crate) mod arguments;
+mod log;
+pub(crate) mod minimise;
+mod progress;
+pub(crate) mod render;
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::interrupt;
+use crate::cli::shell::output_file::{must_be_writable, write};
+use crate::cli::shell::terminal::{ProgressLine, print};
+use crate::cli::shell::values::Format;
+use arguments::SimulateServersArguments;
+use quorate_simulation::{Goal, Total, run_series};
+use render::Finished;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+/// The time allowed for minimising a failure.
+const MINIMISE: Duration = Duration::from_secs(60);
+
+pub(crate) fn run(
+    arguments: &SimulateServersArguments,
+    line: &CommandLine,
+) -> Result<Exit, Failure> {
+    must_be_writable("--save", arguments.save.as_deref())?;
+    let file = arguments.progress.as_deref();
+    must_be_writable("--progress", file)?;
+    let begin = match file.map(progress::read).transpose()?.flatten() {
+        Some(total) => total,
+        None => Total { next_seed: arguments.seed, ..Total::default() },
+    };
+    if arguments.log {
+        log::start();
+    }
+    let goal = match (arguments.total, arguments.replacements) {
+        (Some(total), _) => Goal::Simulated(total),
+        (None, Some(servers)) => Goal::Replaced(servers),
+        (None, None) => Goal::Seed(arguments.seed.saturating_add(arguments.seeds)),
+    };
+    let stopper = interrupt::stopper()?;
+    let (begun, shown) = (Instant::now(), Mutex::new((ProgressLine::new(), Ok(()))));
+    let is_late = || arguments.time_limit.is_some_and(|limit| begun.elapsed() >= limit);
+    let is_stopped = || stopper.is_interrupted() || is_late();
+    let show = |total: &Total| {
+        let mut shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
+        let elapsed = begun.elapsed();
+        // A log is the same in each run, and a line of progress is not.
+        if !arguments.log {
+            shown.0.show(elapsed, || progress::line(elapsed, &begin, total, goal));
+        }
+        if let Some(file) = file {
+            shown.1 = progress::write(file, total);
+        }
+    };
+    let choices = arguments.choices();
+    let (total, failure) = run_series(&choices, begin, goal, arguments.threads, &is_stopped, &show);
+    let elapsed = begun.elapsed();
+    let (progress_line, written) = shown.into_inner().unwrap_or_else(PoisonError::into_inner);
+    progress_line.end();
+    written?;
+    // The log already shows the failed run, and a minimised one would not match it.
+    let must_minimise = arguments.minimise && !arguments.log;
+    let failure = failure.map(|failure| match must_minimise {
+        false => failure,
+        true => minimise::minimise(failure, MINIMISE, &is_stopped),
+    });
+    if let (Some(failure), Some(file)) = (&failure, &arguments.save) {
+        let audited = || {
+            // An audit does not affect the run.
+            let mut plan = failure.plan.clone();
+            plan.is_audited = true;
+            quorate_simulation::run(plan).scenario
+        };
+        write(file, &failure.outcome.scenario.clone().or_else(audited).unwrap_or_default())?;
+    }
+    let is_complete = total.undecided == 0 && goal.is_reached(&total);
+    let finished = Finished { arguments, line, begin, total, failure, elapsed, is_complete };
+    match arguments.format {
+        Format::Human => print(&finished.text())?,
+        Format::Json => print(&format!("{:#}\n", finished.json()))?,
+    }
+    Ok(match (&finished.failure, is_complete) {
+        (Some(_), _) => Exit::Violated,
+        (None, true) => Exit::Holds,
+        (None, false) => Exit::Incomplete,
+    })
+}

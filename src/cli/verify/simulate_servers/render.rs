@@ -1,0 +1,146 @@
+//! Renders the report of a server simulation as text or JSON.
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::terminal::{Colour, coloured};
+use crate::cli::shell::text::{labelled, seconds, wrapped};
+use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
+use crate::cli::verify::simulate_servers::progress::{happened, replaced, simulated};
+use quorate_simulation::{ALL_CHECKS, Failure, Plan, Total};
+use serde_json::{Value, json};
+use std::fmt::Write;
+use std::time::Duration;
+
+/// A finished simulation.
+pub(crate) struct Finished<'a> {
+    pub(crate) arguments: &'a SimulateServersArguments,
+    pub(crate) line: &'a CommandLine,
+    /// The totals of the earlier runs that this one resumes.
+    pub(crate) begin: Total,
+    pub(crate) total: Total,
+    pub(crate) failure: Option<Failure>,
+    pub(crate) elapsed: Duration,
+    pub(crate) is_complete: bool,
+}
+
+fn line(label: &str, text: &str) -> String {
+    labelled(label, 10, text)
+}
+
+/// Returns the value of an option that takes numbers.
+fn list(numbers: impl Iterator<Item = usize>) -> String {
+    let numbers: Vec<String> = numbers.map(|number| number.to_string()).collect();
+    if numbers.is_empty() { "none".into() } else { numbers.join(",") }
+}
+
+/// Returns the command that reproduces a run.
+pub(crate) fn repeat(plan: &Plan) -> String {
+    let faults = list(plan.faults.iter().map(|fault| fault.number));
+    let changes = list(plan.changes.iter().map(|change| change.number));
+    let Plan { seed, servers, clients, rate, duration, .. } = plan;
+    let audit = if plan.is_audited { "yes" } else { "no" };
+    format!(
+        "quorate simulate-servers --seed {seed} --seeds 1 --servers {servers} --clients {clients} --rate {rate} \
+         --duration {}ms --faults {faults} --changes {changes} --audit {audit} --log",
+        duration.as_millis()
+    )
+}
+
+impl Finished<'_> {
+    /// Returns the report as text.
+    pub(crate) fn text(&self) -> String {
+        let mut out = String::new();
+        let violation = self
+            .failure
+            .as_ref()
+            .and_then(|failure| Some((failure, failure.outcome.violation.as_ref()?)));
+        if let Some((Failure { plan, outcome }, violation)) = violation {
+            let verdict = wrapped(&format!("VIOLATED {violation}"), 2);
+            out.push_str(&coloured(&verdict, Colour::Red));
+            if let Some((_, reading)) = ALL_CHECKS.iter().find(|(name, _)| *name == violation.check)
+            {
+                out.push_str(&line("check", reading));
+            }
+            let at = simulated(outcome.simulated);
+            out.push_str(&line("found", &format!("with seed {}, after {at}", plan.seed)));
+            for fault in &plan.faults {
+                out.push_str(&line("", &format!("{}: {fault}", simulated(fault.at()))));
+            }
+            for change in &plan.changes {
+                out.push_str(&line("", &format!("{}: {change}", simulated(change.at()))));
+            }
+        } else {
+            let undecided = self.total.undecided;
+            let (verdict, colour) = match self.is_complete {
+                true => ("SIMULATED: every check holds in all runs".into(), Colour::Green),
+                false if undecided > 0 => (
+                    format!(
+                        "INCOMPLETE: the search for an order of the requests was too long in \
+                         {undecided} runs; use fewer clients or a lower rate"
+                    ),
+                    Colour::Yellow,
+                ),
+                false => (
+                    "INCOMPLETE: stopped before the end; no violation so far".into(),
+                    Colour::Yellow,
+                ),
+            };
+            out.push_str(&coloured(&wrapped(&verdict, 2), colour));
+        }
+        out.push_str(&line("simulated", &happened(&self.total)));
+        if self.total.replacements > 0 {
+            out.push_str(&line("replaced", &replaced(&self.total)));
+        }
+        let new = self.total.simulated.saturating_sub(self.begin.simulated).as_secs_f64();
+        let rate = new / self.elapsed.as_secs_f64().max(0.001);
+        out.push_str(&line(
+            "took",
+            &format!("{}, {rate:.0} times real time", seconds(self.elapsed)),
+        ));
+        // The command is not wrapped, so that it can be pasted.
+        let _ = writeln!(out, "  next       {}", self.next());
+        out
+    }
+
+    /// Returns a command to try next.
+    fn next(&self) -> String {
+        match &self.failure {
+            Some(failure) => repeat(&failure.plan),
+            None if self.is_complete && self.arguments.progress.is_none() => {
+                self.line.with("--seed", &self.total.next_seed.to_string()).to_string()
+            }
+            None => self.line.to_string(),
+        }
+    }
+
+    /// Returns the report as JSON.
+    pub(crate) fn json(&self) -> Value {
+        let verdict = match (&self.failure, self.is_complete) {
+            (Some(_), _) => "violated",
+            (None, true) => "holds",
+            (None, false) => "incomplete",
+        };
+        let violation = self.failure.as_ref().and_then(|Failure { plan, outcome }| {
+            let violation = outcome.violation.as_ref()?;
+            Some(json!({
+                "property": violation.check,
+                "why": violation.why,
+                "seed": plan.seed,
+                "simulated_seconds": outcome.simulated.as_secs_f64(),
+                "again": repeat(plan),
+            }))
+        });
+        json!({
+            "verdict": verdict,
+            "runs": self.total.runs,
+            "simulated_seconds": self.total.simulated.as_secs_f64(),
+            "requests": self.total.requests,
+            "faults": self.total.faults,
+            "replacements": self.total.replacements,
+            "dead": self.total.dead,
+            "undecided": self.total.undecided,
+            "next_seed": self.total.next_seed,
+            "seconds": self.elapsed.as_secs_f64(),
+            "violation": violation,
+        })
+    }
+}

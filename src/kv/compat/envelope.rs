@@ -1,0 +1,247 @@
+//! Encodes newer commands, queries and replies as values of the released types.
+//!
+//! [`Command`], [`Query`] and [`Reply`] get no new variants, because programs and old servers match
+//! them exhaustively. A newer kind travels in `postcard` inside an *envelope*: a value of the old
+//! type that no client can cause, and that an old server executes without an effect.
+//!
+//! | kind | envelope | a server of version 1 |
+//! |---|---|---|
+//! | [`Extension`] | an APPEND that exceeds its own limit of 0 bytes | fails it |
+//! | `Question` | a SCAN of 0 keys from the last cursor | finds no keys |
+//! | `Answer` | a page of SCAN with the last cursor | never gets one |
+//!
+//! The key of that APPEND is the *stamp*: the leader's clock in 8 bytes. From version 3 on, it may
+//! have 16 bytes: the earliest and the latest time. Without a stamp the command fails on new servers
+//! too. A leader stamps only what the cluster version allows, so all replicas decide alike.
+//!
+//! A server *prepares* each command for a cluster version, and *finishes* each reply. Neither
+//! operation decodes a transaction.
+
+use crate::request::{Answer, Question};
+use crate::resp::Protocol;
+use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use std::ops::DerefMut;
+
+/// The cursor of an envelope. Real ones have 48 bits.
+const ENVELOPE: u64 = u64::MAX;
+
+/// The first byte of `Question::Watch`. `postcard` begins with the position of the variant.
+const WATCH: u8 = 1;
+/// The only byte of `Question::LastIndex`.
+const LAST_INDEX: u8 = 3;
+/// The first byte of the first [`Extension`] of version 3.
+const TRACK_KEYS: u8 = 4;
+
+/// Encodes the content of an envelope, which cannot fail.
+fn encode(value: &impl Serialize) -> Bytes {
+    postcard::to_allocvec(value).unwrap_or_default().into()
+}
+
+fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
+    postcard::from_bytes(bytes).ok()
+}
+
+impl Extension {
+    /// Returns the envelope, stamped with a time in milliseconds since 1970.
+    pub fn at(&self, now: u64) -> Command {
+        Command::Append { key: now.to_le_bytes()[..].into(), value: encode(self), max_length: 0 }
+    }
+}
+
+impl Command {
+    /// Returns the cluster version that the command needs.
+    #[doc(hidden)]
+    pub fn version(&self) -> u16 {
+        let Command::Append { key, value, max_length: 0 } = self else { return 1 };
+        match (key.len(), value.first()) {
+            (0 | 8, Some(0..TRACK_KEYS)) => 2,
+            (0 | 8 | 16, Some(_)) => 3,
+            _ => 1,
+        }
+    }
+
+    /// Prepares the command for the log of a cluster with this version, at the leader's time. If it
+    /// needs a later version, it will fail without an effect.
+    #[doc(hidden)]
+    pub fn prepare(&mut self, version: u16, stamp: Stamp) {
+        let Stamp { earliest, latest } = stamp;
+        if version < self.version() {
+            self.prepare_to_forward();
+        } else if version < 3 || latest <= earliest {
+            self.set_clock(earliest);
+        } else if let Command::SetExpiring { deadline: Some(deadline), .. }
+        | Command::SetDeadline { deadline: Some(deadline), .. } = self
+        {
+            // A longer lifetime stands for the second time. An envelope would copy the value.
+            deadline.now = earliest;
+            if let Expiry::After(lifetime @ 1..) = deadline.expiry {
+                deadline.expiry = Expiry::After(lifetime.saturating_add(latest - earliest));
+            }
+        } else {
+            self.replace_stamp([earliest, latest].map(u64::to_le_bytes).as_flattened());
+        }
+    }
+
+    /// Returns whether the effect depends on [`Stamp::latest`]. This decodes a transaction.
+    #[doc(hidden)]
+    pub fn needs_latest_time(&self) -> bool {
+        match self.unprepared_extension() {
+            None => self.sets_lifetime(),
+            Some(Extension::ResetTime) => true,
+            Some(extension) => extension
+                .transaction()
+                .is_some_and(|transaction| transaction.commands().any(Command::sets_lifetime)),
+        }
+    }
+
+    /// Prepares the command for a leader of any version. One of version 1 would append a stamp as
+    /// it is.
+    #[doc(hidden)]
+    pub fn prepare_to_forward(&mut self) {
+        self.replace_stamp(&[]);
+    }
+
+    /// Replaces the clock in a command that sets a deadline, or the stamp of an envelope.
+    pub fn set_clock(&mut self, now: u64) {
+        match self {
+            Command::SetExpiring { deadline: Some(deadline), .. }
+            | Command::SetDeadline { deadline: Some(deadline), .. } => deadline.now = now,
+            _ => self.replace_stamp(&now.to_le_bytes()),
+        }
+    }
+
+    fn replace_stamp(&mut self, stamp: &[u8]) {
+        if self.version() > 1
+            && let Command::Append { key, .. } = self
+        {
+            *key = stamp.into();
+        }
+    }
+
+    /// Turns the store's reply into the client's. If the cluster version was too old, that is an
+    /// error with the remedy.
+    #[doc(hidden)]
+    pub fn finish(&self, reply: &mut Reply) {
+        if matches!(reply, Reply::Failed(Failure::TooLong(0))) && self.version() > 1 {
+            *reply = Answer::OldVersion.into();
+        }
+    }
+
+    /// Returns the content of a stamped envelope.
+    pub fn extension(&self) -> Option<Extension> {
+        self.open().map(|(extension, _)| extension)
+    }
+
+    /// Returns the content of an envelope, even if the leader has not stamped it yet.
+    pub(crate) fn unprepared_extension(&self) -> Option<Extension> {
+        match self {
+            Command::Append { value, .. } if self.version() > 1 => decode(value),
+            _ => None,
+        }
+    }
+
+    /// Returns the content of an envelope, and its stamp.
+    pub(crate) fn open(&self) -> Option<(Extension, Stamp)> {
+        let Command::Append { key, max_length: 0, .. } = self else { return None };
+        let earliest = u64::from_le_bytes(*key.first_chunk()?);
+        let latest = u64::from_le_bytes(*key.last_chunk()?);
+        Some((self.unprepared_extension()?, Stamp { earliest, latest }))
+    }
+}
+
+impl From<Question> for Query {
+    fn from(question: Question) -> Query {
+        Query::Scan { cursor: ENVELOPE, pattern: Some(encode(&question)), count: 0 }
+    }
+}
+
+impl Query {
+    /// Returns the query for the log index of the last applied command. Only a server knows that:
+    /// a bare store, or an earlier release, answers with something other than an integer.
+    #[doc(hidden)]
+    pub fn last_index() -> Query {
+        Question::LastIndex.into()
+    }
+
+    /// Returns whether this is [`Query::last_index`].
+    #[doc(hidden)]
+    pub fn is_last_index(&self) -> bool {
+        matches!(self.content(), Some([LAST_INDEX]))
+    }
+
+    /// Returns whether the query may need the time, or a prerequisite, even if no key is due.
+    #[doc(hidden)]
+    pub fn needs_clock(&self) -> bool {
+        matches!(self, Query::TimeToLive { .. }) || self.content().is_some()
+    }
+
+    /// Replaces the clock by which the query counts the time to live.
+    pub fn set_clock(&mut self, time: u64) {
+        if let Query::TimeToLive { now, .. } = self {
+            *now = time;
+        } else if let Some(mut question) = self.open()
+            && question.set_clock(time)
+        {
+            *self = question.into();
+        }
+    }
+
+    /// Turns the store's reply into the client's. Only WATCH asks for the state of the connection.
+    ///
+    /// The caller finishes all queries before it parses a request behind one that was answered at
+    /// once, such as MULTI or UNWATCH.
+    #[doc(hidden)]
+    pub fn finish<S>(&self, reply: &mut Reply, state: impl FnOnce() -> S)
+    where
+        S: DerefMut<Target = ConnectionState>,
+    {
+        let Some(content) = self.content() else { return };
+        if reply.content().is_none() {
+            *reply = Answer::OldVersion.into();
+        } else if matches!(content, [WATCH, ..])
+            && let Some(Question::Watch(keys)) = self.open()
+            && let Some(answer) = reply.open()
+        {
+            state().transaction.watches.on_answer(keys, answer);
+        }
+    }
+
+    pub(super) fn content(&self) -> Option<&[u8]> {
+        let Query::Scan { cursor: ENVELOPE, pattern, count: 0 } = self else { return None };
+        pattern.as_deref()
+    }
+
+    pub(crate) fn open(&self) -> Option<Question> {
+        decode(self.content()?)
+    }
+}
+
+impl From<Answer> for Reply {
+    fn from(answer: Answer) -> Reply {
+        Reply::Scanned { cursor: ENVELOPE, keys: vec![encode(&answer)] }
+    }
+}
+
+impl Reply {
+    /// Appends the reply in the client's protocol version.
+    pub fn write(&self, protocol: Protocol, out: &mut Vec<u8>) {
+        match self.open() {
+            Some(answer) => answer.write(protocol, out),
+            None => self.write_plain(protocol, out),
+        }
+    }
+
+    fn content(&self) -> Option<&[u8]> {
+        let Reply::Scanned { cursor: ENVELOPE, keys } = self else { return None };
+        keys.first().map(|content| &content[..])
+    }
+
+    pub(crate) fn open(&self) -> Option<Answer> {
+        decode(self.content()?)
+    }
+}
+
+#[cfg(test)]
+mod tests;

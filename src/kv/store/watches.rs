@@ -1,0 +1,164 @@
+//! Decides whether a watched key has changed.
+//!
+//! Comparing values would miss a key that changes and changes back, and watches in the replicated
+//! state would outlive their connections. So the store numbers its changes, and each key carries
+//! the number of its last one. WATCH returns a *mark* for each key, which EXEC carries back: the
+//! number of changes so far, and whether the key exists.
+//!
+//! That is exact for an existing key. Only a missing key needs the record of [`Removals`].
+
+use super::compat::{Changes, bucket};
+use super::removals::{Generations, Removals};
+use super::{Place, Store};
+use crate::request::Answer;
+use crate::{Bytes, Transaction};
+
+/// The number of keys up to which FLUSHDB records each removal. It is part of the meaning of the
+/// log.
+const MAX_RECORDED: usize = 1000;
+
+/// The way in which a store tracks changes. It never returns to an earlier one.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) enum Tracking {
+    /// Before the first WATCH.
+    #[default]
+    Off,
+    /// From the first WATCH at cluster version 2 on.
+    Buckets(Changes),
+    /// From the first WATCH at cluster version 3 on.
+    Keys(Removals),
+}
+
+/// The state of a key at its WATCH.
+#[derive(Clone, Copy)]
+struct Mark {
+    /// The number of the store's last change.
+    since: u64,
+    existed: bool,
+}
+
+impl Mark {
+    fn encode(self) -> u64 {
+        (self.since << 1) | u64::from(self.existed)
+    }
+
+    fn decode(mark: u64) -> Mark {
+        Mark { since: mark >> 1, existed: mark & 1 == 1 }
+    }
+}
+
+/// Returns the hashes of the keys that were missing at their WATCH, each with [`Mark::since`].
+fn missing(watched: &[(Bytes, u64)]) -> impl Iterator<Item = (u64, u64)> {
+    watched.iter().filter_map(|(key, mark)| {
+        let Mark { since, existed } = Mark::decode(*mark);
+        (!existed).then(|| (Place::of(key).hash, since))
+    })
+}
+
+impl Store {
+    /// Answers WATCH.
+    pub(super) fn watch(&self, keys: &[Bytes]) -> Answer {
+        match &self.tracking {
+            Tracking::Off => Answer::OldVersion,
+            Tracking::Buckets(changes) => {
+                let buckets = keys.iter().map(|key| bucket(Place::of(key).hash));
+                Answer::Watched(buckets.collect(), changes.count)
+            }
+            Tracking::Keys(_) => {
+                let since = self.last_change;
+                let marks = keys.iter().map(|key| Mark { since, existed: self.get(key).is_some() });
+                Answer::Marks(marks.map(Mark::encode).collect())
+            }
+        }
+    }
+
+    /// Returns whether no watched bucket of a transaction has changed. Once the store tracks single
+    /// keys, all buckets count as changed.
+    pub(super) fn are_buckets_unchanged(&self, transaction: &Transaction) -> bool {
+        transaction.watched.iter().all(|&(bucket, since)| match &self.tracking {
+            Tracking::Buckets(changes) => changes.is_unchanged(bucket, since),
+            Tracking::Off | Tracking::Keys(_) => false,
+        })
+    }
+
+    /// Returns whether none of these keys has changed since its WATCH.
+    pub(super) fn are_keys_unchanged(&self, watched: &[(Bytes, u64)]) -> bool {
+        !watched.iter().any(|(key, mark)| self.has_changed(key, Mark::decode(*mark)))
+    }
+
+    fn has_changed(&self, key: &Bytes, Mark { since, existed }: Mark) -> bool {
+        let Tracking::Keys(removals) = &self.tracking else { return true };
+        let place = Place::of(key);
+        match self.values.get(&place) {
+            Some(stored) => stored.change > since || (existed && self.deadlines.has_passed(&place)),
+            None => existed || removals.last_change(place.hash) > since,
+        }
+    }
+
+    /// Returns whether a transaction aborts because its WATCH is older than the record of removals.
+    pub(super) fn needs_pins(&self, watched: &[(Bytes, u64)]) -> bool {
+        let Tracking::Keys(removals) = &self.tracking else { return false };
+        missing(watched).any(|(hash, since)| removals.is_in_doubt(hash, since))
+    }
+
+    /// Pins the missing keys of an aborted transaction, if its retry needs that.
+    pub(super) fn pin(&mut self, watched: &[(Bytes, u64)]) {
+        if self.needs_pins(watched)
+            && let Tracking::Keys(removals) = &mut self.tracking
+        {
+            removals.pin(missing(watched).map(|(hash, _)| hash), self.thresholds.removed_keys);
+        }
+    }
+
+    /// Records that a key gets a new value or deadline. Returns the number that it then carries.
+    pub(super) fn record_change(&mut self, place: &Place) -> u64 {
+        match &mut self.tracking {
+            Tracking::Off => {}
+            Tracking::Buckets(changes) => changes.record(bucket(place.hash)),
+            Tracking::Keys(_) => self.last_change += 1,
+        }
+        self.last_change
+    }
+
+    /// Records the removal of a key with this last change.
+    pub(super) fn record_removal(&mut self, place: &Place, change: u64, has_expired: bool) {
+        match &mut self.tracking {
+            Tracking::Buckets(changes) if !has_expired => changes.record(bucket(place.hash)),
+            Tracking::Off | Tracking::Buckets(_) => {}
+            Tracking::Keys(removals) => {
+                removals.record(place.hash, change, self.thresholds.removed_keys);
+            }
+        }
+    }
+
+    /// Records the removal of all keys, without visiting all keys of a large store.
+    pub(super) fn record_flush(&mut self) {
+        let (values, capacity) = (&self.values, self.thresholds.removed_keys);
+        let removals = match &mut self.tracking {
+            Tracking::Off => return,
+            Tracking::Buckets(changes) => {
+                let living = values.keys().filter(|place| !self.deadlines.has_passed(place));
+                changes.record_flush(values.len(), living.map(|place| place.hash));
+                return;
+            }
+            Tracking::Keys(removals) => removals,
+        };
+        let Generations { young, old } = removals.pinned.clone();
+        if values.len() <= MAX_RECORDED.max(young.len() + old.len()) {
+            for (place, stored) in values {
+                removals.record(place.hash, stored.change, capacity);
+            }
+            return;
+        }
+        removals.forgotten = self.last_change;
+        for &hash in young.keys().chain(old.keys()) {
+            let from_hash = values.range(Place { hash, key: "".into() }..);
+            for (_, stored) in from_hash.take_while(|(place, _)| place.hash == hash) {
+                removals.record(hash, stored.change, capacity);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

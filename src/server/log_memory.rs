@@ -1,0 +1,74 @@
+//! Asks for an early snapshot when the log takes too much memory.
+//!
+//! The entries since the last snapshot stay in memory, where a small one takes ten times its size.
+//! Without early snapshots, even the refusals of a full store could exhaust the memory. Clients
+//! can also write faster than snapshots are saved, so a leader that is short of memory delays them.
+
+use quorate_kv::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// The memory of an entry besides its keys and values, in bytes.
+const ENTRY: usize = 200;
+/// The memory of each key or value in a list besides its content, in bytes.
+const ITEM: usize = 48;
+
+/// The estimated memory of the entries since the last snapshot, in bytes.
+#[derive(Debug, Default)]
+pub(crate) struct LogMemory {
+    /// 0 means none.
+    limit: AtomicU64,
+    /// Only the driver changes it.
+    used: AtomicU64,
+    /// Each snapshot in progress holds a clone.
+    snapshots: Arc<()>,
+    /// Whether the process is near a limit of the system.
+    is_short: AtomicBool,
+}
+
+impl LogMemory {
+    pub(crate) fn set_limit(&self, bytes: u64) {
+        self.limit.store(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn set_short(&self, is_short: bool) {
+        self.is_short.store(is_short, Ordering::Relaxed);
+    }
+
+    /// Counts an applied command.
+    pub(crate) fn record(&self, command: &Command) {
+        let items = match command {
+            Command::SetMany(pairs) => 2 * pairs.len(),
+            Command::Delete(keys) => keys.len(),
+            _ => 0,
+        };
+        let bytes = (ENTRY + ITEM * items + command.size()) as u64;
+        self.used.store(self.used.load(Ordering::Relaxed) + bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn wants_snapshot(&self) -> bool {
+        self.is_full() && !self.is_saving()
+    }
+
+    /// Returns whether writes must wait for the end of a snapshot, because the next one is due.
+    pub(crate) fn delays_writes(&self) -> bool {
+        self.is_short.load(Ordering::Relaxed) && self.is_full() && self.is_saving()
+    }
+
+    /// Records that a snapshot begins. It ends when the result is dropped.
+    pub(crate) fn begin_snapshot(&self) -> Arc<()> {
+        // The driver discards a second snapshot at the same time.
+        if !self.is_saving() {
+            self.used.store(0, Ordering::Relaxed);
+        }
+        Arc::clone(&self.snapshots)
+    }
+
+    fn is_full(&self) -> bool {
+        (1..=self.used.load(Ordering::Relaxed)).contains(&self.limit.load(Ordering::Relaxed))
+    }
+
+    fn is_saving(&self) -> bool {
+        Arc::strong_count(&self.snapshots) > 1
+    }
+}

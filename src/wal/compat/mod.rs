@@ -1,0 +1,3 @@
+//! What exists only because of earlier releases.
+
+pub(crate) mod format_1;
