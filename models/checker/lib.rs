@@ -1,6 +1,6 @@
 //! Exhaustive checks of the protocol core, and random simulations of it.
 //!
-//! - A [`Check`] explores every state of a cluster within [`Bounds`], and reaches a [`Verdict`].
+//! - A [`ModelCheck`] explores every state of a cluster within [`Bounds`], and reaches a [`Verdict`].
 //! - [`NAMED`] lists the named models, each with its purpose and its recorded counts.
 //! - [`simulation`] runs larger clusters with random actions.
 //!
@@ -23,8 +23,8 @@ pub mod simulation;
 pub mod without_leader;
 
 pub use check::{
-    Check, CheckError, CheckOutcome, CheckProgress, Counterexample, CoveringCounts, CoveringError,
-    CoveringPhase, Engine, Limits, Progress, Report, Step, Verdict,
+    CheckError, CheckOutcome, CheckProgress, Counterexample, CoveringCounts, CoveringError,
+    CoveringPhase, Engine, Limits, ModelCheck, Progress, Report, Step, Verdict,
 };
 #[doc(hidden)]
 pub use check::{

@@ -1,11 +1,7 @@
 //! The names that release 833d06f has for the items of this crate. Its old names of types are
 //! in `quorate_specification::linearizability`.
 
-#![expect(
-    missing_docs,
-    non_upper_case_globals,
-    reason = "each note names the item that an alias stands for"
-)]
+#![expect(non_upper_case_globals, reason = "each note names the item that an alias stands for")]
 
 use crate::{Effect, History, OperationId, RecordError};
 

@@ -15,15 +15,15 @@ use std::time::Instant;
 /// An exhaustive check: it tests all properties in every state within some bounds.
 ///
 /// ```
-/// use quorate_models::{Bounds, Check, Engine, Verdict};
+/// use quorate_models::{Bounds, ModelCheck, Engine, Verdict};
 ///
 /// let bounds = Bounds { servers: 2, crashes: 1, ..Bounds::LEAST };
-/// let outcome = Check::new(bounds).engine(Engine::Fastest).run(&mut |_progress| {})?;
+/// let outcome = ModelCheck::new(bounds).engine(Engine::Fastest).run(&mut |_progress| {})?;
 /// assert!(matches!(outcome.report.verdict, Verdict::Exhausted));
 /// # Ok::<(), quorate_models::CheckError>(())
 /// ```
 #[must_use]
-pub struct Check {
+pub struct ModelCheck {
     bounds: Bounds,
     model: Option<Named>,
     compares_counts: bool,
@@ -34,19 +34,19 @@ pub struct Check {
     options: Options,
 }
 
-impl Check {
+impl ModelCheck {
     /// Creates a check of these bounds.
-    pub fn new(bounds: Bounds) -> Check {
-        Check::with_options(bounds, Options::default())
+    pub fn new(bounds: Bounds) -> ModelCheck {
+        ModelCheck::with_options(bounds, Options::default())
     }
 
     /// Creates a check that must also reach the goals of a model, and find its recorded counts.
-    pub fn named(model: &Named) -> Check {
-        Check { model: Some(*model), ..Check::new(model.bounds) }
+    pub fn named(model: &Named) -> ModelCheck {
+        ModelCheck { model: Some(*model), ..ModelCheck::new(model.bounds) }
     }
 
-    pub(crate) fn with_options(bounds: Bounds, options: Options) -> Check {
-        Check {
+    pub(crate) fn with_options(bounds: Bounds, options: Options) -> ModelCheck {
+        ModelCheck {
             bounds,
             model: None,
             compares_counts: true,
@@ -59,8 +59,8 @@ impl Check {
     }
 
     /// Replaces the bounds. The goals and counts of a named model apply only to its own bounds.
-    pub fn bounds(self, bounds: Bounds) -> Check {
-        Check { bounds, ..self }
+    pub fn bounds(self, bounds: Bounds) -> ModelCheck {
+        ModelCheck { bounds, ..self }
     }
 
     /// Also checks properties of your own, without the reductions that could hide their violation.
@@ -68,84 +68,84 @@ impl Check {
     /// A formula that cannot be evaluated ends the search with a counterexample of
     /// `custom::EVALUATION`. After the search,
     /// [`Properties::vacuous`] lists the implications that it has not tested.
-    pub fn properties(self, properties: &Properties) -> Check {
-        Check { properties: properties.clone(), ..self }
+    pub fn properties(self, properties: &Properties) -> ModelCheck {
+        ModelCheck { properties: properties.clone(), ..self }
     }
 
     /// Sets the engine.
-    pub fn engine(self, engine: Engine) -> Check {
-        Check { engine, ..self }
+    pub fn engine(self, engine: Engine) -> ModelCheck {
+        ModelCheck { engine, ..self }
     }
 
     /// Searches on disk, with these workers instead of the threads. If there are several processes,
     /// all need the same check and reach the same verdict. Process 0 reports the events of all.
-    pub fn on_disk(self, storage: Storage, workers: Workers) -> Check {
-        Check { engine: Engine::OnDisk, disk: Some((storage, workers)), ..self }
+    pub fn on_disk(self, storage: Storage, workers: Workers) -> ModelCheck {
+        ModelCheck { engine: Engine::OnDisk, disk: Some((storage, workers)), ..self }
     }
 
     /// Searches depth first, resumes from this checkpoint, and renews it. The checkpoint of a search
     /// with other properties gives the verdict `Vacuous`.
-    pub fn checkpoint(mut self, checkpoint: Arc<Checkpoint>) -> Check {
+    pub fn checkpoint(mut self, checkpoint: Arc<Checkpoint>) -> ModelCheck {
         self.options.checkpoint = Some(checkpoint);
         self.engine(Engine::DepthFirst)
     }
 
     /// Sets the limits. By default there are none.
-    pub fn limits(self, limits: Limits) -> Check {
-        Check { options: Options { limits, ..self.options }, ..self }
+    pub fn limits(self, limits: Limits) -> ModelCheck {
+        ModelCheck { options: Options { limits, ..self.options }, ..self }
     }
 
     /// Sets the number of threads. The default is one per CPU.
-    pub fn threads(self, threads: usize) -> Check {
-        Check { options: Options { threads, ..self.options }, ..self }
+    pub fn threads(self, threads: usize) -> ModelCheck {
+        ModelCheck { options: Options { threads, ..self.options }, ..self }
     }
 
     /// Lets another thread stop the search.
-    pub fn stopper(self, stopper: Stopper) -> Check {
-        Check { options: Options { stopper, ..self.options }, ..self }
+    pub fn stopper(self, stopper: Stopper) -> ModelCheck {
+        ModelCheck { options: Options { stopper, ..self.options }, ..self }
     }
 
     /// Sets the mode. The default is fast, unless the bounds [need plain mode](Bounds::why_plain).
-    pub fn mode(self, mode: Mode) -> Check {
-        Check { options: Options { mode, ..self.options }, ..self }
+    pub fn mode(self, mode: Mode) -> ModelCheck {
+        ModelCheck { options: Options { mode, ..self.options }, ..self }
     }
 
     /// Selects one property, or the group `end-to-end`. Selecting a built-in one skips none of your
     /// own. If the name is unknown or other settings exclude it, the verdict is `Vacuous`.
-    pub fn property(self, property: Option<&'static str>) -> Check {
-        Check { options: Options { property, ..self.options }, ..self }
+    pub fn property(self, property: Option<&'static str>) -> ModelCheck {
+        ModelCheck { options: Options { property, ..self.options }, ..self }
     }
 
     /// Looks for a goal instead of checking the built-in properties. A run that reaches it is
     /// reported as a violation.
-    pub fn goal(self, goal: Option<&'static Goal>) -> Check {
-        Check { options: Options { goal, ..self.options }, ..self }
+    pub fn goal(self, goal: Option<&'static Goal>) -> ModelCheck {
+        ModelCheck { options: Options { goal, ..self.options }, ..self }
     }
 
     /// Sets whether the cluster must recover from every set of servers. By default it must.
-    pub fn recovery(self, recovery: bool) -> Check {
-        Check { options: Options { recovery, ..self.options }, ..self }
+    pub fn recovery(self, recovery: bool) -> ModelCheck {
+        ModelCheck { options: Options { recovery, ..self.options }, ..self }
     }
 
     /// Sets whether fast mode repeats every step under all names of the servers, to test symmetry.
-    pub fn validate(self, validate: bool) -> Check {
-        Check { options: Options { validate, ..self.options }, ..self }
+    pub fn validate(self, validate: bool) -> ModelCheck {
+        ModelCheck { options: Options { validate, ..self.options }, ..self }
     }
 
     /// Adds a check of every abstract action.
     #[doc(hidden)]
-    pub fn extra_check(self, extra_check: Option<Arc<dyn ExtraCheck>>) -> Check {
-        Check { options: Options { extra_check, ..self.options }, ..self }
+    pub fn extra_check(self, extra_check: Option<Arc<dyn ExtraCheck>>) -> ModelCheck {
+        ModelCheck { options: Options { extra_check, ..self.options }, ..self }
     }
 
     /// Counts the time limit from this instant, instead of from the start of the search.
-    pub fn begun(self, begun: Instant) -> Check {
-        Check { begun: Some(begun), ..self }
+    pub fn begun(self, begun: Instant) -> ModelCheck {
+        ModelCheck { begun: Some(begun), ..self }
     }
 
     /// Sets whether the search must find the recorded counts of a named model. By default it must.
-    pub fn compare_counts(self, compares_counts: bool) -> Check {
-        Check { compares_counts, ..self }
+    pub fn compare_counts(self, compares_counts: bool) -> ModelCheck {
+        ModelCheck { compares_counts, ..self }
     }
 
     /// Returns the engine that will run: never `Default` or `Fastest`.

@@ -20,7 +20,7 @@ pub enum Engine {
     /// Skips each state that differs from another one only by fewer messages or smaller remaining
     /// budgets. Counts and limits refer to the states that it keeps.
     Covering,
-    /// Breadth first, with the states on disk. It needs [`Check::on_disk`](crate::Check::on_disk).
+    /// Breadth first, with the states on disk. It needs [`ModelCheck::on_disk`](crate::ModelCheck::on_disk).
     OnDisk,
 }
 

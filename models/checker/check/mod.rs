@@ -8,7 +8,7 @@
 //! # Models and search engines
 //! A model is a [`stateright::Model`], with states, actions and properties. There are two: the plain
 //! one in `model`, whose states are whole clusters, and the one in `fast`, which reaches the same
-//! verdicts with fewer states. A [`Check`] searches one of them with an [`Engine`]. Tests compare the
+//! verdicts with fewer states. A [`ModelCheck`] searches one of them with an [`Engine`]. Tests compare the
 //! engines with stateright's own.
 //!
 //! # The verdict
@@ -36,7 +36,7 @@ mod saving;
 mod search;
 mod selection;
 
-pub use builder::Check;
+pub use builder::ModelCheck;
 pub use control_group::memory_limit as control_group_limit;
 pub use counterexample::{Counterexample, Step};
 pub use coverage::{Coverage, EXPLAINED, Item, Kind};

@@ -1,4 +1,4 @@
-//! The settings that a [`Check`](crate::Check) passes to its engine.
+//! The settings that a [`ModelCheck`](crate::ModelCheck) passes to its engine.
 
 use crate::fast::Reductions;
 use crate::{Limits, Mode, Stopper};

@@ -1,4 +1,4 @@
-//! What a [`Check`](crate::Check) tells its caller, whichever engine runs.
+//! What a [`ModelCheck`](crate::ModelCheck) tells its caller, whichever engine runs.
 
 use crate::{CoveringCounts, CoveringError, CoveringPhase, Engine, Progress, Report, Verdict};
 use core::fmt;
@@ -67,7 +67,9 @@ impl fmt::Display for CheckError {
         match self {
             CheckError::Covering(error) => write!(f, "{error}"),
             CheckError::OnDisk(error) => write!(f, "{error}"),
-            CheckError::NoStorage => write!(f, "the search has no folder; call Check::on_disk"),
+            CheckError::NoStorage => {
+                write!(f, "the search has no folder; call ModelCheck::on_disk")
+            }
         }
     }
 }

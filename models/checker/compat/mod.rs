@@ -1,24 +1,24 @@
-//! The functions of earlier releases. Each is a call of [`Check`].
+//! The functions of earlier releases. Each is a call of [`ModelCheck`].
 
 pub(crate) mod names;
 
 use crate::{
-    Bounds, Check, CheckError, CoveringError, CoveringPhase, CoveringProgress, CoveringReport,
-    Engine, Options, Progress, Report, Search,
+    Bounds, CheckError, CoveringError, CoveringPhase, CoveringProgress, CoveringReport, Engine,
+    ModelCheck, Options, Progress, Report, Search,
 };
 use quorate_search::on_disk::{self, Storage, Workers};
 use quorate_specification::custom::Properties;
 
-fn prepare(bounds: &Bounds, options: &Options, custom: &Properties) -> Check {
-    Check::with_options(*bounds, options.clone()).begun(options.begun).properties(custom)
+fn prepare(bounds: &Bounds, options: &Options, custom: &Properties) -> ModelCheck {
+    ModelCheck::with_options(*bounds, options.clone()).begun(options.begun).properties(custom)
 }
 
-/// Runs a [`Check`] in memory.
+/// Runs a [`ModelCheck`] in memory.
 pub fn check(bounds: &Bounds, options: &Options, watch: &mut dyn FnMut(&Progress)) -> Report {
     check_with(bounds, options, &Properties::default(), watch)
 }
 
-/// Runs a [`Check`] in memory, with properties of your own.
+/// Runs a [`ModelCheck`] in memory, with properties of your own.
 pub fn check_with(
     bounds: &Bounds,
     options: &Options,
@@ -33,7 +33,7 @@ pub fn check_with(
     check.run(&mut |now| watch(&now.search)).expect("these engines never fail").report
 }
 
-/// Runs a [`Check`] on disk.
+/// Runs a [`ModelCheck`] on disk.
 pub fn check_on_disk(
     bounds: &Bounds,
     options: &Options,
@@ -44,7 +44,7 @@ pub fn check_on_disk(
     check_on_disk_with(bounds, options, &Properties::default(), storage, workers, watch)
 }
 
-/// Runs a [`Check`] on disk, with properties of your own.
+/// Runs a [`ModelCheck`] on disk, with properties of your own.
 pub fn check_on_disk_with(
     bounds: &Bounds,
     options: &Options,
@@ -61,7 +61,7 @@ pub fn check_on_disk_with(
     }
 }
 
-/// Runs a [`Check`] with the covering search.
+/// Runs a [`ModelCheck`] with the covering search.
 pub fn check_covering(
     bounds: &Bounds,
     options: &Options,
@@ -70,7 +70,7 @@ pub fn check_covering(
     check_covering_with(bounds, options, &Properties::default(), watch)
 }
 
-/// Runs a [`Check`] with the covering search, and with properties of your own.
+/// Runs a [`ModelCheck`] with the covering search, and with properties of your own.
 pub fn check_covering_with(
     bounds: &Bounds,
     options: &Options,
@@ -93,12 +93,12 @@ pub fn check_covering_with(
     }
 }
 
-/// Calls [`Check::why_not_covering`].
+/// Calls [`ModelCheck::why_not_covering`].
 pub fn why_not_covering(bounds: &Bounds, options: &Options) -> Option<CoveringError> {
     why_not_covering_with(bounds, options, &Properties::default())
 }
 
-/// Calls [`Check::why_not_covering`], with properties of your own.
+/// Calls [`ModelCheck::why_not_covering`], with properties of your own.
 pub fn why_not_covering_with(
     bounds: &Bounds,
     options: &Options,

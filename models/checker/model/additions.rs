@@ -10,7 +10,7 @@ use stateright::{Model, Property};
 /// property that was selected for it: the name is unknown, or the bounds or a missing addition
 /// exclude it. Such a model would otherwise pass every search.
 ///
-/// Only a program that gives a model to an engine meets it. [`Check`](crate::Check) begins no such
+/// Only a program that gives a model to an engine meets it. [`ModelCheck`](crate::ModelCheck) begins no such
 /// search, and reports [`Vacuous`](crate::Verdict::Vacuous).
 pub const SELECTION_IS_CHECKED: &str = "SelectionIsChecked";
 

@@ -1,15 +1,15 @@
-//! `Check` chooses the engine, and holds a named model to its records.
+//! `ModelCheck` chooses the engine, and holds a named model to its records.
 
 use quorate_models::Engine::{BreadthFirst, Covering, DepthFirst, Fastest, OnDisk};
-use quorate_models::{Bounds, Check, CheckError, Engine, Mode, Named, Verdict, find};
+use quorate_models::{Bounds, CheckError, Engine, Mode, ModelCheck, Named, Verdict, find};
 use quorate_specification::custom::Properties;
 use quorate_specification::{Check as Rule, Property};
 
 /// One server, with four states.
 const TINY: Bounds = Bounds { servers: 1, ..Bounds::LEAST };
 
-fn named(name: &str) -> Check {
-    Check::named(find(name).expect("a model"))
+fn named(name: &str) -> ModelCheck {
+    ModelCheck::named(find(name).expect("a model"))
 }
 
 #[test]
@@ -21,7 +21,7 @@ fn engine_follows_the_model_and_what_the_covering_search_can_do() {
         (named("standard"), [DepthFirst, Covering]),
         (named("shipped"), [Covering, Covering]),
         (named("shipped").mode(Mode::Plain), [Covering, DepthFirst]),
-        (Check::new(TINY), [DepthFirst, Covering]),
+        (ModelCheck::new(TINY), [DepthFirst, Covering]),
     ] {
         assert_eq!([check.chosen_engine(), check.engine(Fastest).chosen_engine()], expected);
     }
@@ -29,7 +29,7 @@ fn engine_follows_the_model_and_what_the_covering_search_can_do() {
 
 #[test]
 fn outcome_has_only_the_counts_of_its_engine() {
-    let run = |engine| Check::new(TINY).engine(engine).run(&mut |_| {});
+    let run = |engine| ModelCheck::new(TINY).engine(engine).run(&mut |_| {});
     let [all, kept] = [Engine::Default, Fastest].map(|engine| run(engine).expect("a verdict"));
     assert_eq!((all.engine, all.depth, all.covering), (DepthFirst, Some(3), None));
     assert_eq!((kept.engine, kept.depth, kept.server_sets), (Covering, None, Some(4)));
@@ -40,8 +40,8 @@ fn outcome_has_only_the_counts_of_its_engine() {
 fn wrong_recorded_sets_of_servers_fail_the_library() {
     // This name has recorded sets of servers, but no recorded number of all states.
     let model = Named { name: "shipped-small", purpose: "", bounds: TINY, required: &[] };
-    let run = |check: Check| check.engine(BreadthFirst).run(&mut |_| {}).expect("a verdict");
-    let check = || Check::named(&model);
+    let run = |check: ModelCheck| check.engine(BreadthFirst).run(&mut |_| {}).expect("a verdict");
+    let check = || ModelCheck::named(&model);
     let outcome = run(check());
     assert!(matches!(outcome.report.verdict, Verdict::CountChanged(7_829)), "{outcome:?}");
     assert_eq!(outcome.changed_sets, Some(4));

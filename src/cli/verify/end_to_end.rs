@@ -5,7 +5,7 @@
 
 use crate::cli::shell::text::{grouped, labelled};
 use quorate_models::{
-    Bounds, Check, Counterexample, Engine, Limits, Mode, StopReason, Stopper, Verdict,
+    Bounds, Counterexample, Engine, Limits, Mode, ModelCheck, StopReason, Stopper, Verdict,
 };
 use quorate_specification::properties::{self, END_TO_END};
 use quorate_specification::{ASSERTIONS, FORMULAS, INVARIANT, property_names};
@@ -58,7 +58,7 @@ impl EndToEnd {
         if left.is_zero() {
             return stopped(StopReason::Time(limit));
         }
-        let check = Check::new(Bounds { refinement: false, ..*bounds })
+        let check = ModelCheck::new(Bounds { refinement: false, ..*bounds })
             .engine(Engine::Fastest)
             .mode(mode)
             .property(Some(END_TO_END))

@@ -7,7 +7,7 @@ use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, cold_sort};
 use quorate_explorer::Search;
 use quorate_models::{
-    Bounds, Check, Counterexample, Engine, Limits, NAMED, Named, Stopper, Verdict,
+    Bounds, Counterexample, Engine, Limits, ModelCheck, NAMED, Named, Stopper, Verdict,
 };
 use std::sync::Once;
 use std::time::Duration;
@@ -70,7 +70,7 @@ fn check_model(search: &Search, model: &Named, engine: Engine) -> Verdict {
     let memory = memory::default_limit();
     let time = (engine == Engine::BreadthFirst).then_some(PATIENCE);
     let stopper = Stopper::default();
-    let check = Check::named(model)
+    let check = ModelCheck::named(model)
         .bounds(bounds)
         .goal(Some(search.goal()))
         .engine(engine)

@@ -8,7 +8,7 @@ use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds};
 use crate::cli::shell::values::{self, one_of};
 use crate::cli::verify::{diagram, explore, invariants, memory};
-use quorate_models::{Check, Counterexample, Engine, Limits, NAMED, Named, Verdict};
+use quorate_models::{Counterexample, Engine, Limits, ModelCheck, NAMED, Named, Verdict};
 use quorate_specification::custom::Properties;
 use quorate_specification::{GOALS, Goal};
 use std::path::PathBuf;
@@ -69,7 +69,7 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     must_be_writable("--save", Some(&file))?;
     let memory = memory::default_limit();
     // A single-threaded breadth-first search reaches the nearest states first.
-    let check = Check::new(model.bounds)
+    let check = ModelCheck::new(model.bounds)
         .engine(Engine::BreadthFirst)
         .threads(1)
         .goal(goal)

@@ -5,7 +5,7 @@
 
 use crate::figure::{Figure, Goal};
 use quorate_models::fast::{FastModel, Reductions};
-use quorate_models::{BOUNDS, Bounds, Check, SearchStatus, Stopper, Verdict, find};
+use quorate_models::{BOUNDS, Bounds, ModelCheck, SearchStatus, Stopper, Verdict, find};
 use quorate_support::footprint::cpu_seconds;
 use stateright::{Checker, Model};
 use std::thread;
@@ -67,7 +67,7 @@ fn run(engine: Engine, bounds: Bounds, threads: usize) -> Result<Cost, String> {
     let used = || cpu_seconds(std::process::id()).ok_or("the system does not report CPU times");
     let (begun, before) = (Instant::now(), used()?);
     let memory_of = |own: quorate_models::Engine| -> Result<Option<u64>, String> {
-        let result = Check::new(bounds).engine(own).threads(threads).run(&mut |_| ());
+        let result = ModelCheck::new(bounds).engine(own).threads(threads).run(&mut |_| ());
         let report = result.map_err(|error| error.to_string())?.report;
         match report.verdict {
             Verdict::Exhausted => Ok(report.memory),

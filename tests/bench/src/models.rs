@@ -1,7 +1,7 @@
 //! The cost of the default check in plain mode.
 
 use crate::figure::{Figure, Goal};
-use quorate_models::{Check, Engine, Mode, Named, Verdict, find};
+use quorate_models::{Engine, Mode, ModelCheck, Named, Verdict, find};
 
 const ROUNDS: usize = 3;
 /// The maximum duration of the check in seconds.
@@ -18,7 +18,7 @@ fn figures(named: &Named, rounds: usize) -> Result<Vec<Figure>, String> {
     let mut seconds = Vec::new();
     let mut per_state = Vec::new();
     for _ in 0..rounds {
-        let check = Check::named(named).engine(Engine::DepthFirst).mode(Mode::Plain);
+        let check = ModelCheck::named(named).engine(Engine::DepthFirst).mode(Mode::Plain);
         let report = check.run(&mut |_| ()).map_err(|error| error.to_string())?.report;
         if !matches!(report.verdict, Verdict::Exhausted) {
             return Err(format!("{}: {:?}", named.name, report.verdict));

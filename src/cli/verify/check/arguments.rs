@@ -9,7 +9,9 @@ use crate::cli::verify::memory;
 use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
 use quorate_cluster::NetworkKind;
 use quorate_models::on_disk::has_checkpoint;
-use quorate_models::{BOUNDS, Bound, Bounds, Check, Domain, Engine, Limits, Mode, NAMED, Named};
+use quorate_models::{
+    BOUNDS, Bound, Bounds, Domain, Engine, Limits, Mode, ModelCheck, NAMED, Named,
+};
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
 use std::fmt::Display;
@@ -140,8 +142,8 @@ impl CheckArguments {
     }
 
     /// Returns the check of a model that these arguments describe, without its resources.
-    pub(crate) fn check(&self, model: &Named) -> Check {
-        Check::named(model)
+    pub(crate) fn check(&self, model: &Named) -> ModelCheck {
+        ModelCheck::named(model)
             .bounds(self.bounds(model))
             .engine(self.search.unwrap_or(Engine::Default))
             .mode(self.mode(model))

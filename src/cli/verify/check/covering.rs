@@ -4,10 +4,10 @@ use super::Run;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::values::Format;
-use quorate_models::{Check, Engine};
+use quorate_models::{Engine, ModelCheck};
 
 /// Refuses a covering search that cannot judge the bounds and options of its check.
-pub(super) fn must_be_possible(check: &Check, line: &CommandLine) -> Result<(), Failure> {
+pub(super) fn must_be_possible(check: &ModelCheck, line: &CommandLine) -> Result<(), Failure> {
     let (Engine::Covering, Some(why)) = (check.chosen_engine(), check.why_not_covering()) else {
         return Ok(());
     };

@@ -4,7 +4,7 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::end_to_end::EndToEnd;
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
-use quorate_models::{Bounds, Check, CheckOutcome, Coverage, FINGERPRINT_BITS, Named, Report};
+use quorate_models::{Bounds, CheckOutcome, Coverage, FINGERPRINT_BITS, ModelCheck, Named, Report};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::GOALS;
 use quorate_specification::custom::Properties;
@@ -35,7 +35,7 @@ impl Finished<'_> {
     }
 
     /// Returns the check, which knows the required goals and the recorded counts.
-    pub(crate) fn check(&self) -> Check {
+    pub(crate) fn check(&self) -> ModelCheck {
         self.arguments.check(self.model)
     }
 

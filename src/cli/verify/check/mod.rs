@@ -29,7 +29,7 @@ use finished::Finished;
 use progress::ProgressPrinter;
 use quorate_models::on_disk::{ErrorKind, Workers};
 use quorate_models::{
-    Check, CheckError, CheckOutcome, Coverage, Named, Report, StopReason, Verdict,
+    CheckError, CheckOutcome, Coverage, ModelCheck, Named, Report, StopReason, Verdict,
 };
 use quorate_proofs::evaluate::Formulas;
 use quorate_specification::ExtraCheck;
@@ -174,7 +174,7 @@ impl Run<'_> {
         Ok(Resources { threads, limits, begun: self.begun, stopper: interrupt::stopper()? })
     }
 
-    fn check(&self, resources: &Resources) -> Check {
+    fn check(&self, resources: &Resources) -> ModelCheck {
         let formulas = self.formulas.clone().map(|formulas| -> Arc<dyn ExtraCheck> { formulas });
         self.arguments
             .check(self.model)

@@ -4,12 +4,14 @@ use crate::cli::verify::check::render::changed_count;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
 use crate::cli::verify::memory;
-use quorate_models::{Check, CheckOutcome, Counterexample, Engine, Limits, Mode, Named, Verdict};
+use quorate_models::{
+    CheckOutcome, Counterexample, Engine, Limits, Mode, ModelCheck, Named, Verdict,
+};
 use quorate_specification::Violation;
 
 /// Estimates the CPU time of a check in milliseconds. Each set of servers needs a test of recovery.
 pub(super) fn cost(model: &Named) -> u64 {
-    let check = Check::named(model).engine(Engine::Fastest);
+    let check = ModelCheck::named(model).engine(Engine::Fastest);
     let is_covered = check.chosen_engine() == Engine::Covering;
     let states = check.recorded_states().or_else(|| model.recorded(Mode::Fast));
     let sets = model.recorded_sets().unwrap_or(0);
@@ -20,7 +22,7 @@ pub(super) fn cost(model: &Named) -> u64 {
 /// Checks a model.
 pub(super) fn run(model: &Named, context: &Context) -> Outcome {
     let memory = memory::default_limit();
-    let check = Check::named(model)
+    let check = ModelCheck::named(model)
         .engine(Engine::Fastest)
         .properties(&context.custom)
         .threads(context.threads)
