@@ -37,8 +37,33 @@ impl Stamp {
     }
 }
 
-/// Watched keys, each with the *mark* by which the store can tell whether it has changed since.
-pub(crate) type Marked = Vec<(Bytes, u64)>;
+/// What a transaction watches, and its state at the WATCH. Each variant is smaller than the one
+/// before it, and sees more changes. The encoding is part of the log format.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Guard {
+    /// One key.
+    Key { key: Bytes, existed: bool },
+    /// A key and all others with its hash, of which `living` existed.
+    Hash { hash: [u8; 8], existed: bool, living: usize },
+    /// All keys, of which `living` existed.
+    Store { living: usize },
+}
+
+/// Guards, each with the number of the store's last change at its WATCH.
+pub(crate) type Marked = Vec<(Guard, u64)>;
+
+/// The state of the store at a WATCH, from which a connection makes any kind of [`Guard`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Marks {
+    /// The number of the last change.
+    pub(crate) since: u64,
+    /// The number of keys that have not expired.
+    pub(crate) living: usize,
+    /// For each watched key, whether it exists, and how many keys with its hash do.
+    pub(crate) keys: Vec<(bool, usize)>,
+}
 
 /// A command that needs cluster version 2 or later. Its encoding is part of the log format.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -110,8 +135,8 @@ pub(crate) enum Answer {
     OldVersion,
     /// The transaction had no effect, because it exceeds [`MAX_COPIED`].
     TooCostly,
-    /// The mark of each key of a WATCH. It tells the connection that the cluster has version 3.
-    Marks(Vec<u64>),
+    /// The answer to a WATCH. It tells the connection that the cluster has version 3.
+    Marks(Marks),
 }
 
 /// The reply to a [`Step`].

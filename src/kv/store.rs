@@ -54,9 +54,14 @@ struct Place {
     key: Bytes,
 }
 
+/// Returns the hash by which a key is ordered.
+pub(crate) fn hash_of(key: &[u8]) -> u64 {
+    SipHasher13::new().hash(key)
+}
+
 impl Place {
     fn of(key: &Bytes) -> Place {
-        Place { hash: SipHasher13::new().hash(key), key: key.clone() }
+        Place { hash: hash_of(key), key: key.clone() }
     }
 }
 

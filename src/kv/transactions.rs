@@ -13,7 +13,6 @@ use crate::request::{Marked, Question};
 use crate::resp::{Request, Value};
 use crate::transaction_state::{Queue, TransactionState};
 use crate::watch_state::WatchState;
-use postcard::ser_flavors::Size;
 use std::mem;
 
 const EARLIER_ERRORS: Problem =
@@ -75,22 +74,17 @@ pub(crate) fn take(
     now: u64,
 ) -> Result<(Marked, Transaction), Problem> {
     let queue = state.transaction.queue.take().ok_or("ERR EXEC without MULTI")?;
-    let watches = mem::take(&mut state.transaction).watches;
+    let mut watches = mem::take(&mut state.transaction).watches;
     if queue.has_failed {
         return Err(EARLIER_ERRORS);
     }
     if !watches.is_complete() {
         return Err(FAILED_WATCH);
     }
-    let keys: Marked = watches.marks.into_iter().collect();
-    let size: usize = postcard::serialize_with_flavor(&keys, Size::default()).unwrap_or_default();
-    let limit = state.limits.command.saturating_add(ROOM_FOR_WATCHES);
-    if queue.steps.len() + size > limit {
-        let why = format!("it has over {limit} bytes with its watched keys; watch fewer keys");
-        return Err(format!("EXECABORT Transaction discarded because {why}").into());
-    }
     state.transaction.has_executed = true;
-    let watched = watches.buckets.into_iter().collect();
+    let watched = mem::take(&mut watches.buckets).into_iter().collect();
+    let limit = state.limits.command.saturating_add(ROOM_FOR_WATCHES);
+    let keys = watches.into_guards(limit.saturating_sub(queue.steps.len()));
     Ok((keys, Transaction { watched, steps: queue.steps_at(now, state.protocol) }))
 }
 

@@ -5,19 +5,34 @@
 //! returns the connection to its pool without UNWATCH, and the next user expects no nil. So that
 //! EXEC gets an error. Closing the connection would be unsafe: ioredis reconnects, and sends the
 //! transaction without its WATCH.
+//!
+//! A connection may watch any number of keys, but EXEC must fit into a log entry. So it keeps the
+//! first keys whole and the others as hashes. If even those do not fit, EXEC watches the whole store.
 
 use crate::Bytes;
-use crate::request::Answer;
+use crate::request::{Answer, Guard, Marked, Marks};
+use crate::store::hash_of;
+use postcard::ser_flavors::Size;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The estimated memory of a watched key without its bytes, or of a bucket.
 const OVERHEAD: usize = 64;
 
+/// The estimated memory of the keys that are kept whole, in bytes.
+const MAX_WHOLE_BYTES: usize = 1024 * 1024;
+
+/// The number of guards at which a connection stops collecting them, and watches the whole store.
+const MAX_GUARDS: usize = 500_000;
+
 /// The WATCH commands of a connection since its last EXEC, DISCARD or UNWATCH.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct WatchState {
-    /// The keys, each with the mark of its first WATCH.
-    pub(crate) marks: BTreeMap<Bytes, u64>,
+    /// The guards of the keys, each with the number of changes at its first WATCH.
+    guards: BTreeMap<Guard, u64>,
+    /// The estimated memory of those in bytes.
+    guard_memory: usize,
+    /// The guard of the whole store at the first WATCH.
+    fallback: Option<(Guard, u64)>,
     /// At version 2, the buckets of the keys, each with the number of changes at its first WATCH.
     pub(crate) buckets: BTreeMap<u16, u64>,
     /// The keys of each WATCH that is under way, or that the cluster has failed to answer.
@@ -26,7 +41,7 @@ pub(crate) struct WatchState {
     pub(crate) may_retry: bool,
     /// Whether this server has refused a WATCH.
     is_refused: bool,
-    /// The estimated memory of all keys in bytes.
+    /// The estimated memory of the unanswered keys in bytes.
     key_memory: usize,
 }
 
@@ -36,7 +51,7 @@ fn memory_of(key: &Bytes) -> usize {
 
 impl WatchState {
     pub(crate) fn is_empty(&self) -> bool {
-        self.is_complete() && self.marks.is_empty() && self.buckets.is_empty()
+        self.is_complete() && self.guards.is_empty() && self.buckets.is_empty()
     }
 
     /// Returns whether every WATCH has succeeded.
@@ -46,7 +61,7 @@ impl WatchState {
 
     /// Returns the estimated memory in bytes.
     pub(crate) fn memory(&self) -> usize {
-        self.key_memory + self.buckets.len() * OVERHEAD
+        self.key_memory + self.guard_memory + self.buckets.len() * OVERHEAD
     }
 
     /// Frees all keys, and makes the next EXEC fail.
@@ -71,14 +86,7 @@ impl WatchState {
         }
         let released: usize = keys.iter().map(memory_of).sum();
         match answer {
-            Answer::Marks(marks) if marks.len() == keys.len() => {
-                for (key, mark) in keys.into_iter().zip(marks) {
-                    self.marks.entry(key).or_insert_with_key(|key| {
-                        self.key_memory += memory_of(key);
-                        mark
-                    });
-                }
-            }
+            Answer::Marks(marks) if marks.keys.len() == keys.len() => self.add_guards(keys, marks),
             Answer::Watched(buckets, changes) => {
                 for bucket in buckets {
                     self.buckets.entry(bucket).or_insert(changes);
@@ -88,6 +96,37 @@ impl WatchState {
         }
         self.unanswered.pop_front();
         self.key_memory -= released;
+    }
+
+    fn add_guards(&mut self, keys: Vec<Bytes>, marks: Marks) {
+        let since = marks.since;
+        self.fallback.get_or_insert((Guard::Store { living: marks.living }, since));
+        for (key, (existed, living)) in keys.into_iter().zip(marks.keys) {
+            if self.guards.len() == MAX_GUARDS {
+                return;
+            }
+            let (memory, guard) = if self.guard_memory + memory_of(&key) <= MAX_WHOLE_BYTES {
+                (memory_of(&key), Guard::Key { key, existed })
+            } else {
+                (OVERHEAD, Guard::Hash { hash: hash_of(&key).to_le_bytes(), existed, living })
+            };
+            self.guards.entry(guard).or_insert_with(|| {
+                self.guard_memory += memory;
+                since
+            });
+        }
+    }
+
+    /// Returns the guards for an EXEC that has room for this many bytes of them.
+    pub(crate) fn into_guards(self, room: usize) -> Marked {
+        let guards: Marked = self.guards.into_iter().collect();
+        let size: usize =
+            postcard::serialize_with_flavor(&guards, Size::default()).unwrap_or_default();
+        if guards.len() < MAX_GUARDS && size <= room {
+            guards
+        } else {
+            self.fallback.into_iter().collect()
+        }
     }
 
     fn is_next(&self, keys: &[Bytes]) -> bool {

@@ -5,7 +5,7 @@ use super::watches::Tracking;
 use super::{Place, Store, count, value};
 use crate::command::{MAX_LISTED, MAX_SCANNED};
 use crate::pattern::matches_in;
-use crate::request::{Answer, Question, Step, StepReply};
+use crate::request::{Answer, Guard, Question, Step, StepReply};
 use crate::{Bytes, Command, Extension, Failure, Query, Reply, Transaction};
 
 /// The size of keys at which a SCAN ends early, in bytes.
@@ -110,7 +110,7 @@ impl<'a> View<'a> {
     }
 
     /// Executes a transaction without writes.
-    fn transact(&self, watched: &[(Bytes, u64)], transaction: &Transaction) -> Answer {
+    fn transact(&self, watched: &[(Guard, u64)], transaction: &Transaction) -> Answer {
         if !self.store.are_buckets_unchanged(transaction) || !self.store.are_keys_unchanged(watched)
         {
             return Answer::Aborted;

@@ -6,11 +6,14 @@
 //! number of changes so far, and whether the key exists.
 //!
 //! That is exact for an existing key. Only a missing key needs the record of [`Removals`].
+//!
+//! If the keys are too large for EXEC, a [`Guard`] stands for a set of keys. Without a numbered
+//! change such a set can only shrink, so its size reveals each deletion and expiry.
 
 use super::compat::{Changes, bucket};
 use super::removals::{Generations, Removals};
-use super::{Place, Store};
-use crate::request::Answer;
+use super::{Place, Store, Stored, hash_of};
+use crate::request::{Answer, Guard, Marks};
 use crate::{Bytes, Transaction};
 
 /// The number of keys up to which FLUSHDB records each removal. It is part of the meaning of the
@@ -29,29 +32,13 @@ pub(super) enum Tracking {
     Keys(Removals),
 }
 
-/// The state of a key at its WATCH.
-#[derive(Clone, Copy)]
-struct Mark {
-    /// The number of the store's last change.
-    since: u64,
-    existed: bool,
-}
-
-impl Mark {
-    fn encode(self) -> u64 {
-        (self.since << 1) | u64::from(self.existed)
-    }
-
-    fn decode(mark: u64) -> Mark {
-        Mark { since: mark >> 1, existed: mark & 1 == 1 }
-    }
-}
-
-/// Returns the hashes of the keys that were missing at their WATCH, each with [`Mark::since`].
-fn missing(watched: &[(Bytes, u64)]) -> impl Iterator<Item = (u64, u64)> {
-    watched.iter().filter_map(|(key, mark)| {
-        let Mark { since, existed } = Mark::decode(*mark);
-        (!existed).then(|| (Place::of(key).hash, since))
+/// Returns the hashes of the keys that were missing at their WATCH, each with the number of the
+/// store's last change at that time.
+fn missing(watched: &[(Guard, u64)]) -> impl Iterator<Item = (u64, u64)> {
+    watched.iter().filter_map(|(guard, since)| match guard {
+        Guard::Key { key, existed: false } => Some((hash_of(key), *since)),
+        Guard::Hash { hash, existed: false, .. } => Some((u64::from_le_bytes(*hash), *since)),
+        _ => None,
     })
 }
 
@@ -65,11 +52,26 @@ impl Store {
                 Answer::Watched(buckets.collect(), changes.count)
             }
             Tracking::Keys(_) => {
-                let since = self.last_change;
-                let marks = keys.iter().map(|key| Mark { since, existed: self.get(key).is_some() });
-                Answer::Marks(marks.map(Mark::encode).collect())
+                let mark = |key: &Bytes| (self.get(key).is_some(), self.living_with(hash_of(key)));
+                let keys = keys.iter().map(mark).collect();
+                Answer::Marks(Marks { since: self.last_change, living: self.living(), keys })
             }
         }
+    }
+
+    /// Returns the number of keys that have not expired.
+    fn living(&self) -> usize {
+        self.len() - self.deadlines.passed_at(self.time())
+    }
+
+    /// Returns the number of keys with this hash that have not expired.
+    fn living_with(&self, hash: u64) -> usize {
+        self.with_hash(hash).filter(|(place, _)| !self.deadlines.has_passed(place)).count()
+    }
+
+    fn with_hash(&self, hash: u64) -> impl Iterator<Item = (&Place, &Stored)> {
+        let from_hash = self.values.range(Place { hash, key: "".into() }..);
+        from_hash.take_while(move |(place, _)| place.hash == hash)
     }
 
     /// Returns whether no watched bucket of a transaction has changed. Once the store tracks single
@@ -82,12 +84,21 @@ impl Store {
     }
 
     /// Returns whether none of these keys has changed since its WATCH.
-    pub(super) fn are_keys_unchanged(&self, watched: &[(Bytes, u64)]) -> bool {
-        !watched.iter().any(|(key, mark)| self.has_changed(key, Mark::decode(*mark)))
+    pub(super) fn are_keys_unchanged(&self, watched: &[(Guard, u64)]) -> bool {
+        let Tracking::Keys(removals) = &self.tracking else { return watched.is_empty() };
+        !watched.iter().any(|(guard, since)| match guard {
+            Guard::Key { key, existed } => self.has_changed(key, *existed, *since, removals),
+            Guard::Hash { hash, existed, living } => {
+                let hash = u64::from_le_bytes(*hash);
+                self.with_hash(hash).any(|(_, stored)| stored.change > *since)
+                    || self.living_with(hash) != *living
+                    || (!existed && removals.last_change(hash) > *since)
+            }
+            Guard::Store { living } => self.last_change != *since || self.living() != *living,
+        })
     }
 
-    fn has_changed(&self, key: &Bytes, Mark { since, existed }: Mark) -> bool {
-        let Tracking::Keys(removals) = &self.tracking else { return true };
+    fn has_changed(&self, key: &Bytes, existed: bool, since: u64, removals: &Removals) -> bool {
         let place = Place::of(key);
         match self.values.get(&place) {
             Some(stored) => stored.change > since || (existed && self.deadlines.has_passed(&place)),
@@ -96,13 +107,13 @@ impl Store {
     }
 
     /// Returns whether a transaction aborts because its WATCH is older than the record of removals.
-    pub(super) fn needs_pins(&self, watched: &[(Bytes, u64)]) -> bool {
+    pub(super) fn needs_pins(&self, watched: &[(Guard, u64)]) -> bool {
         let Tracking::Keys(removals) = &self.tracking else { return false };
         missing(watched).any(|(hash, since)| removals.is_in_doubt(hash, since))
     }
 
     /// Pins the missing keys of an aborted transaction, if its retry needs that.
-    pub(super) fn pin(&mut self, watched: &[(Bytes, u64)]) {
+    pub(super) fn pin(&mut self, watched: &[(Guard, u64)]) {
         if self.needs_pins(watched)
             && let Tracking::Keys(removals) = &mut self.tracking
         {

@@ -1,9 +1,11 @@
 //! Tests transactions and the other extensions, from the bytes of a request to those of its reply.
 
 use crate::commands::parse;
+use crate::request::{Answer, Guard};
 use crate::resp::{self, Requests};
 use crate::{
     Command, ConnectionState, Failure, Host, Info, Limits, Parsed, Reply, Right, Stamp, Store,
+    Transaction,
 };
 
 const NOW: u64 = 1 << 40;
@@ -248,10 +250,33 @@ fn queued_commands_and_watched_keys_are_counted_and_bounded() {
     server.ask("SET a 1; TIME");
     assert_eq!(server.states[0].transaction_bytes(), 0);
     assert!(server.ask("EXEC").starts_with("-EXECABORT"));
-    server.states[0].limits.command = 70_000;
-    (0..45).for_each(|number| _ = server.ask(&format!("WATCH {number}{key}")));
-    assert!(server.ask("MULTI; SET a 1; EXEC").ends_with("watch fewer keys"));
-    assert_eq!((server.store.len(), server.states[0].transaction_bytes()), (0, 0));
+}
+
+#[test]
+fn watched_keys_may_be_larger_than_a_log_entry() {
+    let (mut server, key) = (Server::new(), "k".repeat(60_000));
+    (0..120).for_each(|number| _ = server.ask(&format!("WATCH {number}{key}")));
+    assert!(server.states[0].transaction_bytes() < 1_100_000);
+    let (first, last) = (format!("SET 0{key} 1"), format!("SET 119{key} 1"));
+    for (line, expected) in [("SET b 1", "*1 +OK"), (&first[..], "*-1"), (&last[..], "*-1")] {
+        let (store, states) = (server.store.clone(), server.states.clone());
+        let mut copy = Server { store, states, ..Server::new() };
+        copy.ask_on(1, line);
+        assert_eq!(copy.ask("MULTI; SET a 1; EXEC"), expected, "{line:.9}");
+    }
+}
+
+#[test]
+fn guards_that_do_not_fit_become_one_for_the_store_at_the_first_watch() {
+    for (line, is_aborted) in [("GET a", false), ("SET a 2", true), ("DEL a", true)] {
+        let mut server = Server::new();
+        server.ask(&format!("SET a 1; WATCH a; {line}; WATCH b"));
+        let guards = server.states[0].transaction.watches.clone().into_guards(9);
+        assert!(matches!(guards[..], [(Guard::Store { living: 1 }, _)]), "{guards:?}");
+        let exec = Transaction { watched: Vec::new(), steps: Vec::new() }.into_write(guards);
+        let answer = server.store.apply(&exec.at(NOW)).open();
+        assert_eq!(answer == Some(Answer::Aborted), is_aborted, "{line}");
+    }
 }
 
 #[test]

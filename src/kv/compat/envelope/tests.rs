@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::Transaction;
-use crate::request::{Step, StepReply};
+use crate::request::{Guard, Marks, Step, StepReply};
 
 fn transaction() -> Transaction {
     Transaction { watched: vec![(300, 7)], steps: vec![Step::Type("k".into())] }
@@ -52,14 +52,21 @@ fn the_bytes_of_version_2_are_stable() {
 
 #[test]
 fn the_bytes_of_version_3_are_stable() {
-    let keys = || vec![(Bytes::from("w"), 9)];
-    let guarded =
-        |kind: u8| [&[kind][..], &b"\x01\x01w\x09"[..], &encode(&transaction())[..]].concat();
+    let keys = || {
+        vec![
+            (Guard::Key { key: "w".into(), existed: true }, 9),
+            (Guard::Hash { hash: *b"abcdefgh", existed: false, living: 2 }, 9),
+            (Guard::Store { living: 4 }, 9),
+        ]
+    };
+    let guards = b"\x03\0\x01w\x01\x09\x01abcdefgh\0\x02\x09\x02\x04\x09";
+    let guarded = |kind: u8| [&[kind][..], &guards[..], &encode(&transaction())[..]].concat();
     assert_write(Extension::TrackKeys, 3, b"\x04");
     assert_write(transaction().into_write(keys()), 3, &guarded(5));
     assert_write(Extension::Refusal("no".into()), 3, b"\x06\x02no");
     assert_read(transaction().into_read(keys()), &guarded(4));
-    assert_answer(Answer::Marks(vec![9]), b"\x07\x01\x09");
+    let marks = Marks { since: 9, living: 4, keys: vec![(false, 2)] };
+    assert_answer(Answer::Marks(marks), b"\x07\x09\x04\x01\0\x02");
 }
 
 #[test]

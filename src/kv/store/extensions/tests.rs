@@ -1,6 +1,6 @@
 //! Tests slices, the two times of a stamp, and refusals.
 
-use crate::request::{Answer, MAX_REPLY, Step, StepReply};
+use crate::request::{Answer, Guard, MAX_REPLY, Step, StepReply};
 use crate::store::tests::{expiring, key, store_of};
 use crate::{Command, Expiry, Extension, Query, Reply, Stamp, Store, Thresholds, Transaction};
 
@@ -35,7 +35,8 @@ fn slices_count_keys_across_commands_and_change_no_result() {
     assert_eq!(apply_in_slices(&vec![exec(increments(9)); 10]), (9, 7));
     let wide = Step::Read(Query::Exists((0..10).map(key).collect()));
     assert_eq!(apply_in_slices(&[exec(vec![wide; 3])]), (3, 0));
-    let watched = (0..30).map(|number| (key(number), 0)).collect();
+    let watched =
+        (0..30).map(|number| (Guard::Key { key: key(number), existed: false }, 0)).collect();
     let guarded = Transaction { watched: Vec::new(), steps: increments(1).collect() };
     let commands = [Extension::TrackKeys.at(0), guarded.into_write(watched).at(0)];
     assert_eq!(apply_in_slices(&commands), (3, 1));

@@ -1,7 +1,7 @@
 //! Tests WATCH at cluster version 3, also against a model that notifies each watcher.
 
-use super::{MAX_RECORDED, Tracking};
-use crate::request::{Answer, Question};
+use super::{MAX_RECORDED, Tracking, hash_of};
+use crate::request::{Answer, Guard, Question};
 use crate::store::tests::{expiring, key};
 use crate::{
     Bytes, Command, DeadlineCondition, Expiry, Extension, Query, Store, Thresholds, Transaction,
@@ -25,19 +25,30 @@ fn ask(store: &mut Store, version: u16, question: Question) -> Answer {
     store.query(&query).open().expect("an answer")
 }
 
-fn watch(store: &mut Store, keys: impl IntoIterator<Item = Bytes>) -> Vec<(Bytes, u64)> {
+fn watch(store: &mut Store, keys: impl IntoIterator<Item = Bytes>) -> Vec<(Guard, u64)> {
     let keys: Vec<Bytes> = keys.into_iter().collect();
     let Answer::Marks(marks) = ask(store, 3, Question::Watch(keys.clone())) else {
         panic!("no marks")
     };
-    keys.into_iter().zip(marks).collect()
+    let found = keys.into_iter().zip(marks.keys);
+    found.map(|(key, (existed, _))| (Guard::Key { key, existed }, marks.since)).collect()
 }
 
-fn commits(store: &mut Store, watched: &[(Bytes, u64)]) -> bool {
+/// Watches a key by its hash, and by the whole store.
+fn watch_coarsely(store: &mut Store, key: &Bytes) -> [(Guard, u64); 2] {
+    let Answer::Marks(marks) = ask(store, 3, Question::Watch(vec![key.clone()])) else {
+        panic!("no marks")
+    };
+    let (hash, (existed, living)) = (hash_of(key).to_le_bytes(), marks.keys[0]);
+    let guards = [Guard::Hash { hash, existed, living }, Guard::Store { living: marks.living }];
+    guards.map(|guard| (guard, marks.since))
+}
+
+fn commits(store: &mut Store, watched: &[(Guard, u64)]) -> bool {
     store.apply(&Extension::Guarded(watched.to_vec(), EMPTY).at(0)).open() != Some(Answer::Aborted)
 }
 
-fn commits_as_query(store: &mut Store, watched: &[(Bytes, u64)]) -> bool {
+fn commits_as_query(store: &mut Store, watched: &[(Guard, u64)]) -> bool {
     ask(store, 3, Question::Guarded(watched.to_vec(), EMPTY)) != Answer::Aborted
 }
 
@@ -189,7 +200,7 @@ enum Action {
 
 struct Watcher {
     number: usize,
-    watched: Vec<(Bytes, u64)>,
+    watched: Vec<(Guard, u64)>,
     existed: bool,
     is_notified: bool,
 }
@@ -207,8 +218,11 @@ impl Model {
         let (before, key, now) = (self.keys.clone(), key(number), store.time());
         match action {
             Action::Watch => {
-                let (watched, existed) = (watch(store, [key]), before.contains_key(&number));
-                self.watchers.push(Watcher { number, watched, existed, is_notified: false });
+                let [by_hash, by_store] = watch_coarsely(store, &key);
+                let existed = before.contains_key(&number);
+                for watched in [watch(store, [key]), vec![by_hash], vec![by_store]] {
+                    self.watchers.push(Watcher { number, watched, existed, is_notified: false });
+                }
             }
             Action::Set => {
                 self.keys.insert(number, None);
@@ -264,7 +278,8 @@ proptest! {
             model.apply(&mut store, action, number);
             for watcher in &model.watchers {
                 let has_committed = commits_as_query(&mut store, &watcher.watched);
-                if watcher.is_notified || watcher.existed || capacity == 100 {
+                let is_exact = !matches!(watcher.watched[0].0, Guard::Store { .. });
+                if watcher.is_notified || (is_exact && (watcher.existed || capacity == 100)) {
                     prop_assert_eq!(has_committed, !watcher.is_notified);
                 }
             }
