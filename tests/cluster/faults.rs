@@ -3,6 +3,7 @@
 use crate::harness::{HARNESS, LONG_REQUESTS};
 use quorate_kv::resp::Value;
 use quorate_support::{Client, Cluster, Conditions};
+use std::time::{Duration, Instant};
 
 /// Returns a client for each follower. The follower has already forwarded a write to the leader.
 fn clients_of_followers(cluster: &Cluster, leader: usize) -> Vec<Client> {
@@ -69,6 +70,7 @@ fn requests_end_with_the_term(cluster: &Cluster, fault: impl Fn(usize)) -> Resul
     if cluster.leader_after(0) != (leader, term) {
         return Err("the term has ended before the fault".into());
     }
+    let begun = Instant::now();
     fault(leader);
     for client in &mut writers {
         client.send(&["SET", "b", "1"]).expect("sent");
@@ -86,9 +88,12 @@ fn requests_end_with_the_term(cluster: &Cluster, fault: impl Fn(usize)) -> Resul
         assert!(is_in_doubt || first == Value::OK, "{first:?}");
         assert_eq!(client.request(&["SET", "b", "2"]).expect("a reply"), Value::OK);
     }
-    // Servers close a silent connection after 3 s. The requests must end earlier.
-    let mut logs = (0..3).filter(|index| *index != leader).map(|index| cluster.lines(index));
-    let late = logs.find(|lines| lines.contains("silent for"));
+    // Servers close a connection 3 s after its last heartbeat. The requests must end earlier.
+    let took = begun.elapsed();
     cluster.leader_after(term);
-    late.map_or(Ok(()), Err)
+    if took < Duration::from_millis(2900) {
+        Ok(())
+    } else {
+        Err(format!("the requests took {took:?}"))
+    }
 }

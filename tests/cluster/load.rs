@@ -1,6 +1,6 @@
 //! Client threads that send the workload of the simulation to random servers.
 
-use crate::workload::{Call, ClockErrors, Recorder};
+use crate::workload::{Call, ClockErrors, Lifetime, Recorder};
 use quorate_kv::resp::Value;
 use quorate_linearizability::Object;
 use quorate_linearizability::key_value::{Request, bytes};
@@ -21,8 +21,17 @@ const MIN_SHARED_WRITES: u64 = 600;
 /// The number of keys in one MGET of the final check. A run must write more than these once.
 const KEYS_PER_CHECK: usize = 100;
 
-/// Servers compare their clocks twice a second, and a server that hangs reads old ones.
-const CLOCK_ERROR: Duration = Duration::from_millis(700);
+/// How early a key may expire. All servers read one system clock, which no fault changes, so the
+/// guide's tolerance is 0. What remains is 1 ms of rounding, and 0.1 % of the longest lifetime.
+const MAX_EARLY: Duration = Duration::from_millis(2);
+
+/// How late a key may expire: the guide's two round trips and 5 ms. The guide also counts a pause
+/// within a round trip. This allows 350 ms for each, after which followers may replace the leader.
+const MAX_LATE: Duration = Duration::from_millis(2 * 350 + 5);
+
+/// The error in both directions before cluster version 3, for which the guide promises no bound.
+/// Servers announce their clocks twice a second, and a server that hangs reads old ones.
+const OLD_CLOCK_ERROR: Duration = Duration::from_millis(700);
 
 /// The client of the final reads.
 const READER: u64 = 999;
@@ -51,6 +60,8 @@ struct LoadState {
     acknowledged: AtomicU64,
     /// The number of writes that a server has left in doubt.
     in_doubt: AtomicU64,
+    /// The time from which the cluster is known to have version 3.
+    exact_since: AtomicU64,
 }
 
 impl LoadState {
@@ -90,6 +101,7 @@ impl Load {
             latencies: Mutex::default(),
             acknowledged: AtomicU64::new(0),
             in_doubt: AtomicU64::new(0),
+            exact_since: AtomicU64::new(u64::MAX),
         });
         let client = |number| {
             let shared = Arc::clone(&shared);
@@ -102,6 +114,11 @@ impl Load {
     /// Lets clients send transactions, and demands exact expiry from now on.
     pub(crate) fn use_transactions(&self) {
         self.shared.recorder().transactions.is_enabled = true;
+    }
+
+    /// Demands that no deadline from now on ends early. The cluster must have version 3.
+    pub(crate) fn forbid_early_expiry(&self) {
+        self.shared.exact_since.store(self.shared.now(), Ordering::Relaxed);
     }
 
     /// Lets clients connect to another server, too.
@@ -194,7 +211,12 @@ impl LoadResult {
             recorder.transactions.history.operations().map(|(_, op)| op.completed.is_some());
         let are_known: Vec<bool> = basic.chain(others).collect();
         let (count, known) = (are_known.len(), are_known.iter().filter(|known| **known).count());
-        let clocks = |_| ClockErrors::within(nanoseconds(CLOCK_ERROR));
+        let clocks = |life: Lifetime| {
+            if life.sent < self.0.exact_since.load(Ordering::Relaxed) {
+                return ClockErrors::within(nanoseconds(OLD_CLOCK_ERROR));
+            }
+            ClockErrors { early: Some(nanoseconds(MAX_EARLY)), late: Some(nanoseconds(MAX_LATE)) }
+        };
         println!("{count} operations, {} with an unknown outcome", count - known);
         assert!(known > 500, "{known} operations are too few");
         let is_complete = recorder.check(&clocks).unwrap_or_else(|anomaly| panic!("{anomaly:?}"));

@@ -24,6 +24,7 @@ use crate::recordings::audit;
 use faults::FaultSchedule;
 use journal::Journal;
 use quorate_kv::resp::Value;
+use quorate_runtime::NEWEST_VERSION;
 use quorate_support::{Cluster, wait_until};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -121,6 +122,10 @@ impl Torture {
         };
         let load = Load::start(options, cluster.client_ports());
         load.use_transactions();
+        if previous.is_none() {
+            upgrades::wait_for_version(&cluster, NEWEST_VERSION);
+            load.forbid_early_expiry();
+        }
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);
         let (members, load, leader, in_doubt) = ([0, 1, 2], Some(load), 0, 0);

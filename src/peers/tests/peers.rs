@@ -54,7 +54,9 @@ fn restarted_peer_is_reconnected() {
     let address = second.mesh.address();
     let (config, first_address) = (second_config(&first), first.mesh.address().to_string());
     drop(second.mesh);
-    first.wait_for_line("the connection from n2 ended");
+    // Unread clock readings turn the close into a reset. Neither may take a timeout to notice.
+    let end = first.wait_for_line("the connection from n2 ended");
+    assert!(!end.contains("silent for"), "{end}");
     first.wait_for_line("lost the connection to n2");
     // No server listens, so packets are lost and counted.
     first.wait_for_line("cannot connect to n2 at 127.0.0.1");

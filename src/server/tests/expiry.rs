@@ -25,10 +25,11 @@ fn keys_expire_on_all_servers_without_further_commands() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let mut connection = cluster.connect((leader + 1) % 3);
-    assert_eq!(connection.ask("SET lasting v PX 600000"), Value::OK);
-    let left = connection.ask("PTTL lasting");
-    // After a stall and an election, the new leader shows that the deadline is late.
-    assert!(matches!(left, Value::Integer(500_000..=610_000)), "{left:?}");
+    // A stall or an election spoils one attempt. A wrong deadline spoils all of them.
+    wait_until("a key has the requested time to live", || {
+        assert_eq!(connection.ask("SET lasting v PX 600000"), Value::OK);
+        matches!(connection.ask("PTTL lasting"), Value::Integer(599_500..=600_000))
+    });
     assert_eq!(connection.ask("SET k v PX 300"), Value::OK);
     wait_until("the key is gone", || connection.ask("GET k") == Value::Null);
     for place in 0..3 {

@@ -117,7 +117,7 @@ fn version(cluster: &Cluster, index: usize) -> u64 {
     status(cluster, index)["cluster"]["version"].as_u64().expect("a number")
 }
 
-fn wait_for_version(cluster: &Cluster, expected: u16) {
+pub(super) fn wait_for_version(cluster: &Cluster, expected: u16) {
     let has_it = |index| version(cluster, index) == u64::from(expected);
     wait_until(&format!("all servers use version {expected}"), || (0..3).all(has_it));
 }
@@ -195,6 +195,7 @@ impl Torture {
         self.cluster.is_recorded = true;
         self.restart_all("upgrade for good", None, &[], sessions);
         wait_for_version(&self.cluster, NEWEST_VERSION);
+        self.load().forbid_early_expiry();
         self.add_session(sessions);
         println!("the version of the cluster was {before}, and is {NEWEST_VERSION}");
         // On a busy machine, a server may stop before it knows the result of a write.
