@@ -45,8 +45,13 @@ fn get(port: u16, path: &str) -> Answer {
 
 /// Returns the state of a server.
 pub(crate) fn status(cluster: &Cluster, index: usize) -> serde_json::Value {
-    let answer = get(cluster.http_port(index), "/status");
-    serde_json::from_str(&answer.body).expect("JSON")
+    let mut body = String::new();
+    // The client port answers a moment before this page does.
+    wait_until("the server has started", || {
+        body = get(cluster.http_port(index), "/status").body;
+        !body.starts_with("the server is starting")
+    });
+    serde_json::from_str(&body).expect(&body)
 }
 
 /// Returns the status code and the text of `/readyz`.

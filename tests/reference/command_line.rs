@@ -107,9 +107,9 @@ fn verdicts_are_those_of_the_source() {
     for verdict in &verdicts {
         assert!(source.contains(&format!("\"{verdict}")), "no report begins with {verdict}");
     }
-    // `FILE:` and `HOST:` are parts of errors and of value names.
+    // `ADDRESS:`, `FILE:` and `HOST:` are parts of errors and of value names.
     let labels = source::leading_capitals(&source, ':').into_iter();
-    for label in labels.filter(|label| label != "FILE" && label != "HOST") {
+    for label in labels.filter(|label| !["ADDRESS", "FILE", "HOST"].contains(&label.as_str())) {
         assert!(verdicts.contains(&label), "the reference lacks the verdict {label}");
     }
 }
