@@ -288,7 +288,13 @@ impl<M: StateMachine> Snapshots<M> {
         }
         (self.partial, self.fetched) = (Some(last), self.fetched + 1);
         let snapshot = snapshot.clone();
+        // A snapshot that the core has just installed stays for `take_loaded`.
+        let outdated = self
+            .loaded
+            .take_if(|(loaded, _)| state.last_applied < loaded.index && loaded.index < last.index);
         self.start(Some(from), state, now, move |Access { store, source, .. }, reporter| {
+            // Otherwise, three state machines would be in memory at once.
+            drop(outdated);
             let part = store.part(last)?;
             let fetched = source.fetch(from, &snapshot, part).map_err(broken_off)?;
             let SnapshotData { offset, length, data } = fetched;

@@ -145,6 +145,17 @@ fn loaded_snapshot_stays_until_it_is_installed() {
 }
 
 #[test]
+fn outdated_state_machine_is_dropped_before_the_next_is_read() {
+    for (last_applied, named, stays) in [(100, 300, false), (100, 150, true), (200, 300, true)] {
+        let mut server = Server::new();
+        server.snapshots.finish(Finished::Loaded(end(200), Nothing), Duration::ZERO);
+        server.state.last_applied = Index(last_applied);
+        assert!(!server.is_loaded(named, 0));
+        assert_eq!(server.snapshots.take_loaded(Index(200)).is_some(), stays);
+    }
+}
+
+#[test]
 fn snapshot_is_not_fetched_again_at_once() {
     let mut server = Server::new();
     let mut fetch = |time, failure: ErrorKind, end| {

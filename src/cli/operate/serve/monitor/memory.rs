@@ -1,7 +1,9 @@
 //! Divides the memory of a server between its store and its log, and warns before it runs out.
 //!
-//! A follower that installs a snapshot holds two stores and its log. So the store may take two
-//! fifths of the memory. The server itself counts each write against the limits that are set here.
+//! A follower that installs a snapshot holds two stores and its log. The second store cannot use
+//! all free memory, because dropped entries leave gaps that are too small for the nodes of a tree.
+//! So the store may take 30 % of the memory. The server itself counts each write against the limits
+//! that are set here.
 
 use crate::cli::operate::serve::settings::MaxMemory;
 use crate::cli::operate::serve::system_memory::{SystemMemory, heap};
@@ -114,22 +116,23 @@ impl MemoryMonitor {
 /// Returns the safe size of a store. If the heap is nearly full, as after fragmentation, a large
 /// store stops growing early. It can still reuse the memory of deleted keys.
 fn store_limit(capacity: u64, tight_at: Option<u64>) -> u64 {
-    let usual = capacity / 5 * 2;
+    let usual = capacity / 10 * 3;
     tight_at.map_or(usual, |bytes| (bytes + bytes / 100).clamp(usual / 2, usual)).max(SMALLEST)
 }
 
 /// Returns the memory of new entries at which a snapshot is due. The log must fit beside two
-/// stores. It grows during a snapshot, and spans up to six of them while a follower lags.
+/// stores and gaps of the size of a third one. It grows during a snapshot, and spans up to six of
+/// them while a follower lags.
 fn log_limit(capacity: u64, store_bytes: u64) -> u64 {
-    (capacity.saturating_sub(2 * store_bytes).max(capacity / 5) / 6).max(SMALLEST)
+    (capacity.saturating_sub(3 * store_bytes).max(capacity / 5) / 6).max(SMALLEST)
 }
 
 #[test]
 fn two_stores_and_the_log_fit_into_the_memory() {
     let capacity = 1000 << 20;
-    let limits = [None, Some(1), Some(300 << 20), Some(capacity)];
-    assert_eq!(limits.map(|tight_at| store_limit(capacity, tight_at) >> 20), [400, 200, 303, 400]);
-    assert_eq!([0, 400, 900].map(|store| log_limit(capacity, store << 20) >> 20), [166, 33, 33]);
+    let limits = [None, Some(1), Some(200 << 20), Some(capacity)];
+    assert_eq!(limits.map(|tight_at| store_limit(capacity, tight_at) >> 20), [300, 150, 202, 300]);
+    assert_eq!([0, 200, 300].map(|store| log_limit(capacity, store << 20) >> 20), [166, 66, 33]);
     // 0 would turn a limit off.
     assert_eq!([store_limit(0, None), log_limit(0, 1)], [SMALLEST; 2]);
 }
