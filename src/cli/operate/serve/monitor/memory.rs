@@ -70,7 +70,7 @@ impl MemoryMonitor {
             self.next_reading = now + INTERVAL;
             self.set_limits(node, store_bytes);
         }
-        node.set_short_of_memory(self.heap_exceeds(70));
+        node.set_short_of_memory(self.heap_exceeds(60));
         let limit = self.quota.map_or(self.safe, |quota| quota.min(self.safe));
         let is_reached = |percent: &u64| store_bytes >= limit / 100 * percent;
         let Some(percent) = [100, 95, 80].into_iter().find(is_reached) else { return };
