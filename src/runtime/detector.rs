@@ -32,6 +32,8 @@ pub(crate) struct Detector {
     stall: Option<(Index, Duration)>,
     /// The problem of this server itself.
     own: Option<Problem>,
+    /// The problem of its disk, which outlasts terms and roles.
+    disk: Option<Problem>,
     has_changed: bool,
 }
 
@@ -53,14 +55,15 @@ impl Detector {
             needs_snapshot: false,
             stall: None,
             own: None,
+            disk: None,
             has_changed: false,
         }
     }
 
-    /// Returns the current problems, beginning with that of this server.
+    /// Returns the current problems, beginning with those of this server.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let followers = self.suspects.iter().filter_map(|suspect| suspect.problem);
-        self.own.into_iter().chain(followers).collect()
+        self.disk.into_iter().chain(self.own).chain(followers).collect()
     }
 
     /// Returns the problems if they have changed since the last call.
@@ -126,9 +129,9 @@ impl Detector {
         self.needs_snapshot = true;
     }
 
-    /// Notes that the durable index of this follower waits for the state machine, not for the disk.
-    pub(crate) fn note_backpressure(&mut self) {
-        self.stall = None;
+    /// Notes the problem of this server's disk, or that it has none.
+    pub(crate) fn note_disk(&mut self, disk: Option<Problem>) {
+        self.has_changed |= mem::replace(&mut self.disk, disk) != disk;
     }
 
     /// Observes the messages that a batch sends. A follower answers each heartbeat, so it needs no
@@ -137,7 +140,7 @@ impl Detector {
         &mut self,
         state: &State<C>,
         messages: &[Envelope<C>],
-        now: impl Fn() -> Duration,
+        now: impl FnOnce() -> Duration,
     ) {
         if state.role.is_leader() {
             return;
@@ -155,10 +158,7 @@ impl Detector {
         if !rejects {
             (self.rejects_since, self.needs_snapshot) = (None, false);
         }
-        let is_waiting = !state.pending_writes.is_empty();
-        let own = if self.is_stalled(is_waiting.then_some(state.durable.index), &now) {
-            Some(Problem::DiskHung)
-        } else if self.needs_snapshot {
+        let own = if self.needs_snapshot {
             Some(Problem::NeedsSnapshot)
         } else if rejects && self.keeps_rejecting(now()) {
             Some(Problem::MissingEntries { last_index: state.log.last_index() })
@@ -204,7 +204,7 @@ impl Detector {
         let role = (state.current_term, state.role.is_leader());
         if role != self.role {
             let has_changed = self.has_changed || !self.problems().is_empty();
-            *self = Detector { role, has_changed, ..Detector::new(self.timing) };
+            *self = Detector { role, has_changed, disk: self.disk, ..Detector::new(self.timing) };
         }
     }
 }

@@ -23,6 +23,7 @@ use crate::config::Limits;
 use crate::detector::Detector;
 use crate::error::Error;
 use crate::events::EventRecorder;
+use crate::hung_disk::HungDisk;
 use crate::inbox::{DiskReport, Inbox};
 use crate::leader_view::LeaderView;
 use crate::log_writer::WriteQueue;
@@ -31,9 +32,11 @@ use crate::mailbox::Mailbox;
 use crate::metrics::Metrics;
 use crate::operator::{OperatorState, outcome};
 use crate::pending_requests::PendingRequest;
+use crate::problem::Problem;
 use crate::proposer::{Leadership, Proposals};
 use crate::recorder::Recorder;
 use crate::request::{Operation, Request};
+use crate::slow_leader::SlowLeader;
 use crate::snapshots::{Attempt, Snapshots};
 use crate::status::{LogState, StatusWatch};
 use crate::timers::TimerSet;
@@ -70,6 +73,8 @@ pub(crate) struct Driver<M: StateMachine, T: Transport<Command = M::Command>, K:
     pub(crate) recorder: Option<Box<dyn Recorder<M::Command>>>,
     pub(crate) operator: OperatorState,
     pub(crate) detector: Detector,
+    pub(crate) hung_disk: HungDisk,
+    pub(crate) slow_leader: SlowLeader,
     /// Whether there were writes since the idle timer was set.
     pub(crate) has_written: bool,
     /// Whether the server shuts down after the pending requests.
@@ -87,6 +92,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Drive<M> for
         self.step_disk(inbox);
         self.step_snapshots(inbox);
         self.step_messages(&mut inbox.messages);
+        self.check_disk();
         self.accept(&mut inbox.requests);
         // Requests that arrive together with the shutdown may have come first.
         self.is_draining |= mem::take(&mut inbox.shutdown);
@@ -147,9 +153,17 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             }
             (self.log_bytes, self.counters.metrics.disk) = (log_bytes, metrics);
         }
+        let was_silent = self.hung_disk.is_silent();
+        self.hung_disk.update(
+            inbox.persisted,
+            self.state.role.is_leader(),
+            || self.timers.now(),
+            |waited| self.timers.is_hung_after(waited),
+        );
+        // A server that ignores its leader must not conclude that the leader has failed.
+        self.batch.timers.election |= was_silent || self.hung_disk.is_silent();
         match self.backlog.report(mem::take(&mut inbox.persisted), &self.state) {
-            None => self.detector.note_backpressure(),
-            Some(0) => {}
+            None | Some(0) => {}
             Some(count) => self.step(Input::Persisted(count)),
         }
     }
@@ -160,6 +174,9 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     /// The membership may have changed since the sender connected. So the driver checks the
     /// identity of the sender before each step.
     fn step_messages(&mut self, messages: &mut Vec<Delivery<M::Command>>) {
+        if self.hung_disk.is_silent() {
+            return messages.clear();
+        }
         for delivery in messages.drain(..) {
             if self.state.pending_writes.len() >= self.limits.pending_writes {
                 self.counters.messages_lost += 1;
@@ -175,6 +192,16 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 self.step_message(delivery.message);
             }
         }
+    }
+
+    /// Hands over if the disk of this leader is slow, and reports a slow or hung disk.
+    fn check_disk(&mut self) {
+        if let Some(successor) = self.slow_leader.update(&self.state, || self.timers.now()) {
+            self.step(Input::Transfer(successor));
+        }
+        let hung = self.hung_disk.is_silent().then_some(Problem::DiskHung);
+        let slow = self.slow_leader.is_reported(|| self.timers.now()).then_some(Problem::DiskSlow);
+        self.detector.note_disk(hung.or(slow));
     }
 
     /// Steps the core with a message other than a snapshot.
@@ -354,10 +381,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 // keep starting elections.
                 Timer::Election
                     if self.operator.removed.is_some() && !self.state.role.is_leader() => {}
-                Timer::Election => {
-                    self.snapshots.note_heard(&self.state);
-                    self.step(Input::ElectionTimeout);
-                }
+                Timer::Election => self.step_election_timeout(),
                 Timer::Heartbeat => self.step_heartbeat(),
                 Timer::Requests => self.expire_requests(),
                 Timer::Idle => self.check_idle(),
@@ -373,6 +397,17 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         if self.applier.pending().next_deadline().is_some_and(|deadline| deadline <= now) {
             self.applier.answer(&mut self.batch.refuse_inputs(), now);
             self.applier.expire(now);
+        }
+    }
+
+    /// Steps the core with an election timeout, which aborts a leadership transfer. A slow leader
+    /// resumes it at once, because new writes would delay the next attempt just as long.
+    fn step_election_timeout(&mut self) {
+        let successor = self.slow_leader.waiting_successor(&self.state);
+        self.snapshots.note_heard(&self.state);
+        self.step(Input::ElectionTimeout);
+        if let Some(successor) = successor.filter(|_| self.state.role.is_leader()) {
+            self.step(Input::Transfer(successor));
         }
     }
 
@@ -422,6 +457,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
         if !batch.writes.is_empty() {
             self.has_written |= !self.timers.start_idle();
+            self.hung_disk.note_writes(batch.writes.len(), || self.timers.now());
+            self.slow_leader.note_writes(&self.state, || self.timers.now());
             // A log writer that has failed has reported it.
             let _ = self.log.push(|queue| queue.writes.append(&mut batch.writes));
             batch.writes.clear();
@@ -457,7 +494,9 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     /// Reports a new term or a new leader to the transport. The status follows later, because a
     /// server that hands over stops as soon as its status names the next leader.
     fn report_leader(&mut self) {
-        let leadership = (self.state.current_term, self.state.leader_hint());
+        // A silent server forwards nothing: the leader would take the bytes for signs of life.
+        let leader = self.state.leader_hint().filter(|_| !self.hung_disk.is_silent());
+        let leadership = (self.state.current_term, leader);
         if mem::replace(&mut self.leadership, leadership) != leadership {
             self.transport.leader_changed(leadership.1);
         }

@@ -75,7 +75,8 @@
 //! # Reading order
 //! 1. The environment: `machine`, `storage`, `transport`, `clock`.
 //! 2. Between threads: `sync`, `mailbox`, `inbox`, `combiner`.
-//! 3. The threads: `driver` with `batch` and `backlog`, `log_writer`, `system_clock`.
+//! 3. The threads: `driver` with `batch` and `backlog`, `log_writer`, `system_clock`. Failing
+//!    disks: `hung_disk`, `slow_leader`.
 //! 4. Requests: `request`, `pending_requests`, `applier`, `client`.
 //! 5. Membership changes: `cluster_status`, `changes`, `operator`, `removal`. Snapshots:
 //!    `snapshot_store`, `snapshots`.
@@ -103,6 +104,7 @@ mod detector;
 mod driver;
 mod error;
 mod events;
+mod hung_disk;
 mod inbox;
 mod leader_view;
 mod log_writer;
@@ -121,6 +123,7 @@ mod request;
 mod server;
 #[doc(hidden)]
 pub mod simulation;
+mod slow_leader;
 mod snapshot_store;
 mod snapshots;
 mod status;

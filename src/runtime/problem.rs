@@ -19,7 +19,8 @@ pub enum Problem {
     },
     /// This server leads, and has waited a whole request timeout for the next commit.
     NoCommit,
-    /// This server follows, and has waited a whole request timeout for its disk.
+    /// This server does not lead, and has waited at least a request timeout for its disk. It ignores
+    /// the other servers until the disk finishes a write.
     DiskHung,
     /// This server follows, and cannot accept entries until it has fetched a snapshot.
     NeedsSnapshot,
@@ -29,12 +30,15 @@ pub enum Problem {
         /// The last index of the log.
         last_index: Index,
     },
+    /// This server has begun a leadership transfer in the last minute, because its disk was much
+    /// slower than those of its followers.
+    DiskSlow,
 }
 
 impl Problem {
     /// Returns whether clients should use another server.
     pub fn prevents_service(&self) -> bool {
-        !matches!(self, Problem::RolledBack { .. })
+        !matches!(self, Problem::RolledBack { .. } | Problem::DiskSlow)
     }
 
     /// Returns whether this is the problem of a server whose disk went back in time.
@@ -56,9 +60,14 @@ impl fmt::Display for Problem {
                 "no write is committed, because no majority stores it; start the other servers, and \
                  check their disks",
             ),
-            Problem::DiskHung => {
-                f.write_str("the log cannot catch up, because the disk does not finish a write")
-            }
+            Problem::DiskHung => f.write_str(
+                "the log cannot catch up, because the disk does not finish a write; this server \
+                 ignores the others until it does; check the disk",
+            ),
+            Problem::DiskSlow => f.write_str(
+                "this server gives up leadership, because its disk is much slower than those of \
+                 the others; check the disk",
+            ),
             Problem::NeedsSnapshot => {
                 f.write_str("the log cannot catch up until the leader's snapshot has arrived")
             }

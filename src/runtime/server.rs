@@ -11,12 +11,14 @@ use crate::detector::Detector;
 use crate::driver::{Counters, Driver};
 use crate::error::Error;
 use crate::events::EventRecorder;
+use crate::hung_disk::HungDisk;
 use crate::log_writer::LogWriter;
 use crate::machine::StateMachine;
 use crate::mailbox::Mailbox;
 use crate::operator::OperatorState;
 use crate::proposer::{Proposals, Proposer};
 use crate::recorder::Recorder;
+use crate::slow_leader::SlowLeader;
 use crate::snapshot_store::{Part, SnapshotStore};
 use crate::snapshots::{Access, Priority, RunJob, Snapshots};
 use crate::status::{Status, StatusWatch};
@@ -184,6 +186,8 @@ where
         recorder,
         operator,
         detector: Detector::new(timing),
+        hung_disk: HungDisk::default(),
+        slow_leader: SlowLeader::new(timing),
         has_written: false,
         is_draining: false,
     };

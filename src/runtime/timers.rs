@@ -186,12 +186,23 @@ impl<K: Clock> TimerSet<K> {
             Wait::AfterSilence => return rest,
             Wait::ForElection => {}
         }
-        let slowest = self.slowest_sync.current.max(self.slowest_sync.previous);
-        let election = SYNCS_PER_ELECTION * slowest;
-        let disk_factor = election.as_secs_f64() / election_min.as_secs_f64();
         let peer_factor =
             1_u32 << self.elections.saturating_sub(SPLIT_VOTES).min(MAX_PEER_FACTOR.ilog2());
-        timeout.mul_f64(disk_factor.max(f64::from(peer_factor)).min(f64::from(MAX_FACTOR)))
+        timeout.mul_f64(self.disk_factor().max(f64::from(peer_factor)))
+    }
+
+    /// Returns the factor by which the disk of this server lengthens election timeouts.
+    fn disk_factor(&self) -> f64 {
+        let slowest = self.slowest_sync.current.max(self.slowest_sync.previous);
+        let election = SYNCS_PER_ELECTION * slowest;
+        election.div_duration_f64(self.timing.election_min).clamp(1.0, f64::from(MAX_FACTOR))
+    }
+
+    /// Returns whether a disk hangs that has finished no write for this long. By then, requests
+    /// have expired, and a leader with the same disk would have stepped down.
+    pub(crate) fn is_hung_after(&self, waited: Duration) -> bool {
+        waited >= self.timing.request_timeout
+            && waited >= 2 * self.timing.election_max.mul_f64(self.disk_factor())
     }
 }
 

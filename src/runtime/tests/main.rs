@@ -5,6 +5,7 @@ mod backlog;
 mod batches;
 mod cluster;
 mod common;
+mod disks;
 mod embedding;
 mod examples;
 mod members;

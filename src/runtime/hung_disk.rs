@@ -1,0 +1,53 @@
+//! Silences a server that does not lead while its disk hangs.
+//!
+//! Replies to heartbeats and pre-votes do not wait for the disk. So a follower that stores nothing
+//! could keep a leader in office that commits nothing (CheckQuorum, [Ongaro14 §6.2]), and could
+//! grant pre-votes that no vote follows. Only the follower can tell its hung disk from a slow link.
+//!
+//! A silent server drops all messages and postpones its election timeout. To the protocol, that is
+//! message loss. Any finished write ends the silence, so a slow disk does not cause it.
+
+use std::time::Duration;
+
+/// The progress of the log writer, in all terms and roles.
+#[derive(Default)]
+pub(crate) struct HungDisk {
+    /// The number of writes that the log writer has not finished. The pending writes of the core
+    /// also include those whose report waits for the state machine.
+    unfinished: usize,
+    /// The time since which the log writer has had writes, and has finished none.
+    since: Duration,
+    is_silent: bool,
+}
+
+impl HungDisk {
+    pub(crate) fn is_silent(&self) -> bool {
+        self.is_silent
+    }
+
+    /// Notes writes that go to the log writer.
+    pub(crate) fn note_writes(&mut self, count: usize, now: impl FnOnce() -> Duration) {
+        if self.unfinished == 0 {
+            self.since = now();
+        }
+        self.unfinished += count;
+    }
+
+    /// Notes the number of finished writes, and decides whether the server is silent. A leader
+    /// never is, because the core makes it step down first.
+    pub(crate) fn update(
+        &mut self,
+        finished: usize,
+        is_leader: bool,
+        now: impl FnOnce() -> Duration,
+        is_hung_after: impl FnOnce(Duration) -> bool,
+    ) {
+        self.unfinished = self.unfinished.saturating_sub(finished);
+        self.is_silent = false;
+        if self.unfinished > 0 && finished > 0 {
+            self.since = now();
+        } else if self.unfinished > 0 && !is_leader {
+            self.is_silent = is_hung_after(now().saturating_sub(self.since));
+        }
+    }
+}
