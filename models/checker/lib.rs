@@ -24,7 +24,7 @@ pub mod without_leader;
 
 pub use check::{
     CheckError, CheckOutcome, CheckProgress, Counterexample, CoveringCounts, CoveringError,
-    CoveringPhase, Engine, Limits, ModelCheck, Progress, Report, Step, Verdict,
+    CoveringPhase, Engine, Limits, LivenessError, ModelCheck, Progress, Report, Step, Verdict,
 };
 #[doc(hidden)]
 pub use check::{
@@ -46,6 +46,7 @@ pub use named::{count_line, covering_line, sets_line};
 pub use quorate_specification::ASSERTIONS;
 
 pub use quorate_search::{Checkpoint, CheckpointError, on_disk};
+pub use quorate_specification::convergence::{Calm, Convergence, Cuts};
 
 use quorate_search::Fingerprint;
 use quorate_specification::FORMULAS;

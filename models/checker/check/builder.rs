@@ -1,14 +1,19 @@
 //! Sets up a check, and runs it with one of the engines.
 
+use crate::check::liveness::Liveness;
 use crate::check::{covering, search};
+use crate::model::start_hook::{Hook, StartHook};
 use crate::{
     Bounds, CheckError, CheckOutcome, CheckProgress, CoveringError, CoveringPhase,
-    CoveringProgress, Engine, Limits, Mode, Named, Options, Progress, Search, Stopper,
+    CoveringProgress, Engine, Limits, LivenessError, Mode, Named, Options, Progress, Search,
+    Stopper,
 };
+use quorate_cluster::Snapshots;
 use quorate_search::Checkpoint;
 use quorate_search::on_disk::{Storage, Workers};
+use quorate_specification::convergence::{CONVERGENCE, Calm, Claim};
 use quorate_specification::custom::Properties;
-use quorate_specification::{ExtraCheck, Goal};
+use quorate_specification::{ASSERTIONS, ExtraCheck, Goal};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -28,6 +33,8 @@ pub struct ModelCheck {
     model: Option<Named>,
     compares_counts: bool,
     properties: Properties,
+    convergence: Option<Calm>,
+    checks_temporal: bool,
     engine: Engine,
     disk: Option<(Storage, Workers)>,
     begun: Option<Instant>,
@@ -51,6 +58,8 @@ impl ModelCheck {
             model: None,
             compares_counts: true,
             properties: Properties::default(),
+            convergence: None,
+            checks_temporal: true,
             engine: Engine::Default,
             disk: None,
             begun: None,
@@ -70,6 +79,20 @@ impl ModelCheck {
     /// [`Properties::vacuous`] lists the implications that it has not tested.
     pub fn properties(self, properties: &Properties) -> ModelCheck {
         ModelCheck { properties: properties.clone(), ..self }
+    }
+
+    /// Also checks Convergence in these calm networks, after the search. They apply to temporal
+    /// formulas too; if one of these is the selected [property](Self::property), only to it.
+    ///
+    /// Without this call, formulas and the selected property `Convergence` use [`Calm::usual`].
+    pub fn convergence(self, calm: Calm) -> ModelCheck {
+        ModelCheck { convergence: Some(calm), ..self }
+    }
+
+    /// Skips the temporal formulas, for a caller that checks them elsewhere.
+    #[doc(hidden)]
+    pub fn without_temporal(self) -> ModelCheck {
+        ModelCheck { checks_temporal: false, ..self }
     }
 
     /// Sets the engine.
@@ -158,6 +181,34 @@ impl ModelCheck {
         covering::refusal(&self.bounds, &self.options, &self.properties)
     }
 
+    /// Returns the calm networks, if the check includes liveness.
+    pub fn calm(&self) -> Option<Calm> {
+        let calm = self.convergence.unwrap_or_else(|| Calm::usual(self.bounds.servers));
+        (!self.claims(&self.selected()).is_empty()).then_some(calm)
+    }
+
+    /// Returns a temporal formula that reads logs, if servers take snapshots.
+    #[doc(hidden)]
+    pub fn temporal_reading_snapshots(&self) -> Option<&'static str> {
+        let custom = self.selected();
+        let formula = custom.temporal().find(|formula| formula.reads().logs())?;
+        (self.bounds.snapshots != Snapshots::Never).then(|| formula.name())
+    }
+
+    fn selected(&self) -> Properties {
+        self.properties.select(self.options.property)
+    }
+
+    /// Returns the liveness properties of this check, given its selected properties.
+    fn claims<'a>(&self, custom: &'a Properties) -> Vec<Claim<'a>> {
+        let Options { property, goal, .. } = self.options;
+        let converges = (self.convergence.is_some() || property == Some(CONVERGENCE))
+            && goal.is_none()
+            && custom.temporal().all(|formula| Some(formula.name()) != property);
+        let formulas = custom.temporal().filter(|_| self.checks_temporal).map(Claim::Formula);
+        converges.then_some(Claim::Convergence).into_iter().chain(formulas).collect()
+    }
+
     /// Returns the goals that the search must reach.
     pub fn required_goals(&self) -> &'static [&'static str] {
         let Some(model) = &self.model else { return self.options.required };
@@ -168,7 +219,9 @@ impl ModelCheck {
 
     /// Returns the number of states that the search must find.
     pub fn recorded_states(&self) -> Option<u64> {
-        let Some(model) = self.counted_model() else { return self.options.recorded };
+        let Some(model) = self.counted_model() else {
+            return self.options.recorded.filter(|_| !self.keeps_recently_heard());
+        };
         match self.chosen_engine() {
             Engine::Covering => model.recorded_covering(),
             _ => model.recorded(self.bounds.mode(self.options.mode)),
@@ -184,14 +237,20 @@ impl ModelCheck {
     fn counted_model(&self) -> Option<&Named> {
         use quorate_specification::Check::{Action, Votes};
         let Options { property, goal, .. } = self.options;
-        let custom = self.properties.select(property);
+        let custom = self.selected();
         let mut checks = custom.types().flat_map(|property| property.checks);
         // These properties switch off a reduction.
         let adds_states =
             !custom.is_symmetric() || checks.any(|check| matches!(check, Action(_) | Votes(_)));
+        let adds_states = adds_states || self.keeps_recently_heard();
         let applies = self.compares_counts && goal.is_none() && !adds_states;
         let bounds = Bounds { refinement: self.bounds.compares(property), ..self.bounds };
         self.model.as_ref().filter(|model| applies && model.bounds == bounds)
+    }
+
+    /// Returns whether liveness needs a field of leaders that the search would otherwise forget.
+    fn keeps_recently_heard(&self) -> bool {
+        self.is_fast() && !self.bounds.leader_timeouts && self.calm().is_some()
     }
 
     fn is_fast(&self) -> bool {
@@ -201,43 +260,64 @@ impl ModelCheck {
     /// Runs the check. Calls `watch` with the progress at short intervals.
     ///
     /// # Errors
-    /// The covering search or a search on disk reaches no verdict. The other engines never fail.
+    /// The covering search, a search on disk or the check of liveness reaches no verdict.
     pub fn run(self, watch: &mut dyn FnMut(&CheckProgress)) -> Result<CheckOutcome, CheckError> {
-        let (engine, recorded_sets) = (self.chosen_engine(), self.recorded_sets());
-        let options = &Options {
+        let (engine, bounds, custom) = (self.chosen_engine(), self.bounds, &self.selected());
+        let mut options = Options {
             search: if engine == Engine::BreadthFirst { Search::Bfs } else { Search::Dfs },
             begun: self.begun.unwrap_or_else(Instant::now),
             required: self.required_goals(),
             recorded: self.recorded_states(),
             ..self.options.clone()
         };
+        let Some(calm) = self.calm() else { return self.search(&options, None, watch) };
+        let claims = self.claims(custom);
+        if engine == Engine::OnDisk || options.checkpoint.is_some() {
+            return Err(CheckError::Liveness(claims[0].name(), LivenessError::Saved));
+        }
+        if let Some(name) = self.temporal_reading_snapshots() {
+            return Err(CheckError::Liveness(name, LivenessError::Snapshots));
+        }
+        if options.property == Some(CONVERGENCE) && options.goal.is_none() {
+            options.property = Some(ASSERTIONS);
+        }
+        let (hook, begun) = (StartHook::collecting(), Instant::now());
+        let outcome = self.search(&options, Some(&hook), watch)?;
+        Liveness { bounds: &bounds, options: &options, custom, calm, begun, outcome, watch }
+            .run(&claims, &hook.take())
+    }
+
+    /// Runs the search of the states within the bounds.
+    fn search(
+        mut self,
+        options: &Options,
+        hook: Hook<'_>,
+        watch: &mut dyn FnMut(&CheckProgress),
+    ) -> Result<CheckOutcome, CheckError> {
+        let (engine, recorded_sets) = (self.chosen_engine(), self.recorded_sets());
         let (bounds, custom, mut counts_sets) = (&self.bounds, &self.properties, self.is_fast());
-        let of_all = |now: &Progress| CheckProgress { search: *now, phase: None, covering: None };
         let (report, phase, covering) = match engine {
             Engine::Covering => {
                 let watch = &mut |now: &CoveringProgress| {
                     let covering = (now.phase != CoveringPhase::Shallow).then_some(now.counts);
-                    watch(&CheckProgress {
-                        search: now.progress,
-                        phase: Some(now.phase),
-                        covering,
-                    });
+                    let phase = Some(now.phase);
+                    watch(&CheckProgress { phase, covering, ..CheckProgress::of(now.progress) });
                 };
-                let end =
-                    covering::run(bounds, options, custom, watch).map_err(CheckError::Covering)?;
+                let end = covering::run(bounds, options, custom, hook, watch)
+                    .map_err(CheckError::Covering)?;
                 let counts = (end.phase != CoveringPhase::Shallow).then_some(end.counts);
                 (end.report, Some(end.phase), counts)
             }
             Engine::OnDisk => {
-                let (storage, workers) = self.disk.ok_or(CheckError::NoStorage)?;
+                let (storage, workers) = self.disk.take().ok_or(CheckError::NoStorage)?;
                 counts_sets &= workers.processes == 1;
-                let watch = &mut |now: &Progress| watch(&of_all(now));
+                let watch = &mut |now: &Progress| watch(&CheckProgress::of(*now));
                 let report = search::on_disk(bounds, options, custom, &storage, workers, watch);
                 (report.map_err(CheckError::OnDisk)?, None, None)
             }
             _ => {
-                let watch = &mut |now: &Progress| watch(&of_all(now));
-                (search::in_memory(bounds, options, custom, watch), None, None)
+                let watch = &mut |now: &Progress| watch(&CheckProgress::of(*now));
+                (search::in_memory(bounds, options, custom, hook, watch), None, None)
             }
         };
         let sets = covering.map(|counts| counts.server_sets).or(report.recoveries);
@@ -249,6 +329,8 @@ impl ModelCheck {
             phase,
             covering,
             changed_sets: None,
+            calm: self.calm(),
+            liveness: Vec::new(),
         };
         outcome.compare_sets(recorded_sets);
         Ok(outcome)

@@ -7,6 +7,7 @@ use crate::check::search::{self, POLL_INTERVAL, SearchResult};
 use crate::fast::FastModel;
 use crate::fast::covering::{Covering, MAX_UNITS, Outcome, units};
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
+use crate::model::start_hook::Hook;
 use crate::{Bounds, Counts, Mode, Options, Progress, Report, Search, SearchStatus, StopReason};
 use core::fmt;
 use quorate_specification::custom::Properties;
@@ -171,10 +172,19 @@ pub(super) fn run(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
+    hook: Hook<'_>,
     watch: &mut dyn FnMut(&CoveringProgress),
 ) -> Result<CoveringReport, CoveringError> {
     let (options, custom) = &options.adapted_to(custom);
-    run_phases(bounds, options, custom, SHALLOW_STATES, FastModel::forgetting_old_votes, watch)
+    run_phases(
+        bounds,
+        options,
+        custom,
+        hook,
+        SHALLOW_STATES,
+        FastModel::forgetting_old_votes,
+        watch,
+    )
 }
 
 /// Runs a covering search after a breadth-first search of `shallow` states. `reduce` is applied to
@@ -183,6 +193,7 @@ fn run_phases(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
+    hook: Hook<'_>,
     shallow: u64,
     reduce: fn(FastModel) -> FastModel,
     watch: &mut dyn FnMut(&CoveringProgress),
@@ -198,7 +209,7 @@ fn run_phases(
     let states = Counts { distinct: 0, generated: 0 };
     let mut run = Run { options, begun, phase, counts, states, memory, watch };
     let status = || SearchStatus::new(options.stopper.clone());
-    let model = || search::fast_model(bounds, options, custom, status());
+    let model = || search::fast_model(bounds, options, custom, hook, status());
     let first = run.search(reduce(model()), shallow, CoveringPhase::Covering)?;
     let result = match first {
         Some(result) => result,
@@ -209,18 +220,12 @@ fn run_phases(
     };
     let Run { phase, counts, watch, .. } = run;
     if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
-        return run_phases(
-            bounds,
-            &search::without_reductions(options),
-            custom,
-            shallow,
-            reduce,
-            watch,
-        );
+        let options = &search::without_reductions(options);
+        return run_phases(bounds, options, custom, hook, shallow, reduce, watch);
     }
     let is_shortest = phase == CoveringPhase::Shallow;
-    let shortest = match result.violation.is_some() && !is_shortest {
-        true => search::shorten(bounds, options, custom, begun, &mut |progress| {
+    let shortest = match result.needs_shortening() && !is_shortest {
+        true => search::shorten(bounds, options, custom, None, begun, &mut |progress| {
             watch(&CoveringProgress {
                 progress: *progress,
                 counts,
@@ -322,16 +327,7 @@ impl Run<'_> {
     }
 
     fn progress(&self, memory: Option<u64>) -> Progress {
-        Progress {
-            counts: self.states,
-            depth: 0,
-            memory,
-            elapsed: self.begun.elapsed(),
-            is_shortening: false,
-            restored: 0,
-            unsaved: None,
-            on_disk: None,
-        }
+        Progress::new(self.states, memory, self.begun.elapsed())
     }
 
     fn result(

@@ -20,6 +20,7 @@
 //! # Reading order
 //! - `builder`, `engine`, `outcome` and `report`: the input and the output
 //! - `search` and `covering`: the run, its limits and its verdict
+//! - `liveness` and `leads_to`: the second phase, for Convergence and temporal formulas
 //! - `counterexample` and `coverage`: what a user reads afterwards.
 
 mod builder;
@@ -28,7 +29,9 @@ mod counterexample;
 mod coverage;
 mod covering;
 mod engine;
+mod leads_to;
 mod limits;
+mod liveness;
 mod options;
 mod outcome;
 mod report;
@@ -46,6 +49,6 @@ pub use covering::{
 pub use engine::Engine;
 pub use limits::{Limits, kibibytes_in, memory_available, memory_peak};
 pub use options::{Options, Search};
-pub use outcome::{CheckError, CheckOutcome, CheckProgress};
+pub use outcome::{CheckError, CheckOutcome, CheckProgress, LivenessError};
 pub use report::{Progress, Report, Verdict};
 pub use selection::SAME_PROPERTIES;

@@ -3,6 +3,7 @@
 use crate::{CoveringCounts, CoveringError, CoveringPhase, Engine, Progress, Report, Verdict};
 use core::fmt;
 use quorate_search::on_disk;
+use quorate_specification::convergence::{Calm, Convergence};
 
 /// The progress of a running check.
 #[derive(Clone, Copy, Debug)]
@@ -14,6 +15,14 @@ pub struct CheckProgress {
     pub phase: Option<CoveringPhase>,
     /// The counts of a covering search, after its breadth-first beginning.
     pub covering: Option<CoveringCounts>,
+    /// The states of a running calm search, which checks liveness. `search` counts the same ones.
+    pub calm_states: Option<u64>,
+}
+
+impl CheckProgress {
+    pub(super) const fn of(search: Progress) -> CheckProgress {
+        CheckProgress { search, phase: None, covering: None, calm_states: None }
+    }
 }
 
 /// The result of a check.
@@ -35,6 +44,10 @@ pub struct CheckOutcome {
     pub covering: Option<CoveringCounts>,
     /// The found number of sets of servers, if it is the count that has changed.
     pub changed_sets: Option<u64>,
+    /// The calm networks, if the check includes liveness.
+    pub calm: Option<Calm>,
+    /// The liveness properties that were found to hold, each with the result of its calm search.
+    pub liveness: Vec<(&'static str, Convergence)>,
 }
 
 impl CheckOutcome {
@@ -60,6 +73,34 @@ pub enum CheckError {
     OnDisk(on_disk::Error),
     /// The engine is [`Engine::OnDisk`], but the check has no folder.
     NoStorage,
+    /// This liveness property has no verdict.
+    Liveness(&'static str, LivenessError),
+}
+
+/// The reason why a liveness property has no verdict.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum LivenessError {
+    /// The search is on disk or has a checkpoint. Neither saves the sets of servers.
+    Saved,
+    /// The formula reads logs, and servers take snapshots.
+    Snapshots,
+    /// The calm states grow without end, and none of the explored ones shows a violation.
+    Endless,
+    /// The property is violated from servers that no second search reaches.
+    Unrepeatable,
+}
+
+impl LivenessError {
+    /// Returns the reason, and a remedy.
+    const fn text(self) -> &'static str {
+        match self {
+            Self::Saved => "its starts cannot be saved; search in memory, without a checkpoint",
+            Self::Snapshots => "a temporal formula cannot read snapshots; use --snapshots never",
+            Self::Endless => "the calm states grow without end; name fewer faults in --convergence",
+            Self::Unrepeatable => "no run leads to the violation that was found; add --validate",
+        }
+    }
 }
 
 impl fmt::Display for CheckError {
@@ -67,6 +108,7 @@ impl fmt::Display for CheckError {
         match self {
             CheckError::Covering(error) => write!(f, "{error}"),
             CheckError::OnDisk(error) => write!(f, "{error}"),
+            CheckError::Liveness(name, error) => write!(f, "{name}: {}", error.text()),
             CheckError::NoStorage => {
                 write!(f, "the search has no folder; call ModelCheck::on_disk")
             }

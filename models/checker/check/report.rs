@@ -28,6 +28,14 @@ pub struct Progress {
     pub on_disk: Option<Totals>,
 }
 
+impl Progress {
+    /// Returns the progress of a search in memory that has no depth and no checkpoint.
+    pub(super) const fn new(counts: Counts, memory: Option<u64>, elapsed: Duration) -> Progress {
+        let (depth, is_shortening, restored, unsaved, on_disk) = (0, false, 0, None, None);
+        Progress { counts, depth, memory, elapsed, is_shortening, restored, unsaved, on_disk }
+    }
+}
+
 /// The result of a search.
 #[derive(Clone, Debug)]
 pub struct Report {

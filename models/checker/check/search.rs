@@ -6,6 +6,7 @@ use crate::fast::{FastModel, Reductions};
 use crate::hashing::hash64;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
+use crate::model::start_hook::Hook;
 use crate::{
     Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
     SearchStatus, StopReason, Stopper, Verdict,
@@ -14,6 +15,7 @@ use quorate_cluster::ActionKind;
 use quorate_search::Exploration;
 use quorate_search::on_disk::{self, Discovery, Storage, Totals, Workers};
 use quorate_specification::Exercised;
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
 use quorate_specification::reachability::{self, GoalSet};
 use stateright::Checker;
@@ -29,6 +31,7 @@ pub(super) fn in_memory(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
+    hook: Hook<'_>,
     watch: &mut dyn FnMut(&Progress),
 ) -> Report {
     let (options, custom) = &options.adapted_to(custom);
@@ -36,13 +39,13 @@ pub(super) fn in_memory(
         return refusal;
     }
     let begun = Instant::now();
-    let result = Watcher::new(options, begun, false, watch).explore(bounds, custom);
+    let result = Watcher::new(options, begun, false, watch).explore(bounds, custom, hook);
     if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
-        return in_memory(bounds, &without_reductions(options), custom, watch);
+        return in_memory(bounds, &without_reductions(options), custom, hook, watch);
     }
-    let shortest = match options.finds_shortest() || result.violation.is_none() {
+    let shortest = match options.finds_shortest() || !result.needs_shortening() {
         true => None,
-        false => shorten(bounds, options, custom, begun, watch),
+        false => shorten(bounds, options, custom, None, begun, watch),
     };
     report(bounds, options, custom, begun, result, shortest)
 }
@@ -76,17 +79,17 @@ pub(super) fn on_disk(
     let status = SearchStatus::new(Stopper::default());
     let result = match bounds.mode(options.mode) {
         Mode::Plain => {
-            watcher.on_disk(&plain_model(bounds, options, custom, status), storage, workers)
+            watcher.on_disk(&plain_model(bounds, options, custom, None, status), storage, workers)
         }
         Mode::Fast => {
-            let model = fast_model(bounds, options, custom, status).skipping_steps();
+            let model = fast_model(bounds, options, custom, None, status).skipping_steps();
             watcher.on_disk(&model, storage, workers)
         }
     }?;
     // No run is shorter than this one, but the second search always finds the same one. It gets
     // the least time, because it cannot repeat a large search in memory.
     let shortest = match is_first && result.violation.is_some() {
-        true => shorten(bounds, options, custom, Instant::now(), watch),
+        true => shorten(bounds, options, custom, None, Instant::now(), watch),
         false => None,
     };
     Ok(report(bounds, options, custom, begun, result, shortest))
@@ -97,10 +100,11 @@ pub(super) fn without_reductions(options: &Options) -> Options {
     Options { reductions: Reductions::NONE, recorded: None, checkpoint: None, ..options.clone() }
 }
 
-fn plain_model(
+pub(super) fn plain_model(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
+    hook: Hook<'_>,
     status: SearchStatus,
 ) -> PlainModel {
     let model = match options.goal {
@@ -108,13 +112,14 @@ fn plain_model(
         None => PlainModel::new(*bounds, options.property, status),
     };
     let model = model.with_custom(custom).with_extra_check(options.extra_check.clone());
-    model.with_possibilities(&options.possibilities())
+    model.with_possibilities(&options.possibilities(), hook)
 }
 
 pub(super) fn fast_model(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
+    hook: Hook<'_>,
     status: SearchStatus,
 ) -> FastModel {
     let model = match options.goal {
@@ -122,7 +127,7 @@ pub(super) fn fast_model(
         None => FastModel::new(*bounds, options.reductions, options.property, status),
     };
     let model = model.with_custom(custom).with_extra_check(options.extra_check.clone());
-    let model = model.with_possibilities(&options.possibilities());
+    let model = model.with_possibilities(&options.possibilities(), hook);
     if options.validate { model.validating() } else { model }
 }
 
@@ -168,7 +173,7 @@ pub(super) fn report(
         depth,
         fired: result.action_counts,
         validated: result.validated,
-        recoveries: result.recoveries,
+        recoveries: result.recoveries.filter(|_| !options.possibilities().is_empty()),
         exercised: bounds.compares(options.property).then_some(result.exercised),
         reached,
         missing,
@@ -195,6 +200,11 @@ pub(super) struct SearchResult {
 }
 
 impl SearchResult {
+    /// Returns whether there is a violation to shorten. The caller shortens the run to a start.
+    pub(super) fn needs_shortening(&self) -> bool {
+        self.violation.as_ref().is_some_and(|(property, _)| *property != CONVERGENCE)
+    }
+
     /// Returns the result of a complete search without a violation.
     pub(super) fn of(model: &impl ProtocolModel, progress: Progress) -> SearchResult {
         let status = model.status();
@@ -217,6 +227,7 @@ pub(super) fn shorten(
     bounds: &Bounds,
     options: &Options,
     custom: &Properties,
+    hook: Hook<'_>,
     begun: Instant,
     watch: &mut dyn FnMut(&Progress),
 ) -> Option<ViolatingPath> {
@@ -230,7 +241,7 @@ pub(super) fn shorten(
         checkpoint: None,
         ..options.clone()
     };
-    Watcher::new(options, Instant::now(), true, watch).explore(bounds, custom).violation
+    Watcher::new(options, Instant::now(), true, watch).explore(bounds, custom, hook).violation
 }
 
 /// Runs a search and watches it.
@@ -255,13 +266,13 @@ impl<'a> Watcher<'a> {
     }
 
     /// Searches the model for these bounds and options.
-    fn explore(&mut self, bounds: &Bounds, custom: &Properties) -> SearchResult {
+    fn explore(&mut self, bounds: &Bounds, custom: &Properties, hook: Hook<'_>) -> SearchResult {
         let options = self.options;
         let status = SearchStatus::new(options.stopper.clone());
         if bounds.mode(options.mode) == Mode::Plain {
-            return self.search(plain_model(bounds, options, custom, status));
+            return self.search(plain_model(bounds, options, custom, hook, status));
         }
-        let model = fast_model(bounds, options, custom, status);
+        let model = fast_model(bounds, options, custom, hook, status);
         self.search(if options.skips_steps() { model.skipping_steps() } else { model })
     }
 

@@ -41,24 +41,7 @@ impl Options {
         {
             missing.push(SAME_PROPERTIES);
         }
-        if missing.is_empty() {
-            return None;
-        }
-        Some(Report {
-            verdict: Verdict::Vacuous,
-            counts: Counts { distinct: 0, generated: 0 },
-            depth: 0,
-            fired: [0; ActionKind::COUNT],
-            validated: 0,
-            recoveries: None,
-            exercised: None,
-            reached: Vec::new(),
-            missing,
-            elapsed: Duration::ZERO,
-            restored: 0,
-            memory: None,
-            on_disk: None,
-        })
+        (!missing.is_empty()).then(|| Report::unchecked(missing))
     }
 
     /// Returns whether a search for one property checks it.
@@ -72,5 +55,26 @@ impl Options {
         let is_added = [ASSERTIONS, SYMMETRY].contains(&property);
         (self.goal.is_none() || is_added || Possibility::named(property).is_some())
             && additions.check(property, bounds)
+    }
+}
+
+impl Report {
+    /// Returns the report of a search that cannot check these properties.
+    pub(crate) fn unchecked(missing: Vec<&'static str>) -> Report {
+        Report {
+            verdict: Verdict::Vacuous,
+            counts: Counts { distinct: 0, generated: 0 },
+            depth: 0,
+            fired: [0; ActionKind::COUNT],
+            validated: 0,
+            recoveries: None,
+            exercised: None,
+            reached: Vec::new(),
+            missing,
+            elapsed: Duration::ZERO,
+            restored: 0,
+            memory: None,
+            on_disk: None,
+        }
     }
 }

@@ -1,4 +1,5 @@
-//! The functions of earlier releases. Each is a call of [`ModelCheck`].
+//! The functions of earlier releases. Each is a call of [`ModelCheck`]. A liveness property without
+//! a verdict is reported as missing, because their errors cannot express it.
 
 pub(crate) mod names;
 
@@ -11,6 +12,11 @@ use quorate_specification::custom::Properties;
 
 fn prepare(bounds: &Bounds, options: &Options, custom: &Properties) -> ModelCheck {
     ModelCheck::with_options(*bounds, options.clone()).begun(options.begun).properties(custom)
+}
+
+fn unchecked(error: CheckError) -> Report {
+    let CheckError::Liveness(name, _) = error else { unreachable!("of another engine: {error}") };
+    Report::unchecked(vec![name])
 }
 
 /// Runs a [`ModelCheck`] in memory.
@@ -30,7 +36,7 @@ pub fn check_with(
         Search::Dfs => Engine::DepthFirst,
     };
     let check = prepare(bounds, options, custom).engine(engine);
-    check.run(&mut |now| watch(&now.search)).expect("these engines never fail").report
+    check.run(&mut |now| watch(&now.search)).map_or_else(unchecked, |outcome| outcome.report)
 }
 
 /// Runs a [`ModelCheck`] on disk.
@@ -57,7 +63,7 @@ pub fn check_on_disk_with(
     match check.run(&mut |now| watch(&now.search)) {
         Ok(outcome) => Ok(outcome.report),
         Err(CheckError::OnDisk(error)) => Err(error),
-        Err(error) => unreachable!("the error of another engine: {error}"),
+        Err(error) => Ok(unchecked(error)),
     }
 }
 
@@ -89,7 +95,10 @@ pub fn check_covering_with(
             phase: outcome.phase.unwrap_or(CoveringPhase::Shallow),
         }),
         Err(CheckError::Covering(error)) => Err(error),
-        Err(error) => unreachable!("the error of another engine: {error}"),
+        Err(error) => {
+            let (counts, phase) = (Default::default(), CoveringPhase::Shallow);
+            Ok(CoveringReport { report: unchecked(error), counts, phase })
+        }
     }
 }
 

@@ -4,7 +4,8 @@ use super::action_names;
 use super::model::FastModel;
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
-use crate::model::atomic_step::AtomicStep;
+use crate::hashing::fingerprint;
+use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
 use crate::{SYMMETRY, SearchStatus};
@@ -62,6 +63,14 @@ impl ProtocolModel for FastModel {
 
     fn custom(&self) -> &Properties {
         &self.steps.checks.custom
+    }
+
+    fn unfold(&self, state: &FastState, action: &FastAction) -> Vec<PerformedAction> {
+        self.steps.perform(state, *action, |step| std::mem::take(&mut step.performed))
+    }
+
+    fn step_key(&self, state: &FastState, action: &FastAction) -> Fingerprint {
+        fingerprint(&(state.servers(), action.place, action.kind as u8, action.argument))
     }
 
     /// Repeats the path on whole clusters, up to the first property that fails.

@@ -14,6 +14,7 @@ use super::steps::Steps;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use super::symmetry::Symmetry;
 use crate::model::additions::Additions;
+use crate::model::start_hook::Hook;
 use crate::{ANY, Bounds, BudgetUse, SearchStatus};
 use quorate_cluster::{ActionKind, Cluster, NetworkKind, Permute, Snapshots};
 use quorate_specification::custom::Properties;
@@ -171,13 +172,19 @@ impl FastModel {
     /// Adds a recovery test for every set of servers, if `is_tested`.
     #[must_use]
     pub fn with_recovery(self, is_tested: bool) -> FastModel {
-        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] })
+        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] }, None)
     }
 
-    /// Tests these properties for every set of servers.
+    /// Tests these properties for every set of servers, and shows it to the hook.
     #[must_use]
-    pub(crate) fn with_possibilities(mut self, possibilities: &[Possibility]) -> FastModel {
-        self.states.recovery = RecoveryTests::new(self.steps.parts.setup, possibilities);
+    pub(crate) fn with_possibilities(
+        mut self,
+        possibilities: &[Possibility],
+        hook: Hook<'_>,
+    ) -> FastModel {
+        self.states.recovery = RecoveryTests::new(self.steps.parts.setup, possibilities, hook);
+        // The calm search runs CheckQuorum. No other reduction alters servers.
+        self.steps.parts.forgets_recently_heard &= hook.is_none();
         self
     }
 

@@ -69,8 +69,8 @@ pub(super) struct PartTables {
     requested_changes: Changes,
     pub(super) symmetry: Symmetry,
     /// Whether leaders forget which servers they have recently heard from, because no election
-    /// timer of a leader expires.
-    forgets_recently_heard: bool,
+    /// timer of a leader expires. It is set before the first part is added.
+    pub(super) forgets_recently_heard: bool,
     /// These entries are large, and up to half of the slots of a table are empty.
     servers: Interner<Box<ServerPart>>,
     messages: Interner<MessagePart>,

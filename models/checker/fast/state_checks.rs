@@ -8,6 +8,7 @@ use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
 use crate::model::recoveries::RecoveryCheck;
+use crate::model::start_hook::Hook;
 use dashmap::DashSet;
 use quorate_cluster::{ActionKind, Setup};
 use quorate_search::Fingerprint;
@@ -112,9 +113,13 @@ pub(super) struct RecoveryTests {
 const INITIAL_GHOST: u32 = 0;
 
 impl RecoveryTests {
-    /// Returns the tests of these properties, unless there are none.
-    pub(super) fn new(setup: Setup, possibilities: &[Possibility]) -> Option<RecoveryTests> {
-        let check = RecoveryCheck::new(setup, possibilities)?;
+    /// Returns the tests of these properties, unless there is neither a property nor a hook.
+    pub(super) fn new(
+        setup: Setup,
+        possibilities: &[Possibility],
+        hook: Hook<'_>,
+    ) -> Option<RecoveryTests> {
+        let check = RecoveryCheck::new(setup, possibilities, hook)?;
         Some(RecoveryTests { check, recent: RecentKeys::new(16) })
     }
 
@@ -131,6 +136,11 @@ impl RecoveryTests {
 
     #[cold]
     fn recovers(&self, steps: &Steps, state: &FastState) -> bool {
+        if self.check.hook.is_some()
+            && steps.with_cluster(state, |cluster| self.check.ends_at(cluster))
+        {
+            return false;
+        }
         let finished = with_finished_writes(steps, state);
         let server = |number: &u32| &steps.parts.server(*number).server.state;
         let passes = || self.check.passes(finished.servers().iter().map(server));

@@ -123,7 +123,7 @@ impl Steps {
     /// Performs an action on the cluster that a state stands for, and calls `read` with the step.
     /// Only the delivered message is in flight, because neither the action nor the checks of its step
     /// read others.
-    fn perform<T>(
+    pub(super) fn perform<T>(
         &self,
         state: &FastState,
         action: FastAction,

@@ -11,6 +11,7 @@ pub(crate) mod counters;
 mod plain;
 pub(crate) mod protocol_model;
 pub(crate) mod recoveries;
+pub(crate) mod start_hook;
 mod status;
 mod stopper;
 pub(crate) mod symmetry;

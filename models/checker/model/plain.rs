@@ -5,9 +5,10 @@
 
 use crate::hashing::fingerprint;
 use crate::model::additions::Additions;
-use crate::model::atomic_step::{AtomicStep, starts_election};
+use crate::model::atomic_step::{AtomicStep, PerformedAction, starts_election};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::{RecoveryCheck, TestedServers};
+use crate::model::start_hook::Hook;
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
 use quorate_search::{Fingerprint, Resumable, Searchable};
@@ -161,13 +162,17 @@ impl PlainModel {
     /// Adds a recovery test for every set of servers, if `is_tested`.
     #[must_use]
     pub fn with_recovery(self, is_tested: bool) -> PlainModel {
-        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] })
+        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] }, None)
     }
 
-    /// Tests these properties for every set of servers.
+    /// Tests these properties for every set of servers, and shows it to the hook.
     #[must_use]
-    pub(crate) fn with_possibilities(self, possibilities: &[Possibility]) -> PlainModel {
-        PlainModel { recoveries: RecoveryCheck::new(self.setup, possibilities), ..self }
+    pub(crate) fn with_possibilities(
+        self,
+        possibilities: &[Possibility],
+        hook: Hook<'_>,
+    ) -> PlainModel {
+        PlainModel { recoveries: RecoveryCheck::new(self.setup, possibilities, hook), ..self }
     }
 
     /// Returns the status of the search.
@@ -268,7 +273,8 @@ fn recovery_holds(model: &PlainModel, state: &PlainState) -> bool {
     let cluster = &state.cluster;
     let holds = |check: &RecoveryCheck| {
         !check.tested.insert(fingerprint(&cluster.servers))
-            || check.passes(cluster.servers.iter().map(|server| &server.state))
+            || (!check.ends_at(cluster)
+                && check.passes(cluster.servers.iter().map(|server| &server.state)))
             || check.violated(cluster).is_none()
     };
     let holds = state.violated.is_some() || model.recoveries.as_ref().is_none_or(holds);
@@ -407,6 +413,16 @@ impl ProtocolModel for PlainModel {
 
     fn custom(&self) -> &Properties {
         &self.custom
+    }
+
+    fn unfold(&self, state: &PlainState, action: &Action) -> Vec<PerformedAction> {
+        let (cluster, parameters) = (state.cluster.clone(), &self.setup.parameters);
+        let step = AtomicStep::perform(cluster, parameters, &self.bounds, action.clone());
+        step.expect("the action is enabled").performed
+    }
+
+    fn step_key(&self, state: &PlainState, action: &Action) -> Fingerprint {
+        fingerprint(&(&state.cluster.servers, action))
     }
 
     fn explain(&self, discovered: &'static str, path: Path<PlainState, Action>) -> ViolatingPath {

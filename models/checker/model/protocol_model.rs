@@ -1,6 +1,7 @@
 //! The interface between a check and its models, plain and fast.
 
 use crate::SearchStatus;
+use crate::model::atomic_step::PerformedAction;
 use crate::model::recoveries::TestedServers;
 use crate::model::status::Notes;
 use quorate_cluster::Action;
@@ -22,6 +23,12 @@ pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
 
     /// Returns the properties besides the built-in ones.
     fn custom(&self) -> &Properties;
+
+    /// Performs an enabled action on whole clusters, with the rest of its atomic step.
+    fn unfold(&self, state: &Self::State, action: &Self::Action) -> Vec<PerformedAction>;
+
+    /// Returns a fingerprint of an action and the servers before it, under their own names.
+    fn step_key(&self, state: &Self::State, action: &Self::Action) -> Fingerprint;
 
     /// Explains a violation that the search reported under the name `discovered`.
     fn explain(

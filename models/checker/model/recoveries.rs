@@ -7,16 +7,18 @@
 //! states.
 
 use crate::model::counters::{SHARDS, own_shard};
+use crate::model::start_hook::{Hook, StartHook};
 use crate::model::symmetry::permutations;
 use dashmap::DashSet;
 use quorate_cluster::{Cluster, Permute, Setup, State};
 use quorate_core::ServerId;
 use quorate_search::Fingerprint;
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::recovery::{Possibility, RecoveryCache};
 use rustc_hash::{FxBuildHasher, FxHasher};
 use std::array;
 use std::hash::BuildHasherDefault;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// The number of server states that the cache of one thread holds. Each takes about a kilobyte.
 const CACHED_STATES: usize = 1 << 16;
@@ -63,28 +65,40 @@ impl TestedServers {
 pub(crate) struct RecoveryCheck {
     setup: Setup,
     possibilities: Vec<Possibility>,
+    /// Sees each new set of servers.
+    pub(crate) hook: Option<Arc<StartHook>>,
     pub(crate) tested: TestedServers,
     /// One cache for each thread.
     caches: Box<[Mutex<RecoveryCache<BuildHasherDefault<FxHasher>>>; SHARDS]>,
 }
 
 impl RecoveryCheck {
-    /// Returns the tests of these properties, unless there are none.
-    pub(crate) fn new(setup: Setup, possibilities: &[Possibility]) -> Option<RecoveryCheck> {
+    /// Returns the tests of these properties, unless there is neither a property nor a hook.
+    pub(crate) fn new(
+        setup: Setup,
+        possibilities: &[Possibility],
+        hook: Hook<'_>,
+    ) -> Option<RecoveryCheck> {
         let cache = |_| Mutex::new(RecoveryCache::new(setup.parameters, CACHED_STATES));
-        (!possibilities.is_empty()).then(|| RecoveryCheck {
+        (!possibilities.is_empty() || hook.is_some()).then(|| RecoveryCheck {
             setup,
             possibilities: possibilities.to_vec(),
+            hook: hook.cloned(),
             tested: TestedServers::default(),
             caches: Box::new(array::from_fn(cache)),
         })
+    }
+
+    /// Shows the servers of a cluster to the hook. Returns whether the search ends there.
+    pub(crate) fn ends_at(&self, cluster: &Cluster) -> bool {
+        self.hook.as_ref().is_some_and(|hook| hook.ends_at(&cluster.servers, false))
     }
 
     /// Returns whether these servers pass all tests under their own names. If they do not,
     /// [`RecoveryCheck::violated`] decides.
     pub(crate) fn passes<'a>(&self, servers: impl Iterator<Item = &'a State>) -> bool {
         let mut cache = self.caches[own_shard()].lock().unwrap_or_else(PoisonError::into_inner);
-        cache.hold(&self.possibilities, servers)
+        self.possibilities.is_empty() || cache.hold(&self.possibilities, servers)
     }
 
     /// Returns the first property that a cluster violates under all names of its servers. A
@@ -97,6 +111,7 @@ impl RecoveryCheck {
         let always_fails = |possibility: &&Possibility| {
             orders.iter().all(|order| possibility.check(&self.setup, &renamed(order)).is_err())
         };
-        self.possibilities.iter().find(always_fails).map(|possibility| possibility.name())
+        let failed = self.possibilities.iter().find(always_fails);
+        failed.map(|failed| failed.name()).or_else(|| self.ends_at(cluster).then_some(CONVERGENCE))
     }
 }

@@ -6,5 +6,6 @@ mod checkpoints;
 mod custom;
 mod founding;
 mod inductive;
+mod liveness;
 mod options;
 mod without_leader;

@@ -73,7 +73,7 @@ const BUILDS: Builds = Builds {
 /// Options of all checks.
 const OPTIONS: [&str; 4] = ["--format", "json", "--time-limit", "30m"];
 
-/// Options of a deterministic search.
+/// Options of a deterministic search. A header may name another search.
 const DETERMINISTIC: [&str; 4] = ["--search", "bfs", "--threads", "1"];
 
 /// Options for the unmodified copy, where only the verdict matters.
@@ -380,7 +380,9 @@ fn options(patch: &Patch) -> Vec<&'static str> {
     if patch.is_simulated() {
         return UNTIL_A_VIOLATION.to_vec();
     }
-    let mut options = [DETERMINISTIC.as_slice(), &WITHOUT_END_TO_END].concat();
+    let has_search = patch.check.iter().any(|word| word == "--search");
+    let search = if has_search { &DETERMINISTIC[2..] } else { DETERMINISTIC.as_slice() };
+    let mut options = [search, WITHOUT_END_TO_END.as_slice()].concat();
     if let Expected::Killed(killed_by) = &patch.expected
         && !killed_by.iter().any(|name| POSSIBILITIES.contains(&name.as_str()))
     {

@@ -26,6 +26,7 @@ fn cover(bounds: Bounds, options: &Options) -> CoveringReport {
         &bounds,
         options,
         &Properties::default(),
+        None,
         0,
         FastModel::forgetting_old_votes,
         &mut |_| (),
@@ -86,8 +87,9 @@ fn both_phases_report_a_shortest_counterexample() {
     let shallow = check_covering(&WIPED, &options(2), &mut |_| ()).expect("a verdict");
     let mut phases = Vec::new();
     let watch = &mut |progress: &super::CoveringProgress| phases.push(progress.phase);
-    let deep = run_phases(&WIPED, &options(2), &Properties::default(), 0, |model| model, watch)
-        .expect("a verdict");
+    let deep =
+        run_phases(&WIPED, &options(2), &Properties::default(), None, 0, |model| model, watch)
+            .expect("a verdict");
     phases.dedup();
     assert_eq!(
         phases,
@@ -112,6 +114,7 @@ fn search_is_repeated_with_all_votes_if_it_needs_them() {
             &unharmed,
             options,
             &Properties::default(),
+            None,
             shallow,
             forgetting,
             &mut |_| (),
@@ -138,6 +141,7 @@ fn limits_and_interrupts_end_a_search_as_incomplete() {
             &large,
             options,
             &Properties::default(),
+            None,
             10,
             |model| model,
             &mut |progress| {

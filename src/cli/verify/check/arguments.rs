@@ -3,6 +3,7 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::values::{self, Format, one_of};
+use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::memory;
@@ -10,7 +11,7 @@ use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
 use quorate_cluster::NetworkKind;
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{
-    BOUNDS, Bound, Bounds, Domain, Engine, Limits, Mode, ModelCheck, NAMED, Named,
+    BOUNDS, Bound, Bounds, Calm, Domain, Engine, Limits, Mode, ModelCheck, NAMED, Named,
 };
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
@@ -78,6 +79,14 @@ pub(crate) struct CheckArguments {
     /// Check, from every combination of server states, that the cluster recovers once faults end
     #[arg(long, action = ArgAction::Set, value_parser = one_of([("yes", true), ("no", false)]), default_value = "yes")]
     pub(crate) recovery: bool,
+    /// Also check that every schedule ends with a working leader, despite these lasting faults:
+    /// none, or some of down, hung, two-way, one-way. Without a list: down, hung, and with up to
+    /// three servers one-way
+    #[arg(long, value_name = "FAULTS", value_parser = liveness::faults)]
+    convergence: Option<Option<Calm>>,
+    /// Order of messages in the check of liveness; implies --convergence [default: sent]
+    #[arg(long = "message-order", value_name = "ORDER", value_parser = one_of([("sent", false), ("any", true)]))]
+    any_order: Option<bool>,
     /// After a violation of a local rule, check the end-to-end properties for at most this time
     #[arg(long, value_name = "TIME|no", value_parser = time_or_no, default_value = "10s")]
     pub(crate) end_to_end: Duration,
@@ -123,6 +132,14 @@ fn model() -> impl clap::builder::TypedValueParser<Value = &'static str> {
 }
 
 impl CheckArguments {
+    /// Parses arguments that this program has written itself.
+    pub(crate) fn of(words: &str) -> CheckArguments {
+        let command = Command::new("check").no_binary_name(true).args_override_self(true);
+        let command = <CheckArguments as clap::Args>::augment_args(command);
+        let matches = command.try_get_matches_from(words.split_whitespace());
+        matches.and_then(|matches| Self::from_arg_matches(&matches)).expect("valid arguments")
+    }
+
     /// Returns the model, or `None` for the leaderless quorum demonstration.
     pub(crate) fn model(&self) -> Option<&'static Named> {
         self.name.map_or(Some(&NAMED[0]), quorate_models::find)
@@ -143,13 +160,20 @@ impl CheckArguments {
 
     /// Returns the check of a model that these arguments describe, without its resources.
     pub(crate) fn check(&self, model: &Named) -> ModelCheck {
-        ModelCheck::named(model)
+        let check = ModelCheck::named(model)
             .bounds(self.bounds(model))
             .engine(self.search.unwrap_or(Engine::Default))
             .mode(self.mode(model))
             .property(self.property)
             .recovery(self.recovery)
-            .validate(self.validate)
+            .validate(self.validate);
+        if self.convergence.is_none() && self.any_order.is_none() {
+            return check;
+        }
+        let usual = Calm::usual(self.bounds(model).servers);
+        let mut calm = self.convergence.flatten().unwrap_or(usual);
+        calm.any_order = self.any_order == Some(true);
+        check.convergence(calm)
     }
 
     /// Returns whether the search is the covering one.

@@ -36,7 +36,7 @@ impl Finished<'_> {
 
     /// Returns the check, which knows the required goals and the recorded counts.
     pub(crate) fn check(&self) -> ModelCheck {
-        self.arguments.check(self.model)
+        self.arguments.check(self.model).properties(self.custom)
     }
 
     /// Returns the kinds of actions that the bounds allow.

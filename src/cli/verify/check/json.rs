@@ -2,6 +2,7 @@
 
 use crate::cli::verify::check::arguments::ENGINES;
 use crate::cli::verify::check::finished::Finished;
+use crate::cli::verify::check::liveness;
 use crate::cli::verify::end_to_end::EndToEnd;
 use crate::cli::verify::{coverage, formulas, invariants};
 use quorate_cluster::CollectMap;
@@ -59,6 +60,7 @@ impl Finished<'_> {
             "sent_bytes": report.on_disk.map(|totals| totals.sent_bytes),
             "validated": arguments.validate.then_some(report.validated),
             "recoveries": report.recoveries,
+            "liveness": liveness::json(outcome),
             "formulas": self.evaluated.as_ref().map(formulas::json),
             // The kernel updates its memory counters in batches, so its peak can be lower than an
             // earlier measurement.

@@ -6,6 +6,7 @@ mod counts;
 mod covering;
 mod finished;
 mod json;
+mod liveness;
 mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;
@@ -47,6 +48,13 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let (custom, arguments) = (&custom.select(arguments.property), &arguments);
     arguments.validate_together(line)?;
     let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
+    let check = arguments.check(model).properties(custom);
+    let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
+    liveness::must_be_possible(&check, is_saved, line)?;
+    if arguments.update_counts && check.calm().is_some() {
+        let next = format!("quorate check {} --update-counts", model.name);
+        return Err(Failure::usage(format!("--update-counts; expected no liveness; try {next}")));
+    }
     must_be_writable("--save", arguments.save.as_deref())?;
     must_be_writable("--html", arguments.html.as_deref())?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
@@ -93,6 +101,7 @@ impl Run<'_> {
         if let Verdict::Incomplete(StopReason::Memory(limit)) = outcome.report.verdict
             && arguments.search.is_none()
             && !arguments.covers(model)
+            && outcome.calm.is_none()
             // Never discard the work of earlier runs unless the user asks.
             && outcome.report.restored == 0
             && !resources.stopper.is_interrupted()
@@ -194,6 +203,10 @@ impl Run<'_> {
             let bounds = arguments.bounds(model);
             let subject = render::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
+        }
+        if self.custom.temporal().next().is_some() {
+            // Neither the record nor the hint applies to all searches that such a formula needs.
+            return ProgressPrinter::new(None);
         }
         ProgressPrinter::new(arguments.check(model).recorded_states()).with_hint(self.hint())
     }

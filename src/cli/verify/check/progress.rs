@@ -14,14 +14,16 @@ pub(super) struct ProgressPrinter {
     recorded: Option<u64>,
     has_begun: bool,
     has_warned: bool,
+    /// The time at which the latest calm search began.
+    calm_since: Duration,
     /// A line to print once, if the search is long.
     hint: Option<String>,
 }
 
 impl ProgressPrinter {
     pub(super) fn new(recorded: Option<u64>) -> ProgressPrinter {
-        let line = ProgressLine::new();
-        ProgressPrinter { line, recorded, has_begun: false, has_warned: false, hint: None }
+        let (line, calm_since, hint) = (ProgressLine::new(), Duration::ZERO, None);
+        ProgressPrinter { line, recorded, has_begun: false, has_warned: false, calm_since, hint }
     }
 
     pub(super) fn with_hint(mut self, hint: Option<String>) -> ProgressPrinter {
@@ -35,7 +37,14 @@ impl ProgressPrinter {
     }
 
     pub(super) fn show(&mut self, progress: &CheckProgress) {
-        let CheckProgress { search, phase, covering, .. } = progress;
+        let CheckProgress { search, phase, covering, calm_states, .. } = progress;
+        if let Some(states) = *calm_states {
+            if states == 0 {
+                self.calm_since = search.elapsed;
+            }
+            let time = search.elapsed.saturating_sub(self.calm_since);
+            return self.line.show(search.elapsed, || describe_calm(search, states, time));
+        }
         let Some(phase) = phase else { return self.show_all_states(search) };
         self.line.show(search.elapsed, || match (phase, covering) {
             (CoveringPhase::Shortening, _) | (_, None) => describe(search, None),
@@ -104,6 +113,13 @@ fn describe_covering(
     let [kept, rate, sets] = [counts.greatest, rate as u64, counts.server_sets].map(grouped);
     let elapsed = seconds(progress.elapsed);
     format!("{elapsed}: {kept}{of} states kept, {rate} a second, {sets} sets of servers{used}")
+}
+
+/// Describes the progress of a calm search that has run for some time.
+fn describe_calm(progress: &Progress, states: u64, time: Duration) -> String {
+    let rate = grouped((states as f64 / time.as_secs_f64().max(0.001)) as u64);
+    let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
+    format!("{}: {} calm states, {rate} a second{used}", seconds(progress.elapsed), grouped(states))
 }
 
 #[test]

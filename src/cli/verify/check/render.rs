@@ -5,6 +5,7 @@ use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, memory, seconds, wrapped};
 use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::check::finished::Finished;
+use crate::cli::verify::check::liveness;
 use crate::cli::verify::end_to_end::{self, EndToEnd};
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, SyncGranularity};
@@ -76,6 +77,7 @@ impl Finished<'_> {
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&invariants::rows(self.custom));
+        out.push_str(&liveness::rows(&self.outcome, WIDTH));
         out.push_str(&line("states", &self.states()));
         out.push_str(&self.skipped());
         out.push_str(&line("actions", &self.actions()));
@@ -104,7 +106,9 @@ impl Finished<'_> {
                     Some(_) => "all states within the bounds".to_owned(),
                     None => format!("all {states} states"),
                 };
-                invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"))
+                let (text, colour) =
+                    invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"));
+                (text + self.outcome.calm.map_or("", |_| liveness::FAIRNESS), colour)
             }
             Verdict::Vacuous => {
                 let missing = self.outcome.report.missing.join(", ");
@@ -118,7 +122,7 @@ impl Finished<'_> {
             Verdict::Incomplete(reason) => {
                 let text =
                     format!("INCOMPLETE: stopped by {reason}; no violation in {states} states");
-                (text, Colour::Yellow)
+                (text + self.outcome.calm.map_or("", |_| "; liveness is undecided"), Colour::Yellow)
             }
             Verdict::Violated(found) => (format!("VIOLATED {}", found.property), Colour::Red),
         }
@@ -323,8 +327,18 @@ impl Finished<'_> {
             if found.is_shortest { "; no run is shorter" } else { "; shorter runs may exist" };
         let verdict = format!("VIOLATED {} after {length}{kind}", found.property);
         let mut out = format!("{}\n\n", coloured(&verdict, Colour::Red));
-        out.push_str(&diagram::of_counterexample(found, self.arguments.verbose));
+        let (shape, is_verbose) = (liveness::shape(found), self.arguments.verbose);
+        let steps = diagram::of_counterexample(found, is_verbose);
+        out.push_str(&if shape.is_none() || is_verbose {
+            steps
+        } else {
+            liveness::abridged(steps)
+        });
         let _ = write!(out, "\n{}", invariants::violation(self.custom, found.property, &found.why));
+        if let Some(shape) = shape {
+            out.push_str(&line("run", &(shape + liveness::FAIRNESS)));
+            out.push_str(&liveness::rows(&self.outcome, WIDTH));
+        }
         out.extend(self.end_to_end.iter().map(|verdict| end_to_end::line(&verdict.text())));
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
@@ -396,6 +410,7 @@ impl Finished<'_> {
         // An on-disk search needs its own directory, and has a default one.
         let on_disk = self.line.without("--checkpoint").with("--search", "disk");
         match (self.outcome.report.on_disk, &self.folder) {
+            _ if self.outcome.calm.is_some() => vec![more.to_string()],
             (Some(_), _) => vec![more.to_string()],
             (None, None) if self.outcome.engine != Engine::Covering => vec![on_disk.to_string()],
             (None, _) => vec![more.to_string(), on_disk.to_string()],

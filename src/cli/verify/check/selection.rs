@@ -40,10 +40,10 @@ pub(super) fn resolve(
     custom: &Properties,
     line: &CommandLine,
 ) -> Result<&'static str, Failure> {
-    let written = find_name(word, custom.formulas().map(|defined| defined.formula().name()));
-    let defined = custom.formulas().find(|defined| Some(defined.formula().name()) == written);
+    let as_written = |name: &'static str| name.trim_start_matches("own.");
+    let written = find_name(word, custom.names().map(as_written));
+    let found = custom.names().find(|&name| Some(as_written(name)) == written);
     let names: Vec<&'static str> = custom.names().chain(built_in()).collect();
-    let found = defined.map(|defined| defined.name());
     found.or_else(|| find_name(word, names.iter().copied())).ok_or_else(|| {
         let corrected = |name| line.corrected("--property", word, name).to_string();
         let next = nearest_name(word, names.iter().copied()).map_or_else(|| line.help(), corrected);

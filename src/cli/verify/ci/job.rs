@@ -30,6 +30,7 @@ enum Work {
     #[cfg(feature = "servers")]
     Servers(std::ops::Range<u64>),
     Model(&'static Named),
+    Liveness(&'static str),
 }
 
 /// The checks besides the named models.
@@ -53,6 +54,16 @@ const OTHERS: &[Job] = &[
     Job { name: "servers", cost: 15_000, work: Work::Servers(1..41) },
 ];
 
+/// The checks of Convergence and of temporal formulas: name, cost, and arguments of `quorate check`.
+const LIVENESS: [(&str, u64, &str); 5] = [
+    ("live-small", 1_000, "shipped-small --convergence"),
+    // Three voters and a learner: only here can a leader reach a learner, but no quorum.
+    ("live-4", 2_000, "learner-reads --max-term 1 --elections 1 --reads 0 --convergence two-way"),
+    ("live-learners", 3_000, "learners --convergence down"),
+    ("live-pre-vote", 4_000, "pre-vote --search covering --convergence"),
+    ("live-medium", 8_000, "shipped-medium --convergence down"),
+];
+
 impl Job {
     /// Returns all checks, the cheapest first.
     pub(crate) fn all() -> Vec<Job> {
@@ -61,7 +72,9 @@ impl Job {
             cost: model::cost(named),
             work: Work::Model(named),
         });
-        let mut jobs: Vec<Job> = OTHERS.iter().cloned().chain(models).collect();
+        let liveness =
+            LIVENESS.map(|(name, cost, words)| Job { name, cost, work: Work::Liveness(words) });
+        let mut jobs: Vec<Job> = OTHERS.iter().cloned().chain(models).chain(liveness).collect();
         cold_sort(&mut jobs, |job| job.cost);
         jobs
     }
@@ -75,6 +88,7 @@ impl Job {
             #[cfg(feature = "servers")]
             Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, &context),
             Work::Model(named) => model::run(named, &context),
+            Work::Liveness(words) => model::run_liveness(words, &context),
         };
         context.end_line();
         Outcome { name: self.name.into(), elapsed: context.begun.elapsed(), ..outcome }

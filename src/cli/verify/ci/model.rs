@@ -1,5 +1,6 @@
 //! Checks a named model for `quorate ci`, with the search that is faster for it.
 
+use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::render::changed_count;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
@@ -8,6 +9,9 @@ use quorate_models::{
     CheckOutcome, Counterexample, Engine, Limits, Mode, ModelCheck, Named, Verdict,
 };
 use quorate_specification::Violation;
+
+/// The limit of a check with a `~>` formula, whose search of all states could use up the budget.
+const LEADS_TO_STATES: u64 = 10_000_000;
 
 /// Estimates the CPU time of a check in milliseconds. Each set of servers needs a test of recovery.
 pub(super) fn cost(model: &Named) -> u64 {
@@ -19,20 +23,34 @@ pub(super) fn cost(model: &Named) -> u64 {
     states.map_or(u64::MAX, |states| states / per_millisecond + sets / 25)
 }
 
-/// Checks a model.
+/// Checks a model, without liveness.
 pub(super) fn run(model: &Named, context: &Context) -> Outcome {
-    let memory = memory::default_limit();
-    let check = ModelCheck::named(model)
-        .engine(Engine::Fastest)
-        .properties(&context.custom)
-        .threads(context.threads)
-        .limits(Limits { time: Some(context.limit), memory, ..Limits::default() })
-        .begun(context.begun)
-        .stopper(context.stopper.clone());
+    let check = ModelCheck::named(model).engine(Engine::Fastest).properties(&context.custom);
     let search = if check.chosen_engine() == Engine::Covering { " --search covering" } else { "" };
     let command = format!("quorate check {}{}{search}", model.name, context.option);
+    run_check(check.without_temporal(), None, &command, context)
+}
+
+/// Checks Convergence and the temporal formulas, with these arguments of `quorate check`.
+pub(super) fn run_liveness(words: &str, context: &Context) -> Outcome {
+    let Context { custom, option, .. } = context;
+    let reads_logs = custom.temporal().any(|formula| formula.reads().logs());
+    let snapshots = if reads_logs { " --snapshots never" } else { "" };
+    let words = format!("{words} --property Convergence{snapshots}");
+    let arguments = CheckArguments::of(&words);
+    let check = arguments.check(arguments.model().expect("a named model")).properties(custom);
+    let states = custom.temporal().any(|formula| formula.is_leads_to()).then_some(LEADS_TO_STATES);
+    run_check(check, states, &format!("quorate check {words}{option}"), context)
+}
+
+fn run_check(check: ModelCheck, states: Option<u64>, command: &str, context: &Context) -> Outcome {
+    let check = check
+        .threads(context.threads)
+        .limits(Limits { time: Some(context.limit), states, memory: memory::default_limit() })
+        .begun(context.begun)
+        .stopper(context.stopper.clone());
     match check.run(&mut |progress| context.watch(progress.search.counts.distinct)) {
-        Ok(checked) => outcome(checked, &command),
+        Ok(checked) => outcome(checked, command),
         Err(error) => Outcome::incomplete(0, error.to_string()),
     }
 }
@@ -62,10 +80,19 @@ fn outcome(checked: CheckOutcome, command: &str) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use super::{Context, Kind, Named, run};
+    use super::{Context, Kind, Named, run, run_liveness};
     use crate::cli::verify::ci::context::Request;
     use quorate_models::{Bounds, Stopper};
     use std::time::Duration;
+
+    #[test]
+    fn temporal_formulas_fail_the_checks_of_liveness() {
+        let text = r"Empty == <>[](\A i \in Server : Len(log[i]) = 0)";
+        let custom = quorate_specification::custom::Properties::parse(text).expect("a formula");
+        let request = Request { threads: 1, custom, option: String::new() };
+        let context = Context::new("", Duration::from_secs(600), &request, &Stopper::default());
+        assert_eq!(run_liveness("snapshots --servers 1", &context).property, Some("Empty"));
+    }
 
     #[test]
     fn wrong_recorded_sets_of_servers_fail_ci() {

@@ -206,8 +206,11 @@ fn read_end_to_end(
         None => return Ok(None),
     };
     let words = own_check.map_or_else(|| check.to_vec(), |text| words(&text));
-    if !is_check(&words) || is_restricted(&words) {
-        let expected = "the arguments of a check, without a property";
+    if !is_check(&words)
+        || is_restricted(&words)
+        || words.iter().any(|word| word.starts_with("--convergence"))
+    {
+        let expected = "the arguments of a check, without a property and --convergence";
         return Err(format!("end to end check: {words:?}; expected {expected}"));
     }
     let expected = match text.strip_prefix(NONE) {

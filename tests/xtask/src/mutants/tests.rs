@@ -79,6 +79,7 @@ fn invalid_headers_are_errors() {
         ("# killed by: Vote Once, Election Safety\n", "", "killed by: missing"),
         ("# end to end: Election Safety\n", "", "end to end: missing"),
         ("# end to end: Election Safety", "# end to end: none:", "expected a reason"),
+        ("check standard", "check standard --convergence", "and --convergence"),
         ("check: check standard", "check: standard", "the arguments of a check"),
         ("# name: example\n", "# name: example\n# equivalent: yes\n", "expected one of the two"),
         ("check elections --crashes 0", "loom servers::a", "found by tests"),

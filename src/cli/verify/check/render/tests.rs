@@ -1,17 +1,13 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
-use clap::{Args, Command, FromArgMatches};
 use quorate_models::{Bounds, CheckOutcome, Named, StopReason, Stopper, Verdict, find};
 use quorate_specification::custom::Properties;
 
 /// Parses a command line of `quorate check`.
 fn parse(line: &str) -> (CheckArguments, CommandLine) {
-    let line = CommandLine(format!("check {line}").split_whitespace().map(Into::into).collect());
-    let command = Command::new("check").no_binary_name(true).args_override_self(true);
-    let matches = CheckArguments::augment_args(command).try_get_matches_from(line.options());
-    let arguments = CheckArguments::from_arg_matches(&matches.expect("the line is correct"));
-    (arguments.expect("the line is correct"), line)
+    let words = ["check"].into_iter().chain(line.split_whitespace());
+    (CheckArguments::of(line), CommandLine(words.map(Into::into).collect()))
 }
 
 /// The report of a check.

@@ -1,0 +1,114 @@
+//! `--convergence`: parses its faults, and words the part of a report that is about liveness.
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::Failure;
+use crate::cli::shell::text::{count, grouped, labelled};
+use crate::cli::shell::values::{Expected, find_name, is_name, nearest_name};
+use quorate_cluster::Action;
+use quorate_models::{Calm, CheckOutcome, Counterexample, Cuts, ModelCheck};
+use quorate_specification::convergence::CONVERGENCE;
+use serde_json::{Value, json};
+
+const FAULTS: [&str; 4] = ["down", "hung", "two-way", "one-way"];
+
+/// The end of a verdict that includes liveness.
+pub(super) const FAIRNESS: &str = "; liveness assumes that from some time on a quorum stays \
+    connected, and that messages and writes finish between any two timeouts";
+
+/// The number of lines above which the diagram of a calm run is abridged.
+const LONG: usize = 80;
+
+/// Parses a list of lasting faults. One-way cuts include two-way cuts.
+pub(super) fn faults(text: &str) -> Result<Calm, Expected> {
+    if !is_name(text, "none") && text.split(',').any(|word| find_name(word, FAULTS).is_none()) {
+        let words = text.split_terminator(',').map(|word| nearest_name(word, FAULTS));
+        let corrected = words.collect::<Option<Vec<&str>>>().map(|names| names.join(","));
+        return Err(Expected::maybe(format!("none, or some of {}", FAULTS.join(", ")), corrected));
+    }
+    let has = |name| text.split(',').any(|word| is_name(word, name));
+    let ([down, hung, two_way, one_way], mut calm) = (FAULTS.map(has), Calm::default());
+    let cuts = if two_way { Cuts::TwoWay } else { Cuts::None };
+    (calm.down, calm.hung, calm.cuts) = (down, hung, if one_way { Cuts::OneWay } else { cuts });
+    Ok(calm)
+}
+
+/// Refuses a check of liveness with options that exclude it.
+pub(super) fn must_be_possible(
+    check: &ModelCheck,
+    is_saved: bool,
+    line: &CommandLine,
+) -> Result<(), Failure> {
+    let (problem, instead) = match check.temporal_reading_snapshots() {
+        _ if is_saved && check.calm().is_some() => {
+            let options = ["--checkpoint", "--search", "--processes", "--hosts", "--process"];
+            let in_memory = options.iter().fold(line.clone(), |line, option| line.without(option));
+            ("liveness; expected a search in memory, without a checkpoint".to_owned(), in_memory)
+        }
+        Some(name) => {
+            let problem = format!("{name} is temporal and reads logs; expected no snapshots");
+            (problem, line.with("--snapshots", "never"))
+        }
+        None => return Ok(()),
+    };
+    Err(Failure::usage(format_args!("{problem}; try {instead}")))
+}
+
+/// Returns the rows of a report: the properties that hold, and the networks.
+pub(super) fn rows(outcome: &CheckOutcome, width: usize) -> String {
+    let rows = outcome.liveness.iter().map(|(name, result)| {
+        let within = format!(" within {}", count(result.heartbeats as usize, "heartbeat"));
+        let within = if *name == CONVERGENCE { within.as_str() } else { "" };
+        let [networks, states] = [result.networks, result.states].map(grouped);
+        let text = format!("{name} holds{within}: {networks} networks, {states} calm states");
+        labelled("liveness", width, &text)
+    });
+    rows.chain(outcome.calm.map(|calm| labelled("networks", width, &calm.to_string()))).collect()
+}
+
+/// Returns the field `liveness` of a report.
+pub(super) fn json(outcome: &CheckOutcome) -> Option<Value> {
+    let Calm { down, hung, cuts, any_order, .. } = outcome.calm?;
+    let tried = FAULTS.into_iter().zip([down, hung, cuts != Cuts::None, cuts == Cuts::OneWay]);
+    let faults = Vec::from_iter(tried.filter_map(|(name, is_tried)| is_tried.then_some(name)));
+    let holds = outcome.liveness.iter().map(|(name, result)| {
+        json!({
+            "property": name,
+            "heartbeats": (*name == CONVERGENCE).then_some(result.heartbeats),
+            "networks": result.networks,
+            "calm_states": result.states,
+        })
+    });
+    let order = if any_order { "any" } else { "sent" };
+    Some(json!({ "faults": faults, "message_order": order, "holds": Vec::from_iter(holds) }))
+}
+
+/// Says where the calm network and the loop of a counterexample begin, if it has them.
+pub(super) fn shape(found: &Counterexample) -> Option<String> {
+    let steps_before = |word: &str| {
+        let lines = || found.script.lines();
+        let place = lines().position(|line| line.split(' ').next() == Some(word))?;
+        Some(lines().take(place).filter(|line| line.parse::<Action>().is_ok()).count())
+    };
+    let repeats = steps_before("loop").zip(steps_before("repeat"));
+    let repeats = repeats.map(|(before, last)| format!("; steps {} to {last} repeat", before + 1));
+    Some(format!("calm from step {}{}", steps_before("calm")? + 1, repeats.unwrap_or_default()))
+}
+
+/// Shortens a long diagram: first by the messages and writes without an event, then by its middle.
+pub(super) fn abridged(diagram: String) -> String {
+    let mut lines = Vec::from_iter(diagram.lines());
+    if lines.len() <= LONG {
+        return diagram;
+    }
+    lines.retain(|line| !line.contains(['▶', '◀', '■']) || line.contains("; "));
+    if lines.len() > LONG {
+        lines = [&lines[..LONG / 2], &["      ..."][..], &lines[lines.len() - LONG / 2..]].concat();
+    }
+    lines.join("\n") + "\n      some steps are left out; -v shows all\n"
+}
+
+#[test]
+fn a_long_diagram_keeps_its_events() {
+    let lines = |line: &str| abridged(line.repeat(500) + "■ durable; n1: leader").lines().count();
+    assert_eq!([lines("─▶ Append\n"), lines("● timeout\n")], [2, LONG + 2]);
+}
