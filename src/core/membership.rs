@@ -27,7 +27,7 @@ use crate::members::Membership;
 use crate::progress::Progress;
 use crate::state::Successor;
 use crate::step::Step;
-use crate::types::{Index, ServerId, ServerSet};
+use crate::types::{Index, LogPosition, ServerId, ServerSet};
 use alloc::boxed::Box;
 use alloc::vec;
 
@@ -99,6 +99,25 @@ impl<C: Clone> Step<'_, C> {
                 && leader.progress_of(server).is_some_and(is_close)
     }
 
+    /// Returns whether this server is a learner that must stand for election, because it may block
+    /// a candidate whose log ends at `last`.
+    ///
+    /// That log is older, so it gets no vote here. But it has entries that this server lacks, which
+    /// can include the promotion of this server. Then the candidate may need the vote, while the
+    /// other voters need that of the candidate. So the learner stands, like a leader that has
+    /// removed itself [Ongaro14 §4.2.2]: its own vote does not count, and it hands over as soon as
+    /// its no-op is committed.
+    ///
+    /// A removed server need not stand. Its removal follows a committed entry, so it blocks only
+    /// candidates that must lose anyway.
+    pub(crate) fn blocks_as_learner(&self, last: LogPosition) -> bool {
+        let state = &*self.state;
+        last < state.log.last_position()
+            && !state.log.matches(last.index, last.term)
+            && state.configuration().has_member(state.id)
+            && !state.may_lead()
+    }
+
     /// Returns whether this server leads and an entry of its reign is committed.
     fn reign_is_committed(&self) -> bool {
         let leader = self.state.role.leader();
@@ -135,7 +154,7 @@ impl<C: Clone> Step<'_, C> {
     }
 
     /// Continues a change whose last step is committed. A leader leaves a joint configuration, and
-    /// hands over if it has removed itself.
+    /// hands over if it has no vote.
     pub(crate) fn continue_change(&mut self) {
         if !self.reign_is_committed() {
             return;

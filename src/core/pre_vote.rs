@@ -31,16 +31,13 @@ impl<C: Clone> Step<'_, C> {
             && follower.hears_leader()
         {
             follower.note_timeout();
-        } else if !disk_hung {
+        } else if !disk_hung && self.state.may_lead() {
             self.request_pre_votes();
         }
     }
 
-    /// Asks all voters for pre-votes, if this server may lead. A candidate gives up its election.
+    /// Asks all voters for pre-votes. A candidate gives up its election.
     fn request_pre_votes(&mut self) {
-        if !self.state.may_lead() {
-            return;
-        }
         let pre_votes = Some(ServerSet::EMPTY);
         self.state.role = Role::Follower(match &self.state.role {
             Role::Follower(follower) => Follower { pre_votes, ..*follower },
@@ -67,7 +64,7 @@ impl<C: Clone> Step<'_, C> {
             let (me, current) = (self.state.id, self.state.current_term);
             let message = Message::PreVoteGranted { current };
             self.effects.send.push(Envelope { from: me, to: from, term, message });
-        } else if has_timed_out {
+        } else if (has_timed_out && self.state.may_lead()) || self.blocks_as_learner(last) {
             // The other server has not heard from a leader either, but it cannot win. Without this
             // rule, both would wait for the next timeout. Each such request comes from a longer log
             // than the one before, so the exchange terminates.

@@ -65,7 +65,9 @@ impl<C: Clone> Step<'_, C> {
 
     /// Handles the request of the leader to take over.
     pub(crate) fn on_timeout_now(&mut self, from: ServerId) {
-        if self.state.role.follower().is_some_and(|follower| follower.leader == Some(from)) {
+        if self.state.role.follower().is_some_and(|follower| follower.leader == Some(from))
+            && self.state.may_lead()
+        {
             self.start_election();
         }
     }

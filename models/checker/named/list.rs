@@ -199,7 +199,7 @@ pub const NAMED: &[Named] = &[
             "restart_with_vote",
         ],
     },
-    // Most models have no pre-votes, so any server may start an election at any time.
+    // Most models have no pre-votes, so any voter may start an election at any time.
     // Pre-votes only rule out some of these elections, so the same properties hold. They add
     // one kind of step, which this model must reach: a server enters a term because a pre-vote
     // names it. Pre-vote requests can arrive in any term and multiply the states, so this model has
@@ -637,6 +637,29 @@ pub const NAMED: &[Named] = &[
             "read_at_old_leader",
             "learner_acknowledged",
             "read_served_while_joint",
+        ],
+    },
+    // A learner can block an election only among three voters, and after two changes. It stands in
+    // a later term, which only the checks of liveness reach.
+    Named {
+        name: "learners-4",
+        purpose: "a learner with the newest log blocks a candidate that holds its promotion",
+        bounds: Bounds {
+            servers: 4,
+            voters: 3,
+            network: NetworkKind::InFlight,
+            max_log: 3,
+            elections: 2,
+            changes: 2,
+            requested_changes: Changes::Operators,
+            snapshots: Snapshots::Never,
+            ..COVERED
+        },
+        required: &[
+            "leader_after_leader",
+            "learner_acknowledged",
+            "learner_promoted",
+            "change_rolled_back",
         ],
     },
     Named {

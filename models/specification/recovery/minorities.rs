@@ -6,8 +6,8 @@
 //! a quorum of this configuration, and if a server with this log may start an election.
 //!
 //! A removed server may do so until it knows that its removal is committed [Ongaro14 §4.2.2]. A
-//! learner may not. It can even block the others: it refuses its vote to a candidate whose older
-//! log holds its promotion. The cluster then has to wait for a server that is down.
+//! learner stands only if it blocks a candidate. So if such servers have the best logs, the servers
+//! that are up must be a quorum for each of these logs, and for the best one that may lead.
 
 use super::status::{Places, Status};
 
@@ -21,9 +21,9 @@ pub(super) fn smallest_sufficient_sets(servers: &[Status]) -> impl Iterator<Item
 
 #[inline]
 fn suffice(servers: &[Status], up: Places) -> bool {
-    let running = up.iter().map(|place| &servers[place]);
-    let best = running.max_by_key(|server| (server.last, server.may_lead));
-    best.is_some_and(|best| best.may_lead && best.is_quorum(up))
+    let running = || up.iter().map(|place| &servers[place]);
+    let best = running().filter(|server| server.may_lead).map(|server| server.last).max();
+    best.is_some_and(|best| running().all(|server| server.last < best || server.is_quorum(up)))
 }
 
 #[cfg(test)]
@@ -86,10 +86,10 @@ mod tests {
     }
 
     #[test]
-    fn learner_with_the_best_log_does_not_count() {
+    fn learner_with_the_best_log_counts() {
         let first = voters(&[1, 2, 3]).with_learner(n(4)).expect("a configuration");
         let (promoted, newer) = ([(1, voters(&[1, 2, 3, 4]))], [(2, first)]);
-        // n1 needs the vote of n4, and n3 that of n1. So these three must wait for n2.
-        assert_eq!(sets(first, &[&promoted, &newer, &[], &newer]), ["12", "23"]);
+        // n1 needs the vote of n4, and n3 that of n1. So n4 stands.
+        assert_eq!(sets(first, &[&promoted, &newer, &[], &newer]), ["12", "23", "134"]);
     }
 }

@@ -188,21 +188,20 @@ fn violations_name_the_server_that_is_behind() {
     );
 }
 
-/// n1, n3 and n4 are a quorum of every configuration, but they cannot elect a leader without n2.
+/// n1, n3 and n4 are a quorum of every configuration, so they elect a leader without n2.
 #[test]
-fn majority_that_a_learner_blocks_need_not_recover() {
+fn majority_that_a_learner_blocks_recovers() {
     let script = "elect n1 {n2}\nsettle\nchange n1 {n1,n2,n3}+{n4}\nsettle\n\
                   change n1 {n1,n2,n3,n4}\nsettle {n1}\ndrop all n1>n2\ndrop all n1>n3\n\
                   drop all n1>n4\nelect n2 {n3}\nsettle {n2,n4}\ncrash n1 keep=0";
-    let timeouts =
-        ["n1", "n3", "n4"].map(|id| format!("election_timeout {id}\nsettle {{n1,n3,n4}}"));
-    let script = format!("{script}{}", format!("\n{}", timeouts.join("\n")).repeat(3));
     let setting = "servers=4 voters=3 network=faulty";
-    let run = run(setting, &script);
+    assert_eq!(why(RECOVERABILITY, setting, script), None);
+    // The term of the first election has passed at n4.
+    let elections = "\nelection_timeout n1\nsettle {n1,n3,n4}".repeat(2);
+    let run = run(setting, &format!("{script}{elections}"));
     assert_eq!(run.violation, None);
-    let leaders = run.end.servers.iter().filter(|server| server.state.role.is_leader());
-    assert_eq!(leaders.map(|server| server.state.id).collect::<Vec<_>>(), [n(2)]);
-    assert_eq!(why(RECOVERABILITY, setting, &script), None);
+    let leader = run.end.servers[3].state.leader_of_term();
+    assert!(leader == Some(n(1)) || leader == Some(n(3)), "{leader:?}");
 }
 
 /// The runs include learners, joint configurations and transfers. In some, a disk is lost late, so

@@ -368,3 +368,68 @@ fn removed_leader_keeps_the_successor_that_was_named() {
     assert_eq!(replicate(&mut leader, [2]), [2]);
     assert_eq!(leader.state.leader_hint(), Some(id(3)));
 }
+
+/// Returns a server with entries of the terms 1 and 2, of which the first is this configuration. It
+/// has restarted, and was no initial member.
+fn newcomer(configuration: Configuration, pre_vote: bool) -> Server {
+    let payloads = [(1, Payload::Membership(Box::new(configuration.into()))), (2, Payload::NoOp)];
+    let log = payloads.map(|(term, payload)| Entry { term: Term(term), payload });
+    let state = State::recover(id(1), voters(&[2, 3, 4]), Term(2), None, log.into_iter().collect());
+    Server { state, parameters: Parameters { pre_vote, ..WITHOUT_PRE_VOTE } }
+}
+
+fn learner(pre_vote: bool) -> Server {
+    newcomer(voters(&[2, 3, 4]).with_learner(id(1)).unwrap(), pre_vote)
+}
+
+/// Returns whether a server stands after the first request of a candidate.
+fn stands(mut server: Server, term: u64, last: LogPosition) -> bool {
+    let pre_vote = server.parameters.pre_vote;
+    let request = if pre_vote { Message::RequestPreVote { last } } else { request_vote(last) };
+    !sent_to(&server.receive(2, term, request), 3).is_empty() || server.is_candidate()
+}
+
+#[test]
+fn learner_stands_only_for_an_older_log_that_can_hold_its_promotion() {
+    for pre_vote in [false, true] {
+        let ends = [at(2, 1), at(3, 1), at(1, 1), at(2, 2), at(3, 2)];
+        let stood = ends.map(|last| stands(learner(pre_vote), 3, last));
+        assert_eq!(stood, [true, true, false, false, false]);
+        assert!(!stands(newcomer(voters(&[2, 3, 4]), pre_vote), 3, at(2, 1)), "no member");
+        assert!(!stands(newcomer(voters(&[1, 2, 3, 4]), pre_vote), 3, at(2, 1)), "a voter");
+    }
+    assert!(!stands(learner(false), 2, at(2, 1)), "no new term");
+}
+
+#[test]
+fn learner_stands_neither_beside_a_leader_nor_at_a_timeout() {
+    for pre_vote in [false, true] {
+        let mut learner = learner(pre_vote);
+        learner.receive(4, 2, append(at(2, 2), &[], 0));
+        assert!(!stands(learner.clone(), 2, at(2, 1)));
+        let effects =
+            [learner.receive(4, 2, Message::TimeoutNow), learner.timeout(), learner.timeout()];
+        assert!(effects.iter().all(|effects| effects.send.is_empty()) && learner.term() == 2);
+        assert!(!stands(learner.clone(), 3, at(1, 1)));
+        learner.receive(2, 3, request_vote(at(2, 1)));
+        assert_eq!(learner.is_candidate(), !pre_vote, "it never skips the pre-votes");
+    }
+}
+
+#[test]
+fn learner_wins_without_its_own_vote_and_hands_over() {
+    let mut learner = learner(false);
+    learner.receive(2, 3, request_vote(at(2, 1)));
+    assert_eq!((learner.term(), learner.state.pending_writes.len()), (4, 1));
+    assert_eq!(sent_to(&learner.sync(), 2), [request_vote(at(2, 2))]);
+    for voter in [2, 3] {
+        assert!(learner.is_candidate());
+        learner.receive(voter, 4, Message::VoteGranted);
+    }
+    learner.sync();
+    for voter in [2, 3] {
+        assert_eq!(learner.commit_index(), 0);
+        learner.receive(voter, 4, accepted(3, 0));
+    }
+    assert_eq!(sent_to(&learner.receive(2, 4, accepted(3, 0)), 2), [Message::TimeoutNow]);
+}

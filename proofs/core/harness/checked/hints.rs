@@ -236,6 +236,7 @@ fn lemmas_of_input(start: &Start, input: Input) {
         Input::ElectionTimeout => leaders_have_their_term(),
         Input::Receive(Envelope { message, term: Term(t), .. }) => match message {
             Message::TimeoutNow
+            | Message::RequestVote { .. }
             | Message::RequestPreVote { .. }
             | Message::PreVoteGranted { .. } => {
                 leaders_have_their_term();
