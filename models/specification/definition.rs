@@ -5,6 +5,7 @@
 use crate::abstract_protocol::INVARIANT;
 use crate::assertions::ASSERTIONS;
 use crate::client_history::LINEARIZABILITY;
+use crate::convergence::CONVERGENCE;
 use crate::properties::{PROPERTIES, Property};
 use crate::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use crate::refinement::REFINEMENT;
@@ -14,7 +15,8 @@ use crate::refinement::extra_check::FORMULAS;
 /// Returns the names of all properties. If an action violates several, the first is reported.
 pub fn property_names() -> impl Iterator<Item = &'static str> {
     let properties = PROPERTIES.iter().map(|property| property.name);
-    properties.chain([REFINEMENT, COUPLED, ASSERTIONS, RECOVERABILITY, TRANSFER_COMPLETES])
+    let liveness = [RECOVERABILITY, TRANSFER_COMPLETES, CONVERGENCE];
+    properties.chain([REFINEMENT, COUPLED, ASSERTIONS]).chain(liveness)
 }
 
 /// The definition of a property.
@@ -91,6 +93,12 @@ const OTHERS: &[Source] = &[
         file: "models/specification/recovery/transfer.rs",
         broken_by: "a leader that hands over too early, never or to another server, and by a \
                     successor that does not start an election at once",
+    },
+    Source {
+        property: CONVERGENCE,
+        file: "models/specification/convergence/mod.rs",
+        broken_by: "a timer that is restarted too often or never, by a leader that stays in office \
+                    without a majority, and by a server that blocks or disrupts elections",
     },
     Source {
         property: LINEARIZABILITY,

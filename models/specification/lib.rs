@@ -3,6 +3,7 @@
 //! - [`Abstract`] is an abstract protocol without messages, disks or timers.
 //! - `Refinement` compares each step of the core with the abstract actions that it performs.
 //! - [`properties`] hold in every state and step of a cluster.
+//! - [`convergence`] checks that the cluster works in every schedule, once the network is calm.
 //! - [`custom`] adds properties of your own.
 //! - [`reachability`] lists the goals that a search must reach, so that it cannot pass vacuously.
 //! - `ClientHistory` checks that the answers to clients are linearizable.
@@ -13,10 +14,12 @@
 mod abstract_protocol;
 mod assertions;
 mod client_history;
+pub mod convergence;
 pub mod custom;
 mod definition;
 mod deprecated;
 mod frames;
+mod places;
 pub mod properties;
 pub mod reachability;
 pub mod recovery;
@@ -62,7 +65,7 @@ pub use scenario::checked_cluster::CheckedCluster;
 pub use scenario::describe::describe;
 #[doc(hidden)]
 pub use scenario::record::{
-    abridged_record, first_difference, record, script, script_with, summarise,
+    abridged_record, first_difference, record, script, script_with, steps_of, summarise,
 };
 pub use scenario::replay::{Performed, Replay, replay};
 pub use scenario::{Scenario, ScenarioError};

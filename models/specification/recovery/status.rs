@@ -1,51 +1,8 @@
 //! The facts about a server from which a schedule chooses its next action.
 
+pub(super) use crate::places::{Places, place_of};
 use quorate_cluster::State;
-use quorate_core::{Follower, Index, LogPosition, ServerId, ServerSet, Successor, Term};
-
-/// Returns the place of a server in its cluster: 0 for n1.
-#[inline]
-pub(super) const fn place_of(server: ServerId) -> usize {
-    server.get() as usize - 1
-}
-
-/// A set of servers, with one bit for each place. Schedules compare many sets, which is slow with a
-/// [`ServerSet`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Places(pub(super) u8);
-
-impl Places {
-    /// Returns the places of a cluster with `count` servers.
-    #[inline]
-    pub(super) const fn all(count: usize) -> Places {
-        Places(((1_u32 << count) - 1) as u8)
-    }
-
-    fn of(servers: ServerSet) -> Places {
-        let places = servers.iter().map(place_of).filter(|place| *place < u8::BITS as usize);
-        Places(places.fold(0, |bits, place| bits | 1 << place))
-    }
-
-    #[inline]
-    pub(super) const fn contains(self, place: usize) -> bool {
-        place < u8::BITS as usize && self.0 >> place & 1 == 1
-    }
-
-    #[inline]
-    pub(super) const fn without(self, place: usize) -> Places {
-        Places(self.0 & !(1 << place))
-    }
-
-    /// Returns the places in increasing order.
-    #[inline]
-    pub(super) fn iter(mut self) -> impl Iterator<Item = usize> {
-        core::iter::from_fn(move || {
-            let place = (self.0 != 0).then(|| self.0.trailing_zeros() as usize)?;
-            self = self.without(place);
-            Some(place)
-        })
-    }
-}
+use quorate_core::{Follower, Index, LogPosition, ServerId, Successor, Term};
 
 /// The part of a server's state that schedules read.
 #[derive(Clone, Copy, Debug)]
@@ -92,8 +49,7 @@ impl Status {
     /// core, because a core that demands too many servers must fail the check.
     #[inline]
     pub(super) fn is_quorum(&self, servers: Places) -> bool {
-        let has_majority =
-            |voters: Places| 2 * (voters.0 & servers.0).count_ones() > voters.0.count_ones();
+        let has_majority = |voters| servers.has_majority_of(voters);
         has_majority(self.voters) && (self.outgoing.0 == 0 || has_majority(self.outgoing))
     }
 }

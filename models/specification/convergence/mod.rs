@@ -1,0 +1,52 @@
+//! Convergence: once the network is calm, every schedule reaches a working cluster and keeps it.
+//!
+//! The network is *calm* if all of this holds:
+//!
+//! 1. Faults no longer change. Some healthy servers have two-way links among them, and are a quorum
+//!    of the committed configuration and of all later ones. The others may be down, have hung
+//!    disks, or have any links. Earlier messages have arrived, or are lost.
+//! 2. Messages and writes finish between any two timers. This excludes endless split votes.
+//! 3. Time passes in *ticks*, at which the heartbeat timers expire. An election timer runs only if
+//!    the core has started it, and lasts one or two ticks. The second part of a follower's timeout
+//!    may be zero. Within these limits, any timer may come first.
+//!
+//! The cluster *works* if it has one leader, which is a voter and has answered a new write, a new
+//! read and all older requests. No joint configuration or transfer remains, and each healthy member
+//! with a two-way link to the leader has applied its log. Servers use pre-votes, as real ones do.
+//!
+//! The search builds the graph of all calm schedules from given states, without bounds on terms or
+//! logs. The limits on timers make each infinite path fair, so a violation is simply a cycle. The
+//! same graph decides the temporal formulas of users.
+//!
+//! # Reading order
+//! `network`, `starts`, `steps`, `world`, `graph`, `schedules`, `lasso`, `worker`, then `search`.
+
+mod graph;
+mod lasso;
+mod network;
+mod schedules;
+mod search;
+mod starts;
+mod steps;
+mod worker;
+mod world;
+
+#[doc(hidden)]
+pub use lasso::{Failure, Lasso};
+pub use network::{Calm, Cuts};
+#[doc(hidden)]
+pub use search::{CalmLine, CalmSearch};
+#[doc(hidden)]
+pub use starts::{Start, Starts};
+pub use worker::Convergence;
+#[doc(hidden)]
+pub use world::Claim;
+
+/// The name of the property.
+pub const CONVERGENCE: &str = "Convergence";
+
+/// The greatest number of servers in a model.
+const MAX_SERVERS: usize = quorate_core::Configuration::MAX_VOTERS;
+
+/// Distinct values, numbered from 0.
+type Numbered<T> = indexmap::IndexSet<T, rustc_hash::FxBuildHasher>;

@@ -1,0 +1,127 @@
+//! Checks a claim from all starts, in all networks.
+//!
+//! The graphs of two networks share no node. So each thread takes one network at a time, and
+//! forgets its graph afterwards.
+
+use super::lasso::Failure;
+use super::network::{Calm, Network};
+use super::starts::{Start, Starts};
+use super::worker::{Convergence, Worker};
+use super::world::{Claim, Player};
+use crate::places::{Places, place_of};
+use crate::transition::Violation;
+use quorate_cluster::{Cluster, Setup};
+use quorate_core::ServerSet;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+
+/// A search of all calm schedules.
+pub struct CalmSearch<'a> {
+    /// The size and the parameters of the cluster.
+    pub setup: Setup,
+    /// The networks.
+    pub calm: Calm,
+    /// The property.
+    pub claim: Claim<'a>,
+    /// The number of threads.
+    pub threads: usize,
+    /// Takes the number of states so far. All threads call it at short intervals.
+    pub must_stop: &'a (dyn Fn(u64) -> bool + Sync),
+}
+
+impl CalmSearch<'_> {
+    /// Runs the search. The result does not depend on the threads.
+    ///
+    /// # Errors
+    /// Returns the violation in the first network that has one, or the reason for having no verdict.
+    pub fn run(&self, starts: &Starts) -> Result<Convergence, Failure> {
+        self.run_in(starts, &mut self.calm.networks(self.setup.servers))
+    }
+
+    fn run_in(
+        &self,
+        starts: &Starts,
+        networks: &mut (dyn Iterator<Item = Network> + Send),
+    ) -> Result<Convergence, Failure> {
+        let (sorted, networks) = (starts.sorted(), Mutex::new(networks.enumerate()));
+        let (states, has_ended) = (AtomicU64::new(0), AtomicBool::new(false));
+        let report = |new| (self.must_stop)(states.fetch_add(new, Relaxed) + new);
+        let next = || networks.lock().unwrap_or_else(PoisonError::into_inner).next();
+        let work = || {
+            let player =
+                Player::new(self.setup.parameters, self.claim, self.calm.any_order, &report);
+            let (mut worker, mut failures) = (Worker::new(player, starts), Vec::new());
+            while !has_ended.load(Relaxed)
+                && let Some((position, network)) = next()
+            {
+                if let Err(failure) = worker.check(network, &sorted) {
+                    has_ended.fetch_or(!matches!(failure, Failure::Endless), Relaxed);
+                    failures.push((position, failure));
+                }
+            }
+            (worker.total, failures)
+        };
+        let (mut total, mut failures) = (Convergence::default(), Vec::new());
+        thread::scope(|scope| {
+            let others: Vec<_> = (1..self.threads).map(|_| scope.spawn(work)).collect();
+            let joined = others.into_iter().map(|other| other.join().expect("steps are guarded"));
+            for (part, found) in [work()].into_iter().chain(joined) {
+                total.heartbeats = total.heartbeats.max(part.heartbeats);
+                total.networks += part.networks;
+                total.states += part.states;
+                failures.extend(found);
+            }
+        });
+        let rank = |(position, failure): &(usize, Failure)| {
+            (!matches!(failure, Failure::Violated(_)), *position)
+        };
+        failures.into_iter().min_by_key(rank).map_or(Ok(total), |(_, failure)| Err(failure))
+    }
+}
+
+/// The line of a scenario at which the network becomes calm.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct CalmLine {
+    /// The servers that stay down.
+    pub down: ServerSet,
+    /// The servers whose disks finish no write.
+    pub hung: ServerSet,
+    /// See [`Calm::any_order`].
+    pub any_order: bool,
+}
+
+impl CalmLine {
+    /// Searches all calm schedules from a cluster with its cuts. Returns the violation, if any.
+    ///
+    /// # Errors
+    /// The network is not calm, or the search reaches no verdict.
+    pub fn check(
+        &self,
+        setup: &Setup,
+        cluster: &Cluster,
+        claim: Claim<'_>,
+        is_pending: bool,
+    ) -> Result<Option<Violation>, String> {
+        let (down, hung) = (Places::of(self.down), Places::of(self.hung));
+        let mut network = Network::without_cuts(setup.servers, down, hung);
+        for (from, to) in &cluster.network.cuts {
+            network.links[place_of(*from)].set(place_of(*to), from == to);
+        }
+        let mut starts = Starts::default();
+        starts.insert(Start { servers: cluster.servers.clone(), is_pending });
+        let calm = Calm { any_order: self.any_order, ..Calm::default() };
+        // A replay has no limits of its own. Each call stands for about a thousand states.
+        let calls = AtomicU64::new(0);
+        let must_stop = &|_| calls.fetch_add(1, Relaxed) > 4_000;
+        let search = CalmSearch { setup: *setup, calm, claim, threads: 1, must_stop };
+        match search.run_in(&starts, &mut [network].into_iter()) {
+            Ok(Convergence { networks: 0, .. }) => {
+                Err("no healthy quorum is connected at `calm`; remove a fault or a cut".into())
+            }
+            Ok(_) => Ok(None),
+            Err(Failure::Violated(lasso)) => Ok(Some(lasso.violation)),
+            Err(_) => Err("too many calm schedules for a replay; use `quorate check`".into()),
+        }
+    }
+}

@@ -1,0 +1,316 @@
+//! What happens between two timers: messages and writes come to rest.
+
+use super::network::Network;
+use super::steps::{Event, Move, REQUESTS, Steps, Summary};
+use super::{CONVERGENCE, MAX_SERVERS};
+use crate::assertions::ASSERTIONS;
+use crate::custom::Temporal;
+use crate::places::Places;
+use crate::transition::Violation;
+use quorate_cluster::Server;
+use quorate_core::Parameters;
+use rustc_hash::{FxHashMap, FxHashSet};
+use std::collections::VecDeque;
+
+/// The number of steps between two timers at which an exchange of messages counts as endless.
+const MAX_STEPS: u32 = 10_000;
+
+/// The property that a calm search checks.
+#[derive(Clone, Copy)]
+pub enum Claim<'a> {
+    /// The built-in property.
+    Convergence,
+    /// A temporal formula.
+    Formula(&'a Temporal),
+}
+
+impl Claim<'_> {
+    /// Returns the name of the property.
+    pub fn name(self) -> &'static str {
+        match self {
+            Claim::Convergence => CONVERGENCE,
+            Claim::Formula(formula) => formula.name(),
+        }
+    }
+
+    /// Returns whether one bad state makes a cycle a violation. Otherwise all must be bad.
+    pub(super) fn is_persistence(self) -> bool {
+        !matches!(self, Claim::Formula(formula) if !formula.is_persistence())
+    }
+}
+
+/// A timer that expires.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Timer {
+    Tick,
+    /// The election timer at this place.
+    Election(u8),
+}
+
+/// A cluster without messages and election timers.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub(super) struct World {
+    pub(super) servers: [u32; MAX_SERVERS],
+    /// The servers that take steps.
+    pub(super) active: Places,
+    /// The servers whose heartbeat timer runs.
+    heartbeats: Places,
+    /// For each of the [`REQUESTS`], the leaders that have accepted it.
+    asked: [Places; 2],
+    /// For each of the [`REQUESTS`], the leaders that have completed it.
+    served: [Places; 2],
+    /// Whether the formula waits for its condition.
+    is_pending: bool,
+}
+
+/// The effects of an exchange, besides those on the world.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub(super) struct Marks {
+    /// The election timers that were started.
+    pub(super) started: Places,
+    /// Those of them that may expire at once.
+    pub(super) short: Places,
+    /// Whether the exchange counts against the claim.
+    pub(super) is_bad: bool,
+}
+
+/// The steps that follow a timer.
+#[derive(Clone, Default)]
+pub(super) struct Exchange {
+    pub(super) world: World,
+    pub(super) marks: Marks,
+    /// The messages in flight, and the pending writes of healthy disks.
+    queue: VecDeque<Move>,
+    length: u32,
+    /// The steps so far, if they are recorded.
+    pub(super) trail: Vec<Move>,
+}
+
+/// The reason why an exchange has not come to rest.
+pub(super) enum Abort {
+    Violated(Violation, Vec<Move>),
+    Stopped,
+}
+
+/// Plays exchanges in one network.
+pub(super) struct Player<'a> {
+    pub(super) claim: Claim<'a>,
+    pub(super) network: Network,
+    pub(super) any_order: bool,
+    pub(super) is_recording: bool,
+    pub(super) steps: Steps,
+    /// Remembered results of [`Temporal::is_pending`].
+    pub(super) evaluations: FxHashMap<([u32; MAX_SERVERS], bool), bool>,
+    /// Takes the number of new states, and returns whether the search must stop.
+    pub(super) report: &'a dyn Fn(u64) -> bool,
+}
+
+impl<'a> Player<'a> {
+    pub(super) fn new(
+        parameters: Parameters,
+        claim: Claim<'a>,
+        any_order: bool,
+        report: &'a dyn Fn(u64) -> bool,
+    ) -> Player<'a> {
+        let steps = Steps::new(parameters, matches!(claim, Claim::Formula(_)));
+        let (network, evaluations) = Default::default();
+        Player { claim, network, any_order, is_recording: false, steps, evaluations, report }
+    }
+
+    /// Begins the calm: servers go down, healthy disks finish their writes, and messages are lost.
+    pub(super) fn open(
+        &mut self,
+        servers: [u32; MAX_SERVERS],
+        is_pending: bool,
+    ) -> Result<Exchange, Abort> {
+        let Network { up, down, hung, .. } = self.network;
+        let world = World { servers, is_pending, ..World::default() };
+        let mut exchange = Exchange { world, ..Exchange::default() };
+        self.evaluate(&mut exchange)?;
+        for place in down.iter() {
+            self.perform(&mut exchange, (place, Event::Crash))?;
+            self.deactivate(&mut exchange.world, place);
+        }
+        for place in up.iter() {
+            while !hung.contains(place) && self.summary(&exchange.world, place).has_pending_writes {
+                self.perform(&mut exchange, (place, Event::Sync))?;
+            }
+            let is_leader = self.summary(&exchange.world, place).is_leader;
+            exchange.world.heartbeats.set(place, is_leader);
+        }
+        exchange.world.active = up;
+        Ok(exchange)
+    }
+
+    /// Returns each way in which the cluster can come to rest after a timer.
+    pub(super) fn expire(
+        &mut self,
+        mut world: World,
+        timer: Timer,
+    ) -> Result<Vec<Exchange>, Abort> {
+        let is_bad = match self.claim {
+            Claim::Convergence => self.defect(&world).is_some(),
+            Claim::Formula(_) => world.is_pending,
+        };
+        let marks = Marks { is_bad, ..Marks::default() };
+        let begin = |world| vec![Exchange { world, marks, ..Exchange::default() }];
+        if let Timer::Election(place) = timer {
+            return self.settle(begin(world), (place.into(), Event::ElectionTimeout));
+        }
+        // The runtime silences a follower whose disk hangs. The core itself deposes such a leader.
+        for place in Places(self.network.hung.0 & world.active.0).iter() {
+            let Summary { has_pending_writes, is_leader, .. } = *self.summary(&world, place);
+            if has_pending_writes && !is_leader {
+                self.deactivate(&mut world, place);
+            }
+        }
+        let mut exchanges = begin(World { heartbeats: Places::default(), ..world });
+        for place in world.active.iter() {
+            for (request, asked) in REQUESTS.into_iter().zip(world.asked) {
+                if self.summary(&world, place).is_leader && !asked.contains(place) {
+                    exchanges = self.settle(exchanges, (place, request))?;
+                }
+            }
+            if world.heartbeats.contains(place) {
+                exchanges = self.settle(exchanges, (place, Event::HeartbeatTimeout))?;
+            }
+        }
+        Ok(exchanges)
+    }
+
+    /// Returns why a cluster does not work, unless it does.
+    pub(super) fn defect(&self, world: &World) -> Option<&'static str> {
+        let mut leaders = world.active.iter().filter(|place| self.summary(world, *place).is_leader);
+        let Some(place) = leaders.next() else { return Some("no server leads") };
+        let (leader, Network { hung, links, .. }) = (self.summary(world, place), &self.network);
+        let lags = |member: usize| {
+            links[member].contains(place)
+                && self.summary(world, member).last_applied != leader.last_index
+        };
+        let any_lags = Places(leader.members.0 & links[place].0 & !hung.0).iter().any(lags);
+        let defects = [
+            (leaders.next().is_some(), "two servers lead"),
+            (!world.served[0].contains(place), "the leader has completed no new write"),
+            (!world.served[1].contains(place), "the leader has completed no new read"),
+            (!leader.is_settled, "a request, a membership change or a transfer is unfinished"),
+            (any_lags, "a connected member has not applied the leader's log"),
+        ];
+        defects.into_iter().find_map(|(applies, words)| applies.then_some(words))
+    }
+
+    fn summary(&self, world: &World, place: usize) -> &Summary {
+        &self.steps.summaries[world.servers[place] as usize]
+    }
+
+    /// Lets a server take no further step. Only a formula can still read it.
+    fn deactivate(&self, world: &mut World, place: usize) {
+        world.active.set(place, false);
+        if matches!(self.claim, Claim::Convergence) {
+            world.servers[place] = 0;
+        }
+    }
+
+    /// Continues exchanges with a step, and with all that follow from it.
+    fn settle(&mut self, mut open: Vec<Exchange>, first: Move) -> Result<Vec<Exchange>, Abort> {
+        for exchange in &mut open {
+            self.perform(exchange, first)?;
+            while !self.any_order
+                && let Some(next) = exchange.queue.pop_front()
+            {
+                self.perform(exchange, next)?;
+            }
+        }
+        if self.any_order { self.try_all_orders(open) } else { Ok(open) }
+    }
+
+    /// Searches breadth first. Only equal exchanges of one level merge, so that an endless one shows.
+    fn try_all_orders(&mut self, mut level: Vec<Exchange>) -> Result<Vec<Exchange>, Abort> {
+        let (mut ends, mut ended) = (Vec::new(), FxHashSet::default());
+        while !level.is_empty() {
+            let mut seen = FxHashSet::default();
+            for (count, exchange) in (1_u64..).zip(core::mem::take(&mut level)) {
+                if count % 1024 == 0 && (self.report)(0) {
+                    return Err(Abort::Stopped);
+                }
+                for (position, step) in exchange.queue.iter().enumerate() {
+                    let mut next = exchange.clone();
+                    next.queue.remove(position);
+                    self.perform(&mut next, *step)?;
+                    next.queue.make_contiguous().sort_unstable();
+                    if seen.insert((next.world, next.marks, next.queue.clone())) {
+                        level.push(next);
+                    }
+                }
+                if exchange.queue.is_empty() && ended.insert((exchange.world, exchange.marks)) {
+                    ends.push(exchange);
+                }
+            }
+        }
+        Ok(ends)
+    }
+
+    /// Takes one step.
+    fn perform(&mut self, exchange: &mut Exchange, (place, event): Move) -> Result<(), Abort> {
+        let Exchange { world, marks, queue, length, trail } = exchange;
+        if self.is_recording {
+            trail.push((place, event));
+        }
+        let violated = |property, why| Abort::Violated(Violation { property, why }, trail.clone());
+        *length += 1;
+        if *length > MAX_STEPS {
+            return Err(violated(CONVERGENCE, "the messages never come to rest".into()));
+        }
+        let step = self.steps.take(world.servers[place], event);
+        let step = step.map_err(|why| violated(ASSERTIONS, why))?;
+        if step.timers.election {
+            // A follower has stopped relying on its leader. The rest of its timeout may be zero.
+            let is_short = event == Event::ElectionTimeout
+                && self.summary(world, place).hears_leader
+                && !self.steps.summaries[step.server as usize].hears_leader;
+            marks.started.set(place, true);
+            marks.short.set(place, is_short);
+        }
+        world.servers[place] = step.server;
+        world.heartbeats.0 |= u8::from(step.timers.heartbeat) << place;
+        let Summary { is_leader, has_pending_writes, .. } = *self.summary(world, place);
+        for (kind, reply) in step.replies.into_iter().enumerate() {
+            if !is_leader || reply.is_some() || event == REQUESTS[kind] {
+                world.asked[kind].set(place, is_leader && reply != Some(false));
+                world.served[kind].set(place, is_leader && reply == Some(true));
+            }
+        }
+        let receivers = Places(self.network.links[place].0 & world.active.0);
+        let sent = &self.steps.sent[step.sent.start as usize..step.sent.end as usize];
+        queue.extend(sent.iter().filter(|(receiver, _)| receivers.contains(*receiver)));
+        let sync = (place, Event::Sync);
+        if has_pending_writes && !self.network.hung.contains(place) && !queue.contains(&sync) {
+            queue.push_front(sync);
+        }
+        self.evaluate(exchange)
+    }
+
+    /// Evaluates the formula. It sees every state, also between two timers.
+    fn evaluate(
+        &mut self,
+        Exchange { world, marks, trail, .. }: &mut Exchange,
+    ) -> Result<(), Abort> {
+        let Claim::Formula(formula) = self.claim else { return Ok(()) };
+        let key = (world.servers, world.is_pending);
+        if let Some(known) = self.evaluations.get(&key) {
+            world.is_pending = *known;
+        } else {
+            let all = Places(self.network.up.0 | self.network.down.0).iter();
+            let servers: Vec<Server> =
+                all.map(|place| self.steps.server(world.servers[place]).clone()).collect();
+            let result = formula.is_pending(world.is_pending, &servers);
+            world.is_pending = result.map_err(|error| Abort::Violated(error, trail.clone()))?;
+            self.evaluations.insert(key, world.is_pending);
+        }
+        if formula.is_persistence() {
+            marks.is_bad |= world.is_pending;
+        } else {
+            marks.is_bad &= world.is_pending;
+        }
+        Ok(())
+    }
+}
