@@ -42,18 +42,19 @@ impl Search {
         let goal = reachability::find(name.trim())
             .ok_or_else(|| format!("{name:?}; expected a goal from `quorate list`"))?;
         let scenario = Scenario::parse(text).map_err(|error| error.to_string())?;
-        let setup = scenario.setup();
+        let setup = scenario.setup_at(usize::MAX);
         let mut start = CheckedCluster::begin(&scenario).cluster().clone();
         let mut actions = Vec::new();
         let frames = abridged_frames(&scenario, |abridged| {
-            actions.extend(abridged.frame.action);
+            let line = abridged.frame.line;
+            actions.extend(abridged.frame.action.map(|action| (line, action)));
             Ok(())
         });
         frames.map_err(|error| error.to_string())?;
         let is_at_start = actions.is_empty() && start == Cluster::new(&setup);
-        for action in &actions {
+        for (line, action) in &actions {
             let action = Action::from_notation(action).map_err(|error| error.to_string())?;
-            guarded(|| start.perform(&setup.parameters, &action))?
+            guarded(|| start.perform(&scenario.setup_at(*line).parameters, &action))?
                 .map_err(|error| format!("{action}: {error}"))?;
         }
         Ok(Search {

@@ -5,6 +5,7 @@
 //!   A server omits each field that did not change.
 //! - The logs of a server lack the entries up to its index `omitted`.
 //! - `committed` has only a `length`.
+//! - A frame has the `marks` of an [`AbridgedFrame`], if they differ from those before it.
 
 use crate::run::{Notes, Run};
 use quorate_specification::{
@@ -90,12 +91,17 @@ macro_rules! write_changed {
 #[derive(Default)]
 struct Known {
     frame: Option<Frame>,
+    marks: Vec<(String, String)>,
     servers: Vec<Option<ServerFrame>>,
 }
 
 impl Known {
     fn write_changes(&mut self, abridged: AbridgedFrame, json: &mut Json) {
-        let AbridgedFrame { mut frame, omitted, committed, .. } = abridged;
+        let AbridgedFrame { mut frame, omitted, committed, marks, .. } = abridged;
+        if marks != self.marks {
+            json.field("marks", &marks);
+            self.marks = marks;
+        }
         json.field("action", &frame.action);
         json.field("did", &frame.did);
         json.field("violated", &frame.violated);

@@ -13,6 +13,7 @@ use crate::limits::{MAX_DEPTH, MAX_EXPRESSIONS, MAX_IMPLICATIONS, MAX_TYPE_SIZE}
 use crate::operators::{self, OPERATORS};
 use crate::scope::{Meaning, Names, Scope, built_in};
 use crate::syntax::{Binder, Bounds, Definition, Expression, Form, Name, too_deep};
+use crate::temporal::{Shape, misplaced};
 use crate::types::Type;
 use crate::value::ROLES;
 use crate::variables::{HISTORIES, Reads, VARIABLES};
@@ -47,6 +48,8 @@ pub(crate) struct Compiler<'f> {
     uses: Uses,
     /// The definitions that were used, by the positions of their names.
     used: BTreeSet<Position>,
+    /// Those of them that a temporal formula uses.
+    pub(crate) helpers: BTreeSet<Position>,
     /// The number of bound variables around the expression.
     slots: usize,
     depth: usize,
@@ -100,6 +103,25 @@ impl<'f> Compiler<'f> {
         let compiled = self.alone(&definition.body, scope);
         self.slots = slots;
         compiled
+    }
+
+    /// Compiles the conditions of a temporal formula: `P => Q` for `P ~> Q`, and otherwise `P`.
+    pub(crate) fn temporal(
+        &mut self,
+        shape: Shape,
+        conditions: &'f [Expression],
+        scope: Scope,
+    ) -> Result<Compiled, Error> {
+        let used_before = std::mem::take(&mut self.used);
+        let code = if let Shape::LeadsTo(at) = shape {
+            let (implication, _) = self.connective("=>", conditions, at, scope)?;
+            self.code(implication, at)
+        } else {
+            self.condition(&conditions[0], scope)?
+        };
+        self.helpers.extend(&self.used);
+        self.used.extend(used_before);
+        Ok(Compiled { code, of: Type::Bool, uses: std::mem::take(&mut self.uses) })
     }
 
     /// Compiles a condition that is not a part of the file.
@@ -320,6 +342,7 @@ impl<'f> Compiler<'f> {
                 r"/\" | r"\/" | "~" | "=>" => self.connective(sign, operands, at, scope),
                 "{" | "<<" | "CASE" => self.alike(sign, operands, scope),
                 "[" => self.index(&operands[0], &operands[1], at, scope),
+                "[]" | "<>" | "~>" => Err(misplaced(sign, &operands[0], at)),
                 "DOMAIN" => self.domain(&operands[0], scope),
                 "UNCHANGED" => self.unchanged(&operands[0], at, scope),
                 r"\in" => self.member(operands, scope),

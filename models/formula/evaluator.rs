@@ -42,11 +42,13 @@ pub(crate) enum Subject<'a> {
     Step(Step<'a>),
 }
 
-/// Evaluates a Boolean formula. `parameter` is its name for the acting server of a step.
+/// Evaluates a Boolean formula. `parameter` is its name for the acting server of a step. A false
+/// result has bindings only if `explains` is set.
 pub(crate) fn evaluate(
     code: &Code,
     subject: Subject<'_>,
     parameter: Option<&str>,
+    explains: bool,
 ) -> Result<Evaluation, Error> {
     let mut evaluator =
         Evaluator { subject, slots: Vec::new(), premises: 0, meter: Meter::default() };
@@ -59,7 +61,7 @@ pub(crate) fn evaluate(
     let explained = evaluator.test(code).and_then(|holds| {
         let mut evaluation =
             Evaluation { holds, premises: evaluator.premises, bindings: Vec::new() };
-        if !holds {
+        if !holds && explains {
             evaluation.bindings.extend(own());
             evaluator.explain(code, false, &mut evaluation.bindings)?;
         }

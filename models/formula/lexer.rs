@@ -50,6 +50,8 @@ const SIGNS: &[&str] = &[
     "|-> ↦",
     "-> →",
     "[] □",
+    "<> ◇ ⋄",
+    "~> ↝ ⇝",
     "' ′ ’",
     "(",
     ")",
@@ -76,7 +78,7 @@ const FOREIGN: &[(&str, &str)] = &[
         "\" “ ”",
         "there are no strings; the roles are Follower, Candidate and Leader, without quotes",
     ),
-    ("<> ~> ◇ ⋄ ↝", "only safety is checked; `quorate show --until` finds a run to a situation"),
+    ("-+->", "the temporal formulas are `<>[]P`, `[]<>P` and `P ~> Q`"),
     (r"\X \times ×", r"quantify over each set, as in `\A i \in S, j \in T : ...`"),
     ("` ;", "remove it"),
 ];

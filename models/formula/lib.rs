@@ -22,7 +22,7 @@
 //! # Reading order
 //! A text passes through `lexer`, `parser` (which yields `syntax`) and `compiler` (which checks
 //! `types` and yields `code`). The `evaluator` runs the code on `variables`, with the `operators`
-//! on `datum`. `module` joins the stages.
+//! on `datum`. `module` joins the stages, and `temporal` finds the liveness properties.
 
 mod code;
 mod compiler;
@@ -36,6 +36,7 @@ mod operators;
 mod parser;
 mod scope;
 mod syntax;
+mod temporal;
 mod types;
 mod value;
 mod variables;
@@ -43,5 +44,7 @@ mod variables;
 pub use error::{Error, Position};
 pub use evaluator::Evaluation;
 pub use module::{Formula, Module};
+#[doc(hidden)]
+pub use temporal::Shape;
 pub use value::Value;
 pub use variables::{Reads, Step, View};

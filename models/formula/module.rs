@@ -7,8 +7,11 @@ use crate::evaluator::{Evaluation, Subject, evaluate};
 use crate::parser;
 use crate::scope::Scope;
 use crate::syntax::{Definition, Name};
+use crate::temporal::{self, Shape};
 use crate::types::Type;
 use crate::variables::{Reads, Step, View};
+use quorate_cluster::Server;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const AS_STEP: &str = "write a step property as `Name(i) == ...`, where i is the server that acts";
@@ -26,16 +29,36 @@ impl Module {
     /// Parses a text, and checks all of its definitions.
     ///
     /// # Errors
-    /// Returns the first mistake.
+    /// Returns the first mistake. A temporal formula is one, because no state or step decides it.
     pub fn parse(text: &str) -> Result<Module, Error> {
+        let (module, temporal) = Module::parse_with_temporal(text)?;
+        let message = "a temporal formula needs a search; try quorate check --invariant FILE";
+        temporal.first().map_or(Ok(module), |formula| Err(formula.position().error(message)))
+    }
+
+    /// Parses a text, and returns its temporal formulas too. The definitions that they use are no
+    /// invariants.
+    ///
+    /// # Errors
+    /// Returns the first mistake.
+    #[doc(hidden)]
+    pub fn parse_with_temporal(text: &str) -> Result<(Module, Vec<Formula>), Error> {
         let file = parser::file(text)?;
         let mut compiler = Compiler::new(&file.definitions);
         file.declared.iter().try_for_each(|name| compiler.declare(name))?;
         let (mut scope, mut properties, mut about_steps) =
             (Scope::default(), Vec::new(), Vec::new());
-        let mut about_states = Vec::new();
+        let (mut about_states, mut about_runs) = (Vec::new(), Vec::new());
         for definition in &file.definitions {
             let Definition { name, parameters, span, .. } = definition;
+            if let Some((shape, conditions)) = temporal::split(definition) {
+                let compiled = compiler.temporal(shape, conditions, scope)?;
+                must_read_one_state(name, &compiled)?;
+                let formula = Formula::new(name, &text[span.clone()], None, compiled);
+                about_runs.push(Formula { shape: Some(shape), ..formula });
+                scope = compiler.define(definition, scope)?;
+                continue;
+            }
             let compiled = compiler.body(definition, &Type::Unknown, scope)?;
             let is_candidate = !definition.is_local && compiled.of.join(&Type::Bool).is_some();
             match (&parameters[..], compiled.uses.step) {
@@ -73,7 +96,8 @@ impl Module {
         }
         let unchecked = about_states.iter().find(|one| !compiler.is_used(one));
         let unchecked = unchecked.map(|one| one.name.clone());
-        Ok(Module { definitions: file.definitions.into(), properties, unchecked })
+        properties.retain(|one| one.is_step() || !compiler.helpers.contains(&one.position()));
+        Ok((Module { definitions: file.definitions.into(), properties, unchecked }, about_runs))
     }
 
     /// Refuses a definition that looks like a property, but is none.
@@ -126,6 +150,17 @@ fn must_read_only(Name { text: acting, .. }: &Name, compiled: &Compiled) -> Resu
     })
 }
 
+/// Refuses a temporal formula that reads more than the servers of one state.
+fn must_read_one_state(name: &Name, Compiled { uses, .. }: &Compiled) -> Result<(), Error> {
+    match uses.step {
+        Some(at) => Err(at.error(format!("a temporal formula cannot describe a step; {AS_STEP}"))),
+        None if uses.reads.history() => Err(name.position.error(
+            "a temporal formula cannot read the history; use `commitIndex`, `log` or `state`",
+        )),
+        None => Ok(()),
+    }
+}
+
 /// An invariant or a step property.
 #[derive(Clone, Debug)]
 pub struct Formula {
@@ -136,6 +171,7 @@ pub struct Formula {
     code: Arc<Code>,
     reads: Reads,
     implications: Vec<Position>,
+    shape: Option<Shape>,
 }
 
 impl Formula {
@@ -147,6 +183,7 @@ impl Formula {
             code: Arc::new(compiled.code),
             reads: compiled.uses.reads,
             implications: compiled.uses.implications,
+            shape: None,
         }
     }
 
@@ -180,6 +217,31 @@ impl Formula {
         &self.implications
     }
 
+    /// Returns its form, if it is temporal.
+    #[doc(hidden)]
+    pub const fn shape(&self) -> Option<Shape> {
+        self.shape
+    }
+
+    /// Evaluates whether a temporal formula waits for nothing in a state. `was_pending` says that
+    /// `P ~> Q` still waited for `Q` in the state before.
+    ///
+    /// # Errors
+    /// If an expression has no value, such as a log with a snapshot, or exceeds a limit.
+    #[doc(hidden)]
+    pub fn check_fulfilled(
+        &self,
+        was_pending: bool,
+        servers: &[Server],
+    ) -> Result<Evaluation, Error> {
+        let code = match (self.shape, &self.code.instruction) {
+            (Some(Shape::LeadsTo(_)), Instruction::Implies(_, both)) if was_pending => &both[1],
+            _ => &*self.code,
+        };
+        let leaders = BTreeMap::new();
+        evaluate(code, Subject::State(View::new(servers, &[], &leaders)), None, false)
+    }
+
     /// Evaluates an invariant. A step property holds in every state.
     ///
     /// # Errors
@@ -188,7 +250,7 @@ impl Formula {
         if self.is_step() {
             return Ok(Evaluation::SKIPPED);
         }
-        evaluate(&self.code, Subject::State(*state), None)
+        evaluate(&self.code, Subject::State(*state), None, true)
     }
 
     /// Evaluates a step property `A` as `[A]_vars`: it holds in a step that is no restart and
@@ -200,7 +262,8 @@ impl Formula {
         if !self.is_step() {
             return Ok(Evaluation::SKIPPED);
         }
-        let evaluation = evaluate(&self.code, Subject::Step(*step), self.parameter.as_deref());
+        let evaluation =
+            evaluate(&self.code, Subject::Step(*step), self.parameter.as_deref(), true);
         // Only a comparison of whole logs shows stuttering, so it comes last.
         let is_skipped = evaluation != Ok(Evaluation::SKIPPED) && step.stutters();
         if is_skipped { Ok(Evaluation::SKIPPED) } else { evaluation }

@@ -17,8 +17,8 @@ const UNSUPPORTED: &[(&str, &str)] = &[
     ("ENABLED", "state the condition on the variables"),
 ];
 
-const TEMPORAL: &str = "temporal formulas are not in the subset; write `Name == P` for `[]P`, and \
-                        `Name(i) == A` for `[][A]_vars`, where i is the server that acts";
+const TEMPORAL: &str = "temporal formulas about steps are not in the subset; write `Name(i) == A` \
+                        for `[][A]_vars`, where i is the server that acts";
 
 /// The precedence of an infix operator. Two operators with overlapping ranges need parentheses,
 /// unless they are the same associative one.
@@ -32,7 +32,7 @@ struct Precedence {
 fn precedence(sign: &str) -> Option<Precedence> {
     let (low, high, is_associative) = match sign {
         "=>" => (1, 1, false),
-        "<=>" => (2, 2, false),
+        "<=>" | "~>" => (2, 2, false),
         r"/\" | r"\/" => (3, 3, true),
         "=" | "#" | "<" | ">" | "<=" | ">=" | r"\in" | r"\notin" | r"\subseteq" => (5, 5, false),
         r"\cup" | r"\cap" => (8, 8, true),
@@ -147,6 +147,7 @@ impl<'t> Parser<'t> {
             (_, Some(bullet)) if self.peek().is_empty() => {
                 format!(", which ends the item at {}; indent it further", bullet.position)
             }
+            ("<>", _) => "; an inequality is written `#`".to_owned(),
             ("==", _) => "; a comparison is written `=`".to_owned(),
             ("=", _) if what == "`==`" => "; a definition is written `Name == ...`".to_owned(),
             ("->", _) => "; an implication is written `=>`".to_owned(),
@@ -263,12 +264,11 @@ impl Parser<'_> {
             "CHOOSE" => return self.quantified(Binder::Choose),
             "IF" | "CASE" => return self.cases(),
             "LET" => return self.let_in(),
-            "[]" => return Err(at.error(TEMPORAL)),
             "~" => 5,
             "SUBSET" | "UNION" => 9,
             "DOMAIN" => 10,
             "-" => 13,
-            "UNCHANGED" => 16,
+            "UNCHANGED" | "[]" | "<>" => 16,
             _ => return self.postfixed(),
         };
         self.next += 1;
@@ -373,7 +373,11 @@ impl Parser<'_> {
             let inner = self.expression()?;
             return self.require(")").map(|()| inner);
         } else if self.take("<<") {
-            Form::Operator(first.to_owned(), self.elements(">>")?)
+            let elements = self.elements(">>")?;
+            if self.peek().starts_with('_') && !matches!(self.ahead(1), "==" | "(") {
+                return Err(at.error(TEMPORAL));
+            }
+            Form::Operator(first.to_owned(), elements)
         } else if self.take("{") {
             self.set()?
         } else if self.take("[") {

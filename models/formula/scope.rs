@@ -91,6 +91,8 @@ impl<'f> Names<'f> {
             "a definition can use only earlier ones, so move it up".to_owned()
         } else if let Some((_, remedy)) = missing {
             (*remedy).to_owned()
+        } else if text.starts_with("WF_") || text.starts_with("SF_") {
+            "remove it, because the fairness is fixed: the network becomes calm".to_owned()
         } else if is_server {
             r"servers have no names, so quantify with `\E i \in Server :`".to_owned()
         } else if let Some(name) = nearest(text, own.chain(built_in().map(|name| name as &str))) {

@@ -10,7 +10,7 @@ use crate::custom::Properties;
 use crate::reachability::GoalSet;
 use crate::scenario::abridged;
 use crate::scenario::describe::describe_effects;
-use crate::scenario::replay::all_actions;
+use crate::scenario::replay::{Performed, all_actions};
 use crate::scenario::run_checks::{Failed, RunChecks};
 use crate::scenario::stepper::Stepper;
 use crate::{
@@ -211,6 +211,8 @@ pub struct AbridgedFrame {
     pub omitted: Vec<u64>,
     /// The number of committed entries.
     pub committed: u64,
+    /// The lines `calm`, `loop` and `repeat` after the action, each with its meaning.
+    pub marks: Vec<(String, String)>,
 }
 
 /// Runs a scenario. Returns a frame for the start and one for each action.
@@ -286,13 +288,22 @@ impl Recorder {
         scenario: &Scenario,
         visit: &mut dyn FnMut(AbridgedFrame) -> Result<(), String>,
     ) -> Result<(), ScenarioError> {
-        let mut visit = |abridged: AbridgedFrame| {
+        let (performed, liveness) = all_actions(scenario)?;
+        let mut actions = 0;
+        let mut visit = |mut abridged: AbridgedFrame| {
+            abridged.marks.extend(liveness.marks_after(actions));
+            abridged.frame.did.extend(abridged.marks.iter().map(|(_, meaning)| meaning.clone()));
+            actions += 1;
             let line = abridged.frame.line;
             visit(abridged).map_err(|reason| ScenarioError { line, reason })
         };
         let mut last = self.start();
-        for (line, action) in all_actions(scenario)? {
+        // A viewer may leave a run before its `calm`, so this is no error.
+        let undecided = self.custom.must_be_safety().err().filter(|_| scenario.marks.is_empty());
+        last.frame.did.extend(undecided.map(|refusal| refusal.why));
+        for Performed { line, action, parameters, .. } in performed {
             visit(last)?;
+            self.stepper.parameters = parameters;
             last = self.perform(&action);
             last.frame.line = line;
         }
@@ -301,6 +312,7 @@ impl Recorder {
                 .violated
                 .extend(self.checks.check_end(&self.stepper.cluster).err().map(pair));
         }
+        last.frame.violated.extend(liveness.violation.clone().map(pair));
         visit(last)
     }
 
@@ -403,7 +415,8 @@ impl Recorder {
             reached: Vec::new(),
         };
         let omitted = cluster.servers.iter().map(|server| self.last_omitted(server).0).collect();
-        AbridgedFrame { frame, omitted, committed: cluster.history.commit_index().0 }
+        let committed = cluster.history.commit_index().0;
+        AbridgedFrame { frame, omitted, committed, marks: Vec::new() }
     }
 }
 

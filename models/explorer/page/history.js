@@ -28,8 +28,9 @@ export class History {
     this.step = 0;
     this.rows = run.frames.map((frame, step) => stepRow(run, frame, step));
     const items = this.rows.flatMap((row, step) => {
-      const { note } = run.frames[step];
-      return [note && h("li", { class: "note" }, note), h("li", {}, row)];
+      const { note, marks = [] } = run.frames[step];
+      const after = marks.map(([, meaning]) => h("li", { class: "note" }, meaning));
+      return [note && h("li", { class: "note" }, note), h("li", {}, row), ...after];
     });
     this.list = h("ol", { class: "steps" }, items);
     this.scroller = h("div", { class: "scroller" }, this.list);

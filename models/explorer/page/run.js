@@ -59,8 +59,10 @@ export function openingStep({ frames, expected }) {
 /** Returns the scenario of a run up to a step, followed by more lines. */
 export function toScenario(run, step, more = []) {
   const about = run.about.flatMap((text, place) => [...(place > 0 ? ["#"] : []), ...comment(text)]);
-  const steps = run.frames.slice(1, step + 1);
-  const lines = steps.flatMap(({ note, action }) => [...comment(note ?? ""), action]);
+  const all = run.frames.slice(0, step + 1).flatMap(({ note, action, marks = [] }) =>
+    [...(action ? [...comment(note ?? ""), action] : []), ...marks.map(([line]) => line)]);
+  // A run that leaves its loop early has none.
+  const lines = all.filter((line) => line !== "loop" || all.includes("repeat"));
   return [...about, ...run.heading, ...lines, ...more, "end", ""].join("\n");
 }
 

@@ -48,6 +48,20 @@ P == \A i ‸: TRUE                                                | name a set
 P == ‸[]TRUE                                                     | temporal formulas
 P == ‸[TRUE]_vars                                                | temporal formulas
 P == ‸<>TRUE                                                     | --until
+‸P == <>[]TRUE                                                   | quorate check
+P == ‸<>[]TRUE /\ TRUE                                           | its own definition
+P == ‸[]<>1 = 1                                                  | `[]<>(P)`
+P == TRUE => TRUE ‸~> TRUE                                       | whole definitions
+P == TRUE ~> TRUE ‸~> TRUE                                       | add parentheses
+P == TRUE ~> ‸[]TRUE                                             | describe one state
+P == \E i \in Server : TRUE ‸~> TRUE                             | inside the parentheses
+LOCAL P == ‸<>[]TRUE                                             | no parameters or LOCAL
+P == <>[]TRUE⏎Q == ‸P                                            | used nowhere
+P == <>[]‸1                                                      | needs Bool
+P == []<>(‸state' = state)                                       | cannot describe a step
+P == []<>‸<<TRUE>>_vars                                          | about steps
+‸P == []<>(leaders = {})                                         | cannot read the history
+P == ‸WF_vars(TRUE)                                              | the fairness is fixed
 P == state \in ‸[Server -> {Leader}]                             | fixed types
 P == [state ‸EXCEPT                                              | not in the subset
 P == TRUE⏎‸THEOREM P                                             | remove the statement

@@ -9,7 +9,7 @@ use crate::transition::{Transition, Violation};
 use core::fmt;
 use quorate_cluster::{Action, Cluster, Server};
 use quorate_core::Index;
-use quorate_formula::{Error, Evaluation, Formula, Position, Step, View};
+use quorate_formula::{Error, Evaluation, Formula, Position, Shape, Step, View};
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -38,21 +38,24 @@ pub struct Defined {
 pub struct VacuousImplication {
     /// The property that uses it.
     pub property: &'static str,
-    /// The position of its `=>` in the text.
+    /// The position of its `=>` or `~>` in the text.
     pub position: Position,
+    sign: &'static str,
 }
 
 impl fmt::Display for VacuousImplication {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (property, Position { line, column, .. }) = (self.property, self.position);
-        write!(f, "{property}: the premise of => in line {line}, column {column} was never true")
+        let VacuousImplication { property, position, sign } = self;
+        write!(f, "{property}: the premise of {sign} in {position} was never true")
     }
 }
 
 impl Defined {
     /// Returns a property that must hold.
     pub(super) fn property(formula: Formula) -> Defined {
-        let prefix = if is_reserved(formula.name()) { "own." } else { "" };
+        let is_taken = is_reserved(formula.name())
+            || (formula.shape().is_some() && definition(formula.name()).is_some());
+        let prefix = if is_taken { "own." } else { "" };
         let name = interned(&format!("{prefix}{}", formula.name()));
         Defined { name, formula, failure: "the formula is false", premises: AtomicU64::new(0) }
     }
@@ -89,7 +92,10 @@ impl Defined {
         let (property, premises) = (self.name, self.premises());
         let implications = (0..u64::BITS).zip(self.formula.implications());
         let vacuous = implications.filter(move |(bit, _)| premises >> bit & 1 == 0);
-        vacuous.map(move |(_, position)| VacuousImplication { property, position: *position })
+        vacuous.map(move |(_, &position)| {
+            let is_leads_to = self.formula.shape() == Some(Shape::LeadsTo(position));
+            VacuousImplication { property, position, sign: if is_leads_to { "~>" } else { "=>" } }
+        })
     }
 
     /// Checks a state, if the formula is an invariant.
@@ -152,18 +158,26 @@ impl Defined {
             || encoded(servers[0]) != encoded(servers[1])
     }
 
-    fn verdict(&self, evaluated: Result<Evaluation, Error>) -> Result<(), Violation> {
+    /// Notes the true premises of an evaluation, or turns its error into a violation.
+    pub(super) fn noted(
+        &self,
+        evaluated: Result<Evaluation, Error>,
+    ) -> Result<Evaluation, Violation> {
         let name = self.name;
-        let Evaluation { holds, premises, bindings, .. } = evaluated
-            .map_err(|error| Violation { property: EVALUATION, why: format!("{name}: {error}") })?;
-        self.note_premises(premises);
+        evaluated
+            .inspect(|evaluation| self.note_premises(evaluation.premises))
+            .map_err(|error| Violation { property: EVALUATION, why: format!("{name}: {error}") })
+    }
+
+    fn verdict(&self, evaluated: Result<Evaluation, Error>) -> Result<(), Violation> {
+        let Evaluation { holds, bindings, .. } = self.noted(evaluated)?;
         if holds {
             return Ok(());
         }
         let values = bindings.iter().map(|(variable, value)| format!("{variable} = {value}"));
         let values = values.collect::<Vec<String>>().join(", ");
         let link = if values.is_empty() { "" } else { " for " };
-        Err(Violation { property: name, why: format!("{}{link}{values}", self.failure) })
+        Err(Violation { property: self.name, why: format!("{}{link}{values}", self.failure) })
     }
 }
 
@@ -178,7 +192,9 @@ pub(super) fn is_reserved(name: &str) -> bool {
     // The crates of the checker and the audit define the names in quotes.
     let others =
         [EVALUATION, "Symmetry", "MessagesWereSent", "DurableWritesSurvive", "InputsExplainState"];
-    definition(name).is_some() || reachability::find(name).is_some() || others.contains(&name)
+    // Released programs may have a safety property with this name, which keeps it.
+    let is_built_in = definition(name).is_some() && name != "Convergence";
+    is_built_in || reachability::find(name).is_some() || others.contains(&name)
 }
 
 /// Returns a name that lives as long as the process, as a [`Violation`] needs it. Each distinct name

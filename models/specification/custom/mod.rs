@@ -16,6 +16,7 @@
 
 mod defined;
 mod monitor;
+mod temporal;
 
 #[doc(hidden)]
 pub use defined::Defined;
@@ -23,6 +24,8 @@ pub use defined::{EVALUATION, VacuousImplication};
 #[doc(hidden)]
 pub use monitor::Monitor;
 pub use quorate_formula::{Error as FormulaError, Formula, Position, Reads};
+#[doc(hidden)]
+pub use temporal::Temporal;
 
 use crate::properties::{Check, Property, PropertyInfo, ServerChange, Verdict, first_violation};
 use crate::transition::{Transition, Violation};
@@ -39,6 +42,7 @@ use std::sync::Arc;
 pub struct Properties {
     types: Vec<Added>,
     formulas: Vec<Arc<Defined>>,
+    temporal: Vec<Arc<Temporal>>,
     /// The text that defines the formulas.
     text: Option<Arc<str>>,
 }
@@ -56,7 +60,7 @@ struct Added {
 pub enum Refused {
     /// The text has an error.
     Text(FormulaError),
-    /// The text defines neither an invariant nor a step property.
+    /// The text defines no property.
     NoProperty,
     /// A Rust type has the name of another property, or of a goal.
     Name(&'static str),
@@ -77,21 +81,26 @@ impl fmt::Display for Refused {
 impl core::error::Error for Refused {}
 
 impl Properties {
-    /// Returns the invariants and step properties that a text defines in the subset of TLA+.
+    /// Returns the properties that a text defines in the subset of TLA+.
+    ///
+    /// No single state or step violates a temporal formula. A model check decides it, and so does a
+    /// scenario with a `calm` line. Simulations, audits and other scenarios refuse it.
     ///
     /// A definition with the name of a built-in property is reported as `own.NAME`.
     ///
     /// # Errors
     /// The text has an error or a condition that is never checked, or defines no property.
     pub fn parse(text: &str) -> Result<Properties, Refused> {
-        let module = Module::parse(text).map_err(Refused::Text)?;
+        let (module, temporal) = Module::parse_with_temporal(text).map_err(Refused::Text)?;
         module.must_check_each_condition().map_err(Refused::Text)?;
         let formulas = module.properties().iter().cloned().map(Defined::property).map(Arc::new);
         let formulas: Vec<Arc<Defined>> = formulas.collect();
-        if formulas.is_empty() {
+        if formulas.is_empty() && temporal.is_empty() {
             return Err(Refused::NoProperty);
         }
-        Ok(Properties { types: Vec::new(), formulas, text: Some(text.into()) })
+        let temporal = temporal.into_iter().map(Defined::property).map(Temporal).map(Arc::new);
+        let temporal = temporal.collect();
+        Ok(Properties { types: Vec::new(), formulas, temporal, text: Some(text.into()) })
     }
 
     /// Returns one invariant, which is violated where an expression is true.
@@ -142,18 +151,19 @@ impl Properties {
         if let Some(name) = name.filter(|name| self.contains(name)) {
             selected.types.retain(|added| added.info.name == name);
             selected.formulas.retain(|formula| formula.name() == name);
+            selected.temporal.retain(|formula| formula.name() == name);
         }
         selected
     }
 
     /// Returns whether there is no property.
     pub const fn is_empty(&self) -> bool {
-        self.types.is_empty() && self.formulas.is_empty()
+        self.types.is_empty() && self.formulas.is_empty() && self.temporal.is_empty()
     }
 
     /// Returns the names, in the order in which the properties are checked.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
-        self.types().map(|info| info.name).chain(self.formulas().map(Defined::name))
+        self.types().map(|info| info.name).chain(self.defined().map(Defined::name))
     }
 
     /// Returns whether a property has this name.
@@ -173,10 +183,43 @@ impl Properties {
         self.types.iter().map(|added| added.info)
     }
 
-    /// Returns the properties that are formulas.
+    /// Returns the formulas that are invariants or step properties.
     #[doc(hidden)]
     pub fn formulas(&self) -> impl Iterator<Item = &Defined> + Clone {
         self.formulas.iter().map(|formula| &**formula)
+    }
+
+    /// Returns the temporal formulas.
+    #[doc(hidden)]
+    pub fn temporal(&self) -> impl Iterator<Item = &Temporal> + Clone {
+        self.temporal.iter().map(|formula| &**formula)
+    }
+
+    /// Returns the formulas of all kinds.
+    #[doc(hidden)]
+    pub fn defined(&self) -> impl Iterator<Item = &Defined> + Clone {
+        self.formulas().chain(self.temporal().map(|formula| &formula.0))
+    }
+
+    /// Drops the temporal formulas, for a caller that checks them elsewhere.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_temporal(&self) -> Properties {
+        Properties { temporal: Vec::new(), ..self.clone() }
+    }
+
+    /// Refuses temporal formulas, for a caller that sees only finite runs.
+    ///
+    /// # Errors
+    /// Returns a violation of [`EVALUATION`] that names the first one.
+    #[doc(hidden)]
+    pub fn must_be_safety(&self) -> Result<(), Violation> {
+        let Some(name) = self.temporal().map(Temporal::name).next() else { return Ok(()) };
+        let why = format!(
+            "{name}: a finite run cannot decide a temporal formula; move it and its helper \
+             definitions to a file for quorate check --invariant"
+        );
+        Err(Violation { property: EVALUATION, why })
     }
 
     /// Returns the text that [`Properties::parse`] has read.
@@ -208,7 +251,7 @@ impl Properties {
 
     /// Returns the implications whose premise was never true in any check so far.
     pub fn vacuous(&self) -> Vec<VacuousImplication> {
-        self.formulas().flat_map(Defined::vacuous).collect()
+        self.defined().flat_map(Defined::vacuous).collect()
     }
 
     /// Returns the violation of each property that does not hold in a state.

@@ -50,6 +50,7 @@ impl Monitor {
             note_action(cluster, id, action, result);
         };
         if !std::mem::replace(&mut self.has_begun, true) {
+            self.properties.must_be_safety()?;
             self.properties.check_state(&self.before)?;
         }
         follow(&mut self.after);

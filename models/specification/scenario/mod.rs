@@ -3,6 +3,7 @@
 //! `src/guide/reference_scenarios.md` defines the language.
 
 pub(crate) mod abridged;
+pub(crate) mod calm;
 pub(crate) mod carried;
 pub(crate) mod checked_cluster;
 pub(crate) mod describe;
@@ -15,6 +16,7 @@ pub(crate) mod run_checks;
 pub(crate) mod stepper;
 
 use crate::custom::Properties;
+use crate::scenario::calm::Mark;
 use crate::scenario::expectation::Expectation;
 use crate::scenario::initial_state::can_start;
 use crate::scenario::pattern::Pattern;
@@ -34,6 +36,8 @@ pub struct Scenario {
     pub(crate) instructions: Vec<Instruction>,
     /// The properties besides the built-in ones.
     pub(crate) properties: Properties,
+    /// The numbers of the lines `calm`, `loop` and `repeat`, as far as it has them.
+    pub(crate) marks: Vec<usize>,
 }
 
 /// A line of a script.
@@ -60,6 +64,8 @@ pub(crate) enum Command {
     Settle(Option<ServerSet>),
     /// Checks an expectation.
     Expect(Expectation),
+    /// Passes a mark, which has this text.
+    Mark(Mark, String),
 }
 
 /// The handling of a message.
@@ -95,6 +101,9 @@ pub(crate) const VERSION: &str = "scenario version=1";
 
 /// The first line of a scenario that carries properties.
 const VERSION_WITH_PROPERTIES: &str = "scenario version=2";
+
+/// The first line of a scenario whose network may become calm. It may carry properties.
+const VERSION_WITH_CALM: &str = "scenario version=3";
 
 /// The last line of every scenario.
 pub(crate) const END: &str = "end";
@@ -132,10 +141,20 @@ impl Scenario {
         self.setup
     }
 
+    /// Returns the setup for the actions of a line. After `calm`, all servers use pre-votes.
+    #[doc(hidden)]
+    pub fn setup_at(&self, line: usize) -> Setup {
+        let mut setup = self.setup;
+        setup.parameters.pre_vote |= self.marks.first().is_some_and(|calm| *calm < line);
+        setup
+    }
+
     /// Returns the lines before the first instruction.
     pub fn heading(&self) -> Vec<String> {
         let start = self.start.iter().map(Server::to_string);
-        let first = [carried::version(&self.properties).to_owned(), self.setup.to_string()];
+        let is_calm = !self.marks.is_empty();
+        let version = if is_calm { VERSION_WITH_CALM } else { carried::version(&self.properties) };
+        let first = [version.to_owned(), self.setup.to_string()];
         first.into_iter().chain(carried::lines(&self.properties)).chain(start).collect()
     }
 
@@ -174,7 +193,7 @@ impl Scenario {
         let (line, setup) = next("a setting")?;
         let setup = parse_setup(&setup).map_err(|e| fail(line, e.to_string()))?;
         let (start, instructions) = (Vec::new(), Vec::new());
-        let mut scenario = Scenario { setup, start, instructions, properties };
+        let mut scenario = Scenario { setup, start, instructions, properties, marks: Vec::new() };
         loop {
             let (line, text) = next(&format!("`{END}`: the scenario has been cut short"))?;
             if text == END {
@@ -188,11 +207,22 @@ impl Scenario {
             if begins_as_server {
                 let server = Server::from_notation(&text).map_err(|e| fail(line, e.to_string()))?;
                 scenario.add_start(line, server)?;
+            } else if text.split(' ').next().is_some_and(|word| calm::WORDS.contains(&word)) {
+                if version != VERSION_WITH_CALM {
+                    return Err(fail(line, format!("{text}; expected {VERSION_WITH_CALM} above")));
+                }
+                let mark = Mark::parse(&text, scenario.marks.len(), &setup);
+                let command = Command::Mark(mark.map_err(|reason| fail(line, reason))?, text);
+                scenario.instructions.push(Instruction { line, command });
+                scenario.marks.push(line);
             } else {
                 let command = Command::parse(&text, &scenario.properties);
                 let command = command.map_err(|reason| fail(line, reason))?;
                 scenario.instructions.push(Instruction { line, command });
             }
+        }
+        if let [_, line] = scenario.marks[..] {
+            return Err(fail(line, "the loop has no end; expected `repeat` after it".to_owned()));
         }
         match lines.next() {
             Some((line, more)) => {

@@ -4,9 +4,10 @@
 //! - [`summarise`] shows one short line for each changed server. The files in `tests/scenarios`
 //!   contain this record, and their test compares it.
 
-use super::describe::mark_changed_parts;
-use super::replay::{Performed, Replay};
-use super::{END, script_of};
+use super::checked_cluster::CheckedCluster;
+use super::describe::{describe, mark_changed_parts};
+use super::replay::{Performed, Replay, all_actions};
+use super::{END, Scenario, ScenarioError, script_of};
 use super::{abridged, carried};
 use crate::assertions::ASSERTIONS;
 use crate::custom::{EVALUATION, Properties};
@@ -48,6 +49,26 @@ pub fn first_difference(text: &str, run: &Replay) -> Option<usize> {
     };
     let kinds = [Kind::Short, Kind::Full { kept: KEPT }, Kind::Full { kept: u64::MAX }];
     kinds.into_iter().try_fold(0, |last, kind| Some(differs(kind)?.max(last)))
+}
+
+/// Returns each action of a scenario with its effects, and with the marks that follow it.
+///
+/// # Errors
+/// Returns the first line that is invalid or impossible.
+pub fn steps_of(script: &str) -> Result<Vec<(String, Vec<String>)>, ScenarioError> {
+    let scenario = Scenario::parse(script)?;
+    let (performed, liveness) = all_actions(&scenario)?;
+    let mut stepper = CheckedCluster::begin(&scenario).stepper;
+    let mut did = Vec::from_iter(liveness.marks_after(0).map(|(_, meaning)| meaning));
+    let steps = (1..).zip(performed).map(|(number, Performed { action, parameters, .. })| {
+        stepper.parameters = parameters;
+        if let Ok(Ok(effects)) = stepper.perform(&action, describe) {
+            did.extend(effects);
+        }
+        did.extend(liveness.marks_after(number).map(|(_, meaning)| meaning));
+        (action.to_string(), std::mem::take(&mut did))
+    });
+    Ok(steps.collect())
 }
 
 fn is_record(line: &str) -> bool {
@@ -116,11 +137,11 @@ fn annotate(text: &str, run: &Replay, kind: Kind) -> impl Iterator<Item = String
         let performed;
         (performed, later) = later.split_at(later.partition_point(|next| next.line <= number));
         let mut results = kind.actions(&script_of(line), performed);
-        repeat(&mut after, run, performed);
+        repeat(&mut after, performed);
         let acting: ServerSet = performed.iter().filter_map(|one| one.observed.acting).collect();
         let servers = acting.iter().filter_map(|id| Some([before.server(id)?, after.server(id)?]));
         results.extend(servers.filter_map(|servers| kind.change(servers)));
-        repeat(&mut before, run, performed);
+        repeat(&mut before, performed);
         for (_, violation) in run.other_violations.iter().filter(|(line, _)| *line == number) {
             results.push(format!("violates {}: {}", violation.property, violation.why));
         }
@@ -136,11 +157,11 @@ fn annotate(text: &str, run: &Replay, kind: Kind) -> impl Iterator<Item = String
 }
 
 /// Performs actions of a run again, except one that failed an assertion.
-fn repeat(cluster: &mut Cluster, run: &Replay, performed: &[Performed]) {
-    for Performed { action, observed, .. } in performed {
+fn repeat(cluster: &mut Cluster, performed: &[Performed]) {
+    for Performed { action, parameters, observed, .. } in performed {
         if observed.violation.as_ref().is_none_or(|found| found.property != ASSERTIONS) {
             // The action was possible in the run.
-            let _ = cluster.perform(&run.parameters, action);
+            let _ = cluster.perform(parameters, action);
         }
     }
 }
@@ -195,7 +216,8 @@ pub fn script_with(
     if properties.text().is_some() && (is_formula || violated == EVALUATION) {
         return write_script(setup, actions, is_formula.then_some(violated), properties);
     }
-    script(setup, actions, crate::property_names().find(|known| *known == violated))
+    let built_in = crate::property_names().find(|known| *known == violated);
+    script(setup, actions, built_in.filter(|name| !properties.contains(name)))
 }
 
 fn write_script(

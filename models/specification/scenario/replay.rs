@@ -4,11 +4,13 @@
 //! continues until that one, and other violations are recorded. They are reported if the expected
 //! violation does not happen.
 
+use super::calm::Liveness;
 use super::checked_cluster::{CheckedCluster, Observed};
 use super::expectation::Expectation;
 use super::pattern::{Pattern, everything_in_flight};
 use super::{Command, Handling, Instruction, Scenario, ScenarioError};
 use crate::assertions::ASSERTIONS;
+use crate::convergence::CONVERGENCE;
 use crate::recovery::Possibility;
 use crate::transition::Violation;
 use quorate_cluster::notation::Notation;
@@ -22,6 +24,8 @@ pub struct Performed {
     pub(crate) line: usize,
     /// The action.
     pub action: Action,
+    /// The parameters of the servers.
+    pub(crate) parameters: Parameters,
     /// The results of the action.
     pub(super) observed: Observed,
 }
@@ -42,8 +46,6 @@ pub struct Replay {
     pub end: Cluster,
     /// The cluster at the start. A record repeats the actions from there.
     pub(super) start: Cluster,
-    /// The parameters of the servers.
-    pub(super) parameters: Parameters,
 }
 
 impl Replay {
@@ -76,36 +78,49 @@ impl Replay {
 /// Runs a scenario to its end, or to a violation.
 ///
 /// # Errors
-/// Returns the first line whose action is impossible, or whose expectation is not met.
+/// Returns the first line whose action is impossible, or whose expectation is not met. Without a
+/// `calm` line, a run that violates nothing refuses its temporal formulas.
 pub fn replay(scenario: &Scenario) -> Result<Replay, ScenarioError> {
     let Run { checked, performed, violation, other_violations, .. } = run(scenario, true)?;
-    let CheckedCluster { setup, stepper, expected, .. } = checked;
+    let CheckedCluster { stepper, expected, .. } = checked;
     let (start, end) = (CheckedCluster::begin(scenario).stepper.cluster, stepper.cluster);
-    let parameters = setup.parameters;
     let violation = violation.or_else(|| other_violations.first().map(|(_, first)| first.clone()));
-    Ok(Replay { performed, violation, other_violations, expected, end, start, parameters })
+    if violation.is_none() && scenario.marks.is_empty() {
+        let line = scenario.instructions.last().map_or(1, |last| last.line);
+        let refuse = |reason| ScenarioError { line, reason };
+        scenario.properties.must_be_safety().map_err(|found| refuse(found.why))?;
+        if expected.as_deref() == Some(CONVERGENCE) && !scenario.properties.contains(CONVERGENCE) {
+            return Err(refuse(format!("{CONVERGENCE}; expected a line `calm` before this one")));
+        }
+    }
+    Ok(Replay { performed, violation, other_violations, expected, end, start })
 }
 
-/// Returns the actions of a scenario, each with its line. They continue after a violation, so that
-/// a viewer can show what follows from it.
+/// Returns the actions of a scenario, and its liveness. The actions continue after a violation, so
+/// that a viewer can show what follows from it.
 ///
 /// # Errors
 /// Returns the first line that is impossible, unless a violation comes before it.
-pub(crate) fn all_actions(scenario: &Scenario) -> Result<Vec<(usize, Action)>, ScenarioError> {
-    let performed = run(scenario, false)?.performed.into_iter();
-    Ok(performed.map(|performed| (performed.line, performed.action)).collect())
+pub(crate) fn all_actions(
+    scenario: &Scenario,
+) -> Result<(Vec<Performed>, Liveness), ScenarioError> {
+    run(scenario, false).map(|run| (run.performed, run.liveness))
 }
 
 fn run(scenario: &Scenario, stops: bool) -> Result<Run, ScenarioError> {
     let checked = CheckedCluster::begin(scenario);
     let start = checked.check_start().err();
     let (performed, other_violations) = (Vec::new(), Vec::new());
-    let mut run = Run { checked, stops, performed, violation: None, other_violations };
+    let mut liveness = Liveness::new(scenario.properties.clone());
+    liveness.observe(checked.cluster());
+    let mut run = Run { checked, liveness, stops, performed, violation: None, other_violations };
     run.note(0, start);
     for Instruction { line, command } in &scenario.instructions {
         if run.violation.is_some() {
             break;
         }
+        run.checked.setup = scenario.setup_at(*line);
+        run.checked.stepper.parameters = run.checked.setup.parameters;
         if let Err(reason) = run.follow(*line, command) {
             // After a violation, the rest of the script may be impossible.
             if run.violation.is_some() || (!stops && !run.other_violations.is_empty()) {
@@ -118,11 +133,22 @@ fn run(scenario: &Scenario, stops: bool) -> Result<Run, ScenarioError> {
         let line = run.performed.last().map_or(0, |last| last.line);
         run.note(line, run.checked.check_end().err());
     }
+    if run.violation.is_none() {
+        let line = scenario.marks.first().copied().unwrap_or(0);
+        let setup = scenario.setup_at(usize::MAX);
+        match run.liveness.decide(&setup, scenario.expected_violation()) {
+            Err(reason) if run.other_violations.is_empty() => {
+                return Err(ScenarioError { line, reason });
+            }
+            _ => run.note(line, run.liveness.violation.clone()),
+        }
+    }
     Ok(run)
 }
 
 struct Run {
     checked: CheckedCluster,
+    liveness: Liveness,
     /// Whether a violation ends the run.
     stops: bool,
     performed: Vec<Performed>,
@@ -154,6 +180,9 @@ impl Run {
             Command::Elect(candidate, voters) => self.elect(line, *candidate, *voters),
             Command::Settle(among) => self.settle(line, *among),
             Command::Expect(claim) => self.expect(line, claim),
+            Command::Mark(mark, text) => {
+                self.liveness.pass(mark, text, self.performed.len(), self.checked.cluster())
+            }
         }
     }
 
@@ -182,8 +211,12 @@ impl Run {
         let performed = self.checked.perform(&action);
         let observed = performed.map_err(|invalid| format!("{action}: {invalid}"))?;
         let violation = observed.violation.clone();
-        self.performed.push(Performed { line, action, observed });
+        let parameters = self.checked.setup.parameters;
+        self.performed.push(Performed { line, action, parameters, observed });
         self.note(line, violation);
+        if self.violation.is_none() {
+            self.liveness.observe(self.checked.cluster());
+        }
         Ok(())
     }
 

@@ -8,7 +8,7 @@ use quorate_core::Parameters;
 /// Two equal clusters. The second repeats each action after its transition has been observed.
 #[derive(Clone, Debug)]
 pub(crate) struct Stepper {
-    parameters: Parameters,
+    pub(crate) parameters: Parameters,
     pub(crate) cluster: Cluster,
     before: Cluster,
 }

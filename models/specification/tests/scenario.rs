@@ -32,8 +32,8 @@ fn text_without_a_scenario_is_refused() {
 #[test]
 fn unknown_version_is_refused() {
     assert_eq!(
-        parse_error(&HEAD.replace("version=1", "version=3")),
-        "line 1: scenario version=3; expected scenario version=1 or 2"
+        parse_error(&HEAD.replace("version=1", "version=4")),
+        "line 1: scenario version=4; expected scenario version=1, 2 or 3"
     );
 }
 

@@ -37,7 +37,7 @@ pub(crate) struct AuditArguments {
 }
 
 pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
-    let (directories, custom) = (&arguments.directories, &arguments.invariants.load()?);
+    let (directories, custom) = (&arguments.directories, &arguments.invariants.load_safety()?);
     if !arguments.trace.is_empty() {
         let html = arguments.html.as_deref();
         return audit_trace::run(&arguments.trace, custom, html, arguments.format);

@@ -40,24 +40,26 @@ pub(crate) fn of_script(script: &str) -> String {
 pub(crate) fn diagram(text: &str) -> Result<String, ScenarioError> {
     let mut servers: Vec<ServerFrame> = Vec::new();
     let (mut out, mut notes, mut number) = (String::new(), Notes::of(text), 0);
-    let end = abridged_frames(&Scenario::parse(text)?, |AbridgedFrame { mut frame, .. }| {
-        let events = events(&servers, &frame);
-        update(&mut servers, &mut frame);
-        if number == 0 {
-            let names = servers.iter().map(|server| format!("{:LANE$}", server.id));
-            let _ = writeln!(out, "      {}", names.collect::<String>().trim_end());
-        }
-        if let Some(note) = notes.before(frame.line) {
-            let _ = writeln!(out, "      # {note}");
-        }
-        if let Some(action) = frame.action.and_then(|text| text.parse::<Action>().ok()) {
-            let lanes = lanes(&action, &servers, &frame.configuration);
-            let text = [vec![label(&action)], events].concat();
-            let _ = writeln!(out, "{number:4}. {lanes} {}", text.join("; "));
-        }
-        number += 1;
-        Ok(())
-    })?;
+    let end =
+        abridged_frames(&Scenario::parse(text)?, |AbridgedFrame { mut frame, marks, .. }| {
+            let events = events(&servers, &frame);
+            update(&mut servers, &mut frame);
+            if number == 0 {
+                let names = servers.iter().map(|server| format!("{:LANE$}", server.id));
+                let _ = writeln!(out, "      {}", names.collect::<String>().trim_end());
+            }
+            if let Some(note) = notes.before(frame.line) {
+                let _ = writeln!(out, "      # {note}");
+            }
+            if let Some(action) = frame.action.and_then(|text| text.parse::<Action>().ok()) {
+                let lanes = lanes(&action, &servers, &frame.configuration);
+                let text = [vec![label(&action)], events].concat();
+                let _ = writeln!(out, "{number:4}. {lanes} {}", text.join("; "));
+            }
+            out.extend(marks.iter().map(|(_, meaning)| format!("      == {meaning}\n")));
+            number += 1;
+            Ok(())
+        })?;
     Ok(out + &logs(&end))
 }
 

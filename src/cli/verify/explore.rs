@@ -10,7 +10,7 @@ use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::stories::read;
 use quorate_explorer::{Explorer, NEW_RUN, Steps, saved};
 use quorate_models::{NAMED, find};
-use quorate_specification::script;
+use quorate_specification::{Scenario, replay, script};
 use std::path::{Path, PathBuf};
 use std::thread;
 
@@ -70,6 +70,7 @@ pub(crate) fn run(
         one_or_none => {
             let (name, text) = scenario(one_or_none.first().map(String::as_str))?;
             let text = invariants.put_into(text)?;
+            must_be_decidable(&name, &text)?;
             if html.is_some() {
                 save_page(html.as_deref(), &name, &text)?;
                 return Ok(Exit::Holds);
@@ -133,6 +134,13 @@ pub(crate) fn save_page(file: Option<&Path>, name: &str, text: &str) -> Result<(
 /// Returns the command that shows a scenario.
 pub(crate) fn command(file: &Path) -> String {
     format!("quorate explore {}", shell_word(&file.display().to_string()))
+}
+
+/// Refuses the temporal formulas that `quorate replay` refuses.
+fn must_be_decidable(name: &str, text: &str) -> Result<(), Failure> {
+    let fail = |error| Failure::new(Exit::BadData, format_args!("{name}: {error}"));
+    let scenario = Scenario::parse(text).map_err(fail)?;
+    scenario.properties().must_be_safety().or_else(|_| replay(&scenario).map(drop).map_err(fail))
 }
 
 /// Runs a scenario.

@@ -2,7 +2,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::Colour;
-use crate::cli::shell::text::{count, labelled, shell_word};
+use crate::cli::shell::text::{count, labelled, shell_word, wrapped};
 use crate::cli::shell::text_file::TextFile;
 use crate::cli::verify::properties;
 use quorate_specification::carrying;
@@ -37,6 +37,13 @@ impl Invariants {
             .map_err(|why| Failure::new(Exit::BadData, format_args!("{}: {why}", file.display())))
     }
 
+    /// Reads the properties for a command that cannot check liveness.
+    pub(crate) fn load_safety(&self) -> Result<Properties, Failure> {
+        let custom = self.load()?;
+        custom.must_be_safety().map_err(|refusal| Failure::new(Exit::BadData, refusal.why))?;
+        Ok(custom)
+    }
+
     /// Returns the text of a scenario that carries the properties, if a file is given.
     pub(crate) fn put_into(&self, scenario: String) -> Result<String, Failure> {
         Ok(if self.is_given() { carrying(&scenario, &self.load()?) } else { scenario })
@@ -69,9 +76,12 @@ pub(crate) fn error(why: &str) -> String {
 
 /// Returns the end of a violation report, with the formula if the user has written it.
 pub(crate) fn violation(custom: &Properties, property: &str, why: &str) -> String {
-    let mut out = properties::violation(property, why, WIDTH);
-    let defined = custom.formulas().find(|defined| defined.name() == property);
-    let lines = defined.into_iter().flat_map(|defined| defined.formula().text().trim_end().lines());
+    let mut out = match custom.contains(property) {
+        true => wrapped(&format!("VIOLATED {property}: {why}"), 2),
+        false => properties::violation(property, why, WIDTH),
+    };
+    let defined = custom.defined().find(|defined| defined.name() == property);
+    let lines = defined.map_or("", |defined| defined.formula().text()).trim_end().lines();
     // The lines are not wrapped, because their alignment has a meaning.
     for (label, line) in std::iter::once("property").chain(std::iter::repeat("")).zip(lines) {
         out.push_str(format!("  {label:WIDTH$} {line}").trim_end());

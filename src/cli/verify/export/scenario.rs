@@ -12,25 +12,28 @@ use quorate_specification::{AbridgedFrame, CheckedCluster, Scenario, abridged_fr
 pub(super) fn export(text: &str, documents: &mut Documents<'_>) -> Result<(), Failure> {
     let fail = |error| Failure::new(Exit::BadData, error);
     let scenario = Scenario::parse(text).map_err(fail)?;
-    let (parameters, mut notes) = (scenario.setup().parameters, Notes::of(text));
+    let (mut notes, mut note) = (Notes::of(text), Vec::<String>::new());
     let mut cluster = CheckedCluster::begin(&scenario).cluster().clone();
     let (mut number, mut known) = (0, Vec::new());
-    let frames = abridged_frames(&scenario, |AbridgedFrame { mut frame, .. }| {
+    let frames = abridged_frames(&scenario, |AbridgedFrame { mut frame, marks, .. }| {
         let action = frame.action.and_then(|text| text.parse::<Action>().ok());
         if let Some(action) = &action {
+            let parameters = scenario.setup_at(frame.line).parameters;
             // The action is possible, and the frame reports a failed assertion.
             let _ = guarded(|| cluster.perform(&parameters, action));
         }
         frame.violated.retain(|(property, _)| !known.contains(property));
         known.extend(frame.violated.iter().map(|(property, _)| *property));
+        note.extend(notes.before(frame.line));
         documents.add(&Step {
             number,
             action: action.as_ref(),
-            note: notes.before(frame.line).as_deref(),
+            note: (!note.is_empty()).then(|| note.join(". ")).as_deref(),
             servers: &cluster.servers.iter().collect::<Vec<&Server>>(),
             history: &cluster.history,
             violated: &frame.violated,
         });
+        note = marks.into_iter().map(|(_, meaning)| meaning).collect();
         number += 1;
         Ok(())
     });
