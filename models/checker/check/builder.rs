@@ -202,7 +202,8 @@ impl ModelCheck {
     /// Returns the liveness properties of this check, given its selected properties.
     fn claims<'a>(&self, custom: &'a Properties) -> Vec<Claim<'a>> {
         let Options { property, goal, .. } = self.options;
-        let converges = (self.convergence.is_some() || property == Some(CONVERGENCE))
+        let is_named = property == Some(CONVERGENCE) && !custom.contains(CONVERGENCE);
+        let converges = (self.convergence.is_some() || is_named)
             && goal.is_none()
             && custom.temporal().all(|formula| Some(formula.name()) != property);
         let formulas = custom.temporal().filter(|_| self.checks_temporal).map(Claim::Formula);
@@ -278,7 +279,8 @@ impl ModelCheck {
         if let Some(name) = self.temporal_reading_snapshots() {
             return Err(CheckError::Liveness(name, LivenessError::Snapshots));
         }
-        if options.property == Some(CONVERGENCE) && options.goal.is_none() {
+        let is_named = options.property == Some(CONVERGENCE) && !custom.contains(CONVERGENCE);
+        if is_named && options.goal.is_none() {
             options.property = Some(ASSERTIONS);
         }
         let (hook, begun) = (StartHook::collecting(), Instant::now());
@@ -320,11 +322,10 @@ impl ModelCheck {
                 (search::in_memory(bounds, options, custom, hook, watch), None, None)
             }
         };
-        let sets = covering.map(|counts| counts.server_sets).or(report.recoveries);
         let mut outcome = CheckOutcome {
             engine,
             depth: (engine != Engine::Covering).then_some(report.depth),
-            server_sets: sets.filter(|_| counts_sets && report.restored == 0),
+            server_sets: None,
             report,
             phase,
             covering,
@@ -332,7 +333,9 @@ impl ModelCheck {
             calm: self.calm(),
             liveness: Vec::new(),
         };
-        outcome.compare_sets(recorded_sets);
+        if counts_sets {
+            outcome.count_sets(recorded_sets);
+        }
         Ok(outcome)
     }
 }

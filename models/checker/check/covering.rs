@@ -40,7 +40,7 @@ pub struct CoveringCounts {
 pub enum CoveringPhase {
     /// The short breadth-first search at the start, which counts ordinary states.
     Shallow,
-    /// The search of the greatest states. It forgets the votes of terms that the voter has left.
+    /// The search of the kept states. It forgets the votes of terms that the voter has left.
     Covering,
     /// The same search with all votes, because a step could contradict a forgotten one.
     AllVotes,
@@ -52,7 +52,7 @@ pub enum CoveringPhase {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct CoveringProgress {
-    /// The progress as that of any search. While it explores greatest states, these are its
+    /// The progress as that of any search. While it explores kept states, these are its
     /// distinct states, and its depth is 0.
     pub progress: Progress,
     /// The counts so far.
@@ -167,7 +167,7 @@ fn why_not_judged(property: &PropertyInfo) -> Option<CoveringError> {
 /// Checks every state within the bounds, but explores only those that no other state covers.
 ///
 /// It ignores the order of the options. Their recorded number and their limit of states count
-/// greatest states.
+/// kept states.
 pub(super) fn run(
     bounds: &Bounds,
     options: &Options,
@@ -224,7 +224,7 @@ fn run_phases(
         return run_phases(bounds, options, custom, hook, shallow, reduce, watch);
     }
     let is_shortest = phase == CoveringPhase::Shallow;
-    let shortest = match result.needs_shortening() && !is_shortest {
+    let shortest = match result.needs_shortening(hook) && !is_shortest {
         true => search::shorten(bounds, options, custom, None, begun, &mut |progress| {
             watch(&CoveringProgress {
                 progress: *progress,
@@ -253,7 +253,7 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Searches a model: first `shallow` states breadth first, and then the greatest states.
+    /// Searches a model: first `shallow` states breadth first, and then the kept states.
     /// Returns nothing if the model needs the votes that it has forgotten.
     fn search(
         &mut self,
@@ -292,7 +292,7 @@ impl Run<'_> {
         };
         let result = self.result(model, violation, stopped_by);
         if result.violation.is_none() && stopped_by.is_none() {
-            // Freeing millions of cores takes seconds, and no second search needs their memory.
+            // Freeing millions of states takes seconds, and no second search needs their memory.
             let tables = (search.into_tables(), owned);
             let _ = thread::Builder::new().spawn(|| drop(tables));
         }
@@ -317,7 +317,7 @@ impl Run<'_> {
         (self.states, self.memory) = (states, self.memory.max(memory));
         let progress = self.progress(memory);
         (self.watch)(&CoveringProgress { progress, counts, phase });
-        // The limit counts greatest states, and the breadth-first search has none.
+        // The limit counts kept states, and the breadth-first search has none.
         let limited =
             Progress { counts: Counts { distinct: counts.greatest, ..states }, ..progress };
         let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);

@@ -51,9 +51,11 @@ pub struct CheckOutcome {
 }
 
 impl CheckOutcome {
-    /// Fails a complete search that has not found the recorded sets of servers. All engines share
-    /// that record, so it compares them on models of any size.
-    pub(super) fn compare_sets(&mut self, recorded: Option<u64>) {
+    /// Counts the sets of servers, and fails a complete search that has not found the recorded
+    /// number. All engines share that record, so it compares them on models of any size.
+    pub(super) fn count_sets(&mut self, recorded: Option<u64>) {
+        let sets = self.covering.map(|counts| counts.server_sets).or(self.report.recoveries);
+        self.server_sets = sets.filter(|_| self.report.restored == 0);
         if let (Verdict::Exhausted, Some(recorded)) = (&self.report.verdict, recorded)
             && self.server_sets.is_some_and(|sets| sets != recorded)
         {
@@ -117,3 +119,21 @@ impl fmt::Display for CheckError {
 }
 
 impl core::error::Error for CheckError {}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Bounds, ModelCheck, Verdict};
+
+    #[test]
+    fn resumed_search_is_exempt_from_the_recorded_sets_of_servers() {
+        let check = ModelCheck::new(Bounds { servers: 1, ..Bounds::LEAST });
+        let mut whole = check.run(&mut |_| {}).expect("a verdict");
+        let mut resumed = whole.clone();
+        resumed.report.restored = 1;
+        whole.count_sets(Some(5));
+        resumed.count_sets(Some(5));
+        assert!(matches!(whole.report.verdict, Verdict::CountChanged(5)), "{whole:?}");
+        assert!(matches!(resumed.report.verdict, Verdict::Exhausted), "{resumed:?}");
+        assert_eq!((whole.server_sets, resumed.server_sets), (Some(4), None));
+    }
+}

@@ -6,7 +6,7 @@ use crate::fast::{FastModel, Reductions};
 use crate::hashing::hash64;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
-use crate::model::start_hook::Hook;
+use crate::model::start_hook::{Hook, StartHook};
 use crate::{
     Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
     SearchStatus, StopReason, Stopper, Verdict,
@@ -15,7 +15,6 @@ use quorate_cluster::ActionKind;
 use quorate_search::Exploration;
 use quorate_search::on_disk::{self, Discovery, Storage, Totals, Workers};
 use quorate_specification::Exercised;
-use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::Properties;
 use quorate_specification::reachability::{self, GoalSet};
 use stateright::Checker;
@@ -43,7 +42,7 @@ pub(super) fn in_memory(
     if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
         return in_memory(bounds, &without_reductions(options), custom, hook, watch);
     }
-    let shortest = match options.finds_shortest() || !result.needs_shortening() {
+    let shortest = match options.finds_shortest() || !result.needs_shortening(hook) {
         true => None,
         false => shorten(bounds, options, custom, None, begun, watch),
     };
@@ -201,8 +200,8 @@ pub(super) struct SearchResult {
 
 impl SearchResult {
     /// Returns whether there is a violation to shorten. The caller shortens the run to a start.
-    pub(super) fn needs_shortening(&self) -> bool {
-        self.violation.as_ref().is_some_and(|(property, _)| *property != CONVERGENCE)
+    pub(super) fn needs_shortening(&self, hook: Hook<'_>) -> bool {
+        self.violation.is_some() && !hook.is_some_and(|hook| matches!(**hook, StartHook::Find(_)))
     }
 
     /// Returns the result of a complete search without a violation.

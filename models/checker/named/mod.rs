@@ -29,7 +29,7 @@ pub struct Named {
 /// The recorded counts. Each line has a model, a kind of count, and a number.
 const RECORDED: &str = include_str!("../counts.txt");
 
-/// The kinds of counts besides the modes: greatest states, and sets of servers.
+/// The kinds of counts besides the modes: kept states, and sets of servers.
 const COVERING: &str = "covering";
 const SETS: &str = "sets";
 
@@ -71,7 +71,7 @@ impl Named {
         self.count(mode.name())
     }
 
-    /// Returns the recorded number of greatest states, which the covering search finds.
+    /// Returns the recorded number of kept states, which the covering search finds.
     pub fn recorded_covering(&self) -> Option<u64> {
         self.count(COVERING)
     }
@@ -110,7 +110,7 @@ pub fn count_line(name: &str, mode: Mode, states: u64) -> String {
     format!("{name} {} {states}", mode.name())
 }
 
-/// Returns the line that records the number of greatest states of a model.
+/// Returns the line that records the number of kept states of a model.
 pub fn covering_line(name: &str, states: u64) -> String {
     format!("{name} {COVERING} {states}")
 }

@@ -91,12 +91,15 @@ fn every_search_finds_the_same_shortest_violation_of_a_formula() {
         (compacting, r"P(i) == restarted /\ commitIndex'[i] = 1 => log'[i][1].term = 2", "P"),
         (PAIR, r"P == \A i \in Server : state[i] = Candidate => log[i][1].term = 1", EVALUATION),
         (PAIR, r"LogMatching == \A i, j \in Server : log[i] = log[j]", "own.LogMatching"),
+        // Earlier releases left this name to their users.
+        (PAIR, r"Convergence == \A i \in Server : commitIndex[i] = 0", "Convergence"),
     ];
     for (bounds, text, property) in cases {
         let found = searches("violated", &bounds, || parse(text)).into_iter();
         let found: Vec<Counterexample> = found.map(|(report, _)| counterexample(report)).collect();
         for one in &found {
             assert_eq!((one.property, one.steps.len()), (property, found[0].steps.len()), "{text}");
+            assert!(one.is_shortest, "{text}");
             // The saved run shows the same violation without the file.
             let run = replay(&Scenario::parse(&one.script).expect("a scenario")).expect("a run");
             let violation = run.violation.expect("the scenario carries the formula");
