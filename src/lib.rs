@@ -76,6 +76,7 @@ guide! {
     check_a_large_model,
     check_a_variant,
     check_every_pull_request,
+    check_liveness,
     check_your_change,
     differences,
     glossary,

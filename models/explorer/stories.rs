@@ -76,7 +76,8 @@ chapters! {
         "replacement"
         "change_rolled_back"
         "change_before_entry_of_term"
-        "removed_leader";
+        "removed_leader"
+        "learner_stands";
     "Snapshots":
         "snapshot_install"
         "snapshot_over_conflict";

@@ -71,6 +71,7 @@ fn leader(progress: Vec<Progress>) -> quorate_core::Role {
 
 /// Checks that a trace has everything that the properties read.
 pub(crate) fn must_be_readable(properties: &Properties) -> Result<(), String> {
+    properties.must_be_safety().map_err(|refusal| refusal.why)?;
     if let Some(name) = properties.types().map(|info| info.name).next() {
         return Err(format!("{name} is a Rust type; expected formulas, whose variables are known"));
     }

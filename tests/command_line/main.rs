@@ -11,6 +11,7 @@ mod export;
 mod history;
 mod inductive;
 mod invariants;
+mod liveness;
 mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;

@@ -48,6 +48,7 @@ pub(super) fn run_episode_while(
     let mut chooser = Chooser::new(plan, &mut random);
     let mut episode = Episode { known, ..Episode::begin(setup, plan.checks, extra_check, custom) };
     let mut run = || {
+        custom.must_be_safety()?;
         custom.check_state(&episode.cluster)?;
         for _ in 0..plan.length_of(number) {
             let action = chooser.choose(&episode.cluster, &mut random);

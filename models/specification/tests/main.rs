@@ -20,3 +20,4 @@ mod refinement;
 mod runs;
 mod scenario;
 mod symmetry;
+mod temporal;

@@ -7,6 +7,7 @@ use crate::cli::shell::text::{grouped, labelled};
 use quorate_models::{
     Bounds, Counterexample, Engine, Limits, Mode, ModelCheck, StopReason, Stopper, Verdict,
 };
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::properties::{self, END_TO_END};
 use quorate_specification::{ASSERTIONS, FORMULAS, INVARIANT, property_names};
 use serde_json::{Value, json};
@@ -33,6 +34,7 @@ pub(crate) enum EndToEnd {
 /// Returns whether a property is a built-in rule whose violation may leave the guarantees intact.
 pub(crate) fn is_local(property: &str) -> bool {
     property_names().chain([FORMULAS, INVARIANT]).any(|name| name == property)
+        && property != CONVERGENCE
         && !properties::find(property).is_some_and(|property| property.end_to_end)
 }
 

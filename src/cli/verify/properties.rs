@@ -2,12 +2,13 @@
 
 use crate::cli::shell::text::{labelled, wrapped};
 use quorate_models::{ASSERTIONS, SYMMETRY};
+use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::properties::{END_TO_END, PROPERTIES};
 use quorate_specification::recovery::{RECOVERABILITY, TRANSFER_COMPLETES};
 use quorate_specification::{COUPLED, Definition, FORMULAS, REFINEMENT, definition};
 
 /// The properties that cannot be decided from a cluster state alone.
-const OTHERS: [(&str, &str); 8] = [
+const OTHERS: [(&str, &str); 9] = [
     (
         REFINEMENT,
         "Every step is a sequence of actions of the abstract protocol (--refinement yes).",
@@ -22,6 +23,10 @@ const OTHERS: [(&str, &str); 8] = [
     (
         TRANSFER_COMPLETES,
         "Without faults, a transfer ends at the named server, with no election timeout.",
+    ),
+    (
+        CONVERGENCE,
+        "Once a quorum stays connected, every schedule ends with a working leader (--convergence).",
     ),
     (SYMMETRY, "The names of servers have no meaning (--validate)."),
     (END_TO_END, "All properties that state the purpose of the protocol, without the local ones."),

@@ -179,9 +179,8 @@ struct Problems {
 
 impl Problems {
     fn update(&mut self, health: &Health, now: Instant) {
-        // Snapshots and a slow disk have lines of their own.
-        let has_no_line =
-            |problem: &&Problem| !matches!(problem, Problem::NeedsSnapshot | Problem::DiskHung);
+        // Snapshots have lines of their own.
+        let has_no_line = |problem: &&Problem| **problem != Problem::NeedsSnapshot;
         let runtime = health.runtime.iter().filter(has_no_line).map(Problem::to_string);
         let current: Vec<String> = runtime.chain(health.processes.iter().cloned()).collect();
         for problem in current.iter().filter(|problem| !self.known.contains(problem)) {

@@ -121,6 +121,7 @@ fn run_simulation(context: &Context) -> Outcome {
         simulation::Plan { servers, seed: 1, actions: 200_000, episode: 1_000, faults, checks };
     let Context { threads, custom, option, stopper, .. } = context;
     let watch = &mut |done| context.watch(done);
+    let custom = &custom.without_temporal();
     let result = simulate_with(&plan, 0..plan.episodes(), *threads, stopper, None, custom, watch);
     let actions = result.summary.actions;
     match &result.failure {

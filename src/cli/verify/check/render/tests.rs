@@ -1,8 +1,11 @@
 use crate::cli::shell::command_line::CommandLine;
+use crate::cli::verify::check::Run;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
+use crate::cli::verify::end_to_end::Resources;
 use quorate_models::{Bounds, CheckOutcome, Named, StopReason, Stopper, Verdict, find};
 use quorate_specification::custom::Properties;
+use std::time::Instant;
 
 /// Parses a command line of `quorate check`.
 fn parse(line: &str) -> (CheckArguments, CommandLine) {
@@ -159,4 +162,19 @@ fn other_bounds_have_no_recorded_counts_and_no_required_goals() {
     // Without the abstract protocol there are fewer states.
     assert_eq!(recorded_and_required("pair --property VoteOnce"), (false, true));
     assert_eq!(recorded_and_required("pair --property Refinement"), (true, true));
+}
+
+#[test]
+fn flags_exempt_a_search_from_the_recorded_sets_of_servers() {
+    let recorded_sets = |text| {
+        let ((arguments, line), begun) = (&parse(text), Instant::now());
+        let (custom, limits) = (&Properties::default(), arguments.limits());
+        let run = Run { arguments, line, model: model(text), custom, begun, formulas: None };
+        let resources = Resources { threads: 1, limits, begun, stopper: Stopper::default() };
+        run.check(&resources).recorded_sets()
+    };
+    assert_eq!(recorded_sets("pair"), Some(656));
+    for line in ["pair --plain", "pair --crashes 0", "pair --update-counts"] {
+        assert_eq!(recorded_sets(line), None, "{line}");
+    }
 }
