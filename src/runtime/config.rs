@@ -63,8 +63,8 @@ pub struct Limits {
     /// The maximum number of accepted requests without an outcome. Further requests get
     /// [`Busy`](crate::Error::Busy). Default 65,536.
     pub waiting_requests: usize,
-    /// The maximum number of writes that are not durable yet. When it is reached, messages from
-    /// peers are dropped. Default 4,096.
+    /// The maximum number of writes that are not durable yet. When it is reached, a server that
+    /// does not lead drops the messages of its peers. Default 4,096.
     pub pending_writes: usize,
     /// The size of the log in bytes at which a leader refuses writes with
     /// [`OutOfSpace`](crate::Error::OutOfSpace). Only the durable log counts, so pending writes can

@@ -178,7 +178,9 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             return messages.clear();
         }
         for delivery in messages.drain(..) {
-            if self.state.pending_writes.len() >= self.limits.pending_writes {
+            let is_lagging = self.state.pending_writes.len() >= self.limits.pending_writes;
+            // The writes of a leader come from clients. It needs replies to commit or hand over.
+            if is_lagging && !self.state.role.is_leader() {
                 self.counters.messages_lost += 1;
             } else if !self.operator.admits(&self.state, &delivery) {
                 self.counters.messages_refused += 1;

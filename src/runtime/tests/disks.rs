@@ -195,6 +195,13 @@ fn slow_leader_hands_over_to_a_fast_follower() {
 }
 
 #[test]
+fn slow_leader_hands_over_beyond_the_limit_of_pending_writes() {
+    let mut cluster = Cluster::start(|config| config.limits.pending_writes = 4);
+    cluster.slow_down(1);
+    assert_eq!(cluster.status(0).stepped_down, Some(StepDown::HandedOver));
+}
+
+#[test]
 fn transfer_waits_for_the_slow_disk_beyond_an_election_timeout() {
     // The timeouts of the leader are hardly longer than its syncs.
     let mut cluster =
