@@ -6,16 +6,15 @@
 //! A server that never answers violates no safety property, so the checks include time limits. They
 //! grow with the simulated latencies and packet losses.
 
-use crate::address::machine_of;
 use crate::client::{Connection, UNREAD};
 use crate::clock::Time;
 use crate::history::MAX_TIME_TO_LIVE;
 use crate::lifetimes::LEARNS;
 use crate::machine::Machine;
-use crate::plan::{MILLISECOND, Plan, SECOND};
+use crate::plan::{Plan, SECOND};
 use crate::violation::{
     CHANGES_COMPLETE, CLUSTER_RECOVERS, REQUESTS_END, RESOURCES_ARE_BOUNDED, Violation,
-    WRITES_ARE_DECIDED, WRITES_CONTINUE,
+    WRITES_ARE_DECIDED,
 };
 use crate::world::World;
 use std::ops::Range;
@@ -117,6 +116,7 @@ impl World {
     pub(crate) fn run_to_the_end(&mut self) -> Result<(), Violation> {
         // All faults end. From now on, every client must be served.
         (0..self.machines.len()).try_for_each(|machine| self.end_fault(machine))?;
+        self.end_cuts(Time::MAX);
         self.end_slow_links()?;
         self.end_wrong_clocks();
         self.snapshots.end_interruptions();
@@ -128,11 +128,13 @@ impl World {
             self.clients[client].next_at = self.now;
             self.plan_client(client);
         }
-        let limit = 2 * self.plan.promise();
+        // The promise depends on the length of a hung sync, which has yet to end.
+        self.run(healed_at + SECOND, |_| false)?;
+        let promises = self.present().map(|machine| self.promise_of(machine));
+        let limit = promises.fold(2 * self.plan.promise(), Time::max);
         self.run(healed_at + limit, |world| {
             world.clients.iter().all(|client| client.served_at > healed_at)
                 && world.present().all(|machine| machine.is_serving)
-                && world.now > healed_at + SECOND
         })?;
         self.check_recovery(healed_at)?;
         self.complete_change()?;
@@ -181,22 +183,15 @@ impl World {
         left.into_iter().try_for_each(|machine| self.turn_off(machine))
     }
 
-    /// Checks that no request and no client waits too long.
+    /// Checks that no request waits too long.
     pub(crate) fn check_waiting_clients(&mut self) -> Result<(), Violation> {
         self.note_members();
-        let promised = self.plan.promise();
-        let has_majority = self.members.can_decide(|server| {
-            let machine = self.machines.get(machine_of(server));
-            machine.is_some_and(|machine| machine.fault.is_none() && machine.is_serving)
-        });
-        let must_succeed = has_majority && self.has_load;
-        // An interrupted transfer of a snapshot is a fault, and the majority may need its receiver.
-        let changed_at = self.changed_at.max(self.snapshots.interrupted_at());
         for (number, client) in self.clients.iter().enumerate() {
             let machine = &self.machines[client.home];
             // The clients of a removed server find another one when the change is complete.
             let is_member = self.members.include(machine.id);
-            let is_served = is_member && machine.fault.is_none() && machine.is_serving;
+            let is_served =
+                is_member && machine.is_serving && !machine.is_hanging && !machine.is_unplugged;
             if !is_served || client.silent_since.is_some() {
                 continue;
             }
@@ -211,15 +206,6 @@ impl World {
                     );
                     return Err(Violation::new(REQUESTS_END, why));
                 }
-            }
-            let waits = client.waits_since.map(|since| since.max(changed_at));
-            if must_succeed && waits.is_some_and(|since| self.now > since + promised) {
-                let why = format!(
-                    "client {number} of {} had no success for {} ms, although a majority works",
-                    machine.id,
-                    (self.now - client.waits_since.unwrap_or_default()) / MILLISECOND
-                );
-                return Err(Violation::new(WRITES_CONTINUE, why));
             }
         }
         Ok(())

@@ -19,12 +19,13 @@ const GIVE_UP: Time = 2 * SECOND;
 impl World {
     /// Returns whether bytes cannot travel from one host to another.
     fn is_blocked(&self, [from, to]: [usize; 2]) -> bool {
+        let is_cut = self.is_cut([from, to]);
         // The host of a client is not a machine.
         let [from, to] = [self.machines.get(from), self.machines.get(to)];
         let is_separated =
             from.zip(to).is_some_and(|(from, to)| from.cannot_send || to.cannot_receive);
         let mut machines = from.into_iter().chain(to);
-        is_separated || machines.any(|machine| machine.is_off || machine.is_unplugged)
+        is_cut || is_separated || machines.any(|machine| machine.is_off || machine.is_unplugged)
     }
 
     /// Draws a network latency.

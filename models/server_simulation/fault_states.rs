@@ -1,8 +1,10 @@
 //! What a run remembers about the faults that have a check of their own.
 
+use crate::clock::Time;
 use crate::plan::Fault;
 use quorate_core::{Index, Term};
 use quorate_wal::testing::SimulatedFiles;
+use std::collections::BTreeMap;
 
 /// A disk that goes back in time. There is at most one.
 pub(crate) struct Rollback {
@@ -28,4 +30,26 @@ pub(crate) struct SlowLinks {
     /// The term, and the number of changes that the operator has begun, if nothing else can cause
     /// an election at the beginning.
     pub(crate) calm: Option<(Term, usize)>,
+}
+
+/// A link that carries no bytes from its first machine to its second.
+pub(crate) struct Cut {
+    pub(crate) fault: Fault,
+    pub(crate) ends: [usize; 2],
+    pub(crate) is_two_way: bool,
+}
+
+/// What the checks of service and of leadership remember.
+#[derive(Default)]
+pub(crate) struct Service {
+    /// The last time at which a fault has hit a leader.
+    pub(crate) leader_hit_at: Time,
+    /// The end of the last cut between two machines.
+    pub(crate) repaired_at: BTreeMap<[usize; 2], Time>,
+    /// The first uncommitted index, and the time at which a leader first had an entry there.
+    pub(crate) stall: Option<(Index, Time)>,
+    /// The last time at which no leader had to hand over because of its disk.
+    pub(crate) fast_at: Time,
+    /// The term of the last committed entry, while nothing explains an election.
+    pub(crate) calm_term: Option<Term>,
 }

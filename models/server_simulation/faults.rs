@@ -7,8 +7,8 @@ use crate::address::{CLIENTS, DIRECTORY, address, machine_of, server_id};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::Direction;
-use crate::plan::{Fault, FaultKind, LEADER, RETRANSMISSION, SECOND};
-use crate::process::{Log, Process, ServerSettings};
+use crate::plan::{FOLLOWERS, Fault, FaultKind, LEADER, RETRANSMISSION, SECOND};
+use crate::process::{HUNG, Log, Process, ServerSettings};
 use crate::violation::{
     CORRECT_SERVERS_CONNECT, DAMAGE_IS_DETECTED, SERVERS_RUN, Violation, WRONG_SETTINGS_ARE_REFUSED,
 };
@@ -77,12 +77,17 @@ impl World {
         };
         self.now > self.changed_at + time
             && self.places.iter().all(works)
-            && self.operator.is_idle()
-            && self.slow_links.is_none()
+            && self.has_only_faults_of_machines()
+    }
+
+    /// Returns whether all links are whole and fast, and no change is under way.
+    pub(crate) fn has_only_faults_of_machines(&self) -> bool {
+        self.operator.is_idle() && self.slow_links.is_none() && self.cuts.is_empty()
     }
 
     /// Ends the process of a server, like `kill -9`.
     pub(crate) fn kill(&mut self, number: usize) {
+        self.note_fault_of(number);
         self.note_members();
         let machine = &mut self.machines[number];
         self.snapshots.repair(machine.id);
@@ -144,6 +149,7 @@ impl World {
             FaultKind::NewAddress => {
                 self.plan.changes.is_empty() && founders.iter().all(|machine| machine.has_served)
             }
+            FaultKind::CutLink { peer, .. } => return peer != server,
             FaultKind::SlowLinks => return self.slow_links.is_none(),
             FaultKind::WrongClock => return self.tolerates_wrong_clock(server),
             // The original must be able to answer in time.
@@ -153,20 +159,24 @@ impl World {
         is_tolerable && machine.fault.is_none() && machine.process.is_some()
     }
 
-    /// Returns the machine that now holds an initial member's place, or that leads.
+    /// Returns the machine that now holds an initial member's place, or that has a role.
     fn machine_at(&mut self, place: usize) -> Option<usize> {
-        if place != LEADER {
+        if place < FOLLOWERS[2] {
             return Some(self.places[place]);
         }
         let World { places, machines, .. } = self;
         let leads = |status: Status| status.leader == Some(status.id);
-        places.iter().copied().find(|machine| machines[*machine].status().is_some_and(leads))
+        let leader = places.iter().position(|at| machines[*at].status().is_some_and(leads))?;
+        Some(places[(leader + (LEADER - place)) % places.len()])
     }
 
     /// Begins a fault, unless the machine already has one, or the cluster need not cope with it.
     pub(crate) fn begin_fault(&mut self, fault: Fault) -> Result<(), Violation> {
         let Some(server) = self.machine_at(fault.server) else { return Ok(()) };
-        let fault = Fault { server, ..fault };
+        let mut fault = Fault { server, ..fault };
+        if let FaultKind::CutLink { peer, .. } = &mut fault.kind {
+            *peer = self.machine_at(*peer).unwrap_or(server);
+        }
         if !self.has_load || !self.is_tolerable(fault) {
             return Ok(());
         }
@@ -177,6 +187,7 @@ impl World {
             FaultKind::SlowLinks => self.begin_slow_links(fault),
             FaultKind::WrongClock => self.begin_wrong_clock(fault),
             FaultKind::Copy => self.begin_copy(fault),
+            FaultKind::CutLink { peer, is_two_way } => self.begin_cut(fault, peer, is_two_way),
             _ => self.begin_fault_of_machine(fault)?,
         }
         Ok(())
@@ -184,6 +195,7 @@ impl World {
 
     fn begin_fault_of_machine(&mut self, fault: Fault) -> Result<(), Violation> {
         let Fault { server, kind, length, .. } = fault;
+        self.note_fault_of(server);
         let machine = &mut self.machines[server];
         machine.fault = Some(fault);
         machine.elections_before = machine.elections_started();
@@ -197,6 +209,8 @@ impl World {
                 let (least, most) = self.plan.sync;
                 machine.around.sync = (least * SLOW, most * SLOW);
             }
+            FaultKind::HungDisk => machine.around.sync = (HUNG, HUNG),
+            FaultKind::SlowingDisk { .. } => {}
             FaultKind::FailingDisk => {
                 let calls = machine.random.usize(..6);
                 let kind = DiskFault::Fail(ErrorKind::Other);
@@ -217,7 +231,10 @@ impl World {
                 self.start_wrongly(server, kind)?;
             }
             FaultKind::RolledBackDisk => self.copy_disk(server),
-            FaultKind::SlowLinks | FaultKind::WrongClock | FaultKind::Copy => {
+            FaultKind::SlowLinks
+            | FaultKind::WrongClock
+            | FaultKind::Copy
+            | FaultKind::CutLink { .. } => {
                 unreachable!("{fault} has no machine")
             }
         }
@@ -229,6 +246,9 @@ impl World {
     /// Ends the fault of a machine, and starts its server if it is not running.
     pub(crate) fn end_fault(&mut self, number: usize) -> Result<(), Violation> {
         let machine = &mut self.machines[number];
+        if !machine.works() || machine.around.sync != self.plan.sync {
+            machine.recovered_at = self.now;
+        }
         let Some(fault) = machine.fault.take() else { return Ok(()) };
         tracing::info!("fault {} ends", fault.number);
         machine.check_isolation(fault.kind)?;
@@ -236,15 +256,15 @@ impl World {
             let resent = if fault.kind == FaultKind::Hang { 0 } else { RETRANSMISSION.0 };
             self.clocks.note_delay(self.now..self.now, self.now - fault.at + resent);
         }
-        if self.wrong_at.is_some_and(|at| fault.at < at + LATE_HELLO) {
-            // A hello from the misconfigured server may have waited for the end of this fault.
-            self.wrong_at = Some(self.now);
-        }
         if machine.process.as_ref().is_some_and(|process| process.disk_has_failed) {
             // The server is about to stop.
             self.kill(number);
         }
+        self.note_late_hello(fault);
         match fault.kind {
+            FaultKind::HungDisk | FaultKind::SlowingDisk { .. } => {
+                self.machines[number].process.iter_mut().for_each(|own| own.end_sync(self.now));
+            }
             FaultKind::DamagedDisk => self.damage(number)?,
             FaultKind::NewAddress => self.machines[number].moves += 1,
             FaultKind::RolledBackDisk => self.end_rollback(number),
@@ -275,6 +295,13 @@ impl World {
         self.start(number, false)
     }
 
+    /// Records that a hello from a misconfigured server may have waited for the end of a fault.
+    pub(crate) fn note_late_hello(&mut self, fault: Fault) {
+        if self.wrong_at.is_some_and(|at| fault.at < at + LATE_HELLO) {
+            self.wrong_at = Some(self.now);
+        }
+    }
+
     /// Resets the clients' connections to a machine. Their kernels would notice by themselves, but
     /// only after minutes.
     fn reset_clients(&mut self, number: usize) {
@@ -286,6 +313,7 @@ impl World {
 
     /// Breaks all connections of a machine. Some of the bytes in flight still arrive.
     fn break_connections(&mut self, number: usize) {
+        self.machines[number].recovered_at = self.now;
         let random = &mut self.machines[number].random;
         let mut wires = self.network.wires();
         let ours = |direction: &Direction| wires.hosts(*direction).contains(&number);
@@ -407,7 +435,7 @@ impl World {
                 let why = format!("{} serves clients", machine.id);
                 return Err(Violation::new(WRONG_SETTINGS_ARE_REFUSED, why));
             }
-            (machine.is_serving, machine.has_served) = (true, true);
+            (machine.is_serving, machine.has_served, machine.recovered_at) = (true, true, self.now);
             tracing::info!("{} serves clients", machine.id);
             self.disturb(number);
         }
@@ -472,6 +500,7 @@ impl World {
         // Timeouts follow each other for as long as one end of the connection is unreachable.
         let mut ends = peer.into_iter().chain([number]);
         let may_fail = self.now < self.changed_at + CALM
+            || self.has_cut(number, peer)
             || ends.any(|end| self.machines[end].is_unreachable());
         if is_excused || !is_refusal && may_fail {
             return Ok(());

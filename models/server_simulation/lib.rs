@@ -36,7 +36,7 @@
 //!
 //! # A run
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and
-//! which faults happen. There are 21 kinds of faults, from a killed process to wrong settings. Some
+//! which faults happen. There are 24 kinds of faults, from a killed process to wrong settings. Some
 //! runs also lose packets, have short request timeouts, or limit the log to a small size. In a
 //! sixth of the runs, the cluster stays at version 1 or 2 until a rolling restart.
 //!
@@ -103,13 +103,14 @@
 //!    `quorate_wal`. `delivery`: the time at which bytes arrive.
 //! 4. `faults`: their beginning and their end. `rollbacks`, `slow_links`, `wrong_clocks`, `copies` and
 //!    `damaged_snapshots`: faults with checks of their own, and `fault_states`: their data.
-//!    `upgrade`: the version of the cluster.
+//!    `cuts` and `slow_disks`: single links, and disks that slow down. `upgrade`: the version.
 //! 5. `changes` and `operator`: new servers take the places of others. `members`: the
 //!    configurations in force. `lifetimes`: machines that join, and that are gone.
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
 //!    other applications. `bursts`: reads that fill the queues.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
 //!    of all checks. `doubts` and `deadlines`: how early and how late a key may expire.
+//!    `service`: how long a client may wait.
 //! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores`,
 //!    `quota` and `reports`: the checks against them.
 //! 9. `series` and `minimise`: many runs, and the shortest failure.
@@ -122,6 +123,7 @@ mod client;
 mod clock;
 mod committed;
 mod copies;
+mod cuts;
 mod damaged_snapshots;
 mod deadlines;
 mod delivery;
@@ -146,7 +148,9 @@ mod reference;
 mod reports;
 mod rollbacks;
 mod series;
+mod service;
 mod sessions;
+mod slow_disks;
 mod slow_links;
 mod snapshots;
 mod stores;

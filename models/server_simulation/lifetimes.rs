@@ -63,7 +63,8 @@ impl World {
             let why = format!("{id} has started {started} elections after its removal");
             return Err(Violation::new(REMOVED_SERVERS_REST, why));
         }
-        let is_calm = self.now > self.changed_at.max(machine.disturbed_at) + LEARNS;
+        let is_calm =
+            self.now > self.changed_at.max(machine.disturbed_at) + LEARNS && self.cuts.is_empty();
         let server = machine.process.as_mut().and_then(|process| process.server());
         if let Some(server) = server.filter(|_| is_calm && machine.fault.is_none()) {
             let status = server.watcher().report().status;

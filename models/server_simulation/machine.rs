@@ -44,6 +44,8 @@ pub(crate) struct Machine {
     pub(crate) alarm_at: Time,
     /// The last time at which a fault or a start has disturbed the server.
     pub(crate) disturbed_at: Time,
+    /// The last time at which the server has returned from a fault that kept it from working.
+    pub(crate) recovered_at: Time,
     /// The number of elections that the process had started before the current fault.
     pub(crate) elections_before: u64,
     /// The number of times that the server has moved to a new address.
@@ -103,6 +105,7 @@ impl Machine {
             random,
             alarm_at: Time::MAX,
             disturbed_at: 0,
+            recovered_at: 0,
             elections_before: 0,
             moves: 0,
             was_rolled_back: false,
@@ -112,6 +115,17 @@ impl Machine {
     /// Returns the status of the server, if it serves clients.
     pub(crate) fn status(&mut self) -> Option<Status> {
         Some(self.process.as_mut()?.server()?.client().status())
+    }
+
+    /// Returns whether the server can be part of a quorum. A full or failing disk counts until the
+    /// server stops.
+    pub(crate) fn works(&self) -> bool {
+        use FaultKind::{BrokenConnections, FailingDisk, FullDisk, SlowDisk, SlowingDisk, Stutter};
+        self.is_serving
+            && self.fault.is_none_or(|Fault { kind, .. }| {
+                matches!(kind, SlowDisk | SlowingDisk { .. } | FailingDisk | FullDisk)
+                    || matches!(kind, Stutter | BrokenConnections)
+            })
     }
 
     /// Returns whether no peer can complete a round trip with the server.

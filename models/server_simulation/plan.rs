@@ -18,6 +18,12 @@ pub(crate) const RETRANSMISSION: (Time, Time) = (200 * MILLISECOND, 800 * MILLIS
 /// The pauses of a server that stutters. They are shorter than an election timeout.
 pub(crate) const PAUSES: Range<Time> = 5 * MILLISECOND..140 * MILLISECOND;
 
+/// The slowest sync for which servers stretch their election timeouts enough.
+pub(crate) const SLOWEST_SYNC: Time = 600 * MILLISECOND;
+
+/// The length of an episode, in which no other fault excuses an outage.
+const EPISODE: Time = 15 * SECOND;
+
 /// The user's overrides. Everything else is derived from the seed.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Choices {
@@ -108,12 +114,15 @@ pub struct Fault {
     pub(crate) at: Time,
     pub(crate) length: Time,
     pub(crate) kind: FaultKind,
-    /// The place of the affected server, or [`LEADER`].
+    /// The place of the affected server, [`LEADER`], or one of [`FOLLOWERS`].
     pub(crate) server: usize,
 }
 
 /// Stands for the server that leads when a fault begins.
 pub(crate) const LEADER: usize = usize::MAX;
+
+/// Stand for the servers at the places after the leader's.
+pub(crate) const FOLLOWERS: [usize; 3] = [LEADER - 1, LEADER - 2, LEADER - 3];
 
 impl Fault {
     /// Returns the time at which the fault begins.
@@ -135,6 +144,12 @@ pub(crate) enum FaultKind {
     Stutter,
     /// Each sync takes longer.
     SlowDisk,
+    /// Syncs take longer and longer, up to a limit.
+    SlowingDisk { limit: Time },
+    /// No sync ends, and no snapshot is written.
+    HungDisk,
+    /// No bytes of the server reach one peer, and perhaps none come back.
+    CutLink { peer: usize, is_two_way: bool },
     /// A call to the disk fails.
     FailingDisk,
     /// The disk has no room left.
@@ -209,12 +224,21 @@ const KINDS: [FaultKind; 20] = [
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = |server: usize| match server {
+            LEADER => "the leader".into(),
+            _ if FOLLOWERS.contains(&server) => format!("follower {}", LEADER - server),
+            _ => format!("n{}", server + 1),
+        };
         let what = match self.kind {
             FaultKind::Kill => "is killed",
             FaultKind::PowerFailure => "loses power",
             FaultKind::Hang => "stands still",
             FaultKind::Stutter => "pauses again and again",
             FaultKind::SlowDisk => "has a slow disk",
+            FaultKind::SlowingDisk { .. } => "has a disk that slows down",
+            FaultKind::HungDisk => "has a hung disk",
+            FaultKind::CutLink { peer, is_two_way: true } => &format!("is cut from {}", name(peer)),
+            FaultKind::CutLink { peer, .. } => &format!("cannot send to {}", name(peer)),
             FaultKind::FailingDisk => "has a failing disk",
             FaultKind::FullDisk => "has a full disk",
             FaultKind::DamagedDisk => "is killed, and a copy of its log is damaged",
@@ -234,8 +258,7 @@ impl fmt::Display for Fault {
         };
         let Fault { number, length, server, .. } = self;
         let seconds = *length as f64 / SECOND as f64;
-        let who = if *server == LEADER { "the leader".into() } else { format!("n{}", server + 1) };
-        write!(f, "fault {number}: {who} {what}, for {seconds:.3} s")
+        write!(f, "fault {number}: {} {what}, for {seconds:.3} s", name(*server))
     }
 }
 
@@ -278,12 +301,13 @@ impl Plan {
             0 => between(&mut random, 0.2e9, 4e9) as Time + 8 * (sync + latency),
             _ => 5 * SECOND,
         };
+        let episode = episode(seed, servers, duration);
         let duration = choices.duration.unwrap_or(Duration::from_nanos(duration));
         let upgrade_at = (random.u8(..6) == 0).then(|| random.u64(SECOND..8 * SECOND));
         // An audit makes each request several times as expensive.
         let is_audited = choices.audit.unwrap_or(may_be_audited && rate < 100.0);
         // The faults come last, because their random choices depend on the duration.
-        let mut faults = faults(seed, &mut random, servers, duration.as_nanos() as Time);
+        let mut faults = faults(seed, &mut random, servers, episode, duration.as_nanos() as Time);
         if let Some(chosen) = &choices.faults {
             faults.retain(|fault| chosen.contains(&fault.number));
         }
@@ -343,12 +367,23 @@ impl Plan {
     /// Returns the maximum time without a successful request while a majority works. It covers a
     /// hung leader, some split votes, lost packets, and slow disks and networks.
     pub(crate) fn promise(&self) -> Time {
-        2_500 * MILLISECOND + 40 * (self.sync.1 + self.latency.1) + 4 * self.retransmission()
+        self.promise_with(self.sync.1)
+    }
+
+    /// Returns the promise of a majority whose syncs take up to this time.
+    pub(crate) fn promise_with(&self, sync: Time) -> Time {
+        2_500 * MILLISECOND + 40 * (sync + self.latency.1) + 4 * self.retransmission()
     }
 }
 
 /// Draws the faults of a run. Each kind of fault is left out in half of all runs.
-fn faults(seed: u64, random: &mut fastrand::Rng, servers: usize, end: Time) -> Vec<Fault> {
+fn faults(
+    seed: u64,
+    random: &mut fastrand::Rng,
+    servers: usize,
+    episode: Vec<Fault>,
+    end: Time,
+) -> Vec<Fault> {
     let kinds: Vec<FaultKind> = KINDS.into_iter().filter(|_| random.bool()).collect();
     let pause = between(random, 0.1e9, 20e9);
     let longest = between(random, 0.1e9, 8e9);
@@ -377,16 +412,58 @@ fn faults(seed: u64, random: &mut fastrand::Rng, servers: usize, end: Time) -> V
             faults.push(Fault { number: 0, at, length, kind, server });
         }
     }
-    // Each fault restarts the time within which a cluster must work, so frequent ones would hide
-    // the outage.
+    // Frequent faults leave no lasting quorum, so they would excuse the outage.
     let aimed = match outage(seed).filter(|_| pause > 4e9) {
         Some(outage) => vec![outage],
         None => clock_faults(seed, servers),
     };
-    faults.extend(aimed.into_iter().filter(|fault| fault.at < end));
+    faults.extend(partial_faults(seed, servers, end));
+    if let Some(first) = episode.first() {
+        faults.retain(|fault| {
+            fault.at + fault.length + SECOND < first.at || fault.at > first.at + EPISODE
+        });
+    }
+    faults.extend(aimed.into_iter().chain(episode).filter(|fault| fault.at < end));
     faults.sort_by_key(|fault| fault.at);
     faults.iter_mut().enumerate().for_each(|(number, fault)| fault.number = number);
     faults
+}
+
+/// Draws cuts of single links, and disks that hang or slow down. They begin at a random time, which
+/// many runs do not reach.
+fn partial_faults(seed: u64, servers: usize, end: Time) -> Vec<Fault> {
+    let mut random = fastrand::Rng::with_seed(seed ^ 0xa076_1d64_78bd_642f);
+    let (mut faults, mut at) = (Vec::new(), random.u64(..80 * SECOND));
+    let pause = between(&mut random, 1e9, 10e9) as Time;
+    while at < end {
+        let kind = match random.u8(..6) {
+            0 => FaultKind::HungDisk,
+            1 => FaultKind::SlowingDisk { limit: 2 * SLOWEST_SYNC },
+            _ => FaultKind::CutLink { peer: random.usize(..servers), is_two_way: random.bool() },
+        };
+        let (length, server) = (between(&mut random, 0.3e9, 15e9) as Time, random.usize(..servers));
+        faults.push(Fault { number: 0, at, length, kind, server });
+        at += random.u64(..pause);
+    }
+    faults
+}
+
+/// Draws faults that hinder a leader without silencing it, for the end of a long run. Random faults
+/// rarely combine like this, and rarely last long enough.
+fn episode(seed: u64, servers: usize, duration: Time) -> Vec<Fault> {
+    let mut random = fastrand::Rng::with_seed(seed ^ 0xe703_7ed1_a0b4_28db);
+    let at = duration.saturating_sub(EPISODE);
+    let fault = |kind, server| Fault { number: 0, at, length: EPISODE, kind, server };
+    let (is_two_way, [first, second, third]) = (random.bool(), FOLLOWERS);
+    let cut = |peer| fault(FaultKind::CutLink { peer, is_two_way }, LEADER);
+    let slowing = |limit, server| fault(FaultKind::SlowingDisk { limit }, server);
+    match random.u8(..8) {
+        _ if at < 20 * SECOND => Vec::new(),
+        2.. if servers >= 5 => vec![fault(FaultKind::HungDisk, first), cut(second), cut(third)],
+        0 | 2 | 3 => vec![slowing(2 * SLOWEST_SYNC, LEADER)],
+        1 | 4 => (0..servers).map(|server| slowing(SLOWEST_SYNC, server)).collect(),
+        _ => Vec::new(),
+    }
 }
 
 /// Draws a fault in which the leader is silent for longer than its clients and peers may wait.
@@ -420,7 +497,9 @@ fn clock_faults(seed: u64, servers: usize) -> Vec<Fault> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Choices, ChosenChanges, Fault, FaultKind, KINDS, LEADER, Plan};
+    use super::{
+        Choices, ChosenChanges, EPISODE, Fault, FaultKind, KINDS, LEADER, Plan, SLOWEST_SYNC,
+    };
 
     #[test]
     fn every_kind_of_fault_and_size_of_cluster_occurs() {
@@ -433,9 +512,16 @@ mod tests {
         assert!([1, 3, 5].iter().all(|servers| plans.iter().any(|plan| plan.servers == *servers)));
         let stutters = |fault: &Fault| fault.kind == FaultKind::Stutter;
         assert!(plans.iter().any(|plan| plan.faults.iter().any(stutters)));
-        let is_outage = |fault: &Fault| fault.server == LEADER && !stutters(fault);
+        let is_outage = |fault: &Fault| fault.server == LEADER && fault.kind.holds_bytes();
         let has_outage = |plan: &&Plan| plan.faults.iter().any(is_outage);
         assert!(plans[..40].iter().filter(has_outage).count() >= 5);
+        // `quorate ci` runs 40 seeds.
+        let slowing = |limit| FaultKind::SlowingDisk { limit };
+        for kind in [FaultKind::HungDisk, slowing(SLOWEST_SYNC), slowing(2 * SLOWEST_SYNC)] {
+            let is_episode = |fault: &Fault| fault.kind == kind && fault.length == EPISODE;
+            let runs = plans[..40].iter().filter(|plan| plan.faults.iter().any(is_episode));
+            assert!(runs.count() >= 2, "{kind:?}");
+        }
         assert!(plans.iter().any(|plan| plan.loss > 0));
         assert!(plans.iter().any(|plan| plan.max_log_bytes < 1 << 20));
         assert!(plans.iter().any(|plan| plan.is_audited));

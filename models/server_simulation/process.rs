@@ -5,8 +5,9 @@
 //! under a busy operating system.
 
 use crate::address::{DIRECTORY, ip, machine_of};
-use crate::clock::{Instants, SimulatedClock, Speed, SystemClock, Time};
+use crate::clock::{Instants, SECOND, SimulatedClock, Speed, SystemClock, Time};
 use crate::network::{Network, SimulatedSockets, SimulatedStream};
+use crate::plan::SLOWEST_SYNC;
 use crate::snapshots::SharedSnapshots;
 use crate::thresholds::Thresholds;
 use quorate_core::Stage as Joining;
@@ -37,6 +38,9 @@ type Packet = PacketOf<Store>;
 
 /// The longest time for one slice of a transaction. Requests and faults can arrive meanwhile.
 const SLICE: Time = 500_000;
+
+/// The duration of a sync on a hung disk: a year.
+pub(crate) const HUNG: Time = 365 * 86_400 * SECOND;
 
 /// The threads of a server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,6 +97,12 @@ pub(crate) struct Surroundings {
     pub(crate) lateness: (u32, Time),
 }
 
+impl Surroundings {
+    pub(crate) fn disk_hangs(&self) -> bool {
+        self.sync.0 == HUNG
+    }
+}
+
 /// The events of connections that the simulation has not seen yet.
 pub(crate) type Events = Arc<Mutex<Vec<Event>>>;
 
@@ -115,6 +125,8 @@ pub(crate) struct Process {
     deadlines: [Option<Instant>; 2],
     /// The beginning and the end of the current sync.
     sync: Option<(Time, Time)>,
+    /// The end and the duration of each sync that may stretch election timeouts.
+    slow_syncs: Vec<(Time, Time)>,
     /// Whether the time for the next snapshot job has begun to pass.
     has_begun_job: bool,
     /// Whether the storage has failed, so that the server will stop.
@@ -204,6 +216,7 @@ impl Process {
             late_until: [0; THREADS.len()],
             deadlines: [None; 2],
             sync: None,
+            slow_syncs: Vec::new(),
             has_begun_job: false,
             disk_has_failed: false,
             is_sealed: false,
@@ -250,7 +263,8 @@ impl Process {
             let mut ready = [Thread::Driver; THREADS.len()];
             let mut count = 0;
             for thread in THREADS {
-                let is_late = self.late_until[thread as usize] > now;
+                let is_late = self.late_until[thread as usize] > now
+                    || thread == Thread::Snapshot && around.disk_hangs();
                 if !is_late && self.is_ready(thread, now, at, have_events) {
                     ready[count] = thread;
                     count += 1;
@@ -343,6 +357,8 @@ impl Process {
             }
             (Thread::Log, Stage::Serving(server, _)) => match self.sync.take() {
                 Some((begin, end)) => {
+                    self.slow_syncs
+                        .extend((end - begin > SECOND / 20).then_some((now, end - begin)));
                     // After a failure, the driver stops the server.
                     let time = Duration::from_nanos(end - begin);
                     self.disk_has_failed = !server.runtime.finish_writes(time);
@@ -454,6 +470,17 @@ impl Process {
     /// Returns whether damage to the last batch of the log must be noticed.
     pub(crate) fn log_is_sealed(&self) -> bool {
         self.is_sealed && self.sync.is_none()
+    }
+
+    /// Returns the longest election timeout that the slow syncs of the last minute cause.
+    pub(crate) fn stretched_timeout(&self, now: Time) -> Time {
+        let recent = self.slow_syncs.iter().rev().take_while(|(end, _)| now < end + 62 * SECOND);
+        8 * recent.map(|(_, time)| *time).max().unwrap_or(0).min(SLOWEST_SYNC)
+    }
+
+    /// Lets the current sync end now.
+    pub(crate) fn end_sync(&mut self, now: Time) {
+        self.sync = self.sync.map(|(begin, _)| (begin, now));
     }
 
     /// Writes a part of the current sync, as before a crash.

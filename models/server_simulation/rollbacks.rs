@@ -112,6 +112,7 @@ impl World {
         let is_undisturbed = self.now > self.changed_at + time
             && self.plan.loss == 0
             && self.slow_links.is_none()
+            && !self.has_cut(machine, Some(leader.machine))
             && self.machines[leader.machine].fault.is_none();
         let follower = self.machines[machine].status().filter(|_| is_undisturbed)?;
         self.match_index(leader.machine, leader.term, follower.id)?;

@@ -67,7 +67,7 @@ pub(crate) const KEYS_EXPIRE: &str = "KeysExpire";
 pub(crate) const SNAPSHOTS_ARE_REPLACED: &str = "SnapshotsAreReplaced";
 /// A leader reports a disk that went back in time and no other, and keeps its match index.
 pub(crate) const ROLLBACKS_ARE_REPORTED: &str = "RollbacksAreReported";
-/// A large write on slow links causes no election.
+/// Neither a large write on slow links nor equally slow disks cause an election.
 pub(crate) const LOAD_IS_NO_FAILURE: &str = "LoadIsNoFailure";
 /// A minority of wrong clocks does not advance the time of the store.
 pub(crate) const TIME_IS_NOT_AHEAD: &str = "TimeIsNotAhead";
@@ -102,7 +102,7 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (KEYS_EXPIRE, "a key with a deadline disappears, and its memory is freed"),
     (SNAPSHOTS_ARE_REPLACED, "a leader replaces a snapshot that it cannot read"),
     (ROLLBACKS_ARE_REPORTED, "a leader reports a disk that went back in time, and no other"),
-    (LOAD_IS_NO_FAILURE, "a large write on slow links causes no election"),
+    (LOAD_IS_NO_FAILURE, "a large write on slow links, or equally slow disks, cause no election"),
     (TIME_IS_NOT_AHEAD, "a minority of wrong clocks does not advance the time of the store"),
     (COPIES_ARE_REFUSED, "a second process does not displace a server that answers"),
     (QUOTA_HOLDS, "a quota bounds the store, and refuses only growth, without an effect"),

@@ -8,7 +8,7 @@ use crate::client::{Client, Connection};
 use crate::clock::{Instants, Time, set_simulated_time};
 use crate::committed::SharedLog;
 use crate::doubts::ClockFaults;
-use crate::fault_states::{Rollback, SlowLinks};
+use crate::fault_states::{Cut, Rollback, Service, SlowLinks};
 use crate::history::{ExactWatches, Recorder};
 use crate::machine::Machine;
 use crate::members::Members;
@@ -56,6 +56,8 @@ pub(crate) enum Event {
     RollBack,
     /// The links between servers are fast again.
     EndSlowLinks,
+    /// Cut links are repaired.
+    EndCuts,
     /// The second processes of servers stop.
     EndCopies,
     /// A server runs between two pauses.
@@ -115,6 +117,8 @@ pub(crate) struct World {
     pub(crate) wrong_at: Option<Time>,
     pub(crate) rollback: Option<Rollback>,
     pub(crate) slow_links: Option<SlowLinks>,
+    pub(crate) cuts: Vec<Cut>,
+    pub(crate) service: Service,
     pub(crate) clocks: ClockFaults,
     /// The connections of second processes, each with its incarnation.
     pub(crate) copies: Vec<(u64, SimulatedStream)>,
@@ -173,6 +177,8 @@ impl World {
             wrong_at: None,
             rollback: None,
             slow_links: None,
+            cuts: Vec::new(),
+            service: Service::default(),
             clocks: ClockFaults::default(),
             copies: Vec::new(),
             has_load: true,
@@ -286,6 +292,7 @@ impl World {
             Event::End { machine } => self.end_fault(machine)?,
             Event::RollBack => _ = self.roll_back(),
             Event::EndSlowLinks => self.end_slow_links()?,
+            Event::EndCuts => self.end_cuts(self.now),
             Event::EndCopies => self.copies.clear(),
             Event::Stutter { machine } => self.stutter(machine)?,
             Event::Upgrade => self.upgrade()?,
@@ -300,6 +307,10 @@ impl World {
                 self.check_rollback_reports()?;
                 self.check_silent_clients()?;
                 self.check_waiting_clients()?;
+                self.check_service()?;
+                self.check_slow_leader()?;
+                self.check_stable_leader()?;
+                self.slow_down_disks();
                 self.add(self.now + CHECK, Event::Check);
             }
         }

@@ -1,0 +1,167 @@
+//! Checks that the cluster serves its clients whenever Raft can.
+//!
+//! Raft needs a quorum of running servers whose disks make progress, and which all reach each other.
+//! If one such quorum has lasted for the promised time, the faults of other followers excuse
+//! nothing. A new fault of the leader restarts that time, because it may need an election.
+
+use crate::address::machine_of;
+use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::machine::Machine;
+use crate::plan::SLOWEST_SYNC;
+use crate::violation::{Violation, WRITES_CONTINUE};
+use crate::world::World;
+use quorate_runtime::RoleName;
+
+/// The time within which a follower notices that its disk hangs.
+const NOTICES: Time = 5 * SECOND;
+
+impl World {
+    /// Returns the machine of the last elected server, if that still leads.
+    pub(crate) fn leader(&mut self) -> Option<usize> {
+        let last = machine_of(*self.committed.lock().leaders.last_key_value()?.1);
+        (self.machines[last].status()?.role == RoleName::Leader).then_some(last)
+    }
+
+    /// Records that a fault is about to hit a machine.
+    pub(crate) fn note_fault_of(&mut self, machine: usize) {
+        if self.leader() == Some(machine) {
+            self.service.leader_hit_at = self.now;
+        }
+    }
+
+    /// Returns whether two servers have worked and reached each other for this time.
+    pub(crate) fn are_linked(&self, one: usize, other: usize, time: Time) -> bool {
+        let is_old = |at: &Time| at + time <= self.now;
+        let ends = [&self.machines[one], &self.machines[other]];
+        ends.iter().all(|machine| machine.works() && is_old(&machine.recovered_at))
+            && !self.has_cut(one, Some(other))
+            && self.service.repaired_at.get(&[one, other]).is_none_or(is_old)
+    }
+
+    /// Returns whether some eligible servers have been a connected quorum for this time.
+    pub(crate) fn has_quorum(&self, time: Time, is_eligible: impl Fn(usize) -> bool) -> bool {
+        let mut groups = vec![Vec::new()];
+        for new in (0..self.machines.len()).filter(|machine| is_eligible(*machine)) {
+            let mut larger: Vec<_> = groups.iter().map(|old| [old, &[new][..]].concat()).collect();
+            larger.retain(|group| group.iter().all(|other| self.are_linked(new, *other, time)));
+            groups.append(&mut larger);
+        }
+        groups.iter().any(|group| self.members.can_decide(|id| group.contains(&machine_of(id))))
+    }
+
+    /// Returns the promise of a quorum that needs this machine. After slow syncs, a server keeps
+    /// its longer election timeouts for up to a minute.
+    pub(crate) fn promise_of(&self, machine: &Machine) -> Time {
+        let timeout = machine.process.as_ref().map_or(0, |own| own.stretched_timeout(self.now));
+        self.plan.promise_with(machine.around.sync.1).max(self.plan.promise() + timeout)
+    }
+
+    /// Returns whether a wait since this time is too long, for the cluster or for one server.
+    fn is_overdue(&self, since: Time, server: Option<usize>) -> bool {
+        // An interrupted transfer of a snapshot is a fault, and the quorum may need its receiver.
+        let since = since.max(self.service.leader_hit_at).max(self.snapshots.interrupted_at());
+        let promise = |machine: usize| self.promise_of(&self.machines[machine]);
+        // The fastest quorum determines the promise.
+        let is_broken = |slowest: &usize| {
+            let time = promise(*slowest).max(server.map_or(0, promise));
+            let is_eligible = |peer| {
+                promise(peer) <= time && server.is_none_or(|own| self.are_linked(own, peer, time))
+            };
+            self.now > since + time && self.has_quorum(time, is_eligible)
+        };
+        self.now > since + self.plan.promise() && self.places.iter().any(is_broken)
+    }
+
+    /// Checks that entries are committed, and that each client has a success, in the promised time.
+    pub(crate) fn check_service(&mut self) -> Result<(), Violation> {
+        let (leader, now) = (self.leader(), self.now);
+        let violated = |what: String, since: Time| {
+            let waited = (now - since) / MILLISECOND;
+            let why = format!("{what} for {waited} ms, although a majority works");
+            Err(Violation::new(WRITES_CONTINUE, why))
+        };
+        let is_supported = |leader: &usize| {
+            self.members.can_decide(|id| self.are_linked(*leader, machine_of(id), 0))
+        };
+        let supported = leader.filter(is_supported);
+        if leader.is_some_and(|leader| self.has_cut(leader, None)) && supported.is_none() {
+            // A hung follower keeps such a leader in office until it notices its disk.
+            let hung = self.machines.iter().filter(|machine| machine.around.disk_hangs());
+            let noticed = hung.map(|machine| now.min(machine.disturbed_at + NOTICES));
+            self.service.leader_hit_at = noticed.fold(self.service.leader_hit_at, Time::max);
+        }
+        // A reply waits for the leader's disk. `check_slow_leader` limits how long that lasts.
+        let is_slow = supported.is_some_and(|at| self.machines[at].around.sync.0 > SLOWEST_SYNC);
+        for number in 0..self.clients.len() {
+            let home = self.clients[number].home;
+            // Raft relays nothing, and a leader with a quorum stays.
+            if is_slow || supported.is_some_and(|leader| self.has_cut(leader, Some(home))) {
+                self.clients[number].waits_since.iter_mut().for_each(|since| *since = now);
+            }
+            let (client, id) = (&self.clients[number], self.machines[home].id);
+            // The clients of a removed server find another one when the change is complete.
+            if let Some(since) = client.waits_since.filter(|_| client.silent_since.is_none())
+                && self.has_load
+                && self.members.include(id)
+                && self.is_overdue(since, Some(home))
+            {
+                return violated(format!("client {number} of {id} had no success"), since);
+            }
+        }
+        // Reads need no disk, so they can succeed while all writes fail.
+        let next = self.committed.lock().last_index().next();
+        let status = leader.and_then(|leader| self.machines[leader].status());
+        let waiting = status.is_some_and(|status| status.last_index >= next).then_some((next, now));
+        self.service.stall = self.service.stall.filter(|(index, _)| *index == next).or(waiting);
+        match self.service.stall.filter(|(_, since)| self.is_overdue(*since, None)) {
+            Some((_, since)) => violated(format!("entry {next} was not committed"), since),
+            None => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::plan::{FaultKind, Plan, SECOND, SLOWEST_SYNC};
+    use crate::testing::{begin, calm_plan, started};
+
+    #[test]
+    fn only_faults_of_the_leader_or_of_each_quorum_excuse_a_wait() {
+        let (mut world, leader) = started(calm_plan());
+        let [peer, other] = [1, 2].map(|distance| (leader + distance) % 3);
+        begin(&mut world, FaultKind::SlowDisk, peer, 9);
+        begin(&mut world, FaultKind::CutLink { peer, is_two_way: false }, other, 9);
+        assert!(world.is_cut([other, peer]) && !world.is_cut([peer, other]));
+        world.run(4 * SECOND, |_| false).expect("no violation");
+        begin(&mut world, FaultKind::HungDisk, other, 9);
+        assert!(world.is_overdue(0, Some(peer)) && !world.is_overdue(0, Some(other)));
+        begin(&mut world, FaultKind::FullDisk, leader, 9);
+        assert!(world.has_quorum(SECOND, |_| true) && !world.is_overdue(0, None));
+        begin(&mut world, FaultKind::CutLink { peer, is_two_way: true }, leader, 9);
+        assert!(!world.has_quorum(0, |_| true));
+        world.run_to_the_end().expect("no violation");
+    }
+
+    #[test]
+    fn hung_follower_does_not_keep_a_cut_off_leader() {
+        let (mut world, leader) = started(Plan { servers: 5, rate: 10, ..calm_plan() });
+        begin(&mut world, FaultKind::HungDisk, (leader + 1) % 5, 20);
+        for peer in [2, 3].map(|distance| (leader + distance) % 5) {
+            begin(&mut world, FaultKind::CutLink { peer, is_two_way: true }, leader, 20);
+        }
+        world.run(13 * SECOND, |_| false).expect("no violation");
+        assert!(world.leader().is_some_and(|new| new != leader));
+    }
+
+    #[test]
+    fn slow_leader_hands_over_unless_all_disks_are_slow() {
+        for (slow, limit) in [(1, 2 * SLOWEST_SYNC), (3, SLOWEST_SYNC)] {
+            let (mut world, leader) = started(Plan { rate: 20, ..calm_plan() });
+            for distance in 0..slow {
+                begin(&mut world, FaultKind::SlowingDisk { limit }, (leader + distance) % 3, 20);
+            }
+            world.run(18 * SECOND, |_| false).expect("no violation");
+            assert_eq!(world.leader().map(|last| last == leader), Some(slow == 3));
+        }
+    }
+}
