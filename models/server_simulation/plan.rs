@@ -308,9 +308,8 @@ impl Plan {
         let is_audited = choices.audit.unwrap_or(may_be_audited && rate < 100.0);
         // The faults come last, because their random choices depend on the duration.
         let mut faults = faults(seed, &mut random, servers, episode, duration.as_nanos() as Time);
-        if let Some(chosen) = &choices.faults {
-            faults.retain(|fault| chosen.contains(&fault.number));
-        }
+        let chosen = choices.faults.as_ref();
+        faults.retain(|fault| chosen.is_none_or(|chosen| chosen.contains(&fault.number)));
         let (happen, mut changes) = changes(seed, duration.as_nanos() as Time);
         match &choices.changes {
             ChosenChanges::BySeed if !happen => changes.clear(),

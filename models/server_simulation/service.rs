@@ -1,6 +1,6 @@
 //! Checks that the cluster serves its clients whenever Raft can.
 //!
-//! Raft needs a quorum of running servers whose disks make progress, and which all reach each other.
+//! Raft needs a quorum of running servers whose disks make progress, and which reach each other.
 //! If one such quorum has lasted for the promised time, the faults of other followers excuse
 //! nothing. A new fault of the leader restarts that time, because it may need an election.
 
