@@ -39,10 +39,11 @@ impl<'a> Alone<'a> {
                 *self.replica = restore::replica(&beginning.state, beginning.parameters);
                 Ok(Some(Vec::new()))
             }
-            Some(Event::Input(input)) => {
+            Some(Event::Input(input, version)) => {
                 self.inputs += 1;
+                let input = version.translate(&self.replica.server.state, input.without_content());
                 // After a failed assertion, the server sends nothing more.
-                let result = self.replica.step(input.without_content()).ok();
+                let result = self.replica.step(input).ok();
                 Ok(result.map(|done| done.step.map(|step| step.effects.send).unwrap_or_default()))
             }
         }
@@ -60,7 +61,7 @@ impl<'a> Alone<'a> {
                     if *commit_index >= committed)
             };
             let next = self.recording.peek()?;
-            let learns = matches!(next, Some(Event::Input(input)) if is_told(input));
+            let learns = matches!(next, Some(Event::Input(input, _)) if is_told(input));
             if learns || self.replica.server.state.commit_index >= committed {
                 return Ok(true);
             }

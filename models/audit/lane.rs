@@ -101,7 +101,7 @@ impl Lane {
                 self.coverage.starts += u64::from(*reason == Reason::Start);
             }
             Some(Event::Before(summary)) => run.compare_summary(id, summary)?,
-            Some(Event::Input(input)) => {
+            Some(Event::Input(input, version)) => {
                 if let Some(message) = run.missing(input) {
                     return Ok(Pause::Waiting(message.clone()));
                 }
@@ -111,7 +111,7 @@ impl Lane {
                     return Err(Unreadable { path, why, is_missing: true }.into());
                 }
                 self.coverage.inputs += 1;
-                run.step(id, input)?;
+                run.step(id, input, *version)?;
             }
         }
         let state = run.state(id);

@@ -56,11 +56,12 @@
 //! 3. The checks of each step: `WindowChecker` of `quorate-specification`, and its
 //!    `Monitor` for the properties of [`audit_with`].
 //! 4. The audit of running servers: `live`.
-//! 5. Recordings in files: `recording`.
+//! 5. Recordings in files: `recording`, and `compat` for those of earlier releases.
 //! 6. Their audit: `merge`, with a `lane` for each server. It begins in the middle of a run with a
 //!    `cut`, for which each server is replayed `alone`. `observe` reports its steps.
 
 mod alone;
+mod compat;
 mod cut;
 mod input;
 mod lane;

@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::compat::Version;
 use crate::input::RecordedInput;
 use crate::run::Run;
 use quorate_cluster::{NetworkKind, Setup};
@@ -140,7 +141,7 @@ impl<C: 'static> Recorder<C> for LiveRecorder {
     fn record(&mut self, state: &State<C>, input: &Input<C>) {
         self.0.lock().step(state.id, |run| {
             run.compare(state)?;
-            run.step(state.id, &RecordedInput::from(input))
+            run.step(state.id, &RecordedInput::from(input), Version::Current)
         });
     }
 }

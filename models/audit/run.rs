@@ -5,6 +5,7 @@
 //! signs of life that a connection repeats ([`is_sign_of_life`]). A read round may also overtake
 //! its AppendEntries, in a heartbeat at index 0.
 
+use crate::compat::Version;
 use crate::input::{RecordedInput, with_commands, without_commands};
 use crate::part::part_of;
 use crate::recording::summary::Summary;
@@ -175,8 +176,14 @@ impl Run {
     ///
     /// # Errors
     /// Returns the first violation. The run must not be used afterwards.
-    pub(crate) fn step(&mut self, id: ServerId, input: &RecordedInput) -> Result<(), Violation> {
+    pub(crate) fn step(
+        &mut self,
+        id: ServerId,
+        input: &RecordedInput,
+        version: Version,
+    ) -> Result<(), Violation> {
         let (action, input) = self.action(id, input)?;
+        let input = version.translate(self.state(id), input);
         let copy = self.monitor.as_ref().map(|_| (self.replica(id).parameters, input.clone()));
         let repeat = |server: &mut Server| {
             if let Some((parameters, input)) = &copy {
@@ -261,7 +268,7 @@ impl Run {
         // The disk may have had a newer snapshot than the core, which keeps entries behind it.
         let before = self.state(id);
         if before.log.get(snapshot).is_some() && snapshot <= before.last_applied {
-            self.step(id, &RecordedInput::Compact(snapshot))?;
+            self.step(id, &RecordedInput::Compact(snapshot), Version::Current)?;
         }
         let replica = self.replica_mut(id);
         if replica.has_never_run() && real.current_term == Term::ZERO {

@@ -87,6 +87,15 @@ impl RecordedCluster {
 
     /// Finishes all writes, and delivers all messages.
     pub(crate) fn settle(&mut self) {
+        self.settle_with(|_| true);
+    }
+
+    /// Finishes all writes, and delivers the messages for some servers. The others are lost.
+    pub(crate) fn settle_with(&mut self, receives: impl Fn(ServerId) -> bool) {
+        let handle = |sent: Envelope| match receives(sent.to) {
+            true => Action::Deliver(sent),
+            false => Action::Drop(sent),
+        };
         loop {
             let busy =
                 self.cluster.servers.iter().find(|server| !server.disk.pending_writes.is_empty());
@@ -95,7 +104,7 @@ impl RecordedCluster {
                 count: server.disk.pending_writes.len(),
             });
             let message = || self.cluster.network.in_flight.keys().next().cloned();
-            let Some(action) = sync.or_else(|| message().map(Action::Deliver)) else { return };
+            let Some(action) = sync.or_else(|| message().map(handle)) else { return };
             self.perform(&action);
         }
     }

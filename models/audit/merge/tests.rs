@@ -4,7 +4,7 @@ use crate::recording::reader::Unreadable;
 use crate::testing::{Directory, RecordedCluster, n};
 use crate::{FileRecorder, INPUTS_EXPLAIN_STATE, MESSAGES_WERE_SENT, Report};
 use quorate_cluster::{Action, Envelope, NetworkKind, Setup};
-use quorate_core::{Configuration, Index, Input, Message, Parameters, Term};
+use quorate_core::{Configuration, Index, Input, Message, Parameters, Role, Term};
 use quorate_specification::ASSERTIONS;
 use quorate_specification::custom::Properties;
 use std::fs;
@@ -340,5 +340,41 @@ fn custom_properties_see_the_true_indices_and_every_restart() {
         assert_eq!(audited(holds), None);
         assert_eq!(audited(&holds.replace("506", "505")), false_for(1));
         assert_eq!(audited("P(i) == commitIndex'[i] >= commitIndex[i]"), false_for(2));
+    }
+}
+
+#[test]
+fn learner_in_a_recording_of_version_1_never_stands() {
+    for (pre_vote, term) in [(true, Term(2)), (false, Term(3))] {
+        let directory = Directory::new(&format!("learner-{pre_vote}"));
+        let parameters = Parameters { pre_vote, ..Parameters::default() };
+        let setup = Setup { voters: 3, ..servers(4, parameters) };
+        let mut cluster = recorded(&directory, setup, UNLIMITED);
+        cluster.elect_first();
+        // Only n1 stores the promotion of n4. It misses the election of n2, and then asks n4.
+        let next = setup.configuration().with_learner(n(4)).expect("a new server");
+        cluster.perform(&Action::Change { server: n(1), next });
+        cluster.write(1);
+        let next = servers(4, parameters).configuration();
+        cluster.perform(&Action::Change { server: n(1), next });
+        cluster.settle_with(|_| false);
+        for (candidate, receivers) in [(2, &[2, 3, 4][..]), (1, &[][..]), (1, &[4][..])] {
+            setup.ids().for_each(|server| cluster.perform(&Action::Crash { server, keep: 0 }));
+            cluster.perform(&Action::ElectionTimeout(n(candidate)));
+            cluster.settle_with(|to| receivers.iter().any(|number| n(*number) == to));
+        }
+        drop(cluster);
+        assert!(is_whole(&report(&directory)));
+        let file = files(&directory, 4).pop().expect("a file");
+        for (magic, only_refuses) in [(b"QUORREC2", false), (b"QUORREC1", true)] {
+            replace(&file, &[&magic[..], &fs::read(&file).expect("readable")[8..]].concat());
+            let mut last = None;
+            let audited = crate::observe(std::slice::from_ref(&directory.0), &mut |step| {
+                last = Some(step.servers[3].state.clone());
+            });
+            let state = audited.ok().and(last).expect("some steps");
+            let follows = state.role == Role::Follower(quorate_core::Follower::default());
+            assert_eq!(follows && state.current_term == term, only_refuses, "{state:?}");
+        }
     }
 }

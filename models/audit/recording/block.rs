@@ -4,14 +4,24 @@
 //! A server that is killed leaves only whole blocks. After a power failure, the end of a file may
 //! be missing, or consist of zeros. Everything else is damage.
 
+use crate::compat::{FIRST_MAGIC, Version};
 use crate::recording::RecordFile;
 use std::sync::Arc;
 
 /// The first bytes of a file. The last ones are the version of the format.
-pub(crate) const MAGIC: [u8; 8] = *b"QUORREC1";
+pub(crate) const MAGIC: [u8; 8] = *b"QUORREC2";
 
 /// The length of a header.
 pub(crate) const HEADER: usize = 12;
+
+/// Returns the version of a file, if it begins with known magic bytes.
+pub(crate) fn version(bytes: &[u8]) -> Option<Version> {
+    match *bytes.first_chunk::<8>()? {
+        MAGIC => Some(Version::Current),
+        FIRST_MAGIC => Some(Version::First),
+        _ => None,
+    }
+}
 
 /// Returns the seed of all checksums in a file.
 fn seed(file: &RecordFile) -> u32 {
@@ -77,6 +87,7 @@ pub(crate) enum End {
 /// Reads the blocks of a file. Clones share the content.
 #[derive(Clone, Debug)]
 pub(crate) struct Blocks {
+    pub(crate) version: Version,
     bytes: Arc<Vec<u8>>,
     seed: u32,
     number: u32,
@@ -87,8 +98,8 @@ pub(crate) struct Blocks {
 impl Blocks {
     /// Begins to read a file. Returns `None` if it does not begin with the magic bytes.
     pub(crate) fn new(file: &RecordFile, bytes: Vec<u8>) -> Option<Blocks> {
-        let begins = bytes.starts_with(&MAGIC);
-        begins.then(|| Blocks {
+        Some(Blocks {
+            version: version(&bytes)?,
             bytes: Arc::new(bytes),
             seed: seed(file),
             number: 0,

@@ -1,8 +1,9 @@
 //! Reads one server's recording, file by file.
 
+use crate::compat::Version;
 use crate::input::RecordedInput;
 use crate::recording::RecordFile;
-use crate::recording::block::{Blocks, End, HEADER, MAGIC};
+use crate::recording::block::{Blocks, End, HEADER, MAGIC, version};
 use crate::recording::record::{Opening, Reason, batch, opening};
 use crate::recording::summary::Summary;
 use quorate_core::{Parameters, ServerId, State};
@@ -19,8 +20,8 @@ pub(crate) enum Event {
     Begin(Box<Beginning>),
     /// The state before the next input has this summary.
     Before(Summary),
-    /// An input of the core.
-    Input(RecordedInput),
+    /// An input of the core, and the version of its file.
+    Input(RecordedInput, Version),
 }
 
 /// The beginning of a file.
@@ -176,7 +177,7 @@ impl Recording {
         } else if !content.is_empty() {
             let (summary, inputs) = batch(self.server, content).map_err(form)?;
             self.events.push_back(Event::Before(summary));
-            self.events.extend(inputs.into_iter().map(Event::Input));
+            self.events.extend(inputs.into_iter().map(|input| Event::Input(input, blocks.version)));
         }
         Ok(())
     }
@@ -186,7 +187,7 @@ impl Recording {
 fn read(path: &Path) -> io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (File::open(path)?, Vec::new());
     file.by_ref().take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
-    if bytes == MAGIC {
+    if version(&bytes).is_some() {
         file.read_to_end(&mut bytes)?;
     }
     Ok(bytes)
