@@ -162,7 +162,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         );
         // A server that ignores its leader must not conclude that the leader has failed.
         self.batch.timers.election |= was_silent || self.hung_disk.is_silent();
-        match self.backlog.report(mem::take(&mut inbox.persisted), &self.state) {
+        let persisted = self.hung_disk.without_probe(mem::take(&mut inbox.persisted));
+        match self.backlog.report(persisted, &self.state) {
             None | Some(0) => {}
             Some(count) => self.step(Input::Persisted(count)),
         }
@@ -189,6 +190,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                     self.step(Input::Receive(delivery.message));
                 } else {
                     self.detector.note_postponed_snapshot(&self.state);
+                    let (progress, now) = (self.snapshots.status().progress, self.timers.now());
+                    self.batch.writes.extend(self.hung_disk.probe(&self.state, progress, now));
                 }
             } else {
                 self.step_message(delivery.message);

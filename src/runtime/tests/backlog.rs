@@ -100,6 +100,7 @@ struct Node {
     clock: ManualClock,
     machine: Sum,
     is_disk_hung: bool,
+    is_job_stalled: bool,
 }
 
 /// Three servers without threads. The first one leads, and gets all requests.
@@ -130,7 +131,7 @@ impl Cluster {
             }
             let started = ManualServer::start_with(config, parts, Some(Box::new(Barriers)));
             let (server, client) = started.expect("valid settings");
-            Node { server, client, clock, machine, is_disk_hung: false }
+            Node { server, client, clock, machine, is_disk_hung: false, is_job_stalled: false }
         });
         let mut cluster = Cluster { nodes, network, outcomes: Arc::default() };
         cluster.fire(0, Timer::Election);
@@ -140,7 +141,7 @@ impl Cluster {
     /// Runs the servers until only endless commands are left. Returns the new outcomes.
     fn run(&mut self) -> Vec<Result<u64, Error>> {
         for _ in 0..30 {
-            for Node { server, is_disk_hung, .. } in &mut self.nodes {
+            for Node { server, is_disk_hung, is_job_stalled, .. } in &mut self.nodes {
                 if server.driver_is_ready() {
                     assert_eq!(server.run_driver(), None);
                 }
@@ -148,7 +149,9 @@ impl Cluster {
                     server.take_writes();
                     assert!(server.finish_writes(Duration::from_millis(1)));
                 }
-                server.run_snapshot();
+                if !*is_job_stalled {
+                    server.run_snapshot();
+                }
             }
         }
         mem::take(&mut *self.outcomes.0.lock().unwrap())
@@ -293,4 +296,28 @@ fn the_snapshot_of_a_leader_is_installed_after_the_backlog() {
     cluster.stall([0; 3]);
     cluster.assert_stable_leader();
     assert_eq!(cluster.sums(), [1001; 3]);
+}
+
+#[test]
+fn a_follower_with_a_stalled_snapshot_supports_its_leader_until_its_disk_hangs() {
+    let mut cluster = Cluster::start(|_| {});
+    cluster.network.isolate(ServerSet::only(id(3)));
+    cluster.ask([Operation::Write(1000)]);
+    cluster.assert_stable_leader();
+    cluster.network.isolate(ServerSet::only(id(2)));
+    cluster.nodes[2].is_job_stalled = true;
+    for is_disk_hung in [false, false, false, false, true] {
+        cluster.nodes[2].is_disk_hung = is_disk_hung;
+        cluster.assert_stable_leader();
+        cluster.pass_request_timeout();
+    }
+    cluster.fire(0, Timer::Heartbeat);
+    cluster.fire(0, Timer::Election);
+    assert_eq!((cluster.status(0).role, cluster.sums()[2]), (RoleName::Follower, 0));
+    (cluster.nodes[2].is_disk_hung, cluster.nodes[2].is_job_stalled) = (false, false);
+    cluster.run();
+    for timer in [Timer::Election, Timer::Heartbeat, Timer::Heartbeat, Timer::Heartbeat] {
+        cluster.fire(0, timer);
+    }
+    assert_eq!(cluster.ask([Operation::Write(1)]), [Ok(1001)]);
 }
