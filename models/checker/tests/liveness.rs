@@ -1,8 +1,10 @@
 //! The second phase of a check: its starts, its counterexamples and its stops.
 
 use quorate_cluster::SyncGranularity;
-use quorate_models::{Bounds, Calm, Engine, Mode, ModelCheck, StopReason, Stopper, Verdict};
-use quorate_specification::custom::Properties;
+use quorate_models::{
+    Bounds, Calm, Convergence, Cuts, Engine, Limits, Mode, ModelCheck, StopReason, Stopper, Verdict,
+};
+use quorate_specification::custom::{EVALUATION, Properties};
 use quorate_specification::{Scenario, replay};
 
 const ONE: Bounds = Bounds { servers: 1, ..Bounds::LEAST };
@@ -28,6 +30,38 @@ fn verdicts(bounds: Bounds, formula: &str) -> [&'static str; 3] {
             other => panic!("{other:?}"),
         }
     })
+}
+
+/// Returns the result of Convergence with some faults, which must not depend on the threads.
+fn convergence(bounds: Bounds, choose: fn(&mut Calm)) -> (u32, u64, u64) {
+    let mut calm = Calm::default();
+    choose(&mut calm);
+    let [one, two] = [1, 2].map(|threads| {
+        let check = ModelCheck::new(bounds).threads(threads).convergence(calm);
+        check.run(&mut |_| {}).expect("a verdict").liveness[0].1
+    });
+    assert_eq!(one, two);
+    let Convergence { heartbeats, networks, states, .. } = one;
+    (heartbeats, networks, states)
+}
+
+#[test]
+fn heartbeats_networks_and_states_are_as_recorded() {
+    let elected = Bounds { sync: SyncGranularity::Immediate, ..Bounds::LEAST };
+    assert_eq!(convergence(elected, |calm| calm.down = true), (5, 4, 702));
+    assert_eq!(convergence(elected, |calm| calm.hung = true), (10, 4, 1_542));
+    let fresh = Bounds { elections: 0, ..Bounds::LEAST };
+    assert_eq!(convergence(fresh, |_| {}), (3, 1, 21));
+    assert_eq!(convergence(fresh, |calm| calm.any_order = true), (3, 1, 57));
+    // One of the three pairs must keep both of its links.
+    assert_eq!(convergence(fresh, |calm| calm.cuts = Cuts::TwoWay).1, 8 - 1);
+    assert_eq!(convergence(fresh, |calm| calm.cuts = Cuts::OneWay).1, 64 - 27);
+}
+
+#[test]
+fn an_error_of_evaluation_at_the_start_of_the_calm_replays() {
+    let formula = "<>[](Is(Candidate, 1) => Max({}) = 0)";
+    assert_eq!(verdicts(ONE, formula), [EVALUATION; 3]);
 }
 
 #[test]
@@ -63,4 +97,16 @@ fn a_stopped_second_phase_is_incomplete() {
     let outcome = check.run(&mut |now| now.calm_states.iter().for_each(|_| stopper.interrupt()));
     let verdict = outcome.expect("a verdict").report.verdict;
     assert!(matches!(verdict, Verdict::Incomplete(StopReason::Interrupted)), "{verdict:?}");
+}
+
+#[test]
+fn the_state_limit_counts_many_small_networks() {
+    // A million networks, each with too few states for a report of progress.
+    let bounds = Bounds { servers: 5, voters: 1, elections: 0, ..Bounds::LEAST };
+    let mut calm = Calm::default();
+    calm.cuts = Cuts::OneWay;
+    let limits = Limits { states: Some(500), ..Limits::default() };
+    let check = ModelCheck::new(bounds).threads(1).convergence(calm).limits(limits);
+    let verdict = check.run(&mut |_| {}).expect("a verdict").report.verdict;
+    assert!(matches!(verdict, Verdict::Incomplete(StopReason::States(500))), "{verdict:?}");
 }

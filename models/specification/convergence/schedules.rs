@@ -73,7 +73,6 @@ pub(super) struct Schedules {
     /// For each world and timer, its part of `rests`. It is empty until it is needed.
     known: Vec<[(u32, u32); MAX_SERVERS + 1]>,
     rests: Vec<Rest>,
-    expanded: u64,
 }
 
 impl Schedules {
@@ -116,8 +115,8 @@ impl Schedules {
         number: u32,
         mut discover: impl FnMut(Edge),
     ) -> Result<(), Interruption> {
-        self.expanded += 1;
-        if self.expanded.is_multiple_of(REPORTED) && (player.report)(REPORTED) {
+        player.expanded += 1;
+        if player.expanded.is_multiple_of(REPORTED) && (player.report)(REPORTED) {
             return Err(Interruption::Aborted(Timer::Tick, Abort::Stopped));
         }
         let (node, first) = (self.nodes[number as usize], self.graph.edges.len() as u32);

@@ -97,7 +97,7 @@ impl<'a> Worker<'a> {
         match self.player.open(servers, start.is_pending) {
             Ok(exchange) => Ok(exchange),
             Err(_) if !mem::replace(&mut self.player.is_recording, true) => self.open(start),
-            Err(abort) => Err(self.aborted(start, Vec::new(), abort)),
+            Err(abort) => Err(self.aborted(start, vec![Part::Calm], abort)),
         }
     }
 

@@ -101,6 +101,8 @@ pub(super) struct Player<'a> {
     pub(super) steps: Steps,
     /// Remembered results of [`Temporal::is_pending`].
     pub(super) evaluations: FxHashMap<([u32; MAX_SERVERS], bool), bool>,
+    /// The number of expanded states in all graphs. One graph may be too small for a report.
+    pub(super) expanded: u64,
     /// Takes the number of new states, and returns whether the search must stop.
     pub(super) report: &'a dyn Fn(u64) -> bool,
 }
@@ -113,8 +115,8 @@ impl<'a> Player<'a> {
         report: &'a dyn Fn(u64) -> bool,
     ) -> Player<'a> {
         let steps = Steps::new(parameters, matches!(claim, Claim::Formula(_)));
-        let (network, evaluations) = Default::default();
-        Player { claim, network, any_order, is_recording: false, steps, evaluations, report }
+        let (network, is_recording, evaluations, expanded) = Default::default();
+        Player { claim, network, any_order, is_recording, steps, evaluations, expanded, report }
     }
 
     /// Begins the calm: servers go down, healthy disks finish their writes, and messages are lost.

@@ -83,3 +83,29 @@ fn wrong_marks_are_refused() {
         assert!(error.contains(reason), "{error}");
     }
 }
+
+#[test]
+fn a_hung_disk_deposes_only_its_own_server() {
+    let formula = parse(r"T == <>[](Leads /\ \E i \in Server : currentTerm[i] > 1)");
+    for (hung, violated) in [("n1", None), ("n2", Some("T"))] {
+        let text = script(&format!("elect n1 {{n2}}\nsettle\ncalm hung={{{hung}}}"));
+        let run = run(&carrying(&text, &formula)).expect("a run");
+        assert_eq!(run.violation.map(|found| found.property), violated);
+    }
+}
+
+#[test]
+fn calm_needs_a_healthy_quorum_of_each_configuration() {
+    for (lines, is_calm) in [
+        ("calm down={n2}", true),
+        ("calm down={n2} hung={n3}", false),
+        ("cut n1>n3\ncalm down={n2}", false),
+        ("change n1 {n1,n2}\ncalm down={n2}", false),
+        ("change n1 {n1,n2}\ncalm down={n3}", true),
+    ] {
+        match run(&script(&format!("elect n1 {{n2}}\nsettle\n{lines}"))) {
+            Ok(run) => assert!(is_calm && run.violation.is_none(), "{lines}"),
+            Err(why) => assert!(!is_calm && why.contains("no healthy quorum"), "{lines}: {why}"),
+        }
+    }
+}

@@ -20,7 +20,8 @@ const WIDTH: usize = 10;
 /// The option that all checking commands share.
 #[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Invariants {
-    /// Also check the invariants and step properties in this file, written in a subset of TLA+
+    /// Also check the invariants and step properties in this file, written in a subset of TLA+;
+    /// check and ci also take temporal formulas
     #[arg(long, value_name = "FILE")]
     invariant: Option<PathBuf>,
 }

@@ -2,10 +2,10 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
-use crate::cli::shell::text::{count, grouped, labelled};
+use crate::cli::shell::text::{count, labelled};
 use crate::cli::shell::values::{Expected, find_name, is_name, nearest_name};
 use quorate_cluster::Action;
-use quorate_models::{Calm, CheckOutcome, Counterexample, Cuts, ModelCheck};
+use quorate_models::{Calm, CheckOutcome, Counterexample, Cuts, ModelCheck, NAMED};
 use quorate_specification::convergence::CONVERGENCE;
 use serde_json::{Value, json};
 
@@ -20,6 +20,9 @@ const LONG: usize = 80;
 
 /// Parses a list of lasting faults. One-way cuts include two-way cuts.
 pub(super) fn faults(text: &str) -> Result<Calm, Expected> {
+    if NAMED.iter().any(|model| model.name == text) {
+        return Err(Expected::maybe("the model before this option", None::<&str>));
+    }
     if !is_name(text, "none") && text.split(',').any(|word| find_name(word, FAULTS).is_none()) {
         let words = text.split_terminator(',').map(|word| nearest_name(word, FAULTS));
         let corrected = words.collect::<Option<Vec<&str>>>().map(|names| names.join(","));
@@ -58,9 +61,9 @@ pub(super) fn rows(outcome: &CheckOutcome, width: usize) -> String {
     let rows = outcome.liveness.iter().map(|(name, result)| {
         let within = format!(" within {}", count(result.heartbeats as usize, "heartbeat"));
         let within = if *name == CONVERGENCE { within.as_str() } else { "" };
-        let [networks, states] = [result.networks, result.states].map(grouped);
-        let text = format!("{name} holds{within}: {networks} networks, {states} calm states");
-        labelled("liveness", width, &text)
+        let networks = count(result.networks as usize, "network");
+        let states = count(result.states as usize, "calm state");
+        labelled("liveness", width, &format!("{name} holds{within}: {networks}, {states}"))
     });
     rows.chain(outcome.calm.map(|calm| labelled("networks", width, &calm.to_string()))).collect()
 }
