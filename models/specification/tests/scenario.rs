@@ -26,7 +26,7 @@ fn replay_error(lines: &str) -> String {
 fn text_without_a_scenario_is_refused() {
     assert_eq!(parse_error(""), "line 1: the end; expected scenario version=1");
     assert_eq!(parse_error("# only a comment\n\n"), "line 2: the end; expected scenario version=1");
-    assert_eq!(parse_error("hello\n"), "line 1: hello; expected scenario version=1 or 2");
+    assert_eq!(parse_error("hello\n"), "line 1: hello; expected scenario version=1, 2 or 3");
 }
 
 #[test]

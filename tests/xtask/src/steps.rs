@@ -353,6 +353,7 @@ pub(crate) const FULL: &[Step] = &[
             &["replace"],
             &["change"],
             &["deep"],
+            &["learners-4"],
             &["changes-4"],
             &["learner-reads"],
             &["shipped-leaders"],

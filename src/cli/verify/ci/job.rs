@@ -56,12 +56,12 @@ const OTHERS: &[Job] = &[
 
 /// The checks of Convergence and of temporal formulas: name, cost, and arguments of `quorate check`.
 const LIVENESS: [(&str, u64, &str); 5] = [
-    ("live-small", 1_000, "shipped-small --convergence"),
+    ("live-small", 600, "shipped-small --convergence"),
     // Three voters and a learner: only here can a leader reach a learner, but no quorum.
-    ("live-4", 2_000, "learner-reads --max-term 1 --elections 1 --reads 0 --convergence two-way"),
-    ("live-learners", 3_000, "learners --convergence down"),
-    ("live-pre-vote", 4_000, "pre-vote --search covering --convergence"),
-    ("live-medium", 8_000, "shipped-medium --convergence down"),
+    ("live-4", 5_000, "learner-reads --max-term 1 --elections 1 --reads 0 --convergence two-way"),
+    ("live-learners", 1_500, "learners --convergence down"),
+    ("live-pre-vote", 2_000, "pre-vote --search covering --convergence"),
+    ("live-medium", 5_000, "shipped-medium --convergence down"),
 ];
 
 impl Job {
