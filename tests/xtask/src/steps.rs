@@ -369,7 +369,7 @@ pub(crate) const FULL: &[Step] = &[
         name: "convergence",
         needs: &[CARGO],
         work: Work::Models(&[
-            &["pre-vote", "--search=covering", "--message-order=any"],
+            &["pre-vote", "--search=covering", "--message-order=any", "--convergence=down"],
             &["shipped-small", "--message-order=any"],
             &["single", "--search=covering", "--convergence"],
             &["pair", "--search=covering", "--convergence"],
