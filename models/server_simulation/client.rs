@@ -194,7 +194,9 @@ impl Client {
             // A server answers ECHO and MULTI alone, so that is no sign of a working cluster.
             let (is_echo, is_status) =
                 (matches!(call, Call::Echo(_)), matches!(call, Call::Status(_)));
-            if recorder.complete(call, value, now)? && !is_echo && !is_status {
+            // The quota refuses a write by a committed entry, so that reply is such a sign.
+            let is_over_quota = matches!(&value, Value::Error(why) if why.contains("'maxmemory'"));
+            if (recorder.complete(call, value, now)? || is_over_quota) && !is_echo && !is_status {
                 (self.waits_since, self.served_at) = (None, now);
             } else if !is_status {
                 self.next_at = self.next_at.min(now + RETRY);

@@ -122,7 +122,7 @@ impl World {
 
 #[cfg(test)]
 mod tests {
-    use crate::plan::{FaultKind, Plan, SECOND, SLOWEST_SYNC};
+    use crate::plan::{Choices, ChosenChanges, FaultKind, Plan, SECOND, SLOWEST_SYNC};
     use crate::testing::{begin, calm_plan, started};
 
     #[test]
@@ -139,6 +139,22 @@ mod tests {
         assert!(world.has_quorum(SECOND, |_| true) && !world.is_overdue(0, None));
         begin(&mut world, FaultKind::CutLink { peer, is_two_way: true }, leader, 9);
         assert!(!world.has_quorum(0, |_| true));
+        world.run_to_the_end().expect("no violation");
+    }
+
+    /// From 24.6 s on, a client of this run sends only writes to a full store.
+    #[test]
+    fn refusals_by_the_quota_are_no_outage() {
+        let choices = Choices {
+            servers: Some(3),
+            duration: Some(std::time::Duration::from_millis(30_501)),
+            clients: Some(3),
+            rate: Some(5),
+            faults: Some(vec![0, 1, 4, 10, 17, 18]),
+            changes: ChosenChanges::Only(Vec::new()),
+            audit: Some(false),
+        };
+        let (mut world, _) = started(Plan::new(49, &choices));
         world.run_to_the_end().expect("no violation");
     }
 
