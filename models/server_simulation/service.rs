@@ -154,8 +154,7 @@ mod tests {
             changes: ChosenChanges::Only(Vec::new()),
             audit: Some(false),
         };
-        let (mut world, _) = started(Plan::new(49, &choices));
-        world.run_to_the_end().expect("no violation");
+        assert_eq!(crate::run(Plan::new(49, &choices)).violation, None);
     }
 
     #[test]
