@@ -43,6 +43,8 @@ pub struct Failure {
     pub summary: String,
     /// Lines about the path, with the counterexample.
     pub report: String,
+    /// The functions whose source ran on the path.
+    pub executed: BTreeSet<&'static str>,
 }
 
 /// The result of one step.
@@ -149,7 +151,7 @@ impl Outcome {
                 break;
             }
         }
-        Ok(Failure { goal: goal.name.clone(), summary, report })
+        Ok(Failure { goal: goal.name.clone(), summary, report, executed: path.executed.clone() })
     }
 }
 

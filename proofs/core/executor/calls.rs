@@ -276,8 +276,13 @@ impl Machine<'_> {
             && matches!(split(function.name).1, "from" | "try_from")
         {
             // The library implements these traits too, for other arguments.
+            let (owner, name) = split(function.name);
             let declared = function.parameters.first().map(|(_, ty)| self.resolved(ty).name);
-            if declared != arguments.first().map(|value| self.type_of(value)) {
+            let given = arguments.first().map(|value| self.type_of(value));
+            let fits = declared == given || (declared, given) == (Some("Vec"), Some("List"));
+            let may_convert =
+                name == "try_from" && self.program.core.contains_key(&(owner, "from"));
+            if !fits || may_convert || declared == Some(owner) {
                 return refuse(format!("`{}` with another type", function.name));
             }
         }

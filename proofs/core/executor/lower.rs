@@ -37,6 +37,7 @@ pub struct Lowering {
     /// The meaning of `Self`.
     pub owner: Name,
     pub statements: Vec<At>,
+    pub variables: Vec<Name>,
     names: Vec<Name>,
 }
 

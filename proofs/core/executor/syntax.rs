@@ -107,6 +107,8 @@ pub struct Function {
     pub splits: bool,
     pub is_replacement: bool,
     pub statements: Vec<At>,
+    /// The names that its patterns bind.
+    pub variables: Vec<Name>,
 }
 
 #[derive(Debug)]

@@ -16,13 +16,13 @@ enum Ordering {
     Greater,
 }
 struct RangeTo {
-    end: Option<usize>,
+    limit: Option<usize>,
 }
 
 /// An iterator. Its items are those of the slots that are `Some`. Adaptors are evaluated at once,
 /// which `list` permits only for closures without effects.
 struct Iter {
-    slots: Vec<Option<T>>,
+    slots: _,
 }
 
 // Operators and macros
@@ -52,10 +52,10 @@ fn range_inclusive(from: _, to: _) -> Iter {
     range(from, to + 1)
 }
 fn range_to(end: _) -> RangeTo {
-    RangeTo { end: Some(end) }
+    RangeTo { limit: Some(end) }
 }
 fn range_full() -> RangeTo {
-    RangeTo { end: None }
+    RangeTo { limit: None }
 }
 
 fn no_panic(holds: bool) {
@@ -172,6 +172,16 @@ impl Int {
     pub fn checked_sub(self, other: _) -> _ {
         (other <= self).then_some(of_64_bits(self - other))
     }
+    pub fn abs_diff(self, other: _) -> _ {
+        max(self, other) - min(self, other)
+    }
+    /// `/` refuses each divisor but a positive constant.
+    pub fn checked_div(self, other: _) -> _ {
+        Some(self / other)
+    }
+    pub fn checked_rem(self, other: _) -> _ {
+        Some(self - product(self / other, other))
+    }
     pub fn midpoint(self, other: _) -> _ {
         (self + other) / 2
     }
@@ -184,6 +194,15 @@ impl Int {
 }
 
 impl Result {
+    pub fn ok(self) -> _ {
+        if let Ok(value) = self { Some(value) } else { None }
+    }
+    pub fn is_ok(&self) -> bool {
+        matches!(self, Ok(_))
+    }
+    pub fn is_err(&self) -> bool {
+        matches!(self, Err(_))
+    }
     pub fn unwrap_or(self, other: _) -> _ {
         if let Ok(value) = self { value } else { other }
     }
@@ -195,6 +214,18 @@ impl Option {
     }
     pub fn as_ref(&self) -> _ {
         self
+    }
+    pub fn as_mut(&mut self) -> _ {
+        if let Some(value) = self { Some(value) } else { None }
+    }
+    pub fn take(&mut self) -> _ {
+        mem::replace(self, None)
+    }
+    pub fn replace(&mut self, value: _) -> _ {
+        mem::replace(self, Some(value))
+    }
+    pub fn cloned(self) -> _ {
+        self.map(|value| unborrowed(&value))
     }
     pub fn copied(self) -> _ {
         self.map(|value| &value)
@@ -223,11 +254,29 @@ impl Option {
     pub fn map_or(self, other: _, f: _) -> _ {
         if let Some(value) = self { f(value) } else { other }
     }
+    pub fn map_or_else(self, other: _, f: _) -> _ {
+        if let Some(value) = self { f(value) } else { other() }
+    }
+    pub fn ok_or(self, error: _) -> _ {
+        self.map_or(Err(error), Ok)
+    }
+    pub fn zip(self, other: _) -> _ {
+        Some((self?, other?))
+    }
+    pub fn flatten(self) -> _ {
+        self?
+    }
+    pub fn and(self, other: _) -> _ {
+        self.and_then(|_| other)
+    }
     pub fn and_then(self, f: _) -> _ {
         if let Some(value) = self { f(value) } else { None }
     }
     pub fn filter(self, f: _) -> _ {
         if self.is_some_and(|value| f(&value)) { self } else { None }
+    }
+    pub fn or(self, other: _) -> _ {
+        self.or_else(|| other)
     }
     pub fn or_else(self, f: _) -> _ {
         if self.is_some() { self } else { f() }
@@ -286,6 +335,22 @@ impl List {
     pub fn back(&self) -> _ {
         self.last()
     }
+    pub fn get_mut(&mut self, k: _) -> _ {
+        ite(k < self.len(), Some(&mut self[k]), None)
+    }
+    pub fn first_mut(&mut self) -> _ {
+        self.get_mut(0)
+    }
+    pub fn last_mut(&mut self) -> _ {
+        self.get_mut(max(self.len() - 1, 0))
+    }
+    pub fn to_vec(&self) -> _ {
+        unborrowed(self)
+    }
+    pub fn split_at(&self, k: usize) -> _ {
+        no_panic(k <= length(self));
+        (window(self, 0, k), skipped(self, k))
+    }
     pub fn contains(&self, wanted: _) -> bool {
         !each(self, |item| item != wanted)
     }
@@ -304,11 +369,28 @@ impl List {
     pub fn push_back(&mut self, item: _) {
         self.push(item);
     }
+    pub fn push_front(&mut self, item: _) {
+        *self = joined([item], *self);
+    }
     pub fn extend(&mut self, items: _) {
         *self = joined(*self, Vec::from_iter(items));
     }
     pub fn retain(&mut self, keeps: _) {
         *self = dense(self.iter().filter(keeps));
+    }
+    pub fn clear(&mut self) {
+        *self = [];
+    }
+    pub fn truncate(&mut self, len: usize) {
+        *self = window(*self, 0, min(len, self.len()));
+    }
+    pub fn split_off(&mut self, k: usize) -> _ {
+        let (first, second) = self.split_at(k);
+        *self = first;
+        second
+    }
+    pub fn pop(&mut self) -> _ {
+        self.pop_back()
     }
     pub fn pop_back(&mut self) -> _ {
         mem::replace(self, window(*self, 0, max(self.len() - 1, 0))).last()
@@ -320,7 +402,7 @@ impl List {
         if 0 < self.len() && unchanged(holds, self[0]) { self.pop_front() } else { None }
     }
     pub fn drain(&mut self, range: RangeTo) -> Iter {
-        let count = range.end.unwrap_or(self.len());
+        let count = range.limit.unwrap_or(self.len());
         no_panic(count <= self.len());
         window(mem::replace(self, skipped(*self, count)), 0, count).iter()
     }
@@ -367,7 +449,22 @@ impl Iter {
         Iter { slots: mapped(self.slots, |slot| slot.and_then(f)) }
     }
     pub fn cloned(self) -> Iter {
-        self.map(|item| &item)
+        self.map(|item| unborrowed(&item))
+    }
+    pub fn copied(self) -> Iter {
+        self.cloned()
+    }
+    pub fn enumerate(self) -> Iter {
+        let items = dense(self);
+        list(length(items), base(items), |k| (k, items[k])).iter()
+    }
+    pub fn take(self, count: usize) -> Iter {
+        let items = dense(self);
+        window(items, 0, min(count, length(items))).iter()
+    }
+    pub fn skip(self, count: usize) -> Iter {
+        let items = dense(self);
+        skipped(items, min(count, length(items))).iter()
     }
     pub fn chain(self, other: _) -> Iter {
         Iter { slots: joined(self.slots, slots_of(other)) }
@@ -387,6 +484,12 @@ impl Iter {
     }
     pub fn find(&mut self, f: _) -> _ {
         search(consumed(self).slots, |item| f(&item))
+    }
+    pub fn find_map(&mut self, f: _) -> _ {
+        consumed(self).filter_map(f).next()
+    }
+    pub fn position(&mut self, f: _) -> _ {
+        search(consumed(self).enumerate().slots, |(_, item)| f(item)).map(|(k, _)| k)
     }
     pub fn any(&mut self, f: _) -> bool {
         search(consumed(self).slots, f).is_some()
@@ -434,25 +537,44 @@ impl Iter {
         count
     }
     pub fn min(self) -> _ {
-        if is_constant(length(self.slots)) {
-            let mut least = None;
-            for slot in self.slots {
-                least = slot.map_or(least, |item| Some(min(least.unwrap_or(item), item)));
-            }
-            return least;
+        first_best(self, |a, b| a <= b)
+    }
+    pub fn max(self) -> _ {
+        first_best(self.rev(), |a, b| b <= a)
+    }
+    /// A loop without an invariant, so the number of items needs a bound.
+    pub fn fold(self, mut result: _, f: _) -> _ {
+        for item in if is_constant(length(self.slots)) { self } else { dense(self) } {
+            result = f(result, item);
         }
-        let (items, k) = (dense(self), any::<nat>());
-        assume(length(items) <= 0 || k < length(items) && each(items, |item| items[k] <= item));
-        items.get(ite(0 < length(items), k, 0))
+        result
     }
     pub fn try_for_each(&mut self, f: _) -> _ {
         consumed(self).map(f).find(|result| matches!(result, Err(_))).unwrap_or(Ok(()))
     }
 }
 
+/// Returns the first item that is as good as all others. With a symbolic length, it is any such item.
+fn first_best(iterator: Iter, is_as_good: _) -> _ {
+    if is_constant(length(iterator.slots)) {
+        let (mut best, better) = (None, |a, b| ite(is_as_good(a, b), a, b));
+        for slot in iterator.slots {
+            best = slot.map_or(best, |item| Some(better(best.unwrap_or(item), item)));
+        }
+        return best;
+    }
+    let (items, k) = (dense(iterator), any::<nat>());
+    let is_best = || each(items, |item| is_as_good(items[k], item));
+    assume(length(items) <= 0 || k < length(items) && is_best());
+    items.get(ite(0 < length(items), k, 0))
+}
+
+/// It has no methods, and holds a function so that it cannot be compared.
+struct UsedIterator(_);
+
 /// Takes an iterator out of its place, so that each later use is refused.
 fn consumed(iterator: &mut _) -> Iter {
-    mem::replace(iterator, "consumed")
+    mem::replace(iterator, UsedIterator(consumed))
 }
 
 /// Any position. Each search also states its result for this one, which the solver may not guess.

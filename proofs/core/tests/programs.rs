@@ -27,7 +27,8 @@ macro_rules! programs {
     };
 }
 programs!(arithmetic comparisons assignments order_of_evaluation patterns options closures loops
-    reading_lists changing_lists searches adaptors filters changing_elements conversions);
+    reading_lists changing_lists searches adaptors filters changing_elements conversions
+    changing_options cutting_lists positions);
 
 pub(crate) fn sample(seed: u64) -> Sample {
     let random = &mut fastrand::Rng::with_seed(seed);

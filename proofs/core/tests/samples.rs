@@ -65,7 +65,7 @@ impl FromIterator<u64> for Pair {
     }
 }
 
-pub(crate) fn arithmetic(&mut Sample { a, b, .. }: &mut Sample) -> ([u64; 9], [Option<u64>; 3]) {
+pub(crate) fn arithmetic(&mut Sample { a, b, .. }: &mut Sample) -> ([u64; 9], [Option<u64>; 5]) {
     let count = usize::try_from(a).unwrap_or(usize::MAX);
     let (sum, times) = (a.saturating_add(b), u64::try_from(count).unwrap_or(0).saturating_mul(3));
     let halves = (a / 2, a.div_euclid(3), a.div_ceil(2));
@@ -73,7 +73,7 @@ pub(crate) fn arithmetic(&mut Sample { a, b, .. }: &mut Sample) -> ([u64; 9], [O
     let is_seven = number.filter(|number| number.get() == 7).map(|_| u64::MAX);
     let (less, middle) = (a.saturating_sub(b), a.midpoint(b));
     let numbers = [sum, times, less, middle, halves.0, halves.1, halves.2, a.min(b), a.max(b)];
-    (numbers, [a.checked_add(b), a.checked_sub(b), is_seven])
+    (numbers, [a.checked_add(b), a.checked_sub(b), a.checked_div(2), a.checked_rem(3), is_seven])
 }
 
 pub(crate) fn comparisons(s: &mut Sample) -> ([bool; 6], [bool; 8], Pair) {
@@ -159,6 +159,17 @@ pub(crate) fn options(s: &mut Sample) -> ([Option<u64>; 8], [u64; 4], [bool; 4])
     )
 }
 
+pub(crate) fn changing_options(s: &mut Sample) -> ([Option<u64>; 6], u64, [bool; 2]) {
+    let (mut other, result) = (s.flag.then_some(s.a), s.maybe.ok_or(s.b));
+    if let Some(number) = s.maybe.as_mut() {
+        *number = s.a.abs_diff(s.b);
+    }
+    let (either, both) = (s.maybe.or(other), s.maybe.and(other.as_ref().cloned()));
+    let less = s.maybe.zip(other).map(|(a, b)| a.checked_sub(b)).flatten();
+    let options = [either, both, less, result.ok(), other.replace(7), s.maybe.take()];
+    (options, either.and(other).map_or_else(|| s.b, |x| x), [result.is_ok(), result.is_err()])
+}
+
 fn twice(f: impl Fn(u64) -> u64, number: u64) -> u64 {
     f(f(number))
 }
@@ -206,7 +217,7 @@ pub(crate) fn loops(s: &mut Sample) -> bool {
 pub(crate) fn reading_lists(s: &mut Sample) -> ([Option<u64>; 4], usize, bool, bool) {
     let (list, queue, k) = (&s.list, &s.queue, usize::try_from(s.a).unwrap_or(0));
     let ends = [list.get(k), list.last(), queue.front(), queue.back()];
-    let mut items = [None; 4];
+    let mut items: [Option<u64>; 4] = [None; 4];
     items.iter_mut().zip(ends).for_each(|(item, end)| *item = end.copied());
     (items, list.len(), queue.is_empty(), list.contains(&s.b))
 }
@@ -220,6 +231,32 @@ pub(crate) fn changing_lists(s: &mut Sample) -> ([Option<u64>; 3], Vec<u64>, Vec
     s.list.drain(..);
     s.list.extend(s.maybe.into_iter().chain(Vec::new()).chain(Vec::default()));
     ([front, back, drained], list, VecDeque::new())
+}
+
+pub(crate) fn cutting_lists(s: &mut Sample) -> (Vec<u64>, Vec<u64>, Option<u64>) {
+    let (k, b) = (usize::try_from(s.a).unwrap_or(0), s.b);
+    s.list.last_mut().map(|item| *item = 8);
+    s.queue.get_mut(k).map(|item| *item = 9);
+    s.queue.push_front(b);
+    s.queue.truncate(3);
+    let (first, second) = s.list.split_at(k.min(s.list.len()));
+    let result = (first.to_vec(), second.to_vec(), s.list.pop());
+    if s.flag {
+        s.list.clear();
+    } else if let Some(first) = s.list.first_mut() {
+        *first = 7;
+        s.queue.extend(s.list.split_off(1));
+    }
+    result
+}
+
+pub(crate) fn positions(s: &mut Sample) -> (Vec<(usize, u64)>, Option<usize>, [Option<u64>; 3]) {
+    let (a, items) = (s.a, || s.list.iter().copied());
+    let middle: Vec<_> = items().enumerate().skip(1).take(s.queue.len()).collect();
+    let others = s.array.iter().filter(|x| **x != a);
+    let folded = others.fold(s.b, |sum, x| (sum / 2).saturating_add(*x));
+    let found = [items().max(), items().find_map(|x| x.checked_sub(a)), Some(folded)];
+    (middle, items().position(|x| x == a), found)
 }
 
 pub(crate) fn searches(s: &mut Sample) -> ([Option<u64>; 4], [bool; 3]) {
@@ -246,7 +283,8 @@ pub(crate) fn filters(s: &mut Sample) -> (Vec<u64>, usize) {
 }
 
 pub(crate) fn changing_elements(s: &mut Sample) -> [Index; 3] {
-    let (a, mut moved, mut indices) = (s.a, s.b, [Index(1); 3]);
+    let (a, mut moved) = (s.a, s.b);
+    let mut indices: [Index; 3] = [Index(1); 3];
     if let Some(item) = s.list.iter_mut().find(|item| **item > a) {
         *item = 0;
     }

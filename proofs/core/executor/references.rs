@@ -1,0 +1,1 @@
+//! Refuses the uses of references that the executor would misread.
