@@ -1,5 +1,6 @@
-//! Unsafe edits of the core that `models/mutants` lacks. The first six hide their bug in a form of
-//! Rust that an executor can misread. Two others add a case that the proof does not know.
+//! Unsafe edits of the core and the transport that `models/mutants` lacks. The first six hide their
+//! bug in a form of Rust that an executor can misread. Two others add a case that the proof does
+//! not know.
 
 const GRANT: &str = "self.write_vote(AbstractAction::GrantVote { server, candidate, term });";
 
@@ -249,6 +250,72 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
         "log.rs",
         "self.snapshot = snapshot;\n        replaced",
         "self.snapshot = snapshot; self.snapshot.last.term = Term(0); replaced",
+        "",
+    ],
+    [
+        "drop_a_write_in_step",
+        "input.Read",
+        "step.rs",
+        "    (state, effects)\n",
+        "effects.write = effects.write.filter(|write| !write.entries.is_empty()); $0",
+        "",
+    ],
+    ["clear_all_but_apply", "empty_effects", "effects.rs", "self.apply = None;", "", ""],
+    ["call_effects_with_apply_empty", "empty_effects", "effects.rs", "&& apply.is_none()", "", ""],
+    [
+        "truncate_only_the_last_part",
+        "log_parts.truncate",
+        "parts.rs",
+        "while length <= self.before_last()",
+        "while false",
+        "",
+    ],
+    [
+        "forget_the_removed_places",
+        "log_parts.remove_first",
+        "parts.rs",
+        "self.missing.saturating_add(offset)",
+        "offset",
+        "",
+    ],
+    [
+        "encode_learners_as_outgoing_voters",
+        "decoded_configuration",
+        "configuration.rs",
+        "configuration.outgoing, configuration.learners",
+        "configuration.learners, configuration.outgoing",
+        "",
+    ],
+    [
+        "decode_a_set_with_duplicates",
+        "decoded_set",
+        "types.rs",
+        "Err(\"at most 8 servers, each once\")",
+        "Ok(ServerSet([1; 8]))",
+        "",
+    ],
+    [
+        "split_at_the_wrong_index",
+        "transport.halves",
+        "../peers/rewrite.rs",
+        "part(middle, second,",
+        "part(*previous, second,",
+        "",
+    ],
+    [
+        "commit_the_first_half",
+        "transport.halves",
+        "../peers/rewrite.rs",
+        "(*commit_index).min(middle.index)",
+        "middle.index",
+        "",
+    ],
+    [
+        "commit_in_a_bare_heartbeat",
+        "transport.bare_heartbeat",
+        "../peers/rewrite.rs",
+        "Index::ZERO",
+        "Index(1)",
         "",
     ],
 ];

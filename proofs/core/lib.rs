@@ -1,7 +1,8 @@
 //! A proof that the source of `src/core` refines `proofs/replication.epr`.
 //!
 //! [`executor`] interprets the core together with the files in `harness`, which state the
-//! induction. [`proof`] runs its steps. The README says what is proved, assumed and trusted.
+//! induction. [`proof`] runs its steps, and [`scope`] refuses what they do not cover. The README
+//! says what is proved, assumed and trusted.
 //!
 //! The executor reads the source, and not the compiler's MIR. MIR would save the rules for names
 //! and patterns, but its text is unstable, lacks the declarations of types and some captures of
@@ -19,6 +20,7 @@
 //! | `#[step]`, `#[step(Enum)]`, `#[step(actions)]` | one step, or one for each variant or abstract action |
 //! | `#[replaces("Log::replace_after")]` | on a function: it is called instead. On a type alias: `any` makes this type instead, and `T::open` and `T::seal` convert |
 //! | `#[looping("Step::replicate_to")]` | returns the `Loop` for each loop of this function. `local("name")` returns a variable of it |
+//! | `#![reads("../peers/rewrite.rs")]` | the executor reads this file, which uses the core, like a file of the core |
 //! | `#[splits]` | the function splits the path, although it has no `&mut` parameter |
 //!
 //! | built-in | meaning |
@@ -37,3 +39,4 @@
 pub mod executor;
 pub mod proof;
 pub mod prover;
+pub mod scope;

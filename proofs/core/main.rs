@@ -6,14 +6,18 @@ mod mutations;
 use clap::Parser;
 use quorate_core_proof::executor::{Program, Settings, Solver, Step};
 use quorate_core_proof::proof::{Options, Outcome, harness_files, prove};
+use quorate_core_proof::scope;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The executor recurses as deeply as the code that it runs.
 const STACK_BYTES: usize = 256 << 20;
+
+/// The name that the harness has for the file of `--transport`.
+const TRANSPORT: &str = "../peers/rewrite.rs";
 
 /// Proves that the source of the core refines proofs/replication.epr.
 ///
@@ -32,6 +36,9 @@ struct Arguments {
     /// The folder with the source of the core
     #[arg(long, value_name = "FOLDER", default_value = "src/core")]
     core: PathBuf,
+    /// The file in which the transport makes messages
+    #[arg(long, value_name = "FILE", default_value = "src/peers/rewrite.rs")]
+    transport: PathBuf,
     /// The folder with the text of the proof
     #[arg(long, value_name = "FOLDER", default_value = "proofs/core/harness")]
     harness: PathBuf,
@@ -64,7 +71,14 @@ fn main() -> ExitCode {
 
 fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let harness = harness_files(&arguments.harness)?;
-    let program = Program::load(&arguments.core, &harness)?;
+    let harness = harness.iter().map(|file| Ok((file.display().to_string(), read(file)?)));
+    let harness: Vec<(String, String)> = harness.collect::<Result<_, String>>()?;
+    let source = |file: &str| match file {
+        TRANSPORT => read(&arguments.transport),
+        _ => read(&arguments.core.join(file)),
+    };
+    let program = Program::parse(&source, &harness)?;
+    scope::check(program, &source)?;
     let steps = select(program, &arguments.steps)?;
     if arguments.list {
         steps.iter().for_each(|step| println!("{}", step.name));
@@ -114,9 +128,12 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
             arguments.seed
         );
     }
-    let run =
-        |names| mutations::run(&arguments.core, &harness, names, program, &outcomes, &options);
+    let run = |names| mutations::run(&source, &harness, names, program, &outcomes, &options);
     Ok(ExitCode::from(u8::from(!arguments.mutations.as_deref().map_or(Ok(true), run)?)))
+}
+
+fn read(file: &Path) -> Result<String, String> {
+    quorate_text::read(file, 1 << 20).map_err(|error| format!("{}: {error}", file.display()))
 }
 
 /// Returns the steps with these names in this order, or all steps.
@@ -202,5 +219,9 @@ fn print_coverage(program: &Program, outcomes: &[Outcome]) {
         "Never called by a step, and not read: {}.",
         others.copied().collect::<Vec<_>>().join(", ")
     );
-    println!("proofs/core/README.md lists the assumptions.");
+    println!("Assumed: the core gets no value from {}.", scope::EXCLUDED.replace(' ', ", "));
+    println!(
+        "Assumed: each delivered message states a true fact, as those of the core and the transport do."
+    );
+    println!("proofs/core/README.md lists the other assumptions.");
 }

@@ -1,11 +1,12 @@
 //! Runs the proof on each mutation of the core. It must fail at a goal, unless a list says why not.
 
 use crate::edits::EDITS;
-use crate::in_parallel;
+use crate::{in_parallel, read};
 use quorate_core_proof::executor::{Program, Step};
 use quorate_core_proof::proof::{Options, Outcome, prove};
+use quorate_core_proof::scope;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 const PATCHES: &str = "models/mutants";
@@ -20,10 +21,6 @@ struct Mutation {
     reason: Option<String>,
     /// The step to try first.
     hint: String,
-}
-
-fn read(file: &Path) -> Result<String, String> {
-    quorate_text::read(file, 1 << 20).map_err(|error| format!("{}: {error}", file.display()))
 }
 
 /// Returns the texts of the files of a folder that have this extension, by their names.
@@ -46,13 +43,15 @@ fn patched(
     let core = root.join("src/core");
     let apply = || {
         std::fs::create_dir_all(&core)?;
-        files.iter().try_for_each(|(name, text)| std::fs::write(core.join(name), text))?;
+        let mut own = files.iter().filter(|(name, _)| !Program::is_outside(name));
+        own.try_for_each(|(name, text)| std::fs::write(core.join(name), text))?;
         let mut git = Command::new("git");
         git.args(["apply", "--include=src/core/*"]).arg(std::path::absolute(patch)?);
         git.current_dir(&root).env("GIT_CEILING_DIRECTORIES", std::env::temp_dir()).status()
     };
     let result = match apply() {
         Ok(status) if status.success() => read_all(&core, ".rs")
+            .map(|new| files.clone().into_iter().chain(new).collect::<BTreeMap<_, _>>())
             .and_then(|new| if new == *files { Err("it changes nothing".into()) } else { Ok(new) }),
         Ok(_) => Err("it does not apply".into()),
         Err(error) => Err(error.to_string()),
@@ -61,8 +60,8 @@ fn patched(
     result.map_err(|why| format!("{}: {why}", patch.display()))
 }
 
-fn mutations(core: &Path) -> Result<Vec<Mutation>, String> {
-    let (list, files) = (read(Path::new(LIST))?, read_all(core, ".rs")?);
+fn mutations(files: &BTreeMap<String, String>) -> Result<Vec<Mutation>, String> {
+    let list = read(Path::new(LIST))?;
     let (mut heading, mut listed, mut all) = ("", BTreeMap::new(), Vec::new());
     for line in list.lines().filter(|line| !line.starts_with('#')) {
         match line.strip_prefix("  ") {
@@ -81,7 +80,7 @@ fn mutations(core: &Path) -> Result<Vec<Mutation>, String> {
             .then_some("it is equivalent")
             .or(heading.strip_prefix("proved, because "));
         let (files, hint) = (
-            patched(&files, &Path::new(PATCHES).join(file))?,
+            patched(files, &Path::new(PATCHES).join(file))?,
             heading.trim_start_matches("fails in ").into(),
         );
         all.push(Mutation { name: name.into(), files, reason: reason.map(String::from), hint });
@@ -127,6 +126,7 @@ fn judge(
 ) -> Result<String, String> {
     let file = |name: &str| mutation.files.get(name).cloned().ok_or(format!("{name} is missing"));
     let program = Program::parse(&file, harness)?;
+    scope::check(program, &file)?;
     let (old, new) = (meanings(original), meanings(program));
     let is_changed = |name: &&str| old.get(name) != new.get(name);
     let before = |step: &Step| {
@@ -163,23 +163,22 @@ fn judge(
 /// Tries the mutations with these names, or all. Returns whether each has its expected result.
 /// `outcomes` are those of the steps of the unchanged core.
 pub(crate) fn run(
-    core: &Path,
-    harness: &[PathBuf],
+    source: &dyn Fn(&str) -> Result<String, String>,
+    harness: &[(String, String)],
     names: &[String],
     original: &Program,
     outcomes: &[Outcome],
     options: &Options,
 ) -> Result<bool, String> {
-    let harness = harness.iter().map(|file| Ok((file.display().to_string(), read(file)?)));
-    let harness: Vec<(String, String)> = harness.collect::<Result<_, String>>()?;
-    let mut all = mutations(core)?;
+    let files = original.files.iter().map(|file| Ok((file.to_string(), source(file)?)));
+    let mut all = mutations(&files.collect::<Result<_, String>>()?)?;
     if let Some(name) = names.iter().find(|name| all.iter().all(|mutation| mutation.name != **name))
     {
         return Err(format!("{name:?} is no mutation of the core in {PATCHES}, and no edit"));
     }
     all.retain(|mutation| names.is_empty() || names.contains(&mutation.name));
     let results = in_parallel(&all, options.threads, &|mutation| {
-        let result = judge(mutation, original, outcomes, &harness, options);
+        let result = judge(mutation, original, outcomes, harness, options);
         println!(
             "{}: {}",
             mutation.name,

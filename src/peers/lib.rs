@@ -65,6 +65,7 @@ pub mod poll;
 mod probes;
 mod replicated;
 mod reverse_channel;
+mod rewrite;
 #[doc(hidden)]
 pub mod sender;
 #[doc(hidden)]

@@ -1,8 +1,9 @@
 //! The encoding of packets between servers.
 
 use crate::frame::{self, FrameError};
+use crate::rewrite;
 use postcard::ser_flavors::Flavor;
-use quorate_core::{Envelope, Index, LogPosition, Message, Round, ServerId, Term};
+use quorate_core::{Envelope, LogPosition, Message, Round, ServerId, Term};
 use quorate_runtime::is_sign_of_life;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -62,18 +63,16 @@ pub enum Overtaking<P> {
 impl<P> Overtaking<P> {
     /// Returns the part of a message of the protocol. `wrap` turns a heartbeat into a packet.
     pub(crate) fn of<C>(envelope: &Envelope<C>, wrap: impl FnOnce(Envelope<C>) -> P) -> Self {
-        let Envelope { from, to, term, ref message } = *envelope;
-        match *message {
+        match envelope.message {
             Message::AppendAccepted { .. } | Message::AppendRejected { .. } => Overtaking::Whole,
             // The follower would reject the message itself, because it lacks the overtaken entries,
             // and the leader would send them again. But every log matches at index 0. The follower
             // echoes the round, which is all that a read needs [Ongaro14 §6.4].
             Message::AppendEntries { round, .. } if round > Round::ZERO => {
-                let (previous, commit_index) = (LogPosition::default(), Index::ZERO);
-                let message =
-                    Message::AppendEntries { previous, entries: Vec::new(), commit_index, round };
-                let heartbeat = wrap(Envelope { from, to, term, message });
-                Overtaking::Round { term, round, heartbeat }
+                let Some(bare) = rewrite::bare_heartbeat(envelope) else {
+                    return Overtaking::Never;
+                };
+                Overtaking::Round { term: envelope.term, round, heartbeat: wrap(bare) }
             }
             _ => Overtaking::Never,
         }
@@ -123,30 +122,8 @@ impl<C: Clone + Serialize + DeserializeOwned + Send + 'static> PeerMessage for E
         self.to
     }
 
-    /// Splits AppendEntries into two with half of the entries each. Both are true if the whole is:
-    /// they state the same entries, and neither has a commit index beyond its last entry.
     fn split(&self) -> Option<(Self, Self)> {
-        let Message::AppendEntries { previous, entries, commit_index, round } = &self.message
-        else {
-            return None;
-        };
-        let (first, second) = entries.split_at(entries.len() / 2);
-        let last = first.last()?;
-        let count = u64::try_from(first.len()).ok()?;
-        let middle = LogPosition { term: last.term, index: previous.index.plus(count) };
-        let part = |previous: LogPosition, entries: &[_], commit_index: Index| Envelope {
-            from: self.from,
-            to: self.to,
-            term: self.term,
-            message: Message::AppendEntries {
-                previous,
-                entries: entries.to_vec(),
-                commit_index,
-                round: *round,
-            },
-        };
-        let committed = (*commit_index).min(middle.index);
-        Some((part(*previous, first, committed), part(middle, second, *commit_index)))
+        rewrite::halves(self)
     }
 }
 

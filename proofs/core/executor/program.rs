@@ -34,6 +34,8 @@ pub struct Step {
 }
 
 pub struct Program {
+    /// The files of the core, and those that the harness adds to it.
+    pub files: Vec<Name>,
     pub core: FxHashMap<Key, &'static Function>,
     pub harness: FxHashMap<Key, &'static Function>,
     /// The functions of the harness that are called instead of others.
@@ -85,6 +87,7 @@ impl Program {
         let (core_functions, functions, replacements, loops, shapes, aliases, models, sorts, steps) =
             Default::default();
         let mut program = Program {
+            files: Vec::new(),
             core: core_functions,
             harness: functions,
             replacements,
@@ -109,15 +112,18 @@ impl Program {
             lowering.modules.extend(is_plain.then(|| name(ident)));
             !is_plain
         });
-        for module in &lowering.modules {
-            let file = intern(&format!("{module}.rs"));
+        let harness = harness.iter().map(|(file, text)| {
+            let short = file.rsplit_once("harness/").map_or(&file[..], |(_, short)| short);
+            Ok((intern(&format!("harness/{short}")), parse(file, text)?))
+        });
+        let harness: Vec<(Name, syn::File)> = harness.collect::<Lowered<_>>()?;
+        let added = harness.iter().flat_map(|(_, syntax)| attribute(&syntax.attrs, "reads"));
+        for file in lowering.modules.iter().map(|x| intern(&format!("{x}.rs"))).chain(added) {
             files.push((file, parse(file, &core(file)?)?));
         }
+        program.files = files.iter().map(|(file, _)| *file).collect();
         let count = files.len();
-        for (file, text) in harness {
-            let short = file.rsplit_once("harness/").map_or(&file[..], |(_, short)| short);
-            files.push((intern(&format!("harness/{short}")), parse(file, text)?));
-        }
+        files.extend(harness);
         for (k, (file, syntax)) in files.iter_mut().enumerate() {
             syntax.items.retain(
                 |item| !matches!(item, Item::Mod(x) if attribute(&x.attrs, "cfg") == ["test"]),
@@ -133,10 +139,15 @@ impl Program {
                     || program.aliases.contains_key(name)
                     || program.core.contains_key(&("", intern(name)))
             };
-            survey(syntax, &is_item, &mut lowering)?;
+            survey(syntax, Program::is_outside(file), &is_item, &mut lowering)?;
         }
         program.link()?;
         Ok(Box::leak(Box::new(program)))
+    }
+
+    /// Returns whether one of [`Program::files`] belongs to another crate than the core.
+    pub fn is_outside(file: &str) -> bool {
+        file.starts_with("../")
     }
 
     /// Returns whether a name is that of one type, and not of a type parameter or an alias.

@@ -1,7 +1,6 @@
 //! Refuses what could change the meaning of the core from a distance, even in code that never runs.
 
 use super::lower::{IMPORTS, Lowered, Lowering, lists, name};
-
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 use syn::{Item, UseTree};
@@ -19,16 +18,19 @@ struct Survey<'a> {
     /// Returns whether a type or constant has this name.
     is_item: &'a dyn Fn(&str) -> bool,
     lowering: &'a mut Lowering,
+    /// Whether the file belongs to a crate that uses the core.
+    is_outside: bool,
     is_in_item: bool,
     result: Lowered<()>,
 }
 
 pub fn survey(
     file: &syn::File,
+    is_outside: bool,
     is_item: &dyn Fn(&str) -> bool,
     lowering: &mut Lowering,
 ) -> Lowered<()> {
-    let mut survey = Survey { is_item, lowering, is_in_item: false, result: Ok(()) };
+    let mut survey = Survey { is_item, lowering, is_outside, is_in_item: false, result: Ok(()) };
     survey.visit_file(file);
     survey.result
 }
@@ -51,6 +53,8 @@ impl Survey<'_> {
         };
         let is_module = |name| self.lowering.modules.contains(&name);
         match path.split("::").collect::<Vec<_>>()[..] {
+            ["quorate_core", _] => self.is_outside,
+            _ if self.is_outside => false,
             ["crate", _] => true,
             ["crate", module, _] | [module, _] if is_module(module) => true,
             _ => lists(IMPORTS, &path),
@@ -112,14 +116,25 @@ impl<'ast> Visit<'ast> for Survey<'_> {
     fn visit_macro(&mut self, call: &'ast syn::Macro) {
         let text = call.tokens.to_string();
         let mut words = text.split(|letter: char| !letter.is_alphanumeric());
-        let hides = text.contains('#') || words.any(|word| lists("impl unsafe include", word));
+        let hides = text.contains('#')
+            || words.any(|word| {
+                lists("impl unsafe include", word) || self.is_outside && word == "crate"
+            });
         let is_known = lists(MACROS, call.path.get_ident().map_or("?", name));
         self.require(is_known && !hides && text.is_ascii(), call, "this macro");
     }
 
     fn visit_ident(&mut self, identifier: &'ast syn::Ident) {
         self.require(name(identifier).is_ascii(), identifier, "a name that Rust normalizes");
+        self.require(
+            !self.is_outside || identifier != "crate",
+            identifier,
+            "a path into another crate than the core",
+        );
     }
+
+    /// `pub(crate)` names no item.
+    fn visit_visibility(&mut self, _: &'ast syn::Visibility) {}
 
     fn visit_type_reference(&mut self, to: &'ast syn::TypeReference) {
         let holds_shared = to.mutability.is_some() && self.lowering.ty(&to.elem).is_shared();

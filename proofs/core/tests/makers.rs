@@ -1,41 +1,155 @@
-//! Checks that the proof has a step for each function that makes or changes a log, a set of servers
-//! or a configuration, and for each axiom. The proof assumes the invariants of these types in what
-//! the caller passes. Their fields are private, so only the file of a type can break its invariant.
+//! Checks that nothing makes a value behind the back of the proof: no new item of the core, and no
+//! code of the server.
 
-use crate::executor::{Program, Type};
+use crate::executor::Program;
+use crate::executor::lower::{lists, name};
 use crate::proof::harness_files;
-use crate::sources::path;
-
-/// A type, its file, the steps with the names of its functions, and its other functions. Those have
-/// steps with other names, except `subsets` and `try_from` of a set, which the README names.
-const TYPES: [(&str, &str, &str, &[&str]); 3] = [
-    ("Log", "log.rs", "log", &[]),
-    ("Configuration", "configuration.rs", "new_configuration", &["try_from", "settled"]),
-    ("ServerSet", "types.rs", "new_set", &["EMPTY", "insert", "from_iter", "subsets", "try_from"]),
-];
-
-fn mentions(ty: &Type, name: &str) -> bool {
-    ty.name == name || ty.arguments.iter().any(|argument| mentions(argument, name))
-}
+use crate::sources::{path, rows, source};
+use quorate_core_proof::scope;
+use syn::punctuated::Punctuated;
+use syn::spanned::Spanned;
+use syn::visit::{self, Visit};
 
 #[test]
 #[ignore = "reads the core, so it is part of the proof"]
-fn each_function_that_makes_a_value_with_an_invariant_has_a_step() {
-    let harness = harness_files(&path("harness")).unwrap();
-    let program = Program::load(&path("../../src/core"), &harness).unwrap();
-    for (ty, file, steps, others) in TYPES {
-        let functions = program.core.iter().filter(|(_, function)| function.at.file == file);
-        let makers = functions.filter(|(_, function)| {
-            let changes = |parameter: &Type| parameter.name == "&mut" && mentions(parameter, ty);
-            mentions(&function.result, ty) || function.parameters.iter().any(|(_, x)| changes(x))
-        });
-        let mut found: Vec<&str> = makers.map(|((_, name), _)| *name).collect();
-        let prefix = format!("{steps}.");
-        let covered = program.steps.iter().filter_map(|step| step.name.strip_prefix(&prefix));
-        let mut covered: Vec<&str> = covered.chain(others.iter().copied()).collect();
-        found.sort_unstable();
-        covered.sort_unstable();
-        assert_eq!(found, covered, "{file} makes a {ty} in other functions; update `{steps}`");
+fn an_item_that_no_step_covers_is_refused() {
+    let files = harness_files(&path("harness")).unwrap();
+    let files = files.iter().map(|file| file.display().to_string());
+    let harness: Vec<_> = files.map(|file| (file.clone(), source(&file))).collect();
+    for row in rows(include_str!("uncovered.txt")) {
+        let [expected, edited, old, new] = row[..] else { panic!("{row:?} needs four columns") };
+        let core = |file: &str| {
+            let text = source(&format!("../../src/core/{file}")) + "END";
+            assert!(file != edited || text.matches(old).count() == 1, "{row:?} does not apply");
+            let new = if file == edited { &new.replace("$0", old) } else { old };
+            Ok(text.replace(old, new).trim_end_matches("END").to_owned())
+        };
+        let result = Program::parse(&core, &harness).and_then(|x| scope::check(x, &core));
+        let verdict = result.err().unwrap_or("accepted".into());
+        assert!(verdict.contains(expected), "{row:?}: {verdict}");
+    }
+}
+
+/// The lines that make or change a message, or use a maker of `scope::EXCLUDED`. The search knows
+/// names and no types, so it guards against mistakes only.
+struct Suspects(Vec<usize>);
+
+impl Suspects {
+    fn of(text: &str) -> Vec<usize> {
+        let mut suspects = Suspects(Vec::new());
+        suspects.visit_file(&syn::parse_file(text).unwrap());
+        suspects.0
+    }
+
+    fn note(&mut self, is_suspect: bool, node: &impl Spanned) {
+        self.0.extend(is_suspect.then(|| node.span().start().line));
+    }
+}
+
+fn mentions(node: &impl Spanned, texts: &[&str]) -> bool {
+    node.span().source_text().is_some_and(|all| texts.iter().any(|text| all.contains(text)))
+}
+
+fn is_message(path: &syn::Path) -> bool {
+    path.segments.iter().any(|segment| lists("Envelope Message", name(&segment.ident)))
+}
+
+/// Returns whether a place may be part of an envelope. The other owners of a `term` are listed.
+fn is_in_envelope(place: &syn::Expr) -> bool {
+    let syn::Expr::Field(field) = place else { return false };
+    let is_named =
+        matches!(&field.member, syn::Member::Named(x) if lists("from to term message", name(x)));
+    is_named && !mentions(place, &["self.term", "bounds.term"]) || is_in_envelope(&field.base)
+}
+
+impl Visit<'_> for Suspects {
+    fn visit_item(&mut self, item: &syn::Item) {
+        use syn::{Item, ItemEnum, ItemFn, ItemMod, ItemStruct};
+        match item {
+            Item::Mod(ItemMod { attrs, .. }) | Item::Fn(ItemFn { attrs, .. })
+                if attrs.iter().any(|x| mentions(x, &["#[cfg(test)]", "#[test]"])) =>
+            {
+                return;
+            }
+            Item::Struct(ItemStruct { attrs, .. }) | Item::Enum(ItemEnum { attrs, .. })
+                if attrs.iter().any(|x| mentions(x, &["Deserialize"])) =>
+            {
+                self.note(mentions(item, &["Log<", "State<"]), item);
+            }
+            Item::Use(_) => {
+                self.note(mentions(item, &["Message::", "Message as", "Envelope as"]), item)
+            }
+            _ => {}
+        }
+        visit::visit_item(self, item);
+    }
+
+    fn visit_expr(&mut self, expression: &syn::Expr) {
+        let is_suspect = match expression {
+            syn::Expr::Struct(literal) => is_message(&literal.path),
+            syn::Expr::Path(variant) => is_message(&variant.path),
+            syn::Expr::Assign(assignment) => is_in_envelope(&assignment.left),
+            syn::Expr::Binary(x) => is_in_envelope(&x.left) && mentions(&x.op, &["+=", "-="]),
+            syn::Expr::Reference(to) => to.mutability.is_some() && is_in_envelope(&to.expr),
+            syn::Expr::MethodCall(call) => call.method == "subsets",
+            _ => false,
+        };
+        self.note(is_suspect, expression);
+        visit::visit_expr(self, expression);
+    }
+
+    fn visit_pat(&mut self, pattern: &syn::Pat) {
+        if let syn::Pat::Struct(syn::PatStruct { path, .. })
+        | syn::Pat::TupleStruct(syn::PatTupleStruct { path, .. }) = pattern
+        {
+            self.note(is_message(path) && mentions(pattern, &["ref mut", "Envelope"]), pattern);
+        }
+        visit::visit_pat(self, pattern);
+    }
+
+    fn visit_macro(&mut self, call: &syn::Macro) {
+        let arguments =
+            call.parse_body_with(Punctuated::<syn::Expr, syn::Token![,]>::parse_terminated);
+        if !call.path.is_ident("matches") {
+            arguments.iter().flatten().for_each(|argument| self.visit_expr(argument));
+        }
+    }
+}
+
+#[test]
+fn the_server_makes_messages_only_where_the_proof_reads_it() {
+    let (mut open, mut found) = (vec![path("../../src")], Vec::new());
+    while let Some(file) = open.pop() {
+        let name = file.display().to_string();
+        if ["src/core", "/tests", "tests.rs"].iter().any(|end| name.ends_with(end)) {
+            continue;
+        } else if file.is_dir() {
+            open.extend(file.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+        } else if name.ends_with(".rs") {
+            found.extend(Suspects::of(&source(&name)).iter().map(|line| format!("{name}:{line}")));
+        }
+    }
+    let (proved, others): (Vec<_>, _) = found.iter().partition(|x| x.contains("peers/rewrite.rs"));
+    let remedy = "make messages in src/peers/rewrite.rs, and use none of";
+    assert!(!proved.is_empty() && others.is_empty(), "{others:#?}: {remedy} {}", scope::EXCLUDED);
+}
+
+#[test]
+fn each_way_to_make_a_message_is_found() {
+    let samples = [
+        "vec![Envelope { term, ..old }]",
+        "send(Message::VoteGranted)",
+        "sent.to = other",
+        "sent.term.0 += 1",
+        "change(&mut sent.message)",
+        "if let Message::StaleTerm { ref mut current } = sent.message {}",
+        "for Envelope { term, .. } in all.iter_mut() {}",
+        "use quorate_core::Message::*;",
+        "#[derive(Deserialize)] struct Record(Log<u8>);",
+        "voters.subsets()",
+    ];
+    for code in samples {
+        assert_eq!(Suspects::of(&format!("fn f() {{ {code} }}")), [1], "{code}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! The one contract that is assumed: `LogParts` is a list. `log_parts_equal_a_list` tests it.
+//! The contract of `LogParts`: it is a list. `parts_proof.rs` proves this.
 
 /// The entries of the snapshot stay at negative positions of the list, which the core cannot read.
 struct Parts {

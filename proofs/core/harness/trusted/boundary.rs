@@ -1,0 +1,88 @@
+//! The steps for the code around `step_into`: `step`, empty effects, decoding, and the transport.
+
+#![reads("../peers/rewrite.rs")]
+
+/// While `step` runs: the arguments of its calls of `step_into`.
+static mut INNER_CALLS: _ = None;
+
+/// Proves for the arguments of each call that `step` would do the same: it passes them on, and
+/// returns whatever `step_into` leaves.
+#[replaces("step_into")]
+fn enter_the_core(parameters: &Parameters, state: &mut State, input: Input, effects: &mut Effects) {
+    let results = named::<(State, Effects)>("results");
+    if let Some(calls) = INNER_CALLS {
+        INNER_CALLS = Some(joined(calls, [(parameters, *state, input, *effects)]));
+        (*state, *effects) = results;
+        return;
+    }
+    INNER_CALLS = Some([]);
+    let returned = body("step", parameters, *state, input);
+    let expected = (Some([(parameters, *state, input, Effects::default())]), results);
+    goal_from("step only calls step_into", same((INNER_CALLS, returned), expected), [""]);
+    INNER_CALLS = None;
+    body("step_into", parameters, state, input, effects);
+}
+
+/// Each step of the proof begins with the default effects. `step_into` accepts no others, except
+/// for `replaced`, which asks nothing of the caller.
+#[step]
+fn empty_effects() {
+    let (mut effects, timers) = (any::<Effects>(), Timers { election: false, heartbeat: false });
+    let (write, restore, apply) = (None, None, None);
+    let none =
+        Effects { write, send: [], restore, apply, reply: [], timers, events: [], replaced: [] };
+    goal("the default effects are empty", Effects::default() == none);
+    let are_empty = Effects { replaced: [], ..effects } == none;
+    goal("is_empty sees each effect", effects.is_empty() == are_empty);
+    effects.clear();
+    goal("clear removes each effect", effects == none);
+}
+
+/// Serde makes a set with `try_from`, from any list.
+#[step]
+fn decoded_set() {
+    goal("each set is sorted", is_sorted(ServerSet::default()));
+    if let Ok(set) = body("ServerSet::try_from", any::<Vec<ServerId>>()) {
+        goal_from("each set is sorted", is_sorted(set), ["facts, sets"]);
+    }
+}
+
+/// Serde converts a configuration to three sets and back. `configuration.try_from` proves that the
+/// result is valid for any sets.
+#[step]
+fn decoded_configuration() {
+    read("Configuration*");
+    let old = any::<Configuration>();
+    if let Ok(new) = body("Configuration::try_from", body("Sets::from", old)) {
+        let holds = new.voters == old.voters && new.outgoing == old.outgoing;
+        goal_from("an encoded configuration keeps its voters", holds, ["", "facts"]);
+    }
+}
+
+/// The functions with which the transport makes messages from a message.
+enum Rewrite {
+    halves,
+    bare_heartbeat,
+}
+
+#[step(Rewrite)]
+fn transport(name: _) {
+    let mut whole = named::<Envelope>("envelope");
+    if let Message::AppendEntries { previous, entries, .. } = &mut whole.message {
+        *entries = numbered(named::<Map<int, Entry>>("sent"), previous.index.0 + 1, entries.len());
+    }
+    let is_true = |envelope| fact(WORLD.a, envelope, START.chooser, START.data);
+    assume_reachable();
+    assume(is_true(whole));
+    let Some(made) = body(name, whole) else { return };
+    let envelopes = match name {
+        "halves" => [made.0, made.1],
+        "bare_heartbeat" => [made],
+    };
+    for mut envelope in envelopes {
+        if let Message::AppendEntries { entries, .. } = &mut envelope.message {
+            *entries = with_any_padding(*entries, any::<Vec<Entry>>());
+        }
+        goal("a message of the transport states a fact", is_true(envelope));
+    }
+}

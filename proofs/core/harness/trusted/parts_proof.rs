@@ -1,0 +1,89 @@
+//! Proves that `LogParts` behaves like the list in `parts.rs`, which the other steps use instead.
+
+/// The parameter of `LogParts`. `scope.rs` checks that the core gives it this value.
+pub const SIZE: usize = PART;
+
+static mut STORED: _ = named::<LogParts<int>>("stored");
+
+/// The invariant: each part but the last is full, and the last is empty only if the list is.
+fn is_in_parts(LogParts { missing, earlier, last }: _) -> bool {
+    let room = |part| SIZE - ite(part == 0, missing, 0);
+    missing < SIZE
+        && below(earlier, earlier.len(), |part| earlier[part].len() == room(part))
+        && last.len() <= room(earlier.len())
+        && (earlier.is_empty() || !last.is_empty())
+}
+
+/// Returns an equal list that a formula can read beyond its end. It cannot read a literal `[]`.
+fn with_any_padding(items: _, padding: _) -> _ {
+    if same(items, []) { window(padding, 0, 0) } else { items }
+}
+
+/// Returns the list that the parts stand for.
+fn concatenated(LogParts { missing, earlier, last }: _) -> _ {
+    let last = with_any_padding(last, named::<Vec<int>>("padding"));
+    let start = move |part| max(product(part, SIZE) - missing, 0);
+    list(start(earlier.len()) + last.len(), 0, move |k| {
+        let part = (missing + k) / SIZE;
+        ite(part < earlier.len(), earlier[part][k - start(part)], last[k - start(part)])
+    })
+}
+
+/// Returns whether a list begins with another, as far as position `K` shows.
+fn begins_with_list(whole: _, front: _) -> bool {
+    front.len() <= whole.len() && implies(0 <= K && K < front.len(), front[K] == whole[K])
+}
+
+fn are_equal_lists(a: _, b: _) -> bool {
+    a.len() == b.len() && begins_with_list(a, b)
+}
+
+/// The functions whose replacements promise something.
+enum OfParts {
+    starting_at,
+    len,
+    last,
+    get,
+    range,
+    push,
+    truncate,
+    remove_first,
+}
+
+#[step(OfParts)]
+fn log_parts(name: _) {
+    read("LogParts*");
+    let (at, to) = (named::<usize>("at"), named::<usize>("to"));
+    let mut model = Parts { items: concatenated(STORED) };
+    assume(is_in_parts(STORED) && model.items.len() <= LONGEST);
+    let agrees = |holds| goal("the parts behave like a list", holds);
+    match name {
+        "starting_at" => {
+            STORED = LogParts::starting_at(at);
+            goal("the parts keep their sizes", STORED.missing < SIZE);
+            return agrees(STORED.earlier.is_empty() && STORED.last.is_empty());
+        }
+        "len" => return agrees(STORED.len() == parts_len(model)),
+        "last" => return agrees(STORED.last() == parts_last(model)),
+        "get" => return agrees(STORED.get(at) == parts_get(model, at)),
+        "range" => {
+            let (real, expected) = (STORED.range(at, to), parts_range(model, at, to));
+            return agrees(are_equal_lists(slots_of(real), slots_of(expected)));
+        }
+        "push" => (STORED.push(at), parts_push(&mut model, at)),
+        "truncate" => (STORED.truncate(at), parts_truncate(&mut model, at)),
+        "remove_first" => (STORED.remove_first(at), parts_remove_first(&mut model, at)),
+    };
+    goal("the parts keep their sizes", is_in_parts(STORED));
+    agrees(are_equal_lists(concatenated(STORED), model.items));
+}
+
+#[looping("LogParts::truncate")]
+fn dropping_parts() -> Loop {
+    let old = concatenated(STORED);
+    let holds = move |_| {
+        let (new, kept) = (concatenated(STORED), min(named::<usize>("at"), old.len()));
+        is_in_parts(STORED) && kept <= new.len() && begins_with_list(old, new)
+    };
+    Loop { changes: |_| [forget(&mut STORED, "", any::<LogParts<int>>())], holds }
+}
