@@ -34,7 +34,7 @@
 //! | `body("name", ..)`, `read("name*")`, `is_read("name")` | runs the source of a replaced function; switches replacements off |
 //! | `claim`, `initial`, `parameters`, `guards`, `successor`, `updates` | the formulas of `replication.epr`, about values of the type `Abstract` |
 //! | `ite`, `window`, `joined`, `field`, `variant`, `with_variant`, `text` | operations on values |
-//! | `same`, `is_constant`, `is_absent`, `is_wide`, `borrows`, `entails` | constant answers about the form of a value, or about the hypotheses |
+//! | `same`, `is_constant`, `is_absent`, `is_wide`, `is_option`, `borrows`, `entails` | constant answers about the form of a value, or about the hypotheses |
 
 pub mod executor;
 pub mod proof;

@@ -1,5 +1,6 @@
 //! The command that proves the core.
 
+mod blame;
 mod edits;
 mod mutations;
 
@@ -70,14 +71,15 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> Result<ExitCode, String> {
-    let harness = harness_files(&arguments.harness)?;
-    let harness = harness.iter().map(|file| Ok((file.display().to_string(), read(file)?)));
+    let files = harness_files(&arguments.harness)?;
+    let harness = files.iter().map(|file| Ok((file.display().to_string(), read(file)?)));
     let harness: Vec<(String, String)> = harness.collect::<Result<_, String>>()?;
     let source = |file: &str| match file {
         TRANSPORT => read(&arguments.transport),
         _ => read(&arguments.core.join(file)),
     };
     let program = Program::parse(&source, &harness)?;
+    blame::check_names(program, &files)?;
     scope::check(program, &source)?;
     let steps = select(program, &arguments.steps)?;
     if arguments.list {
@@ -103,7 +105,7 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
     let first = arguments.first || arguments.mutations.is_some();
     let options = Options { settings, first, keep: arguments.keep, threads };
     let outcomes = in_parallel(&steps, threads, &|step| {
-        let outcome = prove(program, step, &options);
+        let outcome = blame::with_edits(prove(program, step, &options), program, &arguments.core);
         print_step(step, &outcome);
         let goes_on = outcome.is_proved() || !first;
         (outcome, goes_on)

@@ -14,6 +14,7 @@ pub mod lower;
 pub mod machine;
 pub mod program;
 mod protocol;
+mod references;
 pub mod solver;
 pub mod survey;
 pub mod syntax;

@@ -23,7 +23,8 @@ const TRAIT_METHODS: &str = "clone clone_from eq ne lt le gt ge cmp partial_cmp 
 const BUILTINS: &str = "any named know goal_from reveal read unread stop refuse show forget \
     only merging body is_read entails local default_like forall exists map list field claim \
     initial parameters guards successor updates ite sum negative quotient product length base \
-    window joined same is_constant is_absent borrows is_wide pending text variant with_variant";
+    window joined same is_constant is_absent borrows is_wide pending text variant with_variant \
+    is_option";
 
 /// One case of the induction.
 #[derive(Debug)]
@@ -343,6 +344,7 @@ impl Program {
         (function.at, function.is_core) = (lowering.at(identifier), lowering.is_core);
         function.public = matches!(visibility, syn::Visibility::Public(_));
         function.statements = std::mem::take(&mut lowering.statements);
+        function.variables = std::mem::take(&mut lowering.variables);
         let table = if function.is_core { &mut self.core } else { &mut self.harness };
         let is_odd = key.1.starts_with(char::is_uppercase) == (function.keyword == "fn");
         let is_taken = lists(BUILTINS, key.1) || function.is_core && lists(RESERVED, key.1);
