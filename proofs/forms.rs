@@ -27,6 +27,11 @@ use crate::terms::{Primes, Scope, new_name, sort, variables};
 /// The description of the abstract protocol, `proofs/replication.epr`.
 pub const REPLICATION: &str = include_str!("replication.epr");
 
+/// [`REPLICATION`] and its continuation `proofs/clients.epr`, which adds requests and replies.
+#[doc(hidden)]
+pub const WITH_CLIENTS: &str =
+    concat!(include_str!("replication.epr"), include_str!("clients.epr"));
+
 /// The names of the forms.
 const FORMS: [&str; 14] = [
     "sort",

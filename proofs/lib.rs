@@ -3,7 +3,7 @@
 //! The exhaustive check covers clusters of three servers and a few terms. This crate covers any
 //! number of servers, and terms and logs of any length. It describes the abstract protocol of
 //! `quorate-specification` in first-order logic (`replication.epr`), and asks SMT solvers for
-//! counterexamples.
+//! counterexamples. `clients.epr` adds the requests of clients.
 //!
 //! 1. `reader` and `parse` read a description into the types of `ast`, and reject invalid
 //!    ones.
@@ -32,12 +32,25 @@ pub mod stratification;
 pub mod structure;
 mod terms;
 
-pub use forms::{REPLICATION, describe, parse};
+pub use forms::{REPLICATION, WITH_CLIENTS, describe, parse};
 
 /// Returns all queries about a description, the axioms first, and the names of the axioms that no
 /// query proves.
 pub fn questions(description: &ast::Description) -> (Vec<queries::Query>, Vec<String>) {
     let (mut all, assumed) = axioms::axioms(description);
     all.extend(queries::queries(description));
+    (all, assumed)
+}
+
+/// Returns the [`questions`] about [`WITH_CLIENTS`], given its description and that of
+/// [`REPLICATION`]. The queries about the latter do not mention clients, which is faster.
+#[doc(hidden)]
+pub fn questions_with_clients(
+    base: &ast::Description,
+    whole: &ast::Description,
+) -> (Vec<queries::Query>, Vec<String>) {
+    let (mut all, assumed) = axioms::axioms(whole);
+    all.extend(queries::queries(base));
+    all.extend(queries::beyond(Some(base), whole));
     (all, assumed)
 }

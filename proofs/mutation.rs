@@ -1,7 +1,7 @@
 //! Mutations of the protocol, which show that the proof can fail.
 //!
 //! A proof that also succeeds for a broken protocol is worthless. `mutants.epr` lists known bugs.
-//! Each consists of changes to `replication.epr`, and the queries that must fail because of them:
+//! Each consists of changes to the protocol, and the queries that must fail because of them:
 //!
 //! | form | meaning |
 //! |---|---|
@@ -17,7 +17,7 @@
 //! | `(no-axiom NAME)` | removes the axiom |
 
 use crate::ast::Description;
-use crate::forms::{REPLICATION, describe};
+use crate::forms::{REPLICATION, WITH_CLIENTS, describe};
 use crate::reader::{Kind, Node, Problem, read};
 
 /// The path of the list of mutations.
@@ -88,12 +88,17 @@ impl Mutation {
         self.fails.is_empty()
     }
 
-    /// Returns the protocol with this mutation.
+    /// Returns the protocol with this mutation. It includes `clients.epr` only if a change needs
+    /// it, because counterexamples are smaller without it.
     ///
     /// # Errors
     /// Fails if a change does not apply, or if the result is not a valid description.
     pub fn apply(&self) -> Result<Description, Problem> {
-        let mut forms = read(REPLICATION)?;
+        self.apply_to(REPLICATION).or_else(|_| self.apply_to(WITH_CLIENTS))
+    }
+
+    fn apply_to(&self, protocol: &str) -> Result<Description, Problem> {
+        let mut forms = read(protocol)?;
         for change in &self.changes {
             apply(&mut forms, change).ok_or_else(|| {
                 let expected = "expected one of something that is there";

@@ -111,21 +111,28 @@ pub(crate) const GOAL: &str = "goal.";
 
 /// Returns all queries of a description except those about axioms ([`crate::axioms`]).
 pub fn queries(description: &Description) -> Vec<Query> {
+    beyond(None, description)
+}
+
+/// Returns the queries of a description, except those that are only about the actions and claims
+/// of `base`, with which the description begins.
+pub(crate) fn beyond(base: Option<&Description>, description: &Description) -> Vec<Query> {
+    let is_new = |claim: &&Claim| base.is_none_or(|base| !base.claims.contains(claim));
+    let is_added = |action: &&Action| base.is_none_or(|base| !base.actions.contains(action));
     let mut out = Vec::new();
-    for claim in description.invariants() {
-        out.push(start(description, claim));
-    }
+    out.extend(description.invariants().filter(is_new).map(|claim| start(description, claim)));
     for action in &description.actions {
         let touched = |claim: &&Claim| description.mentions(&claim.formula, &action.modifies);
-        out.extend(
-            description.invariants().filter(touched).map(|claim| step(description, action, claim)),
-        );
+        let open = description.invariants().filter(|claim| is_added(&action) || is_new(claim));
+        out.extend(open.filter(touched).map(|claim| step(description, action, claim)));
     }
-    out.extend(description.claims_of(ClaimKind::Lemma).map(|claim| lemma(description, claim)));
-    out.extend(
-        description.claims_of(ClaimKind::Property).map(|claim| property(description, claim)),
-    );
-    out.extend(description.actions.iter().map(|action| happens(description, action)));
+    let claims_of = |kind| description.claims_of(kind).filter(is_new);
+    out.extend(claims_of(ClaimKind::Lemma).map(|claim| lemma(description, claim)));
+    out.extend(claims_of(ClaimKind::Property).map(|claim| property(description, claim)));
+    // z3 finds the steps of clients much faster if only indices can differ.
+    let is_single = |sort: &str| base.is_some() && sort != "index";
+    let added = description.actions.iter().filter(is_added);
+    out.extend(added.map(|action| happens(description, action, &is_single)));
     out
 }
 
@@ -257,8 +264,8 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Assumes that each sort has at most two elements.
-    fn few_elements(&mut self) {
+    /// Assumes that each sort has at most two elements, or only one.
+    fn few_elements(&mut self, is_single: &dyn Fn(&str) -> bool) {
         let equal = |a: &Variable, b: &Variable| {
             let [a, b] = [a, b].map(|known| Box::new(Expression::Variable(known.name.clone())));
             Expression::Equal(a, b)
@@ -271,6 +278,9 @@ impl<'a> Draft<'a> {
             let any = named("x0".to_owned());
             let is_known = Expression::Or(vec![equal(&any, &one), equal(&any, &other)]);
             self.assert("few elements", Expression::Forall(vec![any], Box::new(is_known)));
+            if is_single(&sort.name) {
+                self.assert("one element", equal(&one, &other));
+            }
         }
     }
 
@@ -283,7 +293,8 @@ impl<'a> Draft<'a> {
 /// Returns the text of a query about structures with at most `count` elements of each sort.
 pub(crate) fn with_few_elements(description: &Description, query: &Query, count: usize) -> String {
     let mut text = query.text.trim_end_matches(CHECK).to_owned();
-    for sort in description.sorts.iter().map(|sort| &sort.name) {
+    let is_declared = |sort: &&String| query.text.contains(&format!("(declare-sort {sort} "));
+    for sort in description.sorts.iter().map(|sort| &sort.name).filter(is_declared) {
         let mut choices = String::new();
         for element in (1..=count).map(|number| format!("element.{number}.{sort}")) {
             text.push_str(&smt::constant(&element, &Sort::Named(sort.clone())));
@@ -354,7 +365,7 @@ fn property(description: &Description, claim: &Claim) -> Query {
     draft.finish(name, About::Property { claim: claim.name.clone() })
 }
 
-fn happens(description: &Description, action: &Action) -> Query {
+fn happens(description: &Description, action: &Action, is_single: &dyn Fn(&str) -> bool) -> Query {
     let name = format!("happens.{}", action.name);
     let title = format!("{name}: is there a step of this kind that changes something?");
     let mut draft = Draft::new(description, &title);
@@ -365,6 +376,6 @@ fn happens(description: &Description, action: &Action) -> Query {
     let changed =
         modified.map(|symbol| Expression::Not(Box::new(smt::unchanged(symbol)))).collect();
     draft.assert("something changes", Expression::Or(changed));
-    draft.few_elements();
+    draft.few_elements(is_single);
     draft.finish(name, About::Happens { action: action.name.clone() })
 }

@@ -20,7 +20,7 @@ const STACK_BYTES: usize = 256 << 20;
 /// The name that the harness has for the file of `--transport`.
 const TRANSPORT: &str = "../peers/rewrite.rs";
 
-/// Proves that the source of the core refines proofs/replication.epr.
+/// Proves that the source of the core refines proofs/replication.epr and proofs/clients.epr.
 ///
 /// The exit status is 0 if all steps that ran hold, 1 if a goal fails, 2 if the executor refuses
 /// the source, and 3 if there is no solver.
@@ -125,7 +125,7 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
         print_coverage(program, &outcomes);
         let cached = if options.settings.cache.is_some() { ", and stored answers" } else { "" };
         println!(
-            "PROVED: {} refines replication.epr (z3 {version}, seed {}{cached}).",
+            "PROVED: {} refines replication.epr and clients.epr (z3 {version}, seed {}{cached}).",
             arguments.core.display(),
             arguments.seed
         );

@@ -4,7 +4,7 @@ use quorate_proofs::ast::ClaimKind;
 use quorate_proofs::axioms::axioms;
 use quorate_proofs::queries::{About, queries, untouched};
 use quorate_proofs::stratification::stratify;
-use quorate_proofs::{REPLICATION, parse};
+use quorate_proofs::{REPLICATION, WITH_CLIENTS, parse, questions, questions_with_clients};
 
 /// The number of inductive invariants, including the hidden ones.
 const INVARIANTS: usize = 55;
@@ -25,6 +25,38 @@ fn all_queries_about_the_protocol_are_decidable() {
     }
     let (about_axioms, assumed) = axioms(&description);
     assert_eq!((about_axioms.len(), assumed.len()), (5, 0));
+}
+
+#[test]
+fn queries_about_clients_are_complete_and_decidable() {
+    let [base, whole] = [REPLICATION, WITH_CLIENTS]
+        .map(|text| parse(text).unwrap_or_else(|problem| panic!("{problem}")));
+    assert_eq!(whole.properties().count(), 10);
+    let (asked, _) = questions_with_clients(&base, &whole);
+    for query in questions(&whole).0 {
+        assert!(asked.iter().any(|known| known.name == query.name), "{}", query.name);
+    }
+    for query in &asked {
+        assert!(stratify(&whole, &query.assertions).is_ok(), "{}", query.name);
+    }
+}
+
+/// So each run with clients is a run of `replication.epr`.
+#[test]
+fn clients_change_the_protocol_only_by_leader_append() {
+    let [base, whole] = [REPLICATION, WITH_CLIENTS]
+        .map(|text| parse(text).unwrap_or_else(|problem| panic!("{problem}")));
+    assert_eq!(whole.axioms, base.axioms);
+    let append = base.action("leader_append").expect("it is an action");
+    for action in &whole.actions[base.actions.len()..] {
+        let mut modified = action.modifies.clone();
+        modified.retain(|name| base.symbol(name).is_some());
+        let appends = modified == append.modifies
+            && action.parameters.starts_with(&append.parameters)
+            && action.guards.starts_with(&append.guards)
+            && action.updates.starts_with(&append.updates);
+        assert!(modified.is_empty() || appends, "{}", action.name);
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use quorate_proofs::mutation::{Mutation, mutations, own};
 use quorate_proofs::prove::{Plan, ProofResult, QueryResult, Verdict, proof_result, prove};
 use quorate_proofs::queries::{Query, queries};
 use quorate_proofs::solver::{Attempt, Limits, Solver};
-use quorate_proofs::{REPLICATION, parse};
+use quorate_proofs::{REPLICATION, WITH_CLIENTS, parse};
 use std::path::Path;
 
 fn all() -> Vec<Mutation> {
@@ -30,13 +30,15 @@ fn mutations_change_the_protocol_and_name_existing_queries() {
 
 #[test]
 fn some_mutation_weakens_each_guard() {
-    let protocol = parse(REPLICATION).unwrap_or_else(|problem| panic!("{problem}"));
+    let protocol = parse(WITH_CLIENTS).unwrap_or_else(|problem| panic!("{problem}"));
     let changed: Vec<_> = all()
         .iter()
         .map(|mutation| mutation.apply().unwrap_or_else(|problem| panic!("{problem}")))
         .collect();
+    let inherited = &protocol.action("leader_append").expect("it is an action").guards;
     for action in &protocol.actions {
-        for guard in &action.guards {
+        let is_copy = |guard| action.name == "append_write" && inherited.contains(guard);
+        for guard in action.guards.iter().filter(|guard| !is_copy(*guard)) {
             let lacks = changed.iter().any(|description| {
                 let same = description.action(&action.name);
                 same.is_some_and(|same| !same.guards.contains(guard))

@@ -32,8 +32,8 @@ const SYNTACTIC: &str =
 const HINTS: [&str; 3] = ["fn lemma", "fn bound_of(", "fn numbers_in("];
 
 /// The trusted functions that are mere definitions, so that any file may call them.
-const DEFINITIONS: &str =
-    "memory numbered is_log last_of sealed has_configuration voter has count size are_most";
+const DEFINITIONS: &str = "memory numbered is_log last_of sealed has_configuration voter has count \
+                           size are_most is_command is_proposed request_at";
 
 fn files(folder: &str) -> Vec<&'static File> {
     Workspace::get().rust.iter().filter(|file| file.path.starts_with(folder)).collect()

@@ -58,7 +58,7 @@ fn broken_solvers_prove_nothing() {
         let run = run_with_programs("prove_fakes", &["z3", "cvc5"], script, &line);
         assert_eq!(run.code, Some(2), "{script}: {}{}", run.stdout, run.stderr);
         assert!(
-            run.stdout.contains("INCOMPLETE: 0 of 4 queries hold, 4 are open"),
+            run.stdout.contains("INCOMPLETE: 0 of 7 queries hold, 7 are open"),
             "{script}: {}",
             run.stdout
         );
@@ -215,7 +215,7 @@ fn interrupted_proof_is_incomplete() {
     stdout.read_to_string(&mut text).expect("the output is UTF-8");
     assert_eq!(child.wait().expect("the process ends").code(), Some(2), "{text}");
     assert!(
-        text.contains("\nINCOMPLETE: 0 of 274 queries hold, 0 are open, 274 were not asked\n"),
+        text.contains("\nINCOMPLETE: 0 of 388 queries hold, 0 are open, 388 were not asked\n"),
         "{text}"
     );
 }

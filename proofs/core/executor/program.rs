@@ -83,7 +83,7 @@ impl Program {
         core: &dyn Fn(&str) -> Lowered<String>,
         harness: &[(String, String)],
     ) -> Lowered<&'static Program> {
-        let protocol = quorate_proofs::parse(quorate_proofs::REPLICATION)
+        let protocol = quorate_proofs::parse(quorate_proofs::WITH_CLIENTS)
             .map_err(|error| error.to_string())?;
         let (core_functions, functions, replacements, loops, shapes, aliases, models, sorts, steps) =
             Default::default();

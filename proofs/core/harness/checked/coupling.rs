@@ -75,7 +75,9 @@ fn matches_its_leaders(a: &Abstract, x: &Image) -> bool {
 /// Returns the predicates on the memory. The proof of one may use those before it.
 fn coupling(w: &World) -> _ {
     let mut all = Vec::new();
-    for part in [of_follower(w), of_candidate(w), of_leader(w), of_server(w), of_log(w)] {
+    for part in
+        [of_follower(w), of_candidate(w), of_leader(w), of_server(w), of_log(w), of_requests(w)]
+    {
         for predicate in part {
             all.push(predicate);
         }
@@ -186,13 +188,14 @@ fn fact(a: &Abstract, envelope: &Envelope, chooser: Choice, data: _) -> bool {
             a.cand(from, t) && a.cend(from, t, last.index.0, last.term.0)
         }
         Message::VoteGranted => a.voted(from, t, to),
-        Message::AppendEntries { previous, entries, commit_index, .. } => {
+        Message::AppendEntries { previous, entries, commit_index, round, .. } => {
             let (first, last) = (previous.index.0 + 1, previous.index.0 + entries.len());
             leads(a, from, t)
                 && a.tlog(t, previous.index.0, previous.term.0)
                 && last <= a.last(t)
                 && throughout(first, last, |i| is_led(a, t, i, entries[i - first]))
                 && is_committed(commit_index.0)
+                && round.0 <= a.round(t)
         }
         Message::InstallSnapshot(snapshot) => {
             let last = snapshot.last;
@@ -202,25 +205,20 @@ fn fact(a: &Abstract, envelope: &Envelope, chooser: Choice, data: _) -> bool {
                 && data(last.index.0).term == last.term
                 && is_committed(last.index.0)
         }
-        Message::AppendAccepted { match_index, .. } => {
-            leads(a, to, t) && has_acknowledged(a, from, t, 1, match_index.0)
+        Message::AppendAccepted { match_index, round, .. } => {
+            leads(a, to, t)
+                && has_acknowledged(a, from, t, 1, match_index.0)
+                && has_echoed(a, from, t, round)
         }
-        Message::AppendRejected { .. } | Message::StaleTerm { .. } => leads(a, to, t),
+        Message::AppendRejected { round, .. } => leads(a, to, t) && has_echoed(a, from, t, round),
+        Message::StaleTerm { .. } => leads(a, to, t),
         Message::RequestPreVote { .. } | Message::PreVoteGranted { .. } => true,
         Message::TimeoutNow => true,
     }
 }
 
-/// The invariant of the loop in `on_propose`.
-fn are_commands(w: &World, entries: _) -> bool {
-    each(entries, |Entry { term, payload }| {
-        let is_command = matches!(payload, Payload::Command(_));
-        is_command && term == w.state.current_term && w.a.conf(payload) == in_force(w)
-    })
-}
-
 /// Returns the world after a leader has appended the first `count` of these commands.
-fn appended(w: &World, entries: _, count: int) -> World {
+fn appended(start: &Start, w: &World, entries: _, count: int) -> World {
     let (a, x, mut state) = (w.a, memory(w.state), w.state);
     let (t, last, added) = (x.term, x.last + count, |i| entries[i - (x.last + 1)]);
     let is_new = |u, i| u == t && x.last < i && i <= last;
@@ -232,7 +230,7 @@ fn appended(w: &World, entries: _, count: int) -> World {
         tval: map(|u, i| ite(is_new(u, i), added(i).payload, a.tval(u, i))),
         tused: map(|u, i| a.tused(u, i) || is_new(u, i)),
         reign: map(|u, i| a.reign(u, i) || is_new(u, i)),
-        ..a
+        ..with_writes(start, a, t, count)
     };
     World { state, a, ..w }
 }

@@ -3,7 +3,7 @@
 //! A goal sees the hypotheses with the tag `facts`, unless it names others. Each predicate that is
 //! assumed has the tag `old.NAME`, and each goal that is proved has its name.
 
-/// The claims of `replication.epr` that the proof uses, with their tags.
+/// The claims of `replication.epr` and `clients.epr` that the proof uses, with their tags.
 const THEOREMS: _ = [
     ("left_seen", "facts, terms"),
     ("seen_left", "facts, terms"),
@@ -26,6 +26,9 @@ const THEOREMS: _ = [
     ("clog_term", "stable, clog_term"),
     ("log_match", "log_match"),
     ("tlog_match", "tlog_match"),
+    ("leaderless", "leaderless"),
+    ("echo_down", "echo_down"),
+    ("origin_entry", "origin_entry"),
 ];
 
 /// Returns the tags of an assumed predicate. `label` names the memory, the whole disk, or a number.
@@ -34,6 +37,9 @@ fn tags(label: &str, name: &str) -> _ {
         ("memory", "log_matches_its_leaders") => "hidden",
         ("memory", "last_membership_is_the_last") => "indexed",
         ("memory", "configurations_are_inherited") => "inherited",
+        ("memory", "leader_knows_its_commits" | "rounds_are_echoed") => "clients",
+        ("memory", "reads_wait_for_the_commits" | "reads_wait_for_a_new_round") => "clients",
+        ("memory", "writes_wait_for_their_entries") => "clients",
         ("memory", _) => "facts",
         (_, "kept_is_not_cut" | "kept_ends_at_a_cut") => text("disk, ", label, ".cuts"),
         (_, "stored_snapshot_is_chosen") => text("disk, ", label, ".snapshot"),
@@ -78,6 +84,15 @@ fn attempts(name: &str) -> _ {
         "verified_is_the_leaders" => memory("search"),
         "voters_are_tracked" => memory("search, collected"),
         "match_is_acknowledged" | "next_is_within_reach" | "counted_votes_were_cast" => memory(""),
+        "round_is_the_newest" | "leader_knows_its_commits" => {
+            [text("facts:ground, leaderless, old.", name)]
+        }
+        "rounds_are_echoed"
+        | "reads_wait_for_the_commits"
+        | "reads_wait_for_a_new_round"
+        | "writes_wait_for_their_entries" => {
+            [text(PATH, ", old.", name), text("facts, old.", name)]
+        }
         "applied_is_durable" | "confirmed_is_durable" => memory("all.cuts"),
         "leader_log_matches" | "reign_is_constant" => {
             memory(text(APPENDING, ", old.candidate_log_matches"))
@@ -131,7 +146,13 @@ fn needs_of_disk(name: &str) -> _ {
 
 fn attempts_of_guards(action: &str) -> _ {
     let counted = "old.match_is_acknowledged, old.voters_are_tracked, old.reign_is_constant";
-    if action == "commit" { [text(SEARCHES, ", ", counted), "facts"] } else { ["facts"] }
+    match action {
+        "commit" => [text(SEARCHES, ", ", counted), "facts"],
+        "begin_read" => ["facts:ground, old.leader_log_matches, old.leader_knows_its_commits"],
+        "echo_round" => [PATH, "facts"],
+        "answer_read" => ["facts, old.rounds_are_echoed, echo_down"],
+        _ => ["facts"],
+    }
 }
 
 fn attempts_after_action(name: &str) -> _ {

@@ -11,7 +11,7 @@ struct Move {
 
 /// Returns the action that an event performs at once. `quorum` is the last majority that the core
 /// has found. The step `applying` covers `Apply`.
-fn move_of_event(w: &World, event: Event, quorum: quorum) -> Option<Move> {
+fn move_of_event(start: &Start, w: &World, event: Event, quorum: quorum) -> Option<Move> {
     let (Event::Performed(performed), x) = (event, memory(w.state)) else { return None };
     let (action, arguments) = match performed {
         AbstractAction::Replicate { server, term, previous: Index(p), last } => {
@@ -24,7 +24,7 @@ fn move_of_event(w: &World, event: Event, quorum: quorum) -> Option<Move> {
             ("become_leader", [server.0, term.0, quorum, last, x.term_at(last), last + 1, no_op])
         }
         AbstractAction::LeaderAppend { term, index } => {
-            ("leader_append", [term.0, index.0, x.value_at(index.0)])
+            ("append_write", [term.0, index.0, x.value_at(index.0), request_at(start, index.0)])
         }
         AbstractAction::ChangeConfiguration { term, index } => {
             ("change_configuration", [term.0, w.state.commit_index.0, index.0, x.value_at(index.0)])

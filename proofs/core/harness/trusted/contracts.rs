@@ -6,13 +6,18 @@
 type PayloadModel = value;
 
 const PAYLOAD_KIND: _ = named::<Map<value, int>>("payload.kind");
+const PAYLOAD_COMMAND: _ = named::<Map<value, int>>("payload.command");
+
+fn is_command(payload: value) -> bool {
+    PAYLOAD_KIND(payload) == 1
+}
 
 #[replaces("Payload::open")]
 fn opened(payload: value) -> _ {
     let members = named::<Map<value, Membership>>("payload.membership")(payload);
     match PAYLOAD_KIND(payload) {
         0 => Payload::NoOp,
-        1 => Payload::Command(named::<Map<value, int>>("payload.command")(payload)),
+        1 => Payload::Command(PAYLOAD_COMMAND(payload)),
         _ => Payload::Membership(Membership { configuration: WORLD.a.conf(payload), ..members }),
     }
 }
@@ -31,6 +36,7 @@ fn sealed(w: &World, payload: _) -> value {
     };
     let value = named::<Map<int, int, config, value>>("payload")(kind, content, configuration);
     assume(PAYLOAD_KIND(value) == kind && WORLD.a.conf(value) == configuration);
+    assume(kind != 1 || PAYLOAD_COMMAND(value) == content);
     value
 }
 
@@ -44,7 +50,6 @@ fn append_within_bound(step: &mut Step, entries: _) {
 // Safety does not depend on these functions. They change nothing, and may return anything.
 
 #[replaces("State::may_lead")]
-#[replaces("Configuration::has_majority")]
 #[replaces("Configuration::has_member")]
 #[replaces("Configuration::has_voter")]
 #[replaces("Step::can_succeed")]

@@ -97,13 +97,15 @@ fn conclude(is_end: bool) {
     let is_named = matches!(START.input, Some(Input::Compact(index)) if index == new.last.index);
     let is_written = EFFECTS.write.is_some_and(|write| write.snapshot == Some(new));
     goal("the caller has the snapshot", old.last == new.last || is_named || is_written);
+    goal("the index of a reply is applied", replies_are_applied());
     prove_invariant(is_end, attempts);
 }
 
 /// Replaces the effects by any others.
 #[splits]
 fn forget_effects() {
-    EFFECTS = Effects { send: any::<Sent>(), events: any::<Events>(), ..any::<Effects>() };
+    let (send, reply, events) = any::<(Sent, Replies, Events)>();
+    EFFECTS = Effects { send, reply, events, ..any::<Effects>() };
 }
 
 fn is_at_cut() -> bool {
@@ -156,7 +158,7 @@ fn cut_at_change(step: &mut Step) {
 fn skip_sending(step: &mut Step) {
     WORLD.witness = witness_of_memory(START, WORLD);
     prove_all(coupling(WORLD), attempts);
-    changing(SENDING);
+    recording("round", SENDING);
     assert_is_ours(step);
     know_all("memory", coupling(WORLD));
 }

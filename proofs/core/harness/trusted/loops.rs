@@ -6,13 +6,33 @@ const NEXT: &str = "role.Leader.0.progress.*.next_index";
 /// Forgets these parts of the state, and the lists of the effects. Returns their places.
 #[splits]
 fn changing(parts: _) -> _ {
-    let mut places = vec![forget(&mut EFFECTS, "reply", any::<Effects>())];
+    let mut places = vec![forget(&mut EFFECTS.reply, "", any::<Replies>())];
     places.push(forget(&mut EFFECTS.send, "", any::<Sent>()));
     places.push(forget(&mut EFFECTS.events, "", any::<Events>()));
     for part in parts {
         places.push(forget(&mut WORLD.state, part, any::<State>()));
     }
     places
+}
+
+/// Also forgets a symbol of the abstract state, and the last majority.
+#[splits]
+fn recording(symbol: &str, parts: _) -> _ {
+    let mut places = changing(parts);
+    places.push(forget(&mut WORLD.a, symbol, any::<Abstract>()));
+    places.push(forget(&mut QUORUM, "", any::<quorum>()));
+    places
+}
+
+/// Returns the rule for a loop that answers waiting requests.
+#[splits]
+fn replying(symbol: &str, parts: _, holds: _) -> Loop {
+    let changes = move |_| {
+        let mut places = recording(symbol, parts);
+        places.push(forget(&mut ANSWERED, "", any::<int>()));
+        places
+    };
+    Loop { changes, holds: move |_| holds(WORLD) && replies_are_applied() }
 }
 
 #[looping("Step::become_follower")]
@@ -37,29 +57,43 @@ fn replicating() -> Loop {
 
 #[looping("Step::answer_reads")]
 fn answering() -> Loop {
-    Loop { changes: |_| changing(["role.Leader.0.reads"]), holds: |_| true }
+    reveal("old.reads_wait_for_the_commits, old.reads_wait_for_a_new_round");
+    let holds = |w| reads_wait_for_the_commits(w) && reads_wait_for_a_new_round(w);
+    replying("readable", ["role.Leader.0.reads"], holds)
 }
 
 #[looping("Step::apply_committed")]
 fn applying_entries() -> Loop {
     let (first, Some(ready)) = (WORLD.state.last_applied, local("ready")) else { refuse("ready") };
-    let holds = move |_| first <= WORLD.state.last_applied && WORLD.state.last_applied <= *ready;
-    Loop { changes: |_| changing(["last_applied", "role.Leader.0.writes"]), holds }
+    reveal("old.writes_wait_for_their_entries");
+    replying("written", ["last_applied", "role.Leader.0.writes"], move |w| {
+        let applied = w.state.last_applied;
+        let is_in_range = first <= applied && applied <= max(first, *ready);
+        is_in_range && each_write(w, |write| has_its_entry(w, write))
+    })
 }
 
+/// The first loop of `on_propose` refuses all proposals, and the second one accepts some.
 #[looping("Step::on_propose")]
-fn proposing() -> Loop {
-    let (Some(last), Some(entries)) = (local("last"), local("entries")) else {
-        return only_effects();
+fn proposing(proposals: _) -> Loop {
+    let (Some(last), Some(full), Some(entries)) = (local("last"), local("full"), local("entries"))
+    else {
+        return Loop { changes: |_| recording("refused", []), holds: |_| true };
     };
+    let end = memory(WORLD.state).last;
+    reveal("old.writes_wait_for_their_entries");
     let changes = move |_| {
-        let (mut places, first) =
-            (changing(["role.Leader.0.writes"]), memory(WORLD.state).last + 1);
+        let mut places = recording("refused", ["role.Leader.0.writes"]);
+        let any_entries = numbered(any::<Map<int, Entry>>(), end + 1, any::<usize>());
         places.push(forget(last, "", any::<Index>()));
-        places.push(forget(entries, "", numbered(any::<Map<int, Entry>>(), first, any::<usize>())));
+        places.push(forget(entries, "", any_entries));
         places
     };
-    Loop { changes, holds: move |_| are_commands(WORLD, *entries) }
+    let holds = move |k| {
+        let is_counted = last.0 == end + entries.len() && (entries.len() == k || *full <= *last);
+        is_counted && has_accepted(START, WORLD, *entries, k, proposals.len())
+    };
+    Loop { changes, holds }
 }
 
 /// The loop performs actions, so `appended` gives the exact state after k rounds.
@@ -67,14 +101,14 @@ fn proposing() -> Loop {
 fn appending(entries: _) -> Loop {
     let before = WORLD;
     let changes = move |k| {
-        let (mut places, after) = (changing([]), appended(before, entries, k));
+        let (mut places, after) = (changing([]), appended(START, before, entries, k));
         places.push(forget(&mut WORLD, "state.log.entries", after));
         places.push(forget(&mut WORLD, "state.log.last_membership", after));
         places.push(forget(&mut WORLD, "a", after));
         places
     };
     let holds = move |k| {
-        let after = appended(before, entries, k);
+        let after = appended(START, before, entries, k);
         let (now, then) = (memory(WORLD.state), memory(after.state));
         let is_indexed = WORLD.state.log.last_membership == after.state.log.last_membership;
         WORLD.a == after.a && now == then && is_indexed

@@ -6,7 +6,7 @@
 #[replaces("Configuration")]
 type ConfigurationModel = config;
 
-/// The majority that the last call of `is_quorum` or `majority_index` has found.
+/// The majority that the last call of `is_quorum`, `has_majority` or `majority_index` has found.
 static mut QUORUM: _ = named::<quorum>("quorum");
 
 #[replaces("Configuration::open")]
@@ -69,6 +69,15 @@ fn is_quorum_by_contract(c: config, servers: ServerSet) -> bool {
 }
 
 #[splits]
+#[replaces("Configuration::has_majority")]
+fn has_majority_by_contract(c: config, agrees: _) -> bool {
+    let (has_majority, counts) = (any::<bool>(), |v| v != 0 && voter(c, v) && agrees(ServerId(v)));
+    QUORUM = any::<quorum>();
+    assume(implies(has_majority, has_reached(WORLD.a, c, QUORUM, counts)));
+    has_majority
+}
+
+#[splits]
 #[replaces("Configuration::majority_index")]
 fn majority_index_by_contract(c: config, reached: _) -> Index {
     let index = any::<Index>();
@@ -111,7 +120,7 @@ fn set_from_iter() {
     goal("each set is sorted", is_sorted(set));
 }
 
-/// The other functions that make or change a set, except `subsets` and `try_from`.
+/// The other functions that make or change a set, except `subsets` and those of `decoded_set`.
 enum SetMaker {
     only,
     remove,
@@ -131,7 +140,8 @@ fn new_set(name: _) {
 }
 
 #[replaces("Configuration::try_from")]
-fn any_configuration() -> _ {
+fn any_configuration((voters, outgoing, _): Sets) -> _ {
+    goal_from("each set is sorted", is_sorted(voters) && is_sorted(outgoing), ["facts, sets"]);
     if any::<bool>() { Ok(any::<config>()) } else { Err(any::<InvalidConfiguration>()) }
 }
 
@@ -154,6 +164,7 @@ enum ConfigurationMaker {
 #[step(ConfigurationMaker)]
 fn new_configuration(name: _) {
     let (c, set, server) = any::<(config, ServerSet, ServerId)>();
+    assume(is_sorted(c.voters) && is_sorted(c.outgoing) && is_sorted(set));
     match name {
         "new" => Configuration::new(set),
         "joint" => c.joint(set),
@@ -184,6 +195,7 @@ enum OfConfiguration {
     settled,
     members,
     is_quorum,
+    has_majority,
     majority_index,
     is_near,
     axioms,
@@ -214,6 +226,12 @@ fn configuration(case: _) {
         "is_quorum" => {
             let q = |v| has(set, v);
             ("a quorum is a majority", implies(body(name, c, set), has_quorum(a, set, c, q)))
+        }
+        "has_majority" => {
+            let agrees = any::<Map<int, bool>>();
+            let q = |v| v != 0 && is_voter(v) && agrees(v);
+            let has_majority = body(name, c, |server| agrees(server.0));
+            ("a majority agrees", implies(has_majority, has_reached(a, c, q, q)))
         }
         "majority_index" => {
             let reached = any::<Map<int, Index>>();

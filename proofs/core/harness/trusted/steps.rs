@@ -32,7 +32,8 @@ fn restart(mut state: State, image: Image, chooser: Choice) {
     goal("a new server has applied its snapshot", state.last_applied.0 == image.snapshot);
     state.pending_writes = numbered(any::<Map<int, PendingWrite>>(), done, 0);
     let disk = Disk { reported: done, done, end: done, image: map(|_| image) };
-    WORLD = World { state, disk, a: WORLD.a, witness: witness_of_restart(WORLD, image, chooser) };
+    let witness = witness_of_restart(WORLD, image, chooser);
+    WORLD = World { state, disk, a: WORLD.a, request: any::<Map<int, request>>(), witness };
     prove_invariant(true, attempts);
 }
 
@@ -50,7 +51,10 @@ fn end_of_write(kind: _) {
 /// The core gets any input but a message.
 #[step(Input)]
 fn input(kind: _) {
-    if kind != "Receive" {
+    if kind == "Propose" {
+        let (first, count) = (memory(WORLD.state).last + 1, named::<usize>("proposals"));
+        take_step(Input::Propose(numbered(START.proposal, first, count)));
+    } else if kind != "Receive" {
         take_step(with_variant(named::<Input>("input"), kind));
     }
 }
@@ -80,8 +84,10 @@ fn take_step(input: Input) {
             assume(index <= WORLD.state.last_applied);
             lemmas_of_configuration(index);
         }
-        Input::ElectionTimeout | Input::HeartbeatTimeout | Input::Propose(_) => {}
-        Input::Read(_) | Input::Change(_) | Input::Transfer(_) => {}
+        Input::Propose(proposals) => proposals_arrive(proposals),
+        Input::Read(request) => read_arrives(request),
+        Input::ElectionTimeout | Input::HeartbeatTimeout => {}
+        Input::Change(_) | Input::Transfer(_) => {}
     }
     lemmas_of_input(START, input);
     step_into(named::<Parameters>("parameters"), &mut WORLD.state, input, &mut EFFECTS);
@@ -116,7 +122,7 @@ enum Sending {
 
 #[step(Sending)]
 fn sending(name: _) {
-    let (mut step, places) = (any_step(), changing(SENDING));
+    let (mut step, places) = (any_step(), recording("round", SENDING));
     assume_reachable();
     know_all("memory", coupling(WORLD));
     only(places, || match name {
@@ -179,12 +185,12 @@ fn roles() {
     goal("a committed entry is chosen", implies(0 < index && index <= commit, holds));
 }
 
-/// The invariant survives each action of another server, and `apply` of any server.
+/// The invariant survives each action of another server, and those that any server may perform.
 #[step(actions)]
 fn other_server(action: _) {
     assume_invariant(true, []);
     let actor = any_action(action);
-    know("facts, action", action == "apply" || actor != WORLD.state.id.0);
+    know("facts, action", actor != Some(WORLD.state.id.0));
     prove_invariant(true, attempts_after_action);
 }
 
@@ -200,7 +206,7 @@ fn in_flight(action: _) {
 
 /// Takes an action with any arguments that satisfy its guards. Returns the server that performs it.
 #[splits]
-fn any_action(action: &str) -> int {
+fn any_action(action: &str) -> Option<int> {
     let arguments: Vec<_> = parameters(action).iter().map(|(_, value)| value).collect();
     let (a, next) = (WORLD.a, after(WORLD.a, action, arguments, named::<Abstract>("next")));
     let enabled = guards(a, action, arguments, []);

@@ -5,6 +5,8 @@ struct World {
     state: State,
     disk: Disk,
     a: Abstract,
+    /// The abstract request of each request id. Each start of each server has requests of its own.
+    request: Map<int, request>,
     /// Auxiliary variables of the invariant. Any choice is sound.
     witness: Witness,
 }
@@ -35,6 +37,9 @@ struct Start {
     data: Map<int, Entry>,
     chooser: Choice,
     effects: Effects,
+    /// The proposals of the input, numbered from the end of the log, and the number of each request.
+    proposal: Map<int, Proposal>,
+    position: Map<request, int>,
 }
 
 /// No log reaches this length.
@@ -43,7 +48,8 @@ const LONGEST: int = 4_611_686_018_427_387_904;
 static mut WORLD: _ = any_world();
 static mut START: _ =
     Start { world: any_world(), input: None, effects: Effects::default(), ..named::<Start>("m") };
-static mut EFFECTS: _ = Effects { send: Sent(0), events: Events(0), ..Effects::default() };
+static mut EFFECTS: _ =
+    Effects { send: Sent(0), reply: Replies(0), events: Events(0), ..Effects::default() };
 
 /// Returns any world. Its lists are numbered like logs and writes, which only helps the solver.
 fn any_world() -> World {
@@ -52,7 +58,8 @@ fn any_world() -> World {
     state.log.entries = Parts { items: numbered(named::<Map<int, Entry>>("log"), first, entries) };
     let writes = named::<Map<int, PendingWrite>>("pending");
     state.pending_writes = numbered(writes, disk.reported, state.pending_writes.len());
-    World { state, disk, a: named::<Abstract>("a"), witness: named::<Witness>("witness") }
+    let request = named::<Map<int, request>>("request");
+    World { state, disk, a: named::<Abstract>("a"), request, witness: named::<Witness>("witness") }
 }
 
 fn numbered(element: _, first: int, len: int) -> _ {
@@ -89,10 +96,14 @@ fn is_log(x: &Image, used: _, has: _, value: _) -> bool {
         && forall(|i, u| implies(0 <= i && 0 <= u && has(i, u), is_entry(i, u)))
 }
 
-/// Returns the server that performs an action.
-fn actor(a: &Abstract, action: &str, arguments: _) -> int {
-    let is_leaders = matches!(action, "leader_append" | "change_configuration" | "commit");
-    if is_leaders { a.lead(arguments[0]) } else { arguments[0] }
+/// Returns the server that performs an action, or `None` if any server may.
+fn actor(a: &Abstract, action: &str, arguments: _) -> Option<int> {
+    match action {
+        "apply" | "answer_read" | "answer_write" | "refuse_request" => None,
+        "leader_append" | "change_configuration" | "commit" => Some(a.lead(arguments[0])),
+        "append_write" | "begin_read" | "begin_round" => Some(a.lead(arguments[0])),
+        _ => Some(arguments[0]),
+    }
 }
 
 /// Returns the state after an action. The updates of `replicate` only constrain the new `logs`.
@@ -103,17 +114,32 @@ fn after(a: &Abstract, action: &str, arguments: _, logs: &Abstract) -> Abstract 
 
 /// Performs an action of this server, and proves its guards and updates.
 #[splits]
-fn perform(Move { action, arguments, witnesses, logs }: Move) {
+fn perform(chosen: Move) {
+    WORLD.a = proved_successor(chosen);
+}
+
+/// Performs an action that modifies one symbol. So a loop need not forget the others.
+#[splits]
+fn record(symbol: &str, action: &str, arguments: _) {
+    let next = proved_successor(Move { action, arguments, witnesses: [], logs: WORLD.a });
+    forget(&mut WORLD.a, symbol, next);
+    goal(text(action, " modifies only ", symbol), same(WORLD.a, next));
+}
+
+#[splits]
+fn proved_successor(Move { action, arguments, witnesses, logs }: Move) -> Abstract {
     let (a, next) = (WORLD.a, after(WORLD.a, action, arguments, logs));
-    goal("a server performs its own actions", actor(a, action, arguments) == WORLD.state.id.0);
+    let is_own = actor(a, action, arguments).is_none_or(|actor| actor == WORLD.state.id.0);
+    goal("a server performs its own actions", is_own);
     let enabled = guards(a, action, arguments, witnesses);
-    for part in [enabled, guarantees(action, arguments), updates(a, next, action, arguments)] {
+    let effects = updates(a, next, action, arguments);
+    for part in [enabled, guarantees(action, arguments), duties(action, arguments), effects] {
         for (name, holds) in part {
             goal_from(text(action, ": ", name), holds, attempts_of_guards(action));
         }
     }
     lemmas_of_action(a, action, arguments);
-    WORLD.a = next;
+    next
 }
 
 /// Adds a write to the queue of the disk. This is the meaning of `Write`.
@@ -146,6 +172,7 @@ struct Sent(usize);
 
 impl Sent {
     pub fn push(&mut self, envelope: Envelope) {
+        before_sending(envelope);
         let holds = fact(WORLD.a, envelope, chooser(START, WORLD), memory(WORLD.state).entry);
         goal(text(variant(envelope.message), " states a fact"), holds);
         self.0 = self.0 + 1;
@@ -165,7 +192,7 @@ struct Events(usize);
 
 impl Events {
     pub fn push(&mut self, event: Event) {
-        if let Some(suggested) = move_of_event(WORLD, event, QUORUM) {
+        if let Some(suggested) = move_of_event(START, WORLD, event, QUORUM) {
             perform(suggested);
         }
         self.0 = self.0 + 1;

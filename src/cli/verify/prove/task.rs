@@ -10,7 +10,9 @@ use quorate_cluster::cold_sort;
 use quorate_proofs::ast::Description;
 use quorate_proofs::queries::Query;
 use quorate_proofs::solver::{Attempt, Solver};
-use quorate_proofs::{REPLICATION, mutation, parse, questions};
+use quorate_proofs::{
+    REPLICATION, WITH_CLIENTS, mutation, parse, questions, questions_with_clients,
+};
 
 /// The path of the built-in protocol description.
 const OWN: &str = "proofs/replication.epr";
@@ -42,7 +44,11 @@ pub(crate) struct Task {
 /// Selects the queries and the solvers.
 pub(crate) fn task(arguments: &ProveArguments, line: &CommandLine) -> Result<Task, Failure> {
     let (name, description, expected) = describe(arguments, line)?;
-    let (all, assumed) = questions(&description);
+    let is_own = arguments.file.is_none() && arguments.mutation.is_none();
+    let (all, assumed) = match is_own.then(|| parse(REPLICATION)) {
+        Some(Ok(base)) => questions_with_clients(&base, &description),
+        _ => questions(&description),
+    };
     let whole = all.len();
     let mut queries = match &arguments.query {
         // For a mutation, only the queries that must fail are run.
@@ -110,7 +116,7 @@ fn describe(
         Err(problem) => Err(Failure::new(Exit::BadData, format_args!("{name}:{problem}"))),
     };
     match (&arguments.file, &arguments.mutation) {
-        (None, None) => parsed(OWN.to_owned(), REPLICATION),
+        (None, None) => parsed(format!("{OWN} and clients.epr"), WITH_CLIENTS),
         (Some(file), _) => parsed(shown(file), &DESCRIPTION.read(file)?),
         (None, Some(wanted)) => {
             let bad =
