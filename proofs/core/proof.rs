@@ -116,14 +116,7 @@ impl Outcome {
             if answer == Answer::Sat { "counterexample" } else { "no proof within the limit" };
         let summary = format!("goal \"{}\" ({verdict})", goal.name);
         let mut report = format!("  step {}, path {}: {summary}\n", step.name, self.paths);
-        if goal.at != At::default() {
-            _ = writeln!(report, "    last line of the core: {}", goal.at);
-        }
-        let decisions = path
-            .decisions
-            .iter()
-            .map(|(at, side)| format!("{at} {}", if *side { "yes" } else { "no" }));
-        _ = writeln!(report, "    decisions: {}", decisions.collect::<Vec<_>>().join(", "));
+        report += &locations(path, goal);
         let mut formulas = vec![!goal.formula];
         formulas.extend(goal.attempts.last().into_iter().flatten().rev());
         // The values that the goal and the last decisions mention come first.
@@ -153,6 +146,28 @@ impl Outcome {
         }
         Ok(Failure { goal: goal.name.clone(), summary, report, executed: path.executed.clone() })
     }
+}
+
+/// Describes where in the core a goal arises, and what the core changes and decides on its path.
+fn locations(path: &Path, goal: &Goal) -> String {
+    let row = |label: &str, separator: &str, items: Vec<(&At, &str)>| {
+        let items = items.iter().filter(|(at, _)| **at != At::default());
+        let mut items: Vec<String> = items
+            .map(|(at, what)| format!("{at} {what}").trim_end_matches([' ', '.']).into())
+            .collect();
+        items.dedup();
+        if items.is_empty() {
+            String::new()
+        } else {
+            format!("    {label}: {}\n", items.join(separator))
+        }
+    };
+    let calls = goal.callers.iter().chain([&goal.at]).rev().map(|at| (at, ""));
+    let changes = path.changes.iter().map(|(at, part)| (at, &part[..]));
+    let decisions = path.decisions.iter().map(|(at, side)| (at, if *side { "yes" } else { "no" }));
+    row("checked at", ", called from ", calls.collect())
+        + &row("changes", ", ", changes.collect())
+        + &row("decisions", ", ", decisions.collect())
 }
 
 /// Runs all paths of a step, with a solver of its own.

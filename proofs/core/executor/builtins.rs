@@ -5,7 +5,7 @@ use super::program::split;
 use super::syntax::Type;
 use super::term::{Name, Operator, TRUE, Term, ZERO, and, forall, intern, node, scope, scoped};
 use super::value::Value::{Closure, Data, Items, List, Ref, Scalar, Text};
-use super::value::{Lambda, Part, Run, Stop, Value, refuse};
+use super::value::{Lambda, Part, Place, Run, Stop, Value, refuse};
 
 impl Machine<'_> {
     /// Calls a built-in that has an effect on the path.
@@ -54,9 +54,10 @@ impl Machine<'_> {
             ("merging", [run]) => {
                 return self.merged_or_split(true, &mut |m| m.apply(run, Vec::new()));
             }
-            ("body", [Text(name), rest @ ..])
-                if let Some(function) = self.program.core.get(&split(name)) =>
-            {
+            ("body", [Text(name), rest @ ..]) => {
+                let Some(function) = self.program.core.get(&split(name)) else {
+                    return self.unknown(format!("the core has no function `{name}`"));
+                };
                 return self.body(function, rest.to_vec());
             }
             _ => return self.query(name, arguments),
@@ -74,15 +75,7 @@ impl Machine<'_> {
                     || formula != !TRUE && scope().is_empty() && !self.is_possible(!formula)?;
                 Term::Bool(is_known).into()
             }
-            ("local", [Text(wanted)]) => {
-                match self.locals.iter().rfind(|(name, _)| name == wanted).cloned() {
-                    Some((_, variable)) => self.call(
-                        "Some",
-                        vec![Ref(super::value::Place { variable, path: Vec::new() }.through()?)],
-                    )?,
-                    None => self.call("None", Vec::new())?,
-                }
-            }
+            ("local", [Text(wanted)]) => self.local_variable(wanted)?,
             ("default_like", [example]) if self.program.is_concrete(self.type_of(example)) => {
                 self.default(&Type::named(self.type_of(example)))?
             }
@@ -134,15 +127,35 @@ impl Machine<'_> {
             ("claim" | "initial" | "parameters" | "guards" | "successor" | "updates", _) => {
                 self.protocol(name, arguments)?
             }
-            _ => compute(name, arguments)?,
+            _ => match compute(name, arguments)? {
+                Some(value) => value,
+                None => {
+                    let types: Vec<Name> = arguments.iter().map(Value::type_name).collect();
+                    return self.unknown(format!("`{name}({})` is not known", types.join(", ")));
+                }
+            },
         })
+    }
+
+    /// Returns a `&mut` to a variable around the loop that begins, or `None` if it is not in scope.
+    fn local_variable(&mut self, wanted: Name) -> Run<Value> {
+        let Some((function, locals)) = &self.locals else {
+            return refuse("`local` without a loop");
+        };
+        match locals.iter().rfind(|(name, _)| *name == wanted).cloned() {
+            Some((_, variable)) => {
+                self.call("Some", vec![Ref(Place { variable, path: Vec::new() }.through()?)])
+            }
+            None if function.variables.contains(&wanted) => self.call("None", Vec::new()),
+            None => self.unknown(format!("`{}` has no variable `{wanted}`", function.name)),
+        }
     }
 }
 
-/// Calls a built-in whose result depends only on its arguments.
-fn compute(name: Name, arguments: &[Value]) -> Run<Value> {
+/// Calls a built-in whose result depends only on its arguments, if there is one.
+fn compute(name: Name, arguments: &[Value]) -> Run<Option<Value>> {
     let truth = |value| Value::from(Term::Bool(value));
-    Ok(match (name, arguments) {
+    Ok(Some(match (name, arguments) {
         ("ite", [condition, a, b]) => a.merge(condition.term("Bool")?, b)?,
         ("sum", [Scalar(_, a), Scalar(_, b)]) => {
             Scalar(arguments[0].term("Int")? + arguments[1].term("Int")?, *a || *b)
@@ -175,6 +188,7 @@ fn compute(name: Name, arguments: &[Value]) -> Run<Value> {
         ("same", [a, b]) => truth(a == b),
         ("is_constant", [value]) => truth(matches!(value, Scalar(Term::Int(_) | Term::Bool(_), _))),
         ("is_absent", [value]) => truth(*value == Value::Absent),
+        ("is_option", [value]) => truth(value.type_name() == "Option"),
         ("borrows", [value]) => truth(value.borrows()),
         ("is_wide", [value]) => truth(matches!(value, Scalar(_, true))),
         ("pending", [Text(name), argument]) if !argument.borrows() => {
@@ -187,11 +201,8 @@ fn compute(name: Name, arguments: &[Value]) -> Run<Value> {
         {
             Data(shape, Term::Int(tag as i128), fields.clone())
         }
-        _ => {
-            let types: Vec<Name> = arguments.iter().map(Value::type_name).collect();
-            return refuse(format!("`{name}({})` is not known", types.join(", ")));
-        }
-    })
+        _ => return Ok(None),
+    }))
 }
 
 fn text(value: &Value) -> Run<Name> {

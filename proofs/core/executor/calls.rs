@@ -146,7 +146,15 @@ impl Machine<'_> {
         callee: Code,
         arguments: &[Code],
     ) -> Run<Value> {
-        let (function, arguments) = (self.evaluate(callee)?, self.all(arguments)?);
+        let function = self.evaluate(callee)?;
+        let is_function =
+            matches!(function, Value::Item(key, _) if self.constructor(key).is_none());
+        let arguments = arguments.iter().map(|argument| match argument.1 {
+            // `receive` checks it, with the type of the parameter.
+            Kind::BorrowMut(inner) if is_function => self.place(inner).map(Value::Ref),
+            _ => self.evaluate(argument),
+        });
+        let arguments: Vec<Value> = arguments.collect::<Run<_>>()?;
         self.arrive(code);
         match (&callee.1, self.current().is_core) {
             (Kind::Path(("", "any"), Some(ty)), false) => self.fresh(ty),
@@ -171,6 +179,9 @@ impl Machine<'_> {
                     && closure.variables.iter().any(|(_, x)| x.written.get() > closure.used.get())
                 {
                     return refuse("a variable changes while a closure has it");
+                } else if closure.function.is_core && arguments.iter().any(Value::has_closure) {
+                    // It could make such a change during the call.
+                    return refuse("a closure as the argument of a closure");
                 }
                 let code = closure.code;
                 let result = self.enter(
@@ -188,14 +199,14 @@ impl Machine<'_> {
                 let result = match self.constructor(*key) {
                     Some((shape, variant)) => self.construct(shape, variant, arguments),
                     None if let Some(function) = self.find(*key, user.is_core) => {
-                        self.invoke(function, arguments)
+                        self.invoke_as(*key, function, arguments)
                     }
                     None if *key == ("Default", "default") => {
                         Ok(Value::Pending("default", Rc::new([])))
                     }
                     None if key.1 == "default" => self.default(&Type::named(key.0)),
                     None if key.0.is_empty() && !user.is_core => self.builtin(key.1, &arguments),
-                    None => refuse(format!("`{}::{}` is not known", key.0, key.1)),
+                    None => self.unknown(format!("`{}::{}` is not known", key.0, key.1)),
                 };
                 self.function = outer;
                 result
@@ -223,7 +234,7 @@ impl Machine<'_> {
             self.arrive(code);
             let field = self.field(value, "", name).ok().filter(|_| !is_core);
             let Some(field) = field else {
-                return refuse(format!("`{}::{name}` is not known", owners[0]));
+                return self.unknown(format!("`{}::{name}` is not known", owners[0]));
             };
             let arguments = self.all(arguments)?;
             return self.apply(&field, arguments);
@@ -247,7 +258,28 @@ impl Machine<'_> {
             .chain(arguments.iter().map(|x| self.evaluate(x)))
             .collect::<Run<_>>()?;
         self.arrive(code);
+        self.invoke_as((owners[0], name), function, arguments)
+    }
+
+    /// Calls the function that `find` has returned for a key.
+    fn invoke_as(
+        &mut self,
+        key: Key,
+        function: &'static Function,
+        arguments: Vec<Value>,
+    ) -> Run<Value> {
+        if function.is_replacement && self.current().is_core {
+            self.check_replaced(key, &arguments)?;
+        }
         self.invoke(function, arguments)
+    }
+
+    /// Refuses a name. If the harness uses it, the core may have renamed it.
+    pub(super) fn unknown<T>(&self, what: String) -> Run<T> {
+        if self.current().is_core || self.at.file == "harness/library.rs" {
+            return refuse(what);
+        }
+        refuse(format!("{what}. If you have renamed it, rename it in {} too", self.at.file))
     }
 
     /// Calls a function, and merges its paths unless it has a `&mut` parameter.
@@ -311,19 +343,26 @@ impl Machine<'_> {
         let (frame, at) = (mem::replace(&mut self.frame, self.variables.len()), self.at);
         let caller = self.function.replace(function);
         self.variables.extend_from_slice(captured);
+        self.callers.push(self.at_in_core);
         let bound = parameters.iter().zip(arguments).try_for_each(|((pattern, ty), argument)| {
             let argument = self.conform(argument, ty)?;
-            if self.bind(pattern, argument)? { Ok(()) } else { refuse("this pattern") }
+            let matches = self.bind(pattern, self.receive(argument, ty)?)?;
+            self.declare(pattern, ty);
+            if matches { Ok(()) } else { refuse("this pattern") }
         });
         let result = bound.and_then(|()| self.evaluate(body));
         self.variables.truncate(mem::replace(&mut self.frame, frame));
         self.function = caller;
+        if let Some(call) = self.callers.pop().filter(|_| !matches!(result, Err(Stop::Refused(_))))
+        {
+            self.at_in_core = call;
+        }
         let (Ok(value) | Err(Stop::Return(value))) = result else { return result };
         self.at = at;
         Ok(value)
     }
 
-    fn resolved<'t>(&self, ty: &'t Type) -> &'t Type {
+    pub(super) fn resolved<'t>(&self, ty: &'t Type) -> &'t Type {
         self.program.aliases.get(ty.name).map_or(ty, |alias| self.resolved(alias))
     }
 
@@ -413,6 +452,9 @@ impl Machine<'_> {
             ("C" | "u128" | "String", _) => Value::Scalar(symbol("", "Int", None), false),
             ("bool", _) => symbol("", "Bool", None).into(),
             (sort, _) if self.program.sorts.contains(&sort) => symbol("", sort, None).into(),
+            ("Box", [inner]) if self.resolved(inner).name == "Option" => {
+                return refuse("a boxed `Option`");
+            }
             ("Box" | "&", [inner]) => self.any(inner, name, keys)?,
             ("[;]", [element]) => {
                 self.array(ty, &mut |m, k| m.any(element, &format!("{name}.{k}"), keys))?
@@ -454,7 +496,7 @@ impl Machine<'_> {
 }
 
 /// Returns whether an expression is a variable or a part of one, and so has no effects.
-fn is_plain(code: Code) -> bool {
+pub(super) fn is_plain(code: Code) -> bool {
     matches!(code.1, Kind::Path(..))
         || matches!(code.1, Kind::Field(inner, _) | Kind::Deref(inner) if is_plain(inner))
 }

@@ -1,5 +1,6 @@
 //! The meaning of expressions, patterns and loops.
 
+use super::calls::is_plain;
 use super::machine::{Machine, Rule};
 use super::syntax::{Closure, Code, Key, Kind, Pattern, Shape, Type};
 use super::term::{FALSE, Name, Term, ZERO, and};
@@ -30,7 +31,7 @@ impl Machine<'_> {
                 value => value,
             },
             Kind::Borrow(inner) => self.evaluate(inner)?.load()?,
-            Kind::BorrowMut(inner) => Value::Ref(self.place(inner)?),
+            Kind::BorrowMut(inner) => self.place(inner).and_then(|place| self.lend(place))?,
             Kind::Tuple(fields) => Value::tuple(self.all(fields)?),
             Kind::Array(items) => Value::items(self.all(items)?),
             Kind::Struct(key, fields, rest) => self.literal(*key, fields, *rest)?,
@@ -89,9 +90,11 @@ impl Machine<'_> {
                 self.evaluate(inner)
             }
             Kind::Statement(inner) => self.evaluate(inner),
-            Kind::Let(pattern, value) => {
-                let value = self.evaluate(value)?;
-                Ok(Term::Bool(self.bind(pattern, value)?).into())
+            Kind::Let(pattern, source) => {
+                let value = self.evaluate(source)?;
+                let matches = self.bind(pattern, value)?;
+                self.declare_like(pattern, source);
+                Ok(Term::Bool(matches).into())
             }
             Kind::Require(binding, _) if self.holds(&[binding], size)? => Ok(Value::unit()),
             Kind::Require(_, otherwise) => {
@@ -101,10 +104,10 @@ impl Machine<'_> {
                 let branch = if self.holds(conditions, size)? { then } else { otherwise };
                 self.within(size, branch)
             }
-            Kind::Match(value, arms) => {
-                let value = self.evaluate(value)?;
+            Kind::Match(source, arms) => {
+                let value = self.evaluate(source)?;
                 for (pattern, guard, body) in arms {
-                    if self.bind(pattern, value.clone())? && self.holds(guard, size)? {
+                    if self.bind(pattern, value.clone())? && self.guard(guard, source, size)? {
                         return self.within(size, body);
                     }
                     self.variables.truncate(size);
@@ -157,6 +160,28 @@ impl Machine<'_> {
         Ok(true)
     }
 
+    /// Decides a guard. Rust reads a matched place again afterwards, so the guard must not change it.
+    fn guard(&mut self, guard: &[Code], matched: Code, size: usize) -> Run<bool> {
+        if guard.is_empty() || !self.current().is_core || !is_plain(matched) {
+            return self.holds(guard, size);
+        }
+        let read = |m: &mut Self| {
+            let bindings = m.variables.split_off(size);
+            let value = m.evaluate(matched)?;
+            m.variables.extend(bindings);
+            Ok((value.clone().load()?, value))
+        };
+        let (before, holds) = (read(self)?, self.holds(guard, size)?);
+        if before == read(self)? { Ok(holds) } else { refuse("a guard changes the matched value") }
+    }
+
+    /// Returns the storage for a variable or temporary of the current function.
+    fn allocate(&self, value: Value) -> Place {
+        let place = Place::new(value);
+        place.variable.may_share.set(self.current().is_core);
+        place
+    }
+
     fn capture(&mut self, code: &'static Closure) -> Run<Value> {
         let used =
             self.variables[self.frame..].iter().filter(|(name, _)| code.names.contains(name));
@@ -175,7 +200,7 @@ impl Machine<'_> {
             Value::Data(shape, _, fields) if let Some(field) = shape.field(variant, name) => {
                 Ok(fields[field.index].clone())
             }
-            other => refuse(format!("{} has no field `{name}`", other.type_name())),
+            other => self.unknown(format!("{} has no field `{name}`", other.type_name())),
         }
     }
 
@@ -200,7 +225,7 @@ impl Machine<'_> {
                     Ok(place)
                 }
             }
-            _ => Ok(Place::new(self.evaluate(code)?)),
+            _ => self.evaluate(code).map(|value| self.allocate(value)),
         }
     }
 
@@ -252,7 +277,7 @@ impl Machine<'_> {
         let size = self.variables.len();
         match pattern {
             Pattern::Any => {}
-            Pattern::Bind(name) => self.variables.push((name, Variable::new(value, now(), false))),
+            Pattern::Bind(name) => self.variables.push((name, self.allocate(value).variable)),
             Pattern::Literal(literal) => {
                 let is_equal = value.equal(&self.evaluate(literal)?)?;
                 return self.branch(is_equal);
@@ -294,7 +319,7 @@ impl Machine<'_> {
                 for (name, pattern) in parts {
                     let part = match &place {
                         Some(place) => {
-                            Value::Ref(part_of(place.clone(), shape.variants[variant], name)?)
+                            self.lend(part_of(place.clone(), shape.variants[variant], name)?)?
                         }
                         None => self.field(data.clone(), shape.variants[variant], name)?,
                     };
@@ -378,7 +403,7 @@ impl Machine<'_> {
             .get(self.current().name)
             .filter(|_| !matches!(over, Some((_, true))));
         if let Some(hook) = hook.filter(|hook| !self.is_read(hook.name)) {
-            self.locals = self.variables[self.frame..].to_vec();
+            self.locals = Some((self.current(), self.variables[self.frame..].to_vec()));
             let list = over.map(|(list, _)| list.clone());
             let rule =
                 self.invoke(hook, list.iter().take(hook.parameters.len()).cloned().collect())?;

@@ -136,7 +136,10 @@ impl Lowering {
                     name if name.starts_with(char::is_uppercase) => {
                         Pattern::Data(("", name), vec![])
                     }
-                    name => Pattern::Bind(name),
+                    name => {
+                        self.variables.push(name);
+                        Pattern::Bind(name)
+                    }
                 }
             }
             Pat::Reference(to) => Pattern::Reference(self.pattern(&to.pat)?.into()),
@@ -191,7 +194,10 @@ impl Lowering {
             };
             list.push(self.statement(lowered));
         }
-        if let Some(Stmt::Expr(_, Some(_))) = block.stmts.last() {
+        if let Some(
+            Stmt::Expr(_, Some(_)) | Stmt::Macro(syn::StmtMacro { semi_token: Some(_), .. }),
+        ) = block.stmts.last()
+        {
             list.push(code(at, Kind::Tuple(vec![])));
         }
         Ok(code(at, Kind::Block(list)))
@@ -242,12 +248,6 @@ impl Lowering {
             Expr::Index(x) if !self.is_core => {
                 Kind::Index(self.expression(&x.expr)?, self.expression(&x.index)?)
             }
-            // A variable may hold a `&`, and a pattern on it would bind a `&mut` instead of a value.
-            Expr::Reference(to)
-                if to.mutability.is_some() && self.is_core && !is_typed(&to.expr) =>
-            {
-                return self.refuse(to, "a `&mut` to this, except as an argument");
-            }
             Expr::Reference(to) if to.mutability.is_some() => {
                 Kind::BorrowMut(self.expression(&to.expr)?)
             }
@@ -283,7 +283,7 @@ impl Lowering {
                 let fields = fields.collect::<Lowered<_>>()?;
                 Kind::Struct(self.key(path)?, fields, self.all(rest.as_deref())?.pop())
             }
-            Expr::Call(call) => self.call(call)?,
+            Expr::Call(call) => Kind::Call(self.expression(&call.func)?, self.all(&call.args)?),
             Expr::MethodCall(call) => return self.method_call(call),
             Expr::Macro(call) => self.macro_call(&call.mac)?,
             _ => self.control(expression)?,
@@ -379,19 +379,6 @@ impl Lowering {
         })
     }
 
-    fn call(&mut self, call: &syn::ExprCall) -> Lowered<Kind> {
-        let callee = self.expression(&call.func)?;
-        let is_function =
-            matches!(callee.1, Kind::Path((_, name), _) if name.starts_with(char::is_lowercase));
-        let arguments = call.args.iter().map(|argument| match argument {
-            Expr::Reference(to) if to.mutability.is_some() && is_function => {
-                Ok(code(callee.0, Kind::BorrowMut(self.expression(&to.expr)?)))
-            }
-            _ => self.expression(argument),
-        });
-        Ok(Kind::Call(callee, arguments.collect::<Lowered<_>>()?))
-    }
-
     fn method_call(&mut self, call: &syn::ExprMethodCall) -> Lowered<Code> {
         let (at, method) = (self.at(&call.method), name(&call.method));
         let (receiver, arguments) = (self.expression(&call.receiver)?, self.all(&call.args)?);
@@ -449,14 +436,6 @@ impl Lowering {
             code(at, Kind::Tuple(vec![])),
         ))
     }
-}
-
-/// Returns whether a place is a named field or the target of a reference. Its type is declared.
-fn is_typed(place: &Expr) -> bool {
-    matches!(
-        place,
-        Expr::Unary(_) | Expr::Field(syn::ExprField { member: syn::Member::Named(_), .. })
-    )
 }
 
 fn code(at: At, kind: Kind) -> Code {

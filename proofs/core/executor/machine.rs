@@ -16,8 +16,9 @@ use std::rc::Rc;
 #[derive(Debug)]
 pub struct Goal {
     pub name: String,
-    /// The line of the core that ran last.
+    /// The line of the core that is running, if any, and those of the calls that lead to it.
     pub at: At,
+    pub callers: Vec<At>,
     pub formula: Term,
     pub attempts: Vec<Vec<Term>>,
 }
@@ -31,6 +32,8 @@ pub struct Path {
     /// The goals that no earlier path had.
     pub goals: Vec<Goal>,
     pub decisions: Vec<(At, bool)>,
+    /// The lines of the core that changed a part of a static, with that part.
+    pub changes: Vec<(At, String)>,
     /// The statements of the core that ran, with their conditions. This needs `Machine::trace`.
     pub reached: BTreeMap<At, Vec<Term>>,
     pub executed: BTreeSet<Name>,
@@ -55,6 +58,8 @@ struct Choices {
     others: Vec<Vec<bool>>,
 }
 
+type Variables = Vec<(Name, Rc<Variable>)>;
+
 /// The state of one path.
 pub struct Machine<'a> {
     pub program: &'static Program,
@@ -74,16 +79,18 @@ pub struct Machine<'a> {
     /// The number of fresh values.
     pub(super) count: usize,
     /// The variables of all active functions. Those of the current one begin at `frame`.
-    pub(super) variables: Vec<(Name, Rc<Variable>)>,
+    pub(super) variables: Variables,
     pub(super) frame: usize,
     pub(super) function: Option<&'static Function>,
-    pub(super) statics: Vec<(Name, Rc<Variable>)>,
-    /// The variables around the loop that begins.
-    pub(super) locals: Vec<(Name, Rc<Variable>)>,
+    pub(super) statics: Variables,
+    /// The function and the variables around the loop that begins.
+    pub(super) locals: Option<(&'static Function, Variables)>,
     /// The replacements that `read` has switched off, or `unread` on. The last one counts.
     pub(super) switches: Vec<(Name, bool)>,
     pub(super) at: At,
     pub(super) at_in_core: At,
+    /// The value of `at_in_core` at each active call.
+    pub(super) callers: Vec<At>,
 }
 
 /// Runs all paths of `run`, and passes each to `visit` until that returns false.
@@ -119,6 +126,7 @@ pub fn explore(
             switches,
             at,
             at_in_core: at,
+            callers: Vec::new(),
         };
         let why = match run(&mut m) {
             Ok(value) => m.path.result.replace(value).and(None),
@@ -174,6 +182,7 @@ impl Machine<'_> {
             self.path.goals.push(Goal {
                 name: name.into(),
                 at: self.at_in_core,
+                callers: self.callers.clone(),
                 formula,
                 attempts,
             });
@@ -337,10 +346,13 @@ impl Machine<'_> {
 
     pub(super) fn store(&mut self, place: &Place, new: &Value) -> Run<Value> {
         self.prepare_store(place, "")?;
-        let is_shared =
-            matches!(place.path.last(), Some(Part::Field(field)) if field.ty.is_shared());
-        if self.is_for_core() && (is_shared || !place.get()?.yields_to(new)) {
-            return refuse("an assignment that replaces a reference, or a list of effects");
+        if self.is_for_core() {
+            let old = place.get()?;
+            if self.overwrites_reference(place, &old) || !old.yields_to(new) {
+                return refuse("an assignment that replaces a reference, or a list of effects");
+            } else if place.variable.created == 0 {
+                self.path.changes.push((self.at_in_core, describe(&place.path, "")));
+            }
         }
         let whole = place.variable.value.borrow().updated(&place.path, TRUE, new)?;
         place.variable.value.replace(whole);

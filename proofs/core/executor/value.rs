@@ -73,6 +73,8 @@ pub struct Variable {
     pub created: u64,
     pub written: Cell<u64>,
     pub is_read_only: bool,
+    /// Whether it belongs to the core, and no declared type rules out that it holds a `&`.
+    pub may_share: Cell<bool>,
     pub value: RefCell<Value>,
 }
 
@@ -102,7 +104,8 @@ impl PartialEq for Variable {
 
 impl Variable {
     pub fn new(value: Value, created: u64, is_read_only: bool) -> Rc<Variable> {
-        Rc::new(Variable { created, written: Cell::new(0), is_read_only, value: value.into() })
+        let (written, may_share) = Default::default();
+        Rc::new(Variable { created, written, is_read_only, may_share, value: value.into() })
     }
 }
 
@@ -296,21 +299,31 @@ impl Value {
 
     /// Returns whether the value gives access to a variable.
     pub fn borrows(&self) -> bool {
+        self.has_leaf(|leaf| matches!(leaf, Value::Ref(_) | Value::Closure(_)))
+    }
+
+    pub fn has_closure(&self) -> bool {
+        self.has_leaf(|leaf| match leaf {
+            Value::Ref(place) => place.get().is_ok_and(|value| value.has_closure()),
+            _ => matches!(leaf, Value::Closure(_)),
+        })
+    }
+
+    fn has_leaf(&self, test: fn(&Value) -> bool) -> bool {
         match self {
-            Value::Data(_, _, parts) => parts.iter().any(Value::borrows),
-            Value::Items(parts) => parts.iter().any(Value::borrows),
-            Value::List(list) => list.2.body.borrows(),
-            _ => matches!(self, Value::Ref(_) | Value::Closure(_)),
+            Value::Data(_, _, parts) => parts.iter().any(|part| part.has_leaf(test)),
+            Value::Items(parts) => parts.iter().any(|part| part.has_leaf(test)),
+            Value::List(list) => list.2.body.has_leaf(test),
+            _ => test(self),
         }
     }
 
     /// Returns whether the core may overwrite the value with another. It must not remove a struct
-    /// that the harness has put in the place of a list, or a reference.
+    /// that the harness has put in the place of a list.
     pub fn yields_to(&self, new: &Value) -> bool {
         match (self, new) {
-            (Value::Data(shape, _, old), Value::Data(_, _, new)) => {
-                !shape.fields.iter().any(|field| field.ty.is_shared())
-                    && old.iter().zip(new.iter()).all(|(old, new)| old.yields_to(new))
+            (Value::Data(_, _, old), Value::Data(_, _, new)) => {
+                old.iter().zip(new.iter()).all(|(old, new)| old.yields_to(new))
             }
             (Value::Data(..), list) | (list, Value::Data(..)) => list.type_name() != "List",
             _ => true,

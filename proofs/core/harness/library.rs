@@ -98,8 +98,9 @@ impl mem {
 }
 
 impl Box {
+    /// A box is its content here, so `Box::as_mut` would be mistaken for `Option::as_mut`.
     pub fn new(value: _) -> _ {
-        unborrowed(value)
+        if is_option(value) { refuse("a boxed `Option`") } else { unborrowed(value) }
     }
 }
 

@@ -115,6 +115,16 @@ pub(crate) fn order_of_evaluation(s: &mut Sample) -> (Pair, bool, Option<bool>, 
         s.a = 0;
         LIMIT
     });
+    assert_eq!(
+        {
+            matches!(s.note(7), 7);
+        },
+        ()
+    );
+    match s.b {
+        b if mem::replace(&mut s.pair.x, b) > 1 => {}
+        b => s.a = b,
+    }
     (pair, lazy, both(s), early)
 }
 
