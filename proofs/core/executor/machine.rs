@@ -350,6 +350,8 @@ impl Machine<'_> {
             let old = place.get()?;
             if self.overwrites_reference(place, &old) || !old.yields_to(new) {
                 return refuse("an assignment that replaces a reference, or a list of effects");
+            } else if matches!(old, Value::Pending(..)) && new.type_name() == "Option" {
+                return refuse("an `Option` that may be boxed; declare its type");
             } else if place.variable.created == 0 {
                 self.path.changes.push((self.at_in_core, describe(&place.path, "")));
             }
