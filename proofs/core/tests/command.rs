@@ -30,7 +30,11 @@ fn only_a_whole_proof_is_called_proved() {
     let vote = "self.state.voted_for = Some(candidate);";
     let early = format!("{vote} self.send(candidate, Message::VoteGranted);");
     let cast = "Index(self.0.saturating_add(count as u64))";
-    let cases: [((i32, String), i32, &[&str]); 5] = [
+    let send = "pub send: Vec<Envelope<C>>,";
+    let held = "let held = self.state.log.after(previous, entries.len()).zip(&entries);";
+    let used_up = "let mut ours = self.state.log.after(previous, entries.len()); \
+        terms_are_ordered(snapshot.term, &mut ours, snapshot.term); let held = ours.zip(&entries);";
+    let cases: [((i32, String), i32, &[&str]); 7] = [
         (run(&["first_start"]), 0, &["INCOMPLETE"]),
         (run(&["--solver", "no-such-z3"]), 3, &["NOT RUN", "--solver"]),
         (run(&["no_such_step"]), 2, &["NOT PROVED", "--list"]),
@@ -43,6 +47,16 @@ fn only_a_whole_proof_is_called_proved() {
             run_edited("crash", "types.rs", "Index(self.0.saturating_add(count))", cast),
             2,
             &["NOT PROVED", "refused", "types.rs:", "count as u64"],
+        ),
+        (
+            run_edited("roles", "effects.rs", send, &format!("{send} pub urgent: bool,")),
+            2,
+            &["NOT PROVED", "effects.rs:", "`Effects::urgent`"],
+        ),
+        (
+            run_edited("receive.AppendEntries", "replication.rs", held, used_up),
+            2,
+            &["NOT PROVED", "refused", "replication.rs:", "`&mut`"],
         ),
     ];
     for ((code, output), expected, texts) in cases {

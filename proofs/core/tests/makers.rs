@@ -16,17 +16,20 @@ fn an_item_that_no_step_covers_is_refused() {
     let files = harness_files(&path("harness")).unwrap();
     let files = files.iter().map(|file| file.display().to_string());
     let harness: Vec<_> = files.map(|file| (file.clone(), source(&file))).collect();
-    for row in rows(include_str!("uncovered.txt")) {
-        let [expected, edited, old, new] = row[..] else { panic!("{row:?} needs four columns") };
+    for group in include_str!("uncovered.txt").split("\n\n").skip(1) {
         let core = |file: &str| {
-            let text = source(&format!("../../src/core/{file}")) + "END";
-            assert!(file != edited || text.matches(old).count() == 1, "{row:?} does not apply");
-            let new = if file == edited { &new.replace("$0", old) } else { old };
-            Ok(text.replace(old, new).trim_end_matches("END").to_owned())
+            let mut text = source(&format!("../../src/core/{file}"));
+            for row in rows(group).filter(|row| row[1] == file) {
+                let (old, new) = (row[2], row[3].replace("$0", row[2]));
+                assert!(old == "END" || text.matches(old).count() == 1, "{row:?} does not apply");
+                text = if old == "END" { text + &new } else { text.replace(old, &new) };
+            }
+            Ok(text)
         };
-        let result = Program::parse(&core, &harness).and_then(|x| scope::check(x, &core));
-        let verdict = result.err().unwrap_or("accepted".into());
-        assert!(verdict.contains(expected), "{row:?}: {verdict}");
+        let why = Program::parse(&core, &harness).and_then(|x| scope::check(x, &core)).unwrap_err();
+        let expected: Vec<&str> = rows(group).map(|row| row[0]).filter(|x| *x != "none").collect();
+        assert_eq!(expected.iter().find(|text| !why.contains(*text)), None, "{why}");
+        assert_eq!(expected.len(), why.lines().count(), "{why}");
     }
 }
 
@@ -54,12 +57,13 @@ fn is_message(path: &syn::Path) -> bool {
     path.segments.iter().any(|segment| lists("Envelope Message", name(&segment.ident)))
 }
 
-/// Returns whether a place may be part of an envelope. The other owners of a `term` are listed.
+/// Returns whether a place may be part of an envelope. Other fields with its names are listed.
 fn is_in_envelope(place: &syn::Expr) -> bool {
     let syn::Expr::Field(field) = place else { return false };
     let is_named =
         matches!(&field.member, syn::Member::Named(x) if lists("from to term message", name(x)));
-    is_named && !mentions(place, &["self.term", "bounds.term"]) || is_in_envelope(&field.base)
+    is_named && !mentions(place, &["self.term", "bounds.term", "hello.from"])
+        || is_in_envelope(&field.base)
 }
 
 impl Visit<'_> for Suspects {
@@ -76,9 +80,13 @@ impl Visit<'_> for Suspects {
             {
                 self.note(mentions(item, &["Log<", "State<"]), item);
             }
-            Item::Use(_) => {
-                self.note(mentions(item, &["Message::", "Message as", "Envelope as"]), item)
-            }
+            Item::Use(_) => self.note(
+                mentions(
+                    item,
+                    &["Message::", " Message as", ":Message as", "{Message as", "Envelope as"],
+                ),
+                item,
+            ),
             _ => {}
         }
         visit::visit_item(self, item);

@@ -20,7 +20,8 @@ fn enter_the_core(parameters: &Parameters, state: &mut State, input: Input, effe
     let expected = (Some([(parameters, *state, input, Effects::default())]), results);
     goal_from("step only calls step_into", same((INNER_CALLS, returned), expected), [""]);
     INNER_CALLS = None;
-    body("step_into", parameters, state, input, effects);
+    let result = body("step_into", parameters, state, input, effects);
+    goal_from("the effects are the only output", same(result, ()), [""]);
 }
 
 /// Each step of the proof begins with the default effects. `step_into` accepts no others, except
@@ -74,9 +75,11 @@ fn transport(name: _) {
     let is_true = |envelope| fact(WORLD.a, envelope, START.chooser, START.data);
     assume_reachable();
     assume(is_true(whole));
-    let Some(made) = body(name, whole) else { return };
+    let (before, made) = (whole, body(name, &mut whole));
+    goal("the transport keeps the original", same(whole, before));
+    let Some(made) = made else { return };
     let envelopes = match name {
-        "halves" => [made.0, made.1],
+        "halves" if same(made, (made.0, made.1)) => [made.0, made.1],
         "bare_heartbeat" => [made],
     };
     for mut envelope in envelopes {
