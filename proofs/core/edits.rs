@@ -318,4 +318,20 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
         "Index(1)",
         "",
     ],
+    [
+        "append_each_command_twice",
+        "input.Propose",
+        "proposal.rs",
+        "self.append_as_leader(entries);",
+        "let copies = entries.clone(); entries.extend(copies); $0",
+        "",
+    ],
+    [
+        "invent_a_round_in_a_bare_heartbeat",
+        "transport.bare_heartbeat",
+        "../peers/rewrite.rs",
+        "Vec::new(), commit_index, round",
+        "$0: round.next()",
+        "",
+    ],
 ];
