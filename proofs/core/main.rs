@@ -222,8 +222,6 @@ fn print_coverage(program: &Program, outcomes: &[Outcome]) {
         others.copied().collect::<Vec<_>>().join(", ")
     );
     println!("Assumed: the core gets no value from {}.", scope::EXCLUDED.replace(' ', ", "));
-    println!(
-        "Assumed: each delivered message states a true fact, as those of the core and the transport do."
-    );
+    println!("Assumed: each delivered message states a true fact.");
     println!("proofs/core/README.md lists the other assumptions.");
 }

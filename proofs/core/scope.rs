@@ -1,7 +1,7 @@
 //! Refuses a core that has grown beyond what the steps of the proof cover.
 //!
 //! The steps execute whatever `step_into` calls. They would not notice a new kind of output, a new
-//! function with which a caller makes a value, or another encoding. So each of these is listed here.
+//! function with which a caller makes a value, or another encoding. So this file lists them all.
 
 use crate::executor::lower::{lists, name};
 use crate::executor::term::Name;
@@ -171,7 +171,8 @@ impl<'ast> Visit<'ast> for Scope<'_> {
                 |file| file == self.file && matches!(field.vis, syn::Visibility::Inherited);
             let exposed = GUARDED.iter().find(|[ty, file, _]| *ty == owner && !is_private(*file));
             self.within(own, |scope| {
-                let what = "is an output that no step checks. Give it a meaning in the harness, and list it in proofs/core/scope.rs";
+                let what = "is an output that no step checks. Give it a meaning in the harness, \
+                    and list it in proofs/core/scope.rs";
                 scope.require(is_known, &field.ty, what);
                 if let Some([_, file, _]) = exposed {
                     scope.require(false, &field.ty, &format!("must be private to {file}"));
@@ -188,7 +189,8 @@ impl<'ast> Visit<'ast> for Scope<'_> {
         if attribute.path().is_ident("serde") {
             let (owner, text) = (self.owners.join("::"), attribute.span().source_text());
             let is_known = ENCODINGS.contains(&(&owner, &text.unwrap_or_default()));
-            let what = "has a new encoding. Show that it keeps each value, and list it in proofs/core/scope.rs";
+            let what = "has a new encoding. Show that it keeps each value, \
+                and list it in proofs/core/scope.rs";
             self.require(is_known, attribute, what);
         }
     }

@@ -38,6 +38,10 @@ use quorate_peers::{frame, handshake};
 #[path = "../../../src/peers/message.rs"]
 mod message;
 
+#[allow(dead_code, reason = "the targets only decode")]
+#[path = "../../../src/peers/rewrite.rs"]
+mod rewrite;
+
 #[path = "../../../src/server/rate_limit.rs"]
 mod rate_limit;
 #[path = "../../../src/server/http/request.rs"]
