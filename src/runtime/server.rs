@@ -146,6 +146,10 @@ where
         let reason = format!("terms of the log decrease, or exceed the server's term {term}");
         return Err(StartError::Recovered(reason));
     }
+    let snapshot = log.snapshot();
+    if snapshot.membership.as_ref().is_some_and(|(index, _)| *index > snapshot.last.index) {
+        return Err(StartError::Recovered("the snapshot has a membership after its end".into()));
+    }
     storage.set_limit(limits.max_log_bytes);
     let store = storage.snapshots();
     let recorded = log.snapshot().last;

@@ -5,7 +5,7 @@
 //! decisions: every log of the protocol satisfies them.
 
 use crate::identity::Identity;
-use quorate_core::{Entry, Founders, Index, ServerId, Term};
+use quorate_core::{Entry, Founders, Index, ServerId, Snapshot, Term};
 use serde::{Deserialize, Serialize};
 
 /// The state after some records, without the entries. The initial members come first, then the
@@ -62,7 +62,16 @@ pub(crate) struct Bounds {
 impl Bounds {
     /// Returns the bounds after the record of a snapshot, or the reason why it does not continue
     /// the log.
-    pub(crate) fn compacted(self, last: Index, length: Index) -> Result<Bounds, String> {
+    pub(crate) fn compacted(self, snapshot: &Snapshot, length: Index) -> Result<Bounds, String> {
+        if !snapshot.last.is_well_formed() {
+            return Err(format!("has a snapshot up to {}, which is no entry", snapshot.last));
+        }
+        let last = snapshot.last.index;
+        if let Some((index, _)) = snapshot.membership.as_ref().filter(|(index, _)| *index > last) {
+            return Err(format!(
+                "has a snapshot up to {last} with the membership of entry {index}"
+            ));
+        }
         let is_installed = length == last;
         if length != self.length && !is_installed || last > length {
             let held = self.length;

@@ -58,7 +58,7 @@ impl<C> Replay<C> {
         if !is_restored {
             self.base.check_write()?;
         }
-        self.base.bounds = self.base.bounds.compacted(last.index, length)?;
+        self.base.bounds = self.base.bounds.compacted(&snapshot, length)?;
         if is_restored {
             // The log begins with a backup. The server has entered the term of its last entry.
             self.base.bounds.term = last.term;

@@ -296,7 +296,10 @@ impl<C: Serialize, F: Files> Wal<C, F> {
             // An installed snapshot replaces the log, and the write continues it.
             let installed = write.snapshot.as_ref().map(|snapshot| snapshot.last.index);
             let truncate_to = installed.unwrap_or(write.truncate_to);
-            bounds.length = installed.unwrap_or(bounds.length);
+            if let Some(snapshot) = &write.snapshot {
+                let compacted = bounds.compacted(snapshot, truncate_to);
+                bounds = compacted.map_err(|reason| self.discontinuous(reason))?;
+            }
             bounds = bounds
                 .after(truncate_to, &write.entries, write.term, write.voted_for)
                 .map_err(|reason| self.discontinuous(reason))?;
@@ -382,7 +385,7 @@ impl<C, F: Files> Wal<C, F> {
         let length = self.base.bounds.length;
         let compaction = Compaction { snapshot: snapshot.clone(), length };
         (self.base.check_write())
-            .and_then(|()| self.base.bounds.compacted(snapshot.last.index, length))
+            .and_then(|()| self.base.bounds.compacted(snapshot, length))
             .map_err(|reason| self.discontinuous(reason))?;
         let batch =
             put_snapshot(self.new_batch(), &compaction).map_err(|reason| self.encoding(reason))?;

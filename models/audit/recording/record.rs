@@ -109,9 +109,7 @@ impl Record {
             Record::Receive(envelope) => RecordedInput::Receive(envelope),
             Record::Append { from, term, previous, entries, commit_index, round } => {
                 let entries = entries.into_iter().flat_map(|(of, count)| {
-                    // The no-op of the previous entry's term comes before these entries.
-                    let skipped = usize::from(of == previous.term);
-                    entries_of_term(of, count.min(MAX_COUNT as u64) + skipped as u64).skip(skipped)
+                    entries_of_term(previous.term, of, count.min(MAX_COUNT as u64))
                 });
                 let entries = entries.collect();
                 let message = Message::AppendEntries { previous, entries, commit_index, round };

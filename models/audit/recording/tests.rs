@@ -6,11 +6,11 @@ use super::whole_state::WholeState;
 use crate::input::RecordedInput;
 use crate::testing::n;
 use quorate_core::{
-    Addresses, Configuration, Entry, Envelope, Index, Input, LogId, LogPosition, Member,
-    Membership, Message, Payload, Round, ServerSet, State, Successor, Term,
+    Addresses, Configuration, Entry, Envelope, Index, Input, Log, LogId, LogPosition, Member,
+    Membership, Message, Payload, Round, ServerSet, Snapshot, State, Successor, Term,
 };
 
-/// Returns a membership of these voters with their logs and addresses.
+/// Returns a joint membership with a learner. These new voters have logs and addresses.
 fn membership(ids: &[u32]) -> Membership {
     let voters: ServerSet = ids.iter().copied().map(n).collect();
     let member = |id| Member {
@@ -18,7 +18,9 @@ fn membership(ids: &[u32]) -> Membership {
         log: LogId(id.into()),
         addresses: Addresses { peers: format!("10.0.0.{id}:7379"), ..Addresses::default() },
     };
-    let configuration = Configuration::new(voters).expect("some voters");
+    let configuration =
+        Configuration::try_from((voters, ServerSet::only(n(4)), ServerSet::only(n(5))))
+            .expect("some voters");
     let members = ids.iter().copied().map(member).collect();
     Membership { members, ..Membership::from(configuration) }
 }
@@ -58,7 +60,11 @@ fn inputs_keep_their_memberships() {
         Input::Receive(Envelope { from: n(1), to: n(2), term: Term(3), message })
     };
     let appended = (0..7).flat_map(|previous| (0..=7).map(move |count| append(previous, count)));
+    let snapshot = Log::from_iter(entries()).snapshot_at(Index(5)).expect("an entry");
+    let message = Message::InstallSnapshot(snapshot);
     let others = [
+        Input::Receive(Envelope { from: n(1), to: n(2), term: Term(3), message }),
+        Input::Compact(Index(5)),
         Input::Change(membership(&[1, 2, 3])),
         Input::Transfer(Successor::Any),
         Input::Transfer(Successor::Server(n(3))),
@@ -72,14 +78,43 @@ fn inputs_keep_their_memberships() {
     assert_eq!(decoded, inputs.iter().map(RecordedInput::from).collect::<Vec<_>>());
 }
 
+/// Encodes a value, and decodes it as a state.
+fn restored(value: &impl serde::Serialize) -> Result<State<()>, &'static str> {
+    let bytes = postcard::to_allocvec(value).expect("encoded");
+    postcard::from_bytes::<WholeState>(&bytes).expect("decoded").restore()
+}
+
 #[test]
-fn states_keep_their_memberships() {
+fn states_keep_their_snapshots_and_memberships() {
     let founders = membership(&[1, 2]).configuration;
     for length in 0..=entries().len() {
-        let log = entries().into_iter().take(length).collect();
-        let state = State::recover(n(1), founders, Term(3), None, log);
-        assert_eq!(WholeState::from(&state).restore(), Ok(state));
+        for compacted in 0..=length as u64 {
+            let mut log: Log<()> = entries().into_iter().take(length).collect();
+            log.compact(Index(compacted));
+            let state = State::recover(n(1), founders, Term(3), None, log);
+            assert_eq!(restored(&WholeState::from(&state)), Ok(state));
+        }
     }
+}
+
+#[test]
+fn states_with_invalid_logs_are_refused() {
+    let log = |last: u64, change: u64| {
+        let last = LogPosition { term: Term(2), index: Index(last) };
+        let membership = Some((Index(change), Box::new(membership(&[1]))));
+        Log::<()>::from(Snapshot { last, membership })
+    };
+    // Two entries of a term follow the log, and one membership is listed.
+    let is_read = |log: Log<()>, term: u64, change: u64| {
+        let state = State::recover(n(1), membership(&[1]).configuration, Term(3), None, log);
+        restored(&(state, vec![(term, 2_u64)], vec![(change, membership(&[2]))])).is_ok()
+    };
+    assert!(is_read(log(3, 3), 2, 5));
+    assert!(!is_read(log(3, 4), 2, 5), "a membership after the end of its snapshot");
+    assert!(!is_read(log(3, 3), 1, 5), "a term that decreases");
+    assert!(!is_read(log(3, 3), 2, 6), "a membership without an entry");
+    assert!(!is_read(log(u64::MAX, 3), 2, u64::MAX), "an index that overflows");
+    assert!(!is_read(Log::from_iter(entries()), 3, 2), "entries beside the snapshot");
 }
 
 /// Otherwise, the audit would not notice that a server has lost its configuration.

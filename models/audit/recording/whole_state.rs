@@ -51,30 +51,47 @@ impl WholeState {
     /// Returns the state with its log.
     ///
     /// # Errors
-    /// If the log is too long.
+    /// If the log is too long or invalid.
     pub(crate) fn restore(self) -> Result<State<()>, &'static str> {
         let length = self.log.iter().try_fold(0_u64, |sum, (_, count)| sum.checked_add(*count));
         if length.is_none_or(|length| length > MAX_ENTRIES) {
             return Err("the log has more than 134,217,728 entries");
         }
         let mut state = self.state;
-        let first = state.log.last_index().next();
-        let entries = self.log.iter().flat_map(|(term, count)| entries_of_term(*term, *count));
+        // Deserialization does not check the fields of a log against each other.
+        let (snapshot, end) = (state.log.snapshot(), state.log.snapshot().last);
+        if state.log != Log::from(snapshot.clone())
+            || state.log.last_membership_index() > end.index
+            || end.index.0 > u64::MAX / 2
+        {
+            return Err("the snapshot of the log is invalid");
+        }
+        let entries =
+            self.log.iter().flat_map(|&(term, count)| entries_of_term(end.term, term, count));
         let mut memberships = self.memberships.into_iter().peekable();
-        for (entry, index) in entries.zip(first.0..) {
+        for (entry, index) in entries.zip(end.index.next().0..) {
             let held = memberships.next_if(|(held, _)| *held == Index(index));
             let payload =
                 held.map_or(entry.payload, |(_, held)| Payload::Membership(Box::new(held)));
             state.log.push(Entry { term: entry.term, payload });
         }
+        if memberships.next().is_some() || !state.log.is_well_formed(Term(u64::MAX)) {
+            return Err("the terms or the memberships of the log are out of order");
+        }
         Ok(state)
     }
 }
 
-/// Returns the first entries of a term without memberships. A term begins with a no-op, and has no
-/// other.
-pub(crate) fn entries_of_term(term: Term, count: u64) -> impl Iterator<Item = Entry<()>> {
-    let payload = |place| if place == 0 { Payload::NoOp } else { Payload::Command(()) };
+/// Returns entries of a term without memberships, which come after an entry of the term `previous`.
+/// A term begins with a no-op, and has no other.
+pub(crate) fn entries_of_term(
+    previous: Term,
+    term: Term,
+    count: u64,
+) -> impl Iterator<Item = Entry<()>> {
+    let payload = move |place| {
+        if place == 0 && term != previous { Payload::NoOp } else { Payload::Command(()) }
+    };
     (0..count).map(move |place| Entry { term, payload: payload(place) })
 }
 

@@ -198,14 +198,17 @@ impl Notation for Snapshot {
     }
 
     fn read(reader: &mut Reader<'_>) -> Result<Snapshot, NotationError> {
-        let last = Notation::read(reader)?;
+        let start = reader.clone();
+        let last = LogPosition::read(reader)?;
         let membership = match reader.take("/") {
-            true => Some((
-                Notation::read(reader)?,
-                Box::new(reader.after::<Configuration>(":")?.into()),
-            )),
+            true => {
+                Some((Index::read(reader)?, Box::new(reader.after::<Configuration>(":")?.into())))
+            }
             false => None,
         };
+        if membership.as_ref().is_some_and(|(index, _)| *index > last.index) {
+            return Err(start.error("a snapshot whose membership change is not after its end"));
+        }
         Ok(Snapshot { last, membership })
     }
 }

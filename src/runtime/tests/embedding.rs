@@ -5,7 +5,7 @@ use crate::common::{
     Gate, Journal, POISON, config, id, parts, start_single, start_with_gated_disk, wait_stopped,
     wait_until,
 };
-use quorate_core::{Configuration, Entry, Index, Membership, Payload, Term, Write};
+use quorate_core::{Configuration, Entry, Index, Membership, Payload, Snapshot, Term, Write};
 use quorate_runtime::memory::{Disk, ManualClock, Network};
 use quorate_runtime::{
     Config, Error, Operation, Parts, Recovered, RoleName, Server, StartError, Storage,
@@ -75,6 +75,17 @@ fn malformed_log_is_refused() {
         let refused = Server::start(config(1, 1), parts);
         assert!(matches!(refused, Err(StartError::Recovered(_))), "{terms:?}: {refused:?}");
     }
+}
+
+#[test]
+fn snapshot_with_a_membership_after_its_end_is_refused() {
+    let membership = Some((Index(1), Box::new(without_the_first())));
+    let log = Snapshot { membership, ..Snapshot::default() }.into();
+    let (disk, transport) = (Disk::new(), Network::new().transport(id(1)));
+    let mut parts = parts(&Journal::default(), &disk, transport, SystemClock::new());
+    parts.recovered = Recovered { term: Term(1), voted_for: None, log };
+    let refused = Server::start(config(1, 1), parts);
+    assert!(matches!(refused, Err(StartError::Recovered(_))), "{refused:?}");
 }
 
 #[test]

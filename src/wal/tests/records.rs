@@ -160,6 +160,23 @@ fn unknown_records_are_refused() {
 }
 
 #[test]
+fn invalid_snapshots_are_refused() {
+    let membership = founders().membership().expect("few servers");
+    for (term, change, expected) in [(0, 3, "3@0, which is no entry"), (1, 4, "of entry 4")] {
+        // The last entry, the last membership change, and the length of the log.
+        let fields = (Term(term), Index(3), Some((Index(change), &membership)), Index(3));
+        let fields = postcard::to_allocvec(&fields).expect("encoded");
+        let record = [&[4][..], &(fields.len() as u32).to_le_bytes(), &fields].concat();
+        let files = golden_log();
+        let mut content = files.content(&segment(2)).expect("written");
+        content[2048..2560].copy_from_slice(&batch(b"QBAT", 9, &record, 2, 2048));
+        files.set_content(&segment(2), &content);
+        let error = open(&files).err().expect("invalid").to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
 fn segment_that_contradicts_the_previous_ones_is_refused() {
     let files = golden_log();
     let mut content = files.content(&segment(2)).expect("written");
