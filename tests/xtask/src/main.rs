@@ -10,6 +10,7 @@ mod bench;
 mod commands;
 mod coq;
 mod coverage;
+mod cross_check;
 mod endurance;
 mod explorer;
 mod fuzz;
@@ -54,6 +55,7 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask endurance [--minutes N] [--continue]
        cargo xtask fuzz [TARGET...] [--minutes N]
        cargo xtask proofs
+       cargo xtask cross-check [--refuted N] [--seed S] [--prover FILE]
        cargo xtask page
        cargo xtask picture
        cargo xtask package
@@ -88,6 +90,9 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                the verdict; default: 90 minutes; --continue adds to the last journal
   fuzz         runs the fuzzer; default: all targets, 10 minutes each
   proofs       proves the protocol with five seeds of z3; minutes
+  cross-check  tries generated mutants of the core until the model checker has refuted N of them;
+               the proof of the core must prove none of these; default: 60, seed 1; continues an
+               interrupted run; --prover names an existing build of the proof; needs cargo-mutants
   page         makes target/page/index.html: the explorer without a server, as one file
   picture      makes the pictures of the README, with Chromium and node
   package      installs the command from the packages of all crates; minutes
@@ -99,8 +104,8 @@ Exit code: 0 all passed; 1 a failure; 3 no failure, but a program is missing; 64
 ";
 
 const COMMANDS: &str = "test, install, mutants, bench, bench-check, bench-processes, bench-cluster, \
-     models, compare, reproduce, coverage, torture, upgrade, endurance, fuzz, proofs, page, \
-     picture, package, archive, notes";
+     models, compare, reproduce, coverage, torture, upgrade, endurance, fuzz, proofs, cross-check, \
+     page, picture, package, archive, notes";
 
 /// The commands without arguments.
 const ALONE: [&str; 7] = ["coverage", "upgrade", "proofs", "page", "picture", "package", "archive"];
@@ -141,6 +146,7 @@ fn run(arguments: &[String]) -> u8 {
         Some((command, arguments)) if command == "torture" => torture::run(arguments),
         Some((command, arguments)) if command == "endurance" => endurance::run(arguments),
         Some((command, arguments)) if command == "fuzz" => fuzz::run(arguments),
+        Some((command, arguments)) if command == "cross-check" => cross_check::run(arguments),
         Some((command, [])) if command == "help" || command == "--help" => {
             print!("{USAGE}");
             println!("\nSteps: {}", steps::names().join(", "));
@@ -183,6 +189,9 @@ mod tests {
             "mutants no_such_mutation",
             "coverage x",
             "proofs x",
+            "cross-check 60",
+            "cross-check --refuted 0",
+            "cross-check --prover",
             "page x",
             "picture x",
             "reproduce no_such_result",

@@ -20,7 +20,7 @@ mod matrix;
 mod patch;
 pub(crate) mod tree;
 mod twins;
-mod verdict;
+pub(crate) mod verdict;
 
 use crate::USAGE_ERROR;
 use crate::commands::forget_package;

@@ -230,6 +230,14 @@ pub(crate) const CARGO_FUZZ: Program = Program {
     install: "cargo install cargo-fuzz --locked",
 };
 
+/// Lists small changes of the core.
+pub(crate) const CARGO_MUTANTS: Program = Program {
+    name: "cargo mutants",
+    probe: &["cargo", "mutants", "--version"],
+    package: None,
+    install: "cargo install --locked cargo-mutants@27.1.0",
+};
+
 /// The compiler of libFuzzer.
 pub(crate) const CPP: Program = Program {
     name: "c++",

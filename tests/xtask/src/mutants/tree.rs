@@ -70,6 +70,18 @@ impl Tree {
         Ok(())
     }
 
+    /// Returns the contents of the Rust files under these paths of the copy, except folders of tests.
+    pub(crate) fn sources(&self, paths: &[&str]) -> Result<Vec<Vec<u8>>, String> {
+        let is_source = |file: &&PathBuf| {
+            paths.iter().any(|path| file.starts_with(path))
+                && file.extension().is_some_and(|end| end == "rs")
+                && file.iter().all(|part| part != "tests")
+        };
+        let read = |file: &PathBuf| fs::read(self.copy.join(file));
+        let all = walk(&self.copy).and_then(|all| all.iter().filter(is_source).map(read).collect());
+        all.map_err(|error| format!("{}: {error}", self.copy.display()))
+    }
+
     /// Applies a patch to the copy.
     pub(crate) fn apply(&self, patch: &Path) -> Result<(), String> {
         git_apply(&self.copy, patch, &[])
