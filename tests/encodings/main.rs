@@ -5,6 +5,9 @@
 #[allow(dead_code, unreachable_pub, reason = "the tests only encode and decode")]
 #[path = "../../src/peers/message.rs"]
 mod message;
+#[allow(dead_code, reason = "the module `message` needs it")]
+#[path = "../../src/peers/rewrite.rs"]
+mod rewrite;
 mod values;
 
 use fastrand::Rng;

@@ -114,7 +114,7 @@ fn sample<'a>(
     let (mut refuted, mut findings) = (Vec::new(), Findings::new());
     for mutant in order {
         let finding = checker.judge(mutant)?;
-        refuted.extend(matches!(finding, Finding::Refuted { .. }).then_some(mutant));
+        refuted.extend(matches!(finding, Finding::Refuted(_)).then_some(mutant));
         println!("== {} of {}: {}: {finding}", refuted.len(), options.refuted, mutant.name);
         *findings.entry(finding).or_default() += 1;
         if refuted.len() == options.refuted {

@@ -15,7 +15,10 @@ use std::{fmt, fs};
 const PROVED: &str = "ElectionSafety LogMatching LeaderCompleteness StateMachineSafety AppliedKept \
                       ApplyInOrder ReadNeverStale Integrity";
 
-/// The searches, by their yield.
+/// The theorem itself: each step is a sequence of actions of the abstract protocol.
+const REFINEMENT: &str = "Refinement";
+
+/// The searches, roughly by their yield. The last ones judge [`REFINEMENT`] instead of [`PROVED`].
 const SEARCHES: &[&str] = &[
     "pair",
     "small --elections 2 --commands 0 --network facts --state-limit 5000",
@@ -23,12 +26,23 @@ const SEARCHES: &[&str] = &[
     "snapshots --sync at-once --crashes 0 --state-limit 5000",
     "reads --sync at-once --crashes 0 --commands 0 --state-limit 10000",
     "joint-reads --reads 0 --state-limit 20000",
+    "snapshot-terms --crashes 0 --heartbeats 0 --commands 0 --state-limit 10000",
+    "elections --sync at-once --crashes 0 --elections 3 --max-term 3 --state-limit 10000",
+    "pair --sync at-once --commands 2 --max-log 4 --crashes 0 --snapshots any-time --batch 1 \
+     --network facts --state-limit 2000",
+    "elections --crashes 0 --refinement yes --state-limit 5000",
+    "joint-reads --reads 0 --elections 1 --changes 2 --max-log 4 --refinement yes --state-limit 2000",
 ];
 
-/// Runs a search. A mutant may loop or allocate forever, so CPU time and memory are limited. The
-/// shell stays, and turns a signal into an exit code.
-const SCRIPT: &str = "ulimit -c 0; ulimit -S -t 5; ulimit -v 4000000; \"$0\" check \"$@\" \
-    --property end-to-end --end-to-end no --search bfs --threads 1 --format json; exit $?";
+/// Returns the script for a search. A mutant may loop or allocate forever, so CPU time and memory
+/// are limited. The shell stays, and turns a signal into an exit code.
+fn script(search: &str) -> String {
+    let property = if search.contains("--refinement yes") { REFINEMENT } else { "end-to-end" };
+    format!(
+        "ulimit -c 0; ulimit -S -t 5; ulimit -v 4000000; \"$0\" check \"$@\" \
+         --property {property} --end-to-end no --search bfs --threads 1 --format json; exit $?"
+    )
+}
 
 /// The exit codes after SIGABRT, which ends a program without memory or stack, and SIGXCPU.
 const OVER_LIMIT: [i32; 2] = [128 + 6, 128 + 24];
@@ -53,9 +67,9 @@ const UNOPTIMISED: [&str; 5] =
 /// termination, nor the assertions of the checker and of functions that it does not read.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Finding {
-    Refuted { property: String, search: &'static str },
+    Refuted(String),
     OverLimit,
-    Panics,
+    NotClaimed(String),
     NoViolation,
     NotReached,
     NotCompiled,
@@ -65,11 +79,9 @@ pub(super) enum Finding {
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Finding::Refuted { property, search } => {
-                return write!(f, "refuted: {property} in `check {search}`");
-            }
+            Finding::Refuted(property) => return write!(f, "refuted: {property}"),
             Finding::OverLimit => "over the limit of time or memory",
-            Finding::Panics => "only a failed assertion",
+            Finding::NotClaimed(property) => return write!(f, "not counted: only {property}"),
             Finding::NoViolation => "no violation found",
             Finding::NotReached => "not executed by a server in these searches",
             Finding::NotCompiled => "not compiled: rustc rejects it",
@@ -97,7 +109,7 @@ impl<'a> Checker<'a> {
         let built = workspace.cached((version, "build"), || build(workspace, mutants, version))?;
         let mut checker = Checker { workspace, version, compiled: numbers(built), reached: vec![] };
         for search in SEARCHES {
-            let reached = workspace.cached((version, SCRIPT, PROVED, search), || {
+            let reached = workspace.cached((version, script(search), PROVED, search), || {
                 let output = checker.search(search, None)?;
                 match result(&output)?.as_str() {
                     "" => Ok(String::from_utf8_lossy(&output.stderr).replace(schema::REACHED, "")),
@@ -118,16 +130,18 @@ impl<'a> Checker<'a> {
         let mut finding = Finding::NotReached;
         let searches = SEARCHES.iter().zip(&self.reached);
         for (search, _) in searches.filter(|(_, reached)| reached.contains(&number)) {
-            let inputs = (self.version, SCRIPT, PROVED, search, number);
+            let inputs = (self.version, script(search), PROVED, search, number);
             let found =
                 self.workspace.cached(inputs, || result(&self.search(search, Some(number))?));
             let property =
                 found.map_err(|why| format!("{}: check {search}: {why}", mutant.name))?;
             finding = finding.min(match property.as_str() {
                 "" => Finding::NoViolation,
-                "Assertions" => Finding::Panics,
                 "over the limit" => return Ok(Finding::OverLimit),
-                _ => return Ok(Finding::Refuted { property, search }),
+                name if name == REFINEMENT || PROVED.split(' ').any(|proved| proved == name) => {
+                    return Ok(Finding::Refuted(property));
+                }
+                _ => Finding::NotClaimed(property),
             });
         }
         Ok(finding)
@@ -135,7 +149,10 @@ impl<'a> Checker<'a> {
 
     fn search(&self, search: &str, mutant: Option<usize>) -> Result<Output, String> {
         let mut shell = Command::new("sh");
-        shell.args(["-c", SCRIPT]).arg(self.workspace.file(self.version)).args(search.split(' '));
+        shell
+            .args(["-c", &script(search)])
+            .arg(self.workspace.file(self.version))
+            .args(search.split(' '));
         shell.env(schema::VARIABLE, mutant.map(|number| number.to_string()).unwrap_or_default());
         shell.env("QUORATE_PROVED", PROVED).current_dir(self.workspace.tree.path());
         shell.output().map_err(|error| format!("sh: {error}"))
@@ -147,10 +164,8 @@ fn result(output: &Output) -> Result<String, String> {
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|out| String::from_utf8_lossy(out));
     let verdict = Verdict::new(output.status.code(), &stdout, &stderr);
     match (output.status.code(), verdict.counterexample()) {
-        (Some(1), Some([name, ..])) if PROVED.split(' ').any(|proved| proved == name) => {
-            Ok(name.into())
-        }
-        (Some(1), Some(["Assertions", ..])) | (Some(101), _) => Ok("Assertions".into()),
+        (Some(1), Some([name, ..])) => Ok(name.into()),
+        (Some(101), _) => Ok("Assertions".into()),
         (Some(0..=2), None) => Ok(String::new()),
         (Some(code), _) if OVER_LIMIT.contains(&code) => Ok("over the limit".into()),
         (_, violation) => {
