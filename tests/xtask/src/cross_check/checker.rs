@@ -15,8 +15,9 @@ use std::{fmt, fs};
 const PROVED: &str = "ElectionSafety LogMatching LeaderCompleteness StateMachineSafety AppliedKept \
                       ApplyInOrder ReadNeverStale Integrity";
 
-/// The theorem itself: each step is a sequence of actions of the abstract protocol.
-const REFINEMENT: &str = "Refinement";
+/// The theorem from which they follow, and its invariant. Selecting the first checks both.
+/// `tests/architecture/core_proof.rs` requires that the proof has each predicate of the coupling.
+const REFINEMENT: [&str; 2] = ["Refinement", "Coupling"];
 
 /// The searches, roughly by their yield. The last ones judge [`REFINEMENT`] instead of [`PROVED`].
 const SEARCHES: &[&str] = &[
@@ -37,7 +38,7 @@ const SEARCHES: &[&str] = &[
 /// Returns the script for a search. A mutant may loop or allocate forever, so CPU time and memory
 /// are limited. The shell stays, and turns a signal into an exit code.
 fn script(search: &str) -> String {
-    let property = if search.contains("--refinement yes") { REFINEMENT } else { "end-to-end" };
+    let property = if search.contains("--refinement yes") { REFINEMENT[0] } else { "end-to-end" };
     format!(
         "ulimit -c 0; ulimit -S -t 5; ulimit -v 4000000; \"$0\" check \"$@\" \
          --property {property} --end-to-end no --search bfs --threads 1 --format json; exit $?"
@@ -138,7 +139,7 @@ impl<'a> Checker<'a> {
             finding = finding.min(match property.as_str() {
                 "" => Finding::NoViolation,
                 "over the limit" => return Ok(Finding::OverLimit),
-                name if name == REFINEMENT || PROVED.split(' ').any(|proved| proved == name) => {
+                name if PROVED.split(' ').chain(REFINEMENT).any(|proved| proved == name) => {
                     return Ok(Finding::Refuted(property));
                 }
                 _ => Finding::NotClaimed(property),

@@ -15,14 +15,20 @@ const INPUTS: [&str; 3] = ["src/core", "src/peers/rewrite.rs", "proofs/core/harn
 /// only save time: a mutant that passes them gets the whole proof.
 const HINTS: &[(&str, &[&str])] = &[
     ("apply_committed", &["tail.apply_committed"]),
+    ("has_confirmed", &["tail.answer_reads"]),
+    ("Log<", &["log.", "snapshot_at", "reading", "receive.RequestVote", "receive.AppendEntries"]),
     ("commit.rs", &["input.Persisted"]),
     ("configuration.rs", &["configuration."]),
-    ("durability.rs", &["input.Persisted", "receive.RequestVote"]),
+    ("durability.rs", &["receive.RequestVote", "input.Persisted"]),
     ("election.rs", &["receive.RequestVote", "receive.VoteGranted"]),
+    ("membership.rs", &["tail.continue_change", "input.Change"]),
+    ("parts.rs", &["log_parts."]),
     ("read.rs", &["tail.answer_reads", "input.Read"]),
-    ("replication.rs", &["receive.AppendEntries"]),
+    ("replication.rs", &["sending.", "receive.AppendEntries"]),
     ("snapshot.rs", &["receive.InstallSnapshot"]),
-    ("step.rs", &["receive.RequestVote", "receive.AppendEntries"]),
+    ("state.rs", &["receive.RequestVote", "receive.AppendAccepted"]),
+    ("step.rs", &["receive.RequestVote", "receive.VoteGranted", "receive.AppendEntries"]),
+    ("types.rs", &["set_", "configuration.", "input.ElectionTimeout"]),
 ];
 
 /// The result of a proof. A failure has its line of the report.
