@@ -334,4 +334,38 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
         "$0: round.next()",
         "",
     ],
+    ["append_a_busy_write", "input.Propose", "proposal.rs", "continue;", "", ""],
+    [
+        "append_the_previous_command",
+        "input.Propose",
+        "proposal.rs",
+        "entries.push(Entry { term, payload: Payload::Command(command) });",
+        "let own = Entry { term, payload: Payload::Command(command) }; \
+         let entry = entries.last().unwrap_or(&own).clone(); entries.push(entry);",
+        "",
+    ],
+    [
+        "refuse_appended_writes",
+        "receive.StaleTerm",
+        "step.rs",
+        "Outcome::Unknown",
+        "Outcome::NotLeader(None)",
+        "",
+    ],
+    [
+        "answer_with_the_last_index",
+        "tail.apply_committed",
+        "commit.rs",
+        "Written(write.index)",
+        "Written(ready)",
+        "",
+    ],
+    [
+        "echo_the_next_round",
+        "receive.AppendEntries",
+        "replication.rs",
+        "self.acknowledge(round);",
+        "self.acknowledge(round.next());",
+        "",
+    ],
 ];

@@ -1,5 +1,6 @@
 //! Each mutation of the protocol must break the listed queries.
 
+use quorate_proofs::ast::Description;
 use quorate_proofs::mutation::{Mutation, mutations, own};
 use quorate_proofs::prove::{Plan, ProofResult, QueryResult, Verdict, proof_result, prove};
 use quorate_proofs::queries::{Query, queries};
@@ -9,6 +10,14 @@ use std::path::Path;
 
 fn all() -> Vec<Mutation> {
     own().unwrap_or_else(|problem| panic!("{problem}"))
+}
+
+/// Returns the queries of a mutated protocol. To save time, those of a bug omit the actions that
+/// it does not list.
+fn queries_of(mutation: &Mutation, mut broken: Description) -> Vec<Query> {
+    let is_listed = |name: &str| mutation.fails.iter().any(|query| query.contains(name));
+    broken.actions.retain(|action| mutation.is_unneeded() || is_listed(&action.name));
+    queries(&broken)
 }
 
 #[test]
@@ -21,7 +30,7 @@ fn mutations_change_the_protocol_and_name_existing_queries() {
         assert_eq!(all.iter().filter(|other| other.name == *name).count(), 1, "{name}");
         let broken = mutation.apply().unwrap_or_else(|problem| panic!("{name}: {problem}"));
         assert_ne!(broken, protocol, "{name}");
-        let queries = queries(&broken);
+        let queries = queries_of(mutation, broken);
         for query in &mutation.fails {
             assert!(queries.iter().any(|known| known.name == *query), "{name}: no query {query}");
         }
@@ -72,7 +81,8 @@ fn ask(
     is_wanted: impl Fn(&Query) -> bool,
 ) -> (Vec<Query>, Vec<QueryResult>) {
     let broken = mutation.apply().unwrap_or_else(|problem| panic!("{problem}"));
-    let queries: Vec<Query> = queries(&broken).into_iter().filter(is_wanted).collect();
+    let queries: Vec<Query> =
+        queries_of(mutation, broken.clone()).into_iter().filter(is_wanted).collect();
     let directory =
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}-{}", mutation.name, solver.name()));
     std::fs::create_dir_all(&directory).unwrap_or_else(|error| panic!("{error}"));

@@ -1,4 +1,5 @@
-//! The formulas of `replication.epr`. Servers are integers, and terms and indices are naturals.
+//! The formulas of `replication.epr` and `clients.epr`. Servers are integers, and terms and
+//! indices are naturals.
 
 use super::machine::Machine;
 use super::program::Program;

@@ -37,7 +37,7 @@ struct Start {
     data: Map<int, Entry>,
     chooser: Choice,
     effects: Effects,
-    /// The proposals of the input, numbered from the end of the log, and the number of each request.
+    /// The proposals, numbered from the end of the log, and the number of each of their requests.
     proposal: Map<int, Proposal>,
     position: Map<request, int>,
 }
