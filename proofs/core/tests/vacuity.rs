@@ -14,7 +14,7 @@ use crate::sources::{path, rows, source};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The steps of z3 in which it may find a contradiction.
-const STEPS: u32 = 200_000;
+const STEPS: u32 = 400_000;
 
 /// The part of some consistent hypotheses for which z3 has a model.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -98,15 +98,12 @@ fn check_all_steps() {
         });
         assert_eq!((explored, is_consistent), (Ok(()), true), "step {}", step.name);
     }
-    // Whether z3 finds a contradiction within its limit is partly luck. So only a model of all
-    // hypotheses refutes a row of `unreached.txt`.
-    let (mut missed, mut undecided) = (Vec::new(), Vec::new());
+    let mut missed = Vec::new();
     for function in program.core.values().filter(|function| executed.contains(function.name)) {
-        for at in function.statements.iter().filter(|at| reached.get(at) != Some(&Model::OfAll)) {
+        for at in function.statements.iter().filter(|at| !reached.contains_key(at)) {
             let text = source(&format!("../../src/core/{}", at.file));
             let line = text.lines().nth(at.line - 1).unwrap().chars().skip(at.column);
-            let list = if reached.contains_key(at) { &mut undecided } else { &mut missed };
-            list.push(format!("{} ## {}", function.name, line.collect::<String>()));
+            missed.push(format!("{} ## {}", function.name, line.collect::<String>()));
         }
     }
     let mut models = BTreeMap::new();
@@ -119,13 +116,8 @@ fn check_all_steps() {
     let list = source("unreached.txt");
     let mut stale = Vec::new();
     for row in rows(&list) {
-        let take = |list: &mut Vec<String>| {
-            let at = list.iter().position(|text| row.len() == 3 && *text == row[..2].join(" ## "));
-            at.map(|at| list.remove(at))
-        };
-        if take(&mut missed).or_else(|| take(&mut undecided)).is_none() {
-            stale.push(row);
-        }
+        let at = missed.iter().position(|text| row.len() == 3 && *text == row[..2].join(" ## "));
+        at.map_or_else(|| stale.push(row), |at| drop(missed.remove(at)));
     }
     missed.sort();
     let missed = missed.join("\n");
