@@ -1,4 +1,4 @@
-//! A proof that the source of `src/core` refines `proofs/replication.epr`.
+//! A proof that the source of `src/core` refines `proofs/replication.epr` and `clients.epr`.
 //!
 //! [`executor`] interprets the core together with the files in `harness`, which state the
 //! induction. [`proof`] runs its steps, and [`scope`] refuses what they do not cover. The README
