@@ -3,6 +3,7 @@
 use quorate_core_proof::{executor, proof};
 
 mod command;
+mod generated;
 mod makers;
 mod programs;
 mod rules;

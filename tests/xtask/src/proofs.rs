@@ -63,12 +63,15 @@ pub(crate) const OF_THE_CORE: &[Line] = &[
         "vacuity::",
         "--skip",
         "steps::many",
+        "--skip",
+        "generated::many",
     ]),
     line(&[CORE_PROOF]),
 ];
 
-/// Tests that the proof of the core is not vacuous, and that it fails for known bugs. The mutations
-/// share the answers of the solver, but begin without any. A resumed run keeps them.
+/// Runs the long tests of the executor. Tests that the proof of the core is not vacuous, and that it
+/// fails for known bugs. The mutations share the answers of the solver, but begin without any. A
+/// resumed run keeps them.
 pub(crate) const OF_MUTATED_CORES: &[Line] = &[
     line(&[
         "cargo",
@@ -82,6 +85,7 @@ pub(crate) const OF_MUTATED_CORES: &[Line] = &[
         "seeding::",
         "vacuity::",
         "steps::many",
+        "generated::many",
     ]),
     line(&["rm", "-rf", ANSWERS]),
     line(&["cargo", "prove-core", "--cache", ANSWERS, "--mutations"]),
