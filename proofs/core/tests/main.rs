@@ -2,6 +2,7 @@
 
 use quorate_core_proof::{executor, proof};
 
+mod blame;
 mod command;
 mod generated;
 mod makers;
