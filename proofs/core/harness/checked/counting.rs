@@ -49,7 +49,13 @@ fn has_first(slots: _, bound: _, end: int, set: ServerSet) -> bool {
 /// The invariant of the loop in `from_iter`, after k rounds.
 fn has_collected(slots: _, bound: _, end: int, k: int, set: ServerSet) -> bool {
     let is_bounded = implies(k <= end, size(set) <= bound(k));
-    is_sorted(set) && is_bounded && has_first(slots, bound, min(k, end), set)
+    let has_servers = has_first(slots, bound, min(k, end), set) && has_only(slots, set);
+    is_sorted(set) && is_bounded && has_servers
+}
+
+/// Returns whether each server of a set is in some slot.
+fn has_only(slots: _, set: ServerSet) -> bool {
+    each(set.0, |v| v == 0 || !below(slots, slots.len(), |k| slots[k] != Some(ServerId(v))))
 }
 
 /// Returns a bound for `is_bound`, and its end. It is exact for these voters and another set.
@@ -78,6 +84,10 @@ fn lemmas_of_members(c: _, members: ServerSet) {
 
 fn has_all(set: ServerSet, is_wanted: _) -> bool {
     forall(|v| implies(is_wanted(v), has(set, v)))
+}
+
+fn has_exactly(set: ServerSet, is_wanted: _) -> bool {
+    has_all(set, is_wanted) && each(set.0, |v| v == 0 || is_wanted(v))
 }
 
 fn has_quorum(a: _, set: ServerSet, c: _, q: _) -> bool {

@@ -155,6 +155,21 @@ fn attempts_of_guards(action: &str) -> _ {
     }
 }
 
+fn attempts_of_events() -> _ {
+    [text(PATH, ", origins, collected, a counted voter is named, it agrees"), "facts, origins"]
+}
+
+/// Lemmas about each voter that a commit may name. The solver cannot handle all of them at once.
+fn lemmas_of_acknowledgers(w: &World, q: quorum, slots: _, index: int) {
+    let attempts = [text(attempts_of_guards("commit")[0], ", voters")];
+    for slot in slots {
+        let (v, t) = (field(slot, "Some.0").0, w.state.current_term.0);
+        let is_named = implies(v != 0 && w.a.member(v, q), slot.is_some());
+        goal_from("a counted voter is named", is_named, [SEARCHES]);
+        goal_from("it agrees", slot.is_none() || w.a.acked(v, t, index), attempts);
+    }
+}
+
 fn attempts_after_action(name: &str) -> _ {
     let own = text("action, stable, the term has no leader, the new entry is the next, old.", name);
     [text(own, ", old.log_is_in_range, old.leader_log_matches")]

@@ -58,11 +58,6 @@ fn any_answer() -> bool {
     any::<bool>()
 }
 
-#[replaces("Configuration::all_voters")]
-fn any_set() -> ServerSet {
-    any::<ServerSet>()
-}
-
 #[replaces("Configuration::peers_of")]
 #[replaces("Step::followers")]
 fn any_servers() -> _ {

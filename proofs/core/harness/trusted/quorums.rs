@@ -31,6 +31,10 @@ fn insert_by_contract(set: &mut ServerSet, server: ServerId) {
     *set = new;
 }
 
+/// The slots of the iterator that was last collected into a set. Only lemmas use them.
+static mut COLLECTED: _ = [];
+
+#[splits]
 #[replaces("ServerSet::from_iter")]
 fn collect_by_contract(servers: _) -> ServerSet {
     let (set, slots) = (any::<ServerSet>(), servers.into_iter().slots);
@@ -40,7 +44,9 @@ fn collect_by_contract(servers: _) -> ServerSet {
         implies(is_bound(slots, bound, end), has_first(slots, bound, end, set)),
     );
     know("sets", implies(is_bound(slots, bound, end), is_sorted(set)));
+    know("origins", implies(is_bound(slots, bound, end), has_only(slots, set)));
     lemma_of_chain(slots, set);
+    COLLECTED = slots;
     set
 }
 
@@ -57,6 +63,13 @@ fn members_by_contract(c: config) -> ServerSet {
     let members = any::<ServerSet>();
     assume(has_all(members, |v| voter(c, v)));
     members
+}
+
+#[replaces("Configuration::all_voters")]
+fn all_voters_by_contract(c: config) -> ServerSet {
+    let voters = any::<ServerSet>();
+    know("origins, voters", has_exactly(voters, |v| voter(c, v)));
+    voters
 }
 
 #[splits]
@@ -117,6 +130,7 @@ fn set_from_iter() {
     read("ServerSet::from_iter");
     let set = body("ServerSet::from_iter", Iter { slots });
     goal("a set has the servers that fit", has_first(slots, bound, end, set));
+    goal("a set has no other server", has_only(slots, set));
     goal("each set is sorted", is_sorted(set));
 }
 
@@ -194,6 +208,7 @@ enum OfConfiguration {
     try_from,
     settled,
     members,
+    all_voters,
     is_quorum,
     has_majority,
     majority_index,
@@ -222,6 +237,12 @@ fn configuration(case: _) {
             let members = body(name, c);
             lemmas_of_members(c, members);
             ("each voter is a member", has_all(members, is_voter))
+        }
+        "all_voters" => {
+            let voters = body(name, c);
+            lemmas_of_members(c, voters);
+            reveal("origins");
+            ("these are the voters", has_exactly(voters, is_voter))
         }
         "is_quorum" => {
             let q = |v| has(set, v);

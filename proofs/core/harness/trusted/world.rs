@@ -195,10 +195,29 @@ impl Events {
         if let Some(suggested) = move_of_event(START, WORLD, event, QUORUM) {
             perform(suggested);
         }
+        match event {
+            Event::Performed(AbstractAction::BecomeLeader { server, term, votes }) => {
+                names_its_quorum(votes, |v| WORLD.a.voted(v, term.0, server.0));
+            }
+            Event::Performed(AbstractAction::Commit { term, index, acknowledged }) => {
+                lemmas_of_acknowledgers(WORLD, QUORUM, COLLECTED, index.0);
+                names_its_quorum(acknowledged, |v| WORLD.a.acked(v, term.0, index.0));
+            }
+            _ => {}
+        }
         self.0 = self.0 + 1;
     }
 
     pub fn is_empty(&self) -> bool {
         self.0 == 0
     }
+}
+
+/// Proves what the model checker and the audit demand of the servers that an event names.
+fn names_its_quorum(servers: ServerSet, agrees: _) {
+    let attempts = attempts_of_events();
+    let are_named = forall(|v| implies(WORLD.a.member(v, QUORUM), has(servers, v)));
+    goal_from("an event names its quorum", are_named, attempts);
+    let all_agree = each(servers.0, |v| v == 0 || agrees(v));
+    goal_from("an event names only servers that agree", all_agree, attempts);
 }
