@@ -19,11 +19,6 @@ const PROVED: &str = "ElectionSafety LogMatching LeaderCompleteness StateMachine
 /// `tests/architecture/core_proof.rs` requires that the proof has each predicate of the coupling.
 const REFINEMENT: [&str; 2] = ["Refinement", "Coupling"];
 
-/// The guards that the checker evaluates for the servers that an event names. The proof ignores these
-/// names, and claims only that some quorum satisfies the guards.
-const NAMED_QUORUM: [&str; 4] =
-    ["votes_are_a_quorum", "votes_were_cast", "acknowledgers_are_a_quorum", "all_acknowledged"];
-
 /// The searches, roughly by their yield. The last ones judge [`REFINEMENT`] instead of [`PROVED`].
 const SEARCHES: &[&str] = &[
     "pair",
@@ -170,11 +165,6 @@ fn result(output: &Output) -> Result<String, String> {
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|out| String::from_utf8_lossy(out));
     let verdict = Verdict::new(output.status.code(), &stdout, &stderr);
     match (output.status.code(), verdict.counterexample()) {
-        (Some(1), Some(["Refinement", why, _]))
-            if NAMED_QUORUM.iter().any(|guard| why.contains(guard)) =>
-        {
-            Ok("the quorum that an event names".into())
-        }
         (Some(1), Some([name, ..])) => Ok(name.into()),
         (Some(101), _) => Ok("Assertions".into()),
         (Some(0..=2), None) => Ok(String::new()),
