@@ -1,7 +1,8 @@
-//! A proof that the source of `src/core` refines `proofs/replication.epr`.
+//! A proof that the source of `src/core` refines `proofs/replication.epr` and `clients.epr`.
 //!
 //! [`executor`] interprets the core together with the files in `harness`, which state the
-//! induction. [`proof`] runs its steps. The README says what is proved, assumed and trusted.
+//! induction. [`proof`] runs its steps, and [`scope`] refuses what they do not cover. The README
+//! says what is proved, assumed and trusted.
 //!
 //! The executor reads the source, and not the compiler's MIR. MIR would save the rules for names
 //! and patterns, but its text is unstable, lacks the declarations of types and some captures of
@@ -19,6 +20,7 @@
 //! | `#[step]`, `#[step(Enum)]`, `#[step(actions)]` | one step, or one for each variant or abstract action |
 //! | `#[replaces("Log::replace_after")]` | on a function: it is called instead. On a type alias: `any` makes this type instead, and `T::open` and `T::seal` convert |
 //! | `#[looping("Step::replicate_to")]` | returns the `Loop` for each loop of this function. `local("name")` returns a variable of it |
+//! | `#![reads("../peers/rewrite.rs")]` | the executor reads this file, which uses the core, like a file of the core |
 //! | `#[splits]` | the function splits the path, although it has no `&mut` parameter |
 //!
 //! | built-in | meaning |
@@ -32,8 +34,9 @@
 //! | `body("name", ..)`, `read("name*")`, `is_read("name")` | runs the source of a replaced function; switches replacements off |
 //! | `claim`, `initial`, `parameters`, `guards`, `successor`, `updates` | the formulas of `replication.epr`, about values of the type `Abstract` |
 //! | `ite`, `window`, `joined`, `field`, `variant`, `with_variant`, `text` | operations on values |
-//! | `same`, `is_constant`, `is_absent`, `is_wide`, `borrows`, `entails` | constant answers about the form of a value, or about the hypotheses |
+//! | `same`, `is_constant`, `is_absent`, `is_wide`, `is_option`, `borrows`, `entails` | constant answers about the form of a value, or about the hypotheses |
 
 pub mod executor;
 pub mod proof;
 pub mod prover;
+pub mod scope;

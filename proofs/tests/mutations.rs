@@ -1,14 +1,23 @@
 //! Each mutation of the protocol must break the listed queries.
 
+use quorate_proofs::ast::Description;
 use quorate_proofs::mutation::{Mutation, mutations, own};
 use quorate_proofs::prove::{Plan, ProofResult, QueryResult, Verdict, proof_result, prove};
 use quorate_proofs::queries::{Query, queries};
 use quorate_proofs::solver::{Attempt, Limits, Solver};
-use quorate_proofs::{REPLICATION, parse};
+use quorate_proofs::{REPLICATION, WITH_CLIENTS, parse};
 use std::path::Path;
 
 fn all() -> Vec<Mutation> {
     own().unwrap_or_else(|problem| panic!("{problem}"))
+}
+
+/// Returns the queries of a mutated protocol. To save time, those of a bug omit the actions that
+/// it does not list.
+fn queries_of(mutation: &Mutation, mut broken: Description) -> Vec<Query> {
+    let is_listed = |name: &str| mutation.fails.iter().any(|query| query.contains(name));
+    broken.actions.retain(|action| mutation.is_unneeded() || is_listed(&action.name));
+    queries(&broken)
 }
 
 #[test]
@@ -21,7 +30,7 @@ fn mutations_change_the_protocol_and_name_existing_queries() {
         assert_eq!(all.iter().filter(|other| other.name == *name).count(), 1, "{name}");
         let broken = mutation.apply().unwrap_or_else(|problem| panic!("{name}: {problem}"));
         assert_ne!(broken, protocol, "{name}");
-        let queries = queries(&broken);
+        let queries = queries_of(mutation, broken);
         for query in &mutation.fails {
             assert!(queries.iter().any(|known| known.name == *query), "{name}: no query {query}");
         }
@@ -30,13 +39,15 @@ fn mutations_change_the_protocol_and_name_existing_queries() {
 
 #[test]
 fn some_mutation_weakens_each_guard() {
-    let protocol = parse(REPLICATION).unwrap_or_else(|problem| panic!("{problem}"));
+    let protocol = parse(WITH_CLIENTS).unwrap_or_else(|problem| panic!("{problem}"));
     let changed: Vec<_> = all()
         .iter()
         .map(|mutation| mutation.apply().unwrap_or_else(|problem| panic!("{problem}")))
         .collect();
+    let inherited = &protocol.action("leader_append").expect("it is an action").guards;
     for action in &protocol.actions {
-        for guard in &action.guards {
+        let is_copy = |guard| action.name == "append_write" && inherited.contains(guard);
+        for guard in action.guards.iter().filter(|guard| !is_copy(*guard)) {
             let lacks = changed.iter().any(|description| {
                 let same = description.action(&action.name);
                 same.is_some_and(|same| !same.guards.contains(guard))
@@ -70,7 +81,8 @@ fn ask(
     is_wanted: impl Fn(&Query) -> bool,
 ) -> (Vec<Query>, Vec<QueryResult>) {
     let broken = mutation.apply().unwrap_or_else(|problem| panic!("{problem}"));
-    let queries: Vec<Query> = queries(&broken).into_iter().filter(is_wanted).collect();
+    let queries: Vec<Query> =
+        queries_of(mutation, broken.clone()).into_iter().filter(is_wanted).collect();
     let directory =
         Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{}-{}", mutation.name, solver.name()));
     std::fs::create_dir_all(&directory).unwrap_or_else(|error| panic!("{error}"));

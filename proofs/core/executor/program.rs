@@ -23,7 +23,8 @@ const TRAIT_METHODS: &str = "clone clone_from eq ne lt le gt ge cmp partial_cmp 
 const BUILTINS: &str = "any named know goal_from reveal read unread stop refuse show forget \
     only merging body is_read entails local default_like forall exists map list field claim \
     initial parameters guards successor updates ite sum negative quotient product length base \
-    window joined same is_constant is_absent borrows is_wide pending text variant with_variant";
+    window joined same is_constant is_absent borrows is_wide pending text variant with_variant \
+    is_option";
 
 /// One case of the induction.
 #[derive(Debug)]
@@ -34,6 +35,8 @@ pub struct Step {
 }
 
 pub struct Program {
+    /// The files of the core, and those that the harness adds to it.
+    pub files: Vec<Name>,
     pub core: FxHashMap<Key, &'static Function>,
     pub harness: FxHashMap<Key, &'static Function>,
     /// The functions of the harness that are called instead of others.
@@ -80,11 +83,12 @@ impl Program {
         core: &dyn Fn(&str) -> Lowered<String>,
         harness: &[(String, String)],
     ) -> Lowered<&'static Program> {
-        let protocol = quorate_proofs::parse(quorate_proofs::REPLICATION)
+        let protocol = quorate_proofs::parse(quorate_proofs::WITH_CLIENTS)
             .map_err(|error| error.to_string())?;
         let (core_functions, functions, replacements, loops, shapes, aliases, models, sorts, steps) =
             Default::default();
         let mut program = Program {
+            files: Vec::new(),
             core: core_functions,
             harness: functions,
             replacements,
@@ -109,15 +113,18 @@ impl Program {
             lowering.modules.extend(is_plain.then(|| name(ident)));
             !is_plain
         });
-        for module in &lowering.modules {
-            let file = intern(&format!("{module}.rs"));
+        let harness = harness.iter().map(|(file, text)| {
+            let short = file.rsplit_once("harness/").map_or(&file[..], |(_, short)| short);
+            Ok((intern(&format!("harness/{short}")), parse(file, text)?))
+        });
+        let harness: Vec<(Name, syn::File)> = harness.collect::<Lowered<_>>()?;
+        let added = harness.iter().flat_map(|(_, syntax)| attribute(&syntax.attrs, "reads"));
+        for file in lowering.modules.iter().map(|x| intern(&format!("{x}.rs"))).chain(added) {
             files.push((file, parse(file, &core(file)?)?));
         }
+        program.files = files.iter().map(|(file, _)| *file).collect();
         let count = files.len();
-        for (file, text) in harness {
-            let short = file.rsplit_once("harness/").map_or(&file[..], |(_, short)| short);
-            files.push((intern(&format!("harness/{short}")), parse(file, text)?));
-        }
+        files.extend(harness);
         for (k, (file, syntax)) in files.iter_mut().enumerate() {
             syntax.items.retain(
                 |item| !matches!(item, Item::Mod(x) if attribute(&x.attrs, "cfg") == ["test"]),
@@ -133,10 +140,15 @@ impl Program {
                     || program.aliases.contains_key(name)
                     || program.core.contains_key(&("", intern(name)))
             };
-            survey(syntax, &is_item, &mut lowering)?;
+            survey(syntax, Program::is_outside(file), &is_item, &mut lowering)?;
         }
         program.link()?;
         Ok(Box::leak(Box::new(program)))
+    }
+
+    /// Returns whether one of [`Program::files`] belongs to another crate than the core.
+    pub fn is_outside(file: &str) -> bool {
+        file.starts_with("../")
     }
 
     /// Returns whether a name is that of one type, and not of a type parameter or an alias.
@@ -332,6 +344,7 @@ impl Program {
         (function.at, function.is_core) = (lowering.at(identifier), lowering.is_core);
         function.public = matches!(visibility, syn::Visibility::Public(_));
         function.statements = std::mem::take(&mut lowering.statements);
+        function.variables = std::mem::take(&mut lowering.variables);
         let table = if function.is_core { &mut self.core } else { &mut self.harness };
         let is_odd = key.1.starts_with(char::is_uppercase) == (function.keyword == "fn");
         let is_taken = lists(BUILTINS, key.1) || function.is_core && lists(RESERVED, key.1);

@@ -2,7 +2,9 @@
 
 use quorate_core_proof::{executor, proof};
 
+mod blame;
 mod command;
+mod generated;
 mod makers;
 mod programs;
 mod rules;

@@ -14,7 +14,7 @@ use crate::sources::{path, rows, source};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The steps of z3 in which it may find a contradiction.
-const STEPS: u32 = 200_000;
+const STEPS: u32 = 400_000;
 
 /// The part of some consistent hypotheses for which z3 has a model.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -6,7 +6,7 @@
 #[replaces("Configuration")]
 type ConfigurationModel = config;
 
-/// The majority that the last call of `is_quorum` or `majority_index` has found.
+/// The majority that the last call of `is_quorum`, `has_majority` or `majority_index` has found.
 static mut QUORUM: _ = named::<quorum>("quorum");
 
 #[replaces("Configuration::open")]
@@ -31,6 +31,10 @@ fn insert_by_contract(set: &mut ServerSet, server: ServerId) {
     *set = new;
 }
 
+/// The slots of the iterator that was last collected into a set. Only lemmas use them.
+static mut COLLECTED: _ = [];
+
+#[splits]
 #[replaces("ServerSet::from_iter")]
 fn collect_by_contract(servers: _) -> ServerSet {
     let (set, slots) = (any::<ServerSet>(), servers.into_iter().slots);
@@ -40,7 +44,9 @@ fn collect_by_contract(servers: _) -> ServerSet {
         implies(is_bound(slots, bound, end), has_first(slots, bound, end, set)),
     );
     know("sets", implies(is_bound(slots, bound, end), is_sorted(set)));
+    know("origins", implies(is_bound(slots, bound, end), has_only(slots, set)));
     lemma_of_chain(slots, set);
+    COLLECTED = slots;
     set
 }
 
@@ -59,6 +65,13 @@ fn members_by_contract(c: config) -> ServerSet {
     members
 }
 
+#[replaces("Configuration::all_voters")]
+fn all_voters_by_contract(c: config) -> ServerSet {
+    let voters = any::<ServerSet>();
+    know("origins, voters", has_exactly(voters, |v| voter(c, v)));
+    voters
+}
+
 #[splits]
 #[replaces("Configuration::is_quorum")]
 fn is_quorum_by_contract(c: config, servers: ServerSet) -> bool {
@@ -66,6 +79,15 @@ fn is_quorum_by_contract(c: config, servers: ServerSet) -> bool {
     QUORUM = any::<quorum>();
     assume(implies(is_quorum, has_quorum(WORLD.a, servers, c, QUORUM)));
     is_quorum
+}
+
+#[splits]
+#[replaces("Configuration::has_majority")]
+fn has_majority_by_contract(c: config, agrees: _) -> bool {
+    let (has_majority, counts) = (any::<bool>(), |v| v != 0 && voter(c, v) && agrees(ServerId(v)));
+    QUORUM = any::<quorum>();
+    assume(implies(has_majority, has_reached(WORLD.a, c, QUORUM, counts)));
+    has_majority
 }
 
 #[splits]
@@ -108,10 +130,11 @@ fn set_from_iter() {
     read("ServerSet::from_iter");
     let set = body("ServerSet::from_iter", Iter { slots });
     goal("a set has the servers that fit", has_first(slots, bound, end, set));
+    goal("a set has no other server", has_only(slots, set));
     goal("each set is sorted", is_sorted(set));
 }
 
-/// The other functions that make or change a set, except `subsets` and `try_from`.
+/// The other functions that make or change a set, except `subsets` and those of `decoded_set`.
 enum SetMaker {
     only,
     remove,
@@ -131,7 +154,8 @@ fn new_set(name: _) {
 }
 
 #[replaces("Configuration::try_from")]
-fn any_configuration() -> _ {
+fn any_configuration((voters, outgoing, _): Sets) -> _ {
+    goal_from("each set is sorted", is_sorted(voters) && is_sorted(outgoing), ["facts, sets"]);
     if any::<bool>() { Ok(any::<config>()) } else { Err(any::<InvalidConfiguration>()) }
 }
 
@@ -154,6 +178,7 @@ enum ConfigurationMaker {
 #[step(ConfigurationMaker)]
 fn new_configuration(name: _) {
     let (c, set, server) = any::<(config, ServerSet, ServerId)>();
+    assume(is_sorted(c.voters) && is_sorted(c.outgoing) && is_sorted(set));
     match name {
         "new" => Configuration::new(set),
         "joint" => c.joint(set),
@@ -183,7 +208,9 @@ enum OfConfiguration {
     try_from,
     settled,
     members,
+    all_voters,
     is_quorum,
+    has_majority,
     majority_index,
     is_near,
     axioms,
@@ -211,9 +238,21 @@ fn configuration(case: _) {
             lemmas_of_members(c, members);
             ("each voter is a member", has_all(members, is_voter))
         }
+        "all_voters" => {
+            let voters = body(name, c);
+            lemmas_of_members(c, voters);
+            reveal("origins");
+            ("these are the voters", has_exactly(voters, is_voter))
+        }
         "is_quorum" => {
             let q = |v| has(set, v);
             ("a quorum is a majority", implies(body(name, c, set), has_quorum(a, set, c, q)))
+        }
+        "has_majority" => {
+            let agrees = any::<Map<int, bool>>();
+            let q = |v| v != 0 && is_voter(v) && agrees(v);
+            let has_majority = body(name, c, |server| agrees(server.0));
+            ("a majority agrees", implies(has_majority, has_reached(a, c, q, q)))
         }
         "majority_index" => {
             let reached = any::<Map<int, Index>>();
