@@ -232,7 +232,8 @@ impl Round {
     }
 }
 
-/// The id of a request. The caller chooses it, and the core returns it with the outcome.
+/// The id of a request. The caller chooses it, and the core returns it with the outcome. A server
+/// must get no id twice between two starts.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]

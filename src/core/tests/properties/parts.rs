@@ -1,4 +1,4 @@
-//! Tests that `LogParts` is a list. The proof of the core assumes this, and does not read its code.
+//! Tests that `LogParts` is a list.
 //!
 //! Each change of a list that was built by `push` must give the list that `push` builds for the
 //! result. So the test covers sequences of changes of any length, for lists of up to four parts.
