@@ -57,8 +57,7 @@ const SELECTION: [&str; 3] = [
 ];
 
 /// The folders whose change repeats the searches.
-const INPUTS: [&str; 4] =
-    ["src/core", "models/cluster", "models/checker", "models/specification/properties"];
+const INPUTS: [&str; 4] = ["src/core", "models/cluster", "models/checker", "models/specification"];
 
 /// The packages that do no work in a search.
 const UNOPTIMISED: [&str; 5] =
