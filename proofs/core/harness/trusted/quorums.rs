@@ -31,10 +31,9 @@ fn insert_by_contract(set: &mut ServerSet, server: ServerId) {
     *set = new;
 }
 
-/// The slots of the iterator that was last collected into a set. Only lemmas use them.
+/// The slots of the last iterator over one set that was collected. Only lemmas use them.
 static mut COLLECTED: _ = [];
 
-#[splits]
 #[replaces("ServerSet::from_iter")]
 fn collect_by_contract(servers: _) -> ServerSet {
     let (set, slots) = (any::<ServerSet>(), servers.into_iter().slots);
@@ -46,7 +45,9 @@ fn collect_by_contract(servers: _) -> ServerSet {
     know("sets", implies(is_bound(slots, bound, end), is_sorted(set)));
     know("origins", implies(is_bound(slots, bound, end), has_only(slots, set)));
     lemma_of_chain(slots, set);
-    COLLECTED = slots;
+    if same(slots.len(), ServerSet::CAPACITY) {
+        COLLECTED = slots;
+    }
     set
 }
 
