@@ -1,10 +1,10 @@
 //! The lines after the header: the events of servers, and the end mark.
 
-use crate::header::Header;
+use crate::header::{Changes, Header};
 use crate::json::{Field, Fields};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
-use quorate_core::{Index, LogPosition, ServerId, Term};
+use quorate_core::{Configuration, Index, LogPosition, ServerId, Term};
 
 /// A line after the header.
 pub(crate) enum Line {
@@ -39,6 +39,8 @@ pub(crate) struct State {
     pub(crate) vote: Option<ServerId>,
     pub(crate) role: Role,
     pub(crate) commit: Index,
+    /// The configuration that it declares, which is `Some(None)` if it knows no voters.
+    pub(crate) declared: Option<Option<Box<Configuration>>>,
     /// The log up to `entries`.
     pub(crate) base: Base,
     pub(crate) entries: Vec<Entry>,
@@ -72,7 +74,7 @@ impl Role {
 }
 
 /// Reads the fields of one kind of event.
-type Reader = fn(&Fields<'_>, &Header) -> Result<Event, Refusal>;
+type Reader = fn(&Fields<'_>, &mut Header) -> Result<Event, Refusal>;
 
 /// The values of `event`. The end mark has no fields.
 const EVENTS: [(&str, Option<Reader>); 7] = [
@@ -86,12 +88,12 @@ const EVENTS: [(&str, Option<Reader>); 7] = [
 ];
 
 impl Line {
-    pub(crate) fn parse(line: &str, header: &Header) -> Result<Line, Refusal> {
+    pub(crate) fn parse(line: &str, header: &mut Header) -> Result<Line, Refusal> {
         let fields = Fields::parse(line)?;
         if fields.event.is_empty() && !fields.format.is_empty() {
             return Err(Refusal::Malformed("a second header; expected one for each file".into()));
         }
-        let server = || header.server(&fields.server, "server");
+        let mut server = || header.server(&fields.server, "server");
         match fields.event.word("event", &EVENTS)? {
             Some(read) => Ok(Line::Event(server()?, read(&fields, header)?)),
             None => Ok(Line::End((!fields.server.is_empty()).then(server).transpose()?)),
@@ -99,26 +101,30 @@ impl Line {
     }
 }
 
-fn state(fields: &Fields<'_>, header: &Header) -> Result<State, Refusal> {
+fn state(fields: &Fields<'_>, header: &mut Header) -> Result<State, Refusal> {
+    let declares = header.has_configuration(&fields.configuration, Changes::OnApply)?;
+    let declared = declares.then(|| header.members(&fields.configuration)).transpose()?;
     Ok(State {
+        declared: declared.map(|declared| declared.map(Box::new)),
         seq: fields.seq.optional_number("seq")?,
         term: Term(fields.term.number("term")?),
         vote: vote(&fields.vote, header)?,
         role: fields.role.word("role", &ROLES)?,
         commit: Index(fields.commit.number("commit")?),
         base: base(fields)?,
-        entries: fields.entries()?,
+        entries: header.entries(fields)?,
     })
 }
 
-fn vote(field: &Field<'_>, header: &Header) -> Result<Option<ServerId>, Refusal> {
+fn vote(field: &Field<'_>, header: &mut Header) -> Result<Option<ServerId>, Refusal> {
     if *field == Field::Null {
         return Ok(None);
     }
-    header.server(field, "vote").map(Some).map_err(|refusal| {
-        let means_nobody = field.name().is_none_or(|name| ["", "0", "-1"].contains(&&*name));
-        if means_nobody { field.refused("vote", "the name of a server, or null") } else { refusal }
-    })
+    let means_nobody = |name: &str| ["", "0", "-1"].contains(&name) && header.find(name).is_none();
+    if field.name().as_deref().is_none_or(means_nobody) {
+        return Err(field.refused("vote", "the name of a server, or null"));
+    }
+    header.server(field, "vote").map(Some)
 }
 
 fn base(fields: &Fields<'_>) -> Result<Base, Refusal> {
@@ -139,15 +145,21 @@ fn base(fields: &Fields<'_>) -> Result<Base, Refusal> {
     }
 }
 
-fn restart(fields: &Fields<'_>, header: &Header) -> Result<Event, Refusal> {
+fn restart(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
     let state = state(fields, header)?;
     if state.base == Base::Unchanged {
         return Err(fields.keep.refused("keep", "0, and the entries that the server has read"));
     }
+    if header.changes == Changes::OnApply && state.declared.is_none() {
+        return Err(fields.configuration.refused(
+            "configuration",
+            r#"the one that the server starts with, like {"voters":["a","b"]}"#,
+        ));
+    }
     Ok(Event::Restart(state))
 }
 
-fn send(fields: &Fields<'_>, header: &Header) -> Result<Event, Refusal> {
+fn send(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
     let is_vote = fields.kind.word("type", &[("vote", true), ("ack", false)])?;
     let term = Term(fields.term.number("term")?);
     Ok(match is_vote {
@@ -156,15 +168,20 @@ fn send(fields: &Fields<'_>, header: &Header) -> Result<Event, Refusal> {
     })
 }
 
-fn apply(fields: &Fields<'_>, _: &Header) -> Result<Event, Refusal> {
+fn apply(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
     let index = Index(fields.index.number("index")?);
     if index == Index::ZERO {
         return Err(fields.index.refused("index", "1 for the first entry"));
     }
     let missing = || Field::Absent.refused("entry", r#"an object like {"term":1,"value":"x"}"#);
-    Ok(Event::Apply(index, fields.entry.as_ref().ok_or_else(missing)?.entry()?))
+    Ok(Event::Apply(index, header.entry(fields.entry.as_ref().ok_or_else(missing)?)?))
 }
 
-fn membership(_: &Fields<'_>, _: &Header) -> Result<Event, Refusal> {
-    Err(Refusal::Unsupported("membership changes are not supported".into()))
+fn membership(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
+    Err(match header.changes {
+        Changes::Never => Refusal::Unsupported(
+            "membership changes are not supported in version 1; use version 2".into(),
+        ),
+        _ => fields.event.refused("event", "the field configuration instead, in version 2"),
+    })
 }

@@ -1,12 +1,12 @@
 //! Remembers the last events of a trace, and draws them as frames of the explorer.
 
-use crate::event::Event;
+use crate::event::{Event, Role};
 use crate::header::{Header, place_of};
-use crate::logs::{Log, Logs};
+use crate::logs::{Entry, Log, Logs};
 use crate::report::Finding;
 use crate::server::{Server, Write};
 use crate::source::Source;
-use quorate_core::{Index, ServerId};
+use quorate_core::{Configuration, Index, ServerId, ServerSet};
 use quorate_specification::{
     ConfigurationFrame, EntryFrame, ServerFrame, SnapshotFrame, WriteFrame,
 };
@@ -54,6 +54,11 @@ impl Recent {
         Recent { before: (servers.to_vec(), committed), moments: VecDeque::new() }
     }
 
+    /// Adds a server, which the earlier frames show too.
+    pub(crate) fn join(&mut self, server: &Server) {
+        self.before.0.push(server.clone());
+    }
+
     /// Remembers the current line of a file.
     pub(crate) fn push(
         &mut self,
@@ -83,10 +88,24 @@ impl Recent {
         found: Option<&Finding>,
     ) -> Vec<Value> {
         let (servers, committed) = &self.before;
+        // The cluster has the configuration of its newest leader, or else of the longest log.
+        let newest = |servers: &[&Server]| {
+            let rank = |server: &&&Server| {
+                (
+                    (server.role == Role::Leader).then_some(server.memory.term),
+                    logs.last_index(server.memory.log),
+                )
+            };
+            configuration(
+                header,
+                servers.iter().max_by_key(rank).and_then(|server| server.configuration(logs)),
+            )
+        };
+        let mut current: Vec<&Server> = servers.iter().collect();
         let servers: Vec<Value> =
             servers.iter().map(|server| frame(server, header, logs)).collect();
         let mut frames = vec![json!({
-            "action": null, "did": [], "servers": servers, "configuration": configuration(header),
+            "action": null, "did": [], "servers": servers, "configuration": newest(&current),
             "messages": [], "cuts": [], "can": [], "waiting": [], "violated": [], "reached": [],
             "committed": { "length": committed.0 },
         })];
@@ -94,9 +113,11 @@ impl Recent {
         for Moment { place, text, label, server, committed } in &self.moments {
             let mut servers = vec![Value::Null; header.names.len()];
             servers[place_of(server.id)] = frame(server, header, logs);
+            current[place_of(server.id)] = server;
             let line = place.rsplit(':').next().unwrap_or_default();
             frames.push(json!({
                 "action": format!("in {place}"), "did": [text], "servers": servers,
+                "configuration": newest(&current),
                 "change": {
                     "subject": header.name(server.id), "event": label, "detail": format!("line {line}"),
                 },
@@ -110,12 +131,13 @@ impl Recent {
     }
 }
 
-fn configuration(header: &Header) -> ConfigurationFrame {
-    let (voters, learners) = header.names.split_at(header.configuration.voters().len());
+fn configuration(header: &Header, known: Option<Configuration>) -> ConfigurationFrame {
+    let (voters, outgoing, learners) = known.map(Into::into).unwrap_or_default();
+    let names = |set: ServerSet| set.iter().map(|id| header.name(id).to_owned()).collect();
     ConfigurationFrame {
-        voters: voters.to_vec(),
-        outgoing: Vec::new(),
-        learners: learners.to_vec(),
+        voters: names(voters),
+        outgoing: names(outgoing),
+        learners: names(learners),
     }
 }
 
@@ -126,8 +148,12 @@ fn frame(server: &Server, header: &Header, logs: &Logs) -> Value {
     let name = |id: Option<ServerId>| id.map(|id| header.name(id).to_owned());
     let entries = |log: Log, after: Index| {
         let entries = logs.after(logs.prefix(log, longest), after).into_iter();
-        let what = |value: &str| if value.is_empty() { "noop" } else { value }.to_owned();
-        entries.map(|entry| EntryFrame { term: entry.term.0, what: what(&entry.value) }).collect()
+        let what = |entry: &Entry| match &entry.configuration {
+            Some(next) => header.with_names(&format!("voters {next}")),
+            None if entry.value.is_empty() => "noop".to_owned(),
+            None => entry.value.to_string(),
+        };
+        entries.map(|entry| EntryFrame { term: entry.term.0, what: what(entry) }).collect()
     };
     let mut before = disk.log;
     let write = |Write { stored, .. }: &Write| {
@@ -150,7 +176,7 @@ fn frame(server: &Server, header: &Header, logs: &Logs) -> Value {
         leader: None,
         votes: Vec::new(),
         pre_votes: Vec::new(),
-        configuration: configuration(header),
+        configuration: configuration(header, server.configuration(logs)),
         successor: None,
         snapshot: SnapshotFrame::default(),
         log: entries(memory.log, omitted),

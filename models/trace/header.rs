@@ -1,21 +1,44 @@
 //! The first line of a trace: the servers with their names, and the entries that they begin with.
+//!
+//! In version 2, a further server gets its id when a line first names it.
 
-use crate::json::{Field, Fields};
+use crate::json::{Field, Fields, Inner};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
 use quorate_cluster::cold_sort;
 use quorate_core::{Configuration, ServerId, ServerSet};
+use std::collections::BTreeSet;
 
 const EXAMPLE: &str = r#"{"format":"raft-trace","version":1,"voters":["a","b","c"]}"#;
+
+/// The maximum number of servers that may pass through a cluster.
+const MAX_SERVERS: usize = 1000;
+
+/// The moment at which a membership change takes effect.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Changes {
+    /// Version 1 has no changes.
+    #[default]
+    Never,
+    /// Entries have the configurations, as in the proved protocol [Ongaro14 §4.1].
+    OnAppend,
+    /// States declare the configurations, as etcd and raft-rs need.
+    OnApply,
+}
+
+const CHANGES: [(&str, Changes); 2] = [("append", Changes::OnAppend), ("apply", Changes::OnApply)];
 
 /// The header. Its servers have the ids 1, 2, ..., in the order of `names`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Header {
-    /// The voters and then the learners, each sorted.
+    pub(crate) changes: Changes,
+    /// The initial voters and learners, each sorted, and then the later servers.
     pub(crate) names: Vec<String>,
-    /// The voters.
+    /// The servers that vote in any configuration so far.
+    pub(crate) voters: BTreeSet<ServerId>,
+    /// The initial voters and learners.
     pub(crate) configuration: Configuration,
-    /// The committed entries that every server has at the start.
+    /// The committed entries that these have at the start.
     pub(crate) entries: Vec<Entry>,
 }
 
@@ -29,16 +52,26 @@ pub(crate) fn ids(count: usize) -> impl Iterator<Item = ServerId> {
     (1..).filter_map(ServerId::new).take(count)
 }
 
+fn too_large() -> Refusal {
+    let (voters, most) = (Configuration::MAX_VOTERS, Configuration::MAX_MEMBERS);
+    Refusal::Unsupported(format!("more than {voters} voters, or more than {most} servers at once"))
+}
+
 impl Header {
     pub(crate) fn parse(line: &str) -> Result<Header, Refusal> {
         let fields = Fields::parse(line)?;
         if fields.format != Field::Text("raft-trace".into()) {
             return Err(fields.format.refused("format", &format!("a first line like {EXAMPLE}")));
         }
-        let version = fields.version.number("version")?;
-        if version != 1 {
-            return Err(Refusal::Unsupported(format!("version {version}; this build reads 1")));
-        }
+        let changes = match fields.version.number("version")? {
+            1 => Changes::Never,
+            2 => fields.changes.word("changes", &CHANGES)?,
+            version => {
+                return Err(Refusal::Unsupported(format!(
+                    "version {version}; this build reads 1 and 2"
+                )));
+            }
+        };
         let sorted = |field: &Field<'_>, name| {
             let mut names = field.names().ok_or_else(|| field.refused(name, "a list of names"))?;
             cold_sort(&mut names, |name| (name.len(), name.clone()));
@@ -47,32 +80,103 @@ impl Header {
         let mut names = sorted(&fields.voters, "voters")?;
         let voters = names.len();
         names.extend(sorted(&fields.learners, "learners")?);
-        let (most_voters, most) = (Configuration::MAX_VOTERS, ServerSet::CAPACITY);
-        if voters > most_voters || names.len() > most {
-            let why = format!("more than {most_voters} voters, or more than {most} servers");
-            return Err(Refusal::Unsupported(why));
+        if voters > Configuration::MAX_VOTERS || names.len() > Configuration::MAX_MEMBERS {
+            return Err(too_large());
         }
         if let Some(twice) = (1..names.len()).find(|at| names[..*at].contains(&names[*at])) {
             let why = format!("{:?} is listed twice; expected different names", names[twice]);
             return Err(Refusal::Malformed(why));
         }
-        let configuration = Configuration::new(ids(voters).collect())
+        let sets =
+            (ids(voters).collect(), ServerSet::EMPTY, ids(names.len()).skip(voters).collect());
+        let configuration = Configuration::try_from(sets)
             .map_err(|_| fields.voters.refused("voters", "a list with at least one name"))?;
-        let entries = fields.entries()?;
-        if !entries.is_sorted_by_key(|entry| entry.term) {
+        let voters = ids(voters).collect();
+        let mut header = Header { changes, names, voters, configuration, entries: Vec::new() };
+        header.entries = header.entries(&fields)?;
+        if !header.entries.is_sorted_by_key(|entry| entry.term) {
             return Err(Refusal::Malformed("entries: a term decreases; expected a log".into()));
         }
-        Ok(Header { names, configuration, entries })
+        let last = header.entries.iter().rev().find_map(|entry| entry.configuration.as_deref());
+        if last.is_some_and(|last| *last != configuration) {
+            let why = "entries: another last configuration; expected the servers of the header";
+            return Err(Refusal::Malformed(why.into()));
+        }
+        Ok(header)
     }
 
     /// Returns the server that a field names.
-    pub(crate) fn server(&self, field: &Field<'_>, what: &str) -> Result<ServerId, Refusal> {
+    pub(crate) fn server(&mut self, field: &Field<'_>, what: &str) -> Result<ServerId, Refusal> {
         let name = field.name().ok_or_else(|| field.refused(what, "the name of a server"))?;
-        let found = ids(self.names.len()).zip(&self.names).find(|(_, known)| **known == name);
-        found.map(|(id, _)| id).ok_or_else(|| {
-            let fixed = "the header does not list it, and membership changes are not supported";
-            Refusal::Unsupported(format!("{what}: {field}; {fixed}"))
-        })
+        if let Some(known) = self.find(&name) {
+            return Ok(known);
+        }
+        let why = if self.changes == Changes::Never {
+            "the header does not list it, and membership changes are not supported in version 1"
+                .into()
+        } else if let Some(next) = ids(MAX_SERVERS).nth(self.names.len()) {
+            self.names.push(name.into_owned());
+            return Ok(next);
+        } else {
+            format!("the trace has more than {MAX_SERVERS} servers")
+        };
+        Err(Refusal::Unsupported(format!("{what}: {field}; {why}")))
+    }
+
+    pub(crate) fn find(&self, name: &str) -> Option<ServerId> {
+        ids(self.names.len()).zip(&self.names).find(|(_, known)| *known == name).map(|(id, _)| id)
+    }
+
+    /// Returns the list `entries` of a line, which may be absent.
+    pub(crate) fn entries(&mut self, fields: &Fields<'_>) -> Result<Vec<Entry>, Refusal> {
+        fields.entries.iter().flatten().flatten().map(|entry| self.entry(entry)).collect()
+    }
+
+    pub(crate) fn entry(&mut self, fields: &Inner<'_>) -> Result<Entry, Refusal> {
+        let (mut entry, field) = (fields.entry()?, &fields.configuration);
+        if self.has_configuration(field, Changes::OnAppend)? {
+            let empty = || field.refused("configuration", "at least one voter");
+            entry.configuration = Some(Box::new(self.members(field)?.ok_or_else(empty)?));
+        }
+        Ok(entry)
+    }
+
+    /// Returns whether there is a configuration in a field that only one kind of `changes` uses.
+    pub(crate) fn has_configuration(
+        &self,
+        field: &Field<'_>,
+        changes: Changes,
+    ) -> Result<bool, Refusal> {
+        let is_given = self.changes != Changes::Never && !field.is_empty();
+        if is_given && self.changes != changes {
+            let expected = r#"it in entries with "changes":"append", or in states with "apply""#;
+            return Err(field.refused("configuration", expected));
+        }
+        Ok(is_given)
+    }
+
+    /// Reads a configuration. That of a new server may have no voters, and is then `None`.
+    pub(crate) fn members(&mut self, field: &Field<'_>) -> Result<Option<Configuration>, Refusal> {
+        if field.get("voters") == Field::Absent {
+            return Err(field.refused("configuration", r#"an object like {"voters":["a","b"]}"#));
+        }
+        let mut set = |what| {
+            let (list, mut set) = (field.get(what), ServerSet::EMPTY);
+            for name in list.names().ok_or_else(|| list.refused(what, "a list of names"))? {
+                let server = self.server(&Field::Text(name.into()), what)?;
+                if set.contains(server) {
+                    return Err(list.refused(what, "different names"));
+                } else if set.len() == ServerSet::CAPACITY {
+                    return Err(too_large());
+                }
+                set.insert(server);
+            }
+            Ok(set)
+        };
+        let (voters, outgoing, learners) = (set("voters")?, set("outgoing")?, set("learners")?);
+        self.voters.extend(voters.iter().chain(outgoing.iter()));
+        let sets = (!voters.is_empty()).then_some((voters, outgoing, learners));
+        sets.map(Configuration::try_from).transpose().map_err(|_| too_large())
     }
 
     pub(crate) fn name(&self, server: ServerId) -> &str {

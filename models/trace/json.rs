@@ -18,6 +18,8 @@ pub(crate) struct Fields<'a> {
     pub(crate) version: Field<'a>,
     pub(crate) voters: Field<'a>,
     pub(crate) learners: Field<'a>,
+    pub(crate) changes: Field<'a>,
+    pub(crate) configuration: Field<'a>,
     pub(crate) server: Field<'a>,
     pub(crate) event: Field<'a>,
     pub(crate) seq: Field<'a>,
@@ -43,6 +45,7 @@ pub(crate) struct Fields<'a> {
 pub(crate) struct Inner<'a> {
     pub(crate) term: Field<'a>,
     value: Field<'a>,
+    pub(crate) configuration: Field<'a>,
     pub(crate) index: Field<'a>,
 }
 
@@ -79,14 +82,10 @@ impl<'a> Fields<'a> {
             Refusal::Malformed(format!("column {}: {what}{remedy}", error.column()))
         })
     }
-
-    /// Returns the list `entries`, which may be absent.
-    pub(crate) fn entries(&self) -> Result<Vec<Entry>, Refusal> {
-        self.entries.iter().flatten().flatten().map(Inner::entry).collect()
-    }
 }
 
 impl Inner<'_> {
+    /// Returns the term and the value.
     pub(crate) fn entry(&self) -> Result<Entry, Refusal> {
         let term = Term(self.term.number("term of an entry")?);
         Ok(match &self.value {
@@ -140,6 +139,12 @@ impl Field<'_> {
             Field::Text(text) => Some(Cow::Borrowed(text)),
             other => other.number("").ok().map(|number| Cow::Owned(number.to_string())),
         }
+    }
+
+    /// Returns a field of this object.
+    pub(crate) fn get(&self, name: &str) -> Field<'_> {
+        let Field::Other(object) = self else { return Field::Absent };
+        object.get(name).and_then(|value| Field::deserialize(value).ok()).unwrap_or_default()
     }
 
     /// Returns a list of names, which may be absent.

@@ -20,7 +20,7 @@
 //! ```
 //!
 //! # Reading order
-//! 1. A `source` has lines of `json`: the `header`, and an `event` in each other line.
+//! 1. A `source` has lines of `json` with exact `integers`: the `header`, and then each `event`.
 //! 2. Each `server` turns its events into values of `step`. Its `logs` are nodes of one tree.
 //! 3. The `protocol` performs a step, or answers with a `refusal`.
 //! 4. `merge` orders the lines of all files, and writes the `report`, with `frames` for a viewer.
@@ -29,6 +29,7 @@
 mod event;
 mod frames;
 mod header;
+mod integers;
 mod json;
 mod logs;
 mod merge;

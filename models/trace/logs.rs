@@ -4,7 +4,7 @@
 //! comparing two take constant time. Each node also points to a distant ancestor, at the distances
 //! of a skew-binary number, so a prefix takes logarithmic time.
 
-use quorate_core::{Index, Term};
+use quorate_core::{Configuration, Index, Term};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::iter::successors;
@@ -17,17 +17,23 @@ const MAX_VALUE: usize = 64;
 pub(crate) struct Entry {
     pub(crate) term: Term,
     pub(crate) value: Box<str>,
+    /// The configuration from this entry on, if changes take effect when they are appended.
+    pub(crate) configuration: Option<Box<Configuration>>,
 }
 
 impl Entry {
     pub(crate) fn new(term: Term, value: &str) -> Entry {
         if value.len() <= MAX_VALUE {
-            return Entry { term, value: value.into() };
+            return Entry { term, value: value.into(), configuration: None };
         }
         let mut hasher = DefaultHasher::new();
         value.hash(&mut hasher);
         let start = &value[..value.floor_char_boundary(MAX_VALUE / 2)];
-        Entry { term, value: format!("{start}...{:016x}", hasher.finish()).into() }
+        Entry {
+            term,
+            value: format!("{start}...{:016x}", hasher.finish()).into(),
+            configuration: None,
+        }
     }
 }
 
@@ -43,6 +49,8 @@ struct Node {
     jump: Log,
     /// The first child, or the empty log.
     child: Log,
+    /// The log up to its last entry with a configuration, or the empty log.
+    change: Log,
 }
 
 /// The tree.
@@ -64,7 +72,7 @@ impl Logs {
     /// Returns a log with one more entry.
     pub(crate) fn push(&mut self, parent: Log, entry: &Entry) -> Log {
         let new = Log(u32::try_from(self.nodes.len()).expect("the memory ends before the numbers"));
-        let Node { index, jump, child, .. } = *self.node(parent);
+        let Node { index, jump, child, change, .. } = *self.node(parent);
         if child == Log::default() {
             self.nodes[parent.0 as usize].child = new;
         } else if self.node(child).entry == *entry {
@@ -77,8 +85,9 @@ impl Logs {
         }
         let (middle, far) = (self.node(jump).index, self.node(jump).jump);
         let jump = if index - middle == middle - self.node(far).index { far } else { parent };
+        let change = if entry.configuration.is_some() { new } else { change };
         let (entry, index) = (entry.clone(), index + 1);
-        self.nodes.push(Node { entry, index, parent, jump, child: Log::default() });
+        self.nodes.push(Node { entry, index, parent, jump, child: Log::default(), change });
         new
     }
 
@@ -88,6 +97,16 @@ impl Logs {
 
     pub(crate) fn last_index(&self, log: Log) -> Index {
         Index(self.node(log).index.into())
+    }
+
+    /// Returns the index of the last entry with a configuration, or zero.
+    pub(crate) fn last_change(&self, log: Log) -> Index {
+        self.last_index(self.node(log).change)
+    }
+
+    /// Returns the last configuration in a log.
+    pub(crate) fn configuration(&self, log: Log) -> Option<Configuration> {
+        self.node(self.node(log).change).entry.configuration.as_deref().copied()
     }
 
     /// Returns a log up to an index, or all of it if it is shorter.

@@ -6,6 +6,7 @@
 use crate::event::{Base, Event, Line};
 use crate::frames::{Recent, label};
 use crate::header::{Header, ids, place_of};
+use crate::integers::exact;
 use crate::logs::Log;
 use crate::monitor::{Monitor, must_be_readable};
 use crate::protocol::Protocol;
@@ -15,7 +16,7 @@ use crate::server::{Server, Stored};
 use crate::source::{Source, Unreadable};
 use crate::step::Step;
 use quorate_cluster::cold_sort;
-use quorate_core::{Index, ServerId};
+use quorate_core::{Index, ServerId, Term};
 use quorate_specification::custom::Properties;
 use std::collections::VecDeque;
 
@@ -53,7 +54,12 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
         match (lane.read(Header::parse)?, &first) {
             (Some(header), None) => first = Some((header, lane.source.name.clone())),
             (Some(header), Some((known, name))) if header != *known => {
-                let why = format!("other servers or entries than in {name}; expected the same");
+                let what = if header.changes == known.changes {
+                    "servers or entries"
+                } else {
+                    "version or changes"
+                };
+                let why = format!("other {what} than in {name}; expected the same");
                 return Err(lane.source.malformed(&why));
             }
             _ => {}
@@ -109,7 +115,8 @@ impl<'a> Lane<'a> {
             self.end = Some(End::Early(why));
             return Ok(None);
         }
-        match parse(&self.source.text) {
+        let parsed = parse(&exact(&self.source.text));
+        match parsed {
             Ok(line) => Ok(Some(line)),
             Err(refusal) => self.stop(refusal).map(|_| None),
         }
@@ -157,10 +164,9 @@ struct Merge<'a, 'b> {
 impl<'a, 'b> Merge<'a, 'b> {
     fn new(header: Header, lanes: Vec<Lane<'a>>, options: Options<'b>) -> Merge<'a, 'b> {
         let protocol = Protocol::new(&header);
-        let ((term, log), voters) = (protocol.chosen(), header.configuration.voters());
-        let is_only_voter = |id| voters.len() == 1 && voters.contains(id);
-        let server = |id| Server::new(id, is_only_voter(id), Stored { term, vote: None, log });
-        let servers: Vec<Server> = ids(header.names.len()).map(server).collect();
+        let (term, log) = protocol.chosen();
+        let server = |id| Server::new(id, header.configuration, Stored { term, vote: None, log });
+        let servers: Vec<Server> = header.configuration.members().iter().map(server).collect();
         let committed = protocol.logs.last_index(log);
         let recent = options.has_frames.then(|| Recent::new(&servers, committed));
         let monitor = (!options.properties.is_empty())
@@ -232,9 +238,24 @@ impl<'a, 'b> Merge<'a, 'b> {
         }
     }
 
+    /// Adds the servers that the last line has named for the first time, with empty disks.
+    fn admit(&mut self) {
+        for id in ids(self.header.names.len()).skip(self.servers.len()) {
+            let empty = Stored { term: Term::ZERO, vote: None, log: Log::default() };
+            let server = Server::new(id, self.header.configuration, empty);
+            self.protocol.join();
+            self.recent.iter_mut().for_each(|recent| recent.join(&server));
+            self.monitor.iter_mut().for_each(|monitor| monitor.join(id, &self.header));
+            self.homes.push(None);
+            self.servers.push(server);
+        }
+    }
+
     fn next_event(&mut self, place: usize) -> Result<Option<(ServerId, Event)>, Unreadable> {
+        let line = self.lanes[place].read(|text| Line::parse(text, &mut self.header))?;
+        self.admit();
         let lane = &mut self.lanes[place];
-        let (server, event) = match lane.read(|text| Line::parse(text, &self.header))? {
+        let (server, event) = match line {
             None => return Ok(None),
             Some(Line::Event(server, event)) => (Some(server), Some(event)),
             Some(Line::End(server)) => {
@@ -310,6 +331,7 @@ impl<'a, 'b> Merge<'a, 'b> {
             broken.why = format!("{server} {}, but {}", step.describe(), broken.why);
         }
         Some(Finding {
+            is_formula: steps.is_empty() && self.options.properties.contains(&broken.rule),
             rule: broken.rule,
             why: self.header.with_names(&broken.why) + &broken.quoted,
             server: self.header.name(server).to_owned(),
@@ -345,7 +367,7 @@ impl<'a, 'b> Merge<'a, 'b> {
         }
         let present = self.homes.iter().flatten().count();
         if self.report.is_merged || (present == 1 && !findings.is_empty()) {
-            let voters = self.header.configuration.voters().iter();
+            let voters = self.header.voters.iter().copied();
             let absent = voters.filter(|voter| self.homes[place_of(*voter)].is_none());
             missing.extend(
                 absent.map(|id| self.header.with_names(&format!("no file has a line of {id}"))),
@@ -372,6 +394,8 @@ impl<'a, 'b> Merge<'a, 'b> {
         let found = self.report.violation.as_ref();
         let frames = self.recent.as_ref().map(|recent| recent.frames(&self.header, logs, found));
         Report {
+            is_direct: !self.protocol.is_proved(self.report.is_merged),
+            changes: self.header.changes,
             leaders: self.protocol.leaders,
             committed: self.committed().0,
             servers: self.servers.iter().map(summary).collect(),

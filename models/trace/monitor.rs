@@ -3,14 +3,15 @@
 //! The copy changes only where the servers do, so an event costs what its formulas cost.
 
 use crate::event::Role;
-use crate::header::{Header, ids, place_of};
+use crate::header::{Header, place_of};
 use crate::logs::{Entry, Log, Logs};
 use crate::protocol::Protocol;
 use crate::refusal::{Broken, Refusal};
 use crate::server::Server;
 use quorate_cluster::{self as model, Cluster, Command, Committed, NetworkKind, Setup};
 use quorate_core::{
-    Candidate, Flow, Follower, Index, Leader, Parameters, Payload, Progress, Round, ServerSet,
+    Candidate, Flow, Follower, Index, Leader, Parameters, Payload, Progress, Round, ServerId,
+    ServerSet, Snapshot, State,
 };
 use quorate_specification::Violation;
 use quorate_specification::custom::{Defined, EVALUATION, Properties};
@@ -35,11 +36,12 @@ pub(crate) struct Monitor {
 struct Values(BTreeMap<Box<str>, u64>);
 
 impl Values {
-    fn entry(&mut self, Entry { term, value }: &Entry) -> model::Entry {
+    fn entry(&mut self, Entry { term, value, configuration }: &Entry) -> model::Entry {
         let next = self.0.len() as u64 + 1;
-        let payload = match value.is_empty() {
-            true => Payload::NoOp,
-            false => Payload::Command(Command(*self.0.entry(value.clone()).or_insert(next))),
+        let payload = match configuration.as_deref() {
+            Some(members) => Payload::Membership(Box::new((*members).into())),
+            None if value.is_empty() => Payload::NoOp,
+            None => Payload::Command(Command(*self.0.entry(value.clone()).or_insert(next))),
         };
         model::Entry { term: *term, payload }
     }
@@ -117,10 +119,7 @@ impl Monitor {
     ) -> Monitor {
         let voters = header.configuration.voters().len();
         let mut cluster = Cluster::new(&setup(servers.len(), voters));
-        let configuration =
-            ids(servers.len()).skip(voters).fold(header.configuration, |known, id| {
-                known.with_learner(id).expect("the header has no more servers than a configuration")
-            });
+        let configuration = header.configuration;
         cluster.servers.iter_mut().for_each(|copy| copy.state.first_configuration = configuration);
         let (before, copied) = (cluster.servers.clone(), vec![[Log::default(); 2]; servers.len()]);
         let values = Values::default();
@@ -132,6 +131,17 @@ impl Monitor {
             Violation { why: format!("{}, before the first event", violation.why), ..violation }
         });
         monitor
+    }
+
+    /// Adds a server with an empty disk.
+    pub(crate) fn join(&mut self, id: ServerId, header: &Header) {
+        let server = model::Server {
+            state: State::new(id, header.configuration),
+            disk: model::Disk::default(),
+        };
+        self.before.push(server.clone());
+        self.cluster.servers.push(server);
+        self.copied.push([Log::default(); 2]);
     }
 
     /// Checks the last event of a server, and the state after it.
@@ -185,6 +195,12 @@ impl Monitor {
                 Role::Leader => leader(Vec::new()),
             };
             state.log.replace_after(log.0, &log.1);
+            // A declared configuration is in no entry, so an empty snapshot carries it.
+            let configuration = server.configuration(logs).unwrap_or(state.first_configuration);
+            if *state.configuration() != configuration {
+                let membership = Some((Index::ZERO, Box::new(configuration.into())));
+                state.log.begin_with(Snapshot { membership, ..Snapshot::default() });
+            }
             (disk.term, disk.voted_for) = (server.disk.term, server.disk.vote);
             disk.log.replace_after(durable.0, &durable.1);
         };

@@ -5,11 +5,13 @@
 //! only the entries at the one or two indices that it names. Guards compare indices and never
 //! calculate with them, so this [`Projection`] changes no verdict.
 
-use crate::header::{Header, ids, place_of};
+mod changes;
+
+use crate::header::{Changes, Header, ids, place_of};
 use crate::logs::{Entry, Log, Logs};
 use crate::refusal::{
     ACK_IS_DURABLE, Broken, ENTRIES_ARE_THE_LEADERS, Refusal, SNAPSHOT_IS_CHOSEN,
-    TRUNCATE_ON_CONFLICT, VOTE_IS_DURABLE,
+    STATE_MACHINE_SAFETY, TRUNCATE_ON_CONFLICT, VOTE_IS_DURABLE,
 };
 use crate::step::Step;
 use quorate_cluster::CollectMap;
@@ -42,7 +44,13 @@ impl Projection {
     }
 
     fn log(self, logs: &Logs, log: Log) -> Vec<quorate_core::Entry<()>> {
-        let bare = |entry: &Entry| quorate_core::Entry { term: entry.term, payload: Payload::NoOp };
+        let bare = |entry: &Entry| {
+            let membership = entry.configuration.as_deref().map(|next| Box::new((*next).into()));
+            quorate_core::Entry {
+                term: entry.term,
+                payload: membership.map_or(Payload::NoOp, Payload::Membership),
+            }
+        };
         match self {
             Projection::Onto(indices) => {
                 Projection::kept(indices).filter_map(|at| logs.at(log, at)).map(bare).collect()
@@ -64,7 +72,9 @@ struct Part {
 }
 
 /// The facts of one term. They stay true, so the order of other servers' steps does not matter.
+#[derive(Default)]
 struct Facts {
+    /// The parts of the servers, up to the last one that has entered the term.
     parts: Vec<Part>,
     leader: Option<(ServerId, Log)>,
 }
@@ -72,7 +82,11 @@ struct Facts {
 /// The state of the abstract protocol.
 pub(crate) struct Protocol {
     pub(crate) logs: Logs,
+    changes: Changes,
+    /// The initial configuration.
     configuration: Configuration,
+    /// The commits that only the quorum of a later configuration in the log has justified.
+    early_commits: Vec<(Term, Index)>,
     /// The durable term and log of each server.
     servers: Vec<(Term, Log)>,
     terms: BTreeMap<Term, Facts>,
@@ -91,13 +105,20 @@ impl Protocol {
         let term = header.entries.last().map_or(Term::ZERO, |entry| entry.term);
         Protocol {
             logs,
+            changes: header.changes,
+            early_commits: Vec::new(),
             configuration: header.configuration,
-            servers: vec![(term, log); header.names.len()],
+            servers: vec![(term, log); header.configuration.members().len()],
             terms: BTreeMap::new(),
             chosen: iter::once((term, log)).collect_map(),
             leaders: 0,
             explains: false,
         }
+    }
+
+    /// Adds a server with an empty disk.
+    pub(crate) fn join(&mut self) {
+        self.servers.push((Term::ZERO, Log::default()));
     }
 
     /// Returns the last term up to `term` that has committed entries, and these entries.
@@ -127,9 +148,11 @@ impl Protocol {
     pub(crate) fn perform(&mut self, server: ServerId, step: &Step) -> Result<(), Refusal> {
         match *step {
             Step::Store { term, vote } => self.store(server, term, vote),
-            Step::Lead { term, log } => self.lead(server, term, log),
+            Step::Lead { term, log, declared } => self.lead(server, term, log, declared),
             Step::Replicate { term, log } => self.replicate(server, term, log),
-            Step::Commit { term, log, index } => self.commit(server, term, log, index),
+            Step::Commit { term, log, index, declared } => {
+                self.commit(server, term, log, index, declared)
+            }
             Step::Learn { log, index } => self.is_chosen(server, log, index, self.chosen()),
             Step::Apply { index, ref entry } => {
                 let (term, chosen) = self.chosen();
@@ -137,6 +160,10 @@ impl Protocol {
                     true => self.logs.push(self.logs.prefix(chosen, index.previous()), entry),
                     false => Log::default(),
                 };
+                if self.changes == Changes::OnApply && log != Log::default() {
+                    self.is_copied(log, chosen, index)
+                        .map_err(|broken| Broken { rule: STATE_MACHINE_SAFETY.into(), ..broken })?;
+                }
                 self.is_chosen(server, log, index, (term, chosen))
             }
             Step::SendVote { term, candidate } => {
@@ -174,12 +201,14 @@ impl Protocol {
     }
 
     fn facts(&mut self, term: Term) -> &mut Facts {
-        let new = || Facts { parts: vec![Part::default(); self.servers.len()], leader: None };
-        self.terms.entry(term).or_insert_with(new)
+        self.terms.entry(term).or_default()
     }
 
     fn part(&self, term: Term, server: ServerId) -> Part {
-        self.terms.get(&term).map(|facts| facts.parts[place_of(server)]).unwrap_or_default()
+        self.terms
+            .get(&term)
+            .and_then(|facts| facts.parts.get(place_of(server)).copied())
+            .unwrap_or_default()
     }
 
     fn leader(&self, term: Term) -> Option<(ServerId, Log)> {
@@ -190,15 +219,17 @@ impl Protocol {
         self.leader(term).map(|(_, log)| log).unwrap_or_default()
     }
 
-    /// Returns the servers whose part in a term passes a test.
-    fn those(&self, term: Term, test: impl Fn(Part) -> bool) -> ServerSet {
-        ids(self.servers.len()).filter(|id| test(self.part(term, *id))).collect()
+    /// Returns the members whose part in a term passes a test.
+    fn those(&self, term: Term, among: Configuration, test: impl Fn(Part) -> bool) -> ServerSet {
+        among.members().iter().filter(|id| test(self.part(term, *id))).collect()
     }
 
     /// Sets the durable term and log of a server, and returns its part in that term.
     fn enter(&mut self, server: ServerId, term: Term, log: Log) -> &mut Part {
         self.servers[place_of(server)] = (term, log);
-        let part = &mut self.facts(term).parts[place_of(server)];
+        let parts = &mut self.facts(term).parts;
+        parts.resize(parts.len().max(place_of(server) + 1), Part::default());
+        let part = &mut parts[place_of(server)];
         part.log = log;
         part
     }
@@ -230,12 +261,21 @@ impl Protocol {
     ///
     /// `become_leader` appends an entry at once. Here, that entry exists only from the moment at
     /// which the leader creates its first one, so a leader needs no no-op.
-    fn lead(&mut self, server: ServerId, term: Term, log: Log) -> Result<(), Refusal> {
+    fn lead(
+        &mut self,
+        server: ServerId,
+        term: Term,
+        log: Log,
+        declared: Option<Configuration>,
+    ) -> Result<(), Refusal> {
         if self.leader(term).is_none_or(|(leader, _)| leader != server) {
-            let votes = self.those(term, |part| part.vote == Some(server));
-            let seen = self.projection(Index::ZERO, Index::ZERO);
-            self.view(seen, server, term).become_leader(server, term, votes)?;
             let elected = self.part(term, server).candidate.unwrap_or_default();
+            let founders = self.deciding(elected, declared)?;
+            let votes = self.those(term, founders, |part| part.vote == Some(server));
+            let seen = self.projection(Index::ZERO, Index::ZERO);
+            let mut view = Abstract { founders, ..self.view(seen, server, term) };
+            view.become_leader(server, term, votes).map_err(|failed| self.refusal(failed))?;
+            self.election_is_safe(term, elected)?;
             self.facts(term).leader = Some((server, elected));
             self.leaders += 1;
         }
@@ -252,6 +292,7 @@ impl Protocol {
             let why = format!("it appends an entry of term {}", entry.term);
             return Err(Broken::finally(ENTRIES_ARE_THE_LEADERS, why).into());
         }
+        self.may_append_changes(server, term, log)?;
         self.facts(term).leader = Some((server, log));
         Ok(())
     }
@@ -291,18 +332,25 @@ impl Protocol {
     }
 
     /// Checks that a log equals a leader's up to an index. Guards compare only terms.
-    fn is_copied(&self, log: Log, original: Log, last: Index) -> Result<(), Refusal> {
+    fn is_copied(&self, log: Log, original: Log, last: Index) -> Result<(), Broken> {
         let index = self.logs.common(log, original).next();
         if index > last {
             return Ok(());
         }
         let show = |log| match self.logs.at(log, index) {
-            Some(Entry { term, value }) => format!("{value:?} of term {term}"),
+            Some(Entry { term, value, .. }) => format!("{value:?} of term {term}"),
             None => "none".to_owned(),
         };
+        let members = |log| self.logs.at(log, index).and_then(|entry| entry.configuration.as_ref());
+        if members(log) != members(original) {
+            let [own, led] = [log, original]
+                .map(|log| members(log).map_or("none".into(), |members| format!("{{{members}}}")));
+            let why = format!("its configuration at index {index} is {own} instead of {led}");
+            return Err(Broken::finally(ENTRIES_ARE_THE_LEADERS, why));
+        }
         let why = format!("its entry at index {index} is not the leader's");
         let quoted = format!(": {} instead of {}", show(log), show(original));
-        Err(Broken { quoted, ..Broken::finally(ENTRIES_ARE_THE_LEADERS, why) }.into())
+        Err(Broken { quoted, ..Broken::finally(ENTRIES_ARE_THE_LEADERS, why) })
     }
 
     fn commit(
@@ -311,16 +359,24 @@ impl Protocol {
         term: Term,
         log: Log,
         index: Index,
+        declared: Option<Configuration>,
     ) -> Result<(), Refusal> {
         // A leader may also learn what an earlier leader has committed.
         let is_older = self.logs.at(log, index).is_some_and(|entry| entry.term < term);
         if is_older && self.is_chosen(server, log, index, self.chosen_until(term)).is_ok() {
             return Ok(());
         }
-        let (seen, acknowledged) =
-            (self.projection(index, index), self.those(term, |part| part.acked >= index));
-        self.view(seen, server, term).commit(term, seen.index(index), acknowledged)?;
         let committed = self.logs.prefix(self.leader_log(term), index);
+        let (seen, founders) = (self.projection(index, index), self.deciding(committed, declared)?);
+        let acknowledged = self.those(term, founders, |part| part.acked >= index);
+        let mut view = Abstract { founders, ..self.view(seen, server, term) };
+        match view.commit(term, seen.index(index), acknowledged) {
+            Err(failed) if self.is_early_commit(&failed, term, index) => {
+                self.early_commits.push((term, index))
+            }
+            verdict => verdict.map_err(|failed| self.refusal(failed))?,
+        }
+        self.commit_is_safe(term, committed)?;
         let chosen = self.chosen.entry(term).or_default();
         if self.logs.last_index(*chosen) < index {
             *chosen = committed;
@@ -346,7 +402,7 @@ impl Protocol {
         let last = seen.index(self.logs.last_index(chosen));
         view.chosen.insert(term, iter::once((last, ServerSet::EMPTY)).collect_map());
         view.perform(&AbstractAction::Apply { server, index: seen.index(index) }, None)?;
-        self.is_copied(log, chosen, index)
+        Ok(self.is_copied(log, chosen, index)?)
     }
 
     /// Checks that a server has had the leader's entries up to an index on its disk in a term.

@@ -9,6 +9,10 @@ pub(crate) const ENTRIES_ARE_THE_LEADERS: &str = "EntriesAreTheLeaders";
 pub(crate) const TRUNCATE_ON_CONFLICT: &str = "TruncateOnConflict";
 pub(crate) const SNAPSHOT_IS_CHOSEN: &str = "SnapshotIsChosen";
 pub(crate) const APPLIED_IN_ORDER: &str = "AppliedInOrder";
+pub(crate) const DECLARED_QUORUM: &str = "DeclaredQuorum";
+pub(crate) const ELECTION_SAFETY: &str = "ElectionSafety";
+pub(crate) const LEADER_COMPLETENESS: &str = "LeaderCompleteness";
+pub(crate) const STATE_MACHINE_SAFETY: &str = "StateMachineSafety";
 
 /// The rules that tie events to abstract actions, which have no disks, messages or values.
 const LINKS: [(&str, &str); 7] = [
@@ -21,8 +25,19 @@ const LINKS: [(&str, &str); 7] = [
     (APPLIED_IN_ORDER, "Between two restarts, a server applies increasing indices."),
 ];
 
+/// The rules for membership changes that the proof does not cover.
+const DIRECT: [(&str, &str); 4] = [
+    (
+        DECLARED_QUORUM,
+        "A leader wins and commits with a quorum of the configuration that it declares.",
+    ),
+    (ELECTION_SAFETY, "A term has at most one leader."),
+    (LEADER_COMPLETENESS, "A leader has all entries that earlier terms commit."),
+    (STATE_MACHINE_SAFETY, "All servers apply the same entry at an index: the committed one."),
+];
+
 /// The guards that nothing which another server does later can make true.
-const FINAL_GUARDS: [&str; 8] = [
+const FINAL_GUARDS: [&str; 10] = [
     "bump_term.term_not_left",
     "become_candidate.term_not_seen",
     "grant_vote.term_not_left",
@@ -30,13 +45,14 @@ const FINAL_GUARDS: [&str; 8] = [
     "grant_vote.log_is_up_to_date",
     "become_leader.is_candidate",
     "leader_append.index_is_next",
+    "change_configuration.configuration_is_chosen",
+    "change_configuration.configuration_is_near",
     "replicate.term_not_left",
 ];
 
 /// Returns the name and the meaning of each rule: the guards, and then those about events.
 pub fn rules() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let guards = GUARDS.iter().filter(|guard| guard.action != "change_configuration");
-    guards.map(|guard| (guard.full_name, guard.reading)).chain(LINKS)
+    GUARDS.iter().map(|guard| (guard.full_name, guard.reading)).chain(LINKS).chain(DIRECT)
 }
 
 /// The reason why a line is not accepted.

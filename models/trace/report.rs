@@ -1,5 +1,6 @@
 //! The result of the check of a trace.
 
+use crate::header::Changes;
 use serde_json::Value;
 
 /// The result of the check of a trace.
@@ -14,6 +15,9 @@ pub struct Report {
     pub missing: Vec<String>,
     /// Whether there are several files, so that the check chose the order of their lines.
     pub is_merged: bool,
+    /// Whether the proof does not cover the membership changes, so that safety was checked directly.
+    pub is_direct: bool,
+    pub(crate) changes: Changes,
     /// The number of terms with a leader.
     pub leaders: u64,
     /// The last committed index.
@@ -22,7 +26,7 @@ pub struct Report {
     pub sends: u64,
     /// The number of `apply` events.
     pub applies: u64,
-    /// The voters, and then the learners.
+    /// The initial voters and learners, and then the later servers.
     pub servers: Vec<ServerSummary>,
     /// The last events as frames of the explorer, if [`Options`](crate::Options) asks for them.
     pub frames: Vec<Value>,
@@ -34,6 +38,8 @@ pub struct Report {
 pub struct Finding {
     /// The name of one of the [`rules`](crate::rules), or of a formula.
     pub rule: String,
+    /// Whether `rule` is a formula, which may have the name of a rule.
+    pub is_formula: bool,
     /// What the server did, and why it must not.
     pub why: String,
     /// The name of the server.
@@ -71,12 +77,37 @@ impl Report {
         self.servers.iter().map(|server| server.events).sum()
     }
 
+    /// Says how membership changes were checked, if the version of the trace has them.
+    pub fn method(&self) -> Option<&'static str> {
+        Some(match self.changes {
+            Changes::Never => return None,
+            Changes::OnAppend if self.is_direct => {
+                "Election safety, leader completeness and state machine safety, directly. A leader \
+                 commits an entry with the quorum of a later configuration, which Raft allows and \
+                 the proof does not cover. All other guards apply."
+            }
+            Changes::OnAppend => {
+                "The guards of the proved protocol, with configurations that take effect when they \
+                 are appended."
+            }
+            Changes::OnApply => {
+                "Quorums against the declared configurations; election safety, leader completeness \
+                 and state machine safety directly. The proof does not cover configurations that \
+                 take effect when they are applied."
+            }
+        })
+    }
+
     /// Returns the limits of the verdict, in sentences.
     pub fn limits(&self) -> Vec<&'static str> {
         let limits = [
             (true, "The check trusts the events, and covers this run only."),
             (true, "A disk that lies about a sync shows only at a restart."),
             (true, "Reads, replies to clients and liveness are not checked."),
+            (
+                self.changes == Changes::OnApply,
+                "A wrong configuration shows only if it does harm in this run.",
+            ),
             (
                 self.is_merged,
                 "Separate files show only whether some order of their lines is legal.",

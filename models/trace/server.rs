@@ -7,7 +7,7 @@ use crate::event::{Base, Event, Role, State};
 use crate::logs::{Log, Logs};
 use crate::refusal::{APPLIED_IN_ORDER, Broken, DURABLE_WRITES_SURVIVE, Refusal};
 use crate::step::Step;
-use quorate_core::{Index, ServerId, Term};
+use quorate_core::{Configuration, Index, ServerId, ServerSet, Term};
 use std::collections::VecDeque;
 
 const BEGINS_LATE: &str = "the trace of this server begins in the middle of a run";
@@ -33,7 +33,8 @@ pub(crate) struct Write {
 #[derive(Clone, Debug)]
 pub(crate) struct Server {
     pub(crate) id: ServerId,
-    is_only_voter: bool,
+    /// The configuration that it has last declared, or else that of the header.
+    pub(crate) declared: Option<Configuration>,
     pub(crate) memory: Stored,
     pub(crate) disk: Stored,
     /// The oldest write comes first.
@@ -51,10 +52,10 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(crate) fn new(id: ServerId, is_only_voter: bool, initial: Stored) -> Server {
+    pub(crate) fn new(id: ServerId, declared: Configuration, initial: Stored) -> Server {
         Server {
             id,
-            is_only_voter,
+            declared: Some(declared),
             memory: initial,
             disk: initial,
             pending: VecDeque::new(),
@@ -67,6 +68,15 @@ impl Server {
             events: 0,
             restarts: 0,
         }
+    }
+
+    /// Returns the configuration in force in its memory.
+    pub(crate) fn configuration(&self, logs: &Logs) -> Option<Configuration> {
+        logs.configuration(self.memory.log).or(self.declared)
+    }
+
+    fn is_only_voter(&self, logs: &Logs) -> bool {
+        self.configuration(logs).is_some_and(|known| known.is_quorum(ServerSet::only(self.id)))
     }
 
     /// Returns a copy with only the oldest pending writes.
@@ -88,12 +98,17 @@ impl Server {
         steps: &mut VecDeque<Step>,
     ) -> Result<(), Refusal> {
         self.events += 1;
+        if let Event::State(state) | Event::Restart(state) = &event
+            && let Some(declared) = &state.declared
+        {
+            self.declared = declared.as_deref().copied();
+        }
         let needs_a_state = match event {
             Event::SendVote { .. } => true,
             Event::Apply(index, _) | Event::SendAck { index, .. } => {
                 index > logs.last_index(self.memory.log)
             }
-            Event::State(ref state) => state.role == Role::Leader && !self.is_only_voter,
+            Event::State(ref state) => state.role == Role::Leader && !self.is_only_voter(logs),
             Event::Restart(_) | Event::Sync(_) => false,
         };
         if needs_a_state && !self.has_state {
@@ -103,11 +118,11 @@ impl Server {
             Event::State(state) => {
                 let stored = self.stored(&state, snapshot, logs)?;
                 if !self.has_state {
-                    let has_entries = stored.log != self.memory.log && !self.is_only_voter;
+                    let has_entries = stored.log != self.memory.log && !self.is_only_voter(logs);
                     let has_committed = state.commit > logs.last_index(self.memory.log);
                     self.begins_after_a_leader = has_entries || has_committed;
                 }
-                self.change(&state, stored, steps)?;
+                self.change(&state, stored, logs, steps)?;
             }
             Event::Restart(state) => {
                 let found = self.stored(&state, snapshot, logs)?;
@@ -116,7 +131,7 @@ impl Server {
                 (self.memory, self.disk, self.seq) = (found, found, None);
                 (self.commit, self.applied) = (Index::ZERO, Index::ZERO);
                 self.restarts += 1;
-                self.change(&state, found, steps)?;
+                self.change(&state, found, logs, steps)?;
                 recovered?;
             }
             Event::Sync(seq) => self.sync(seq, steps)?,
@@ -158,6 +173,7 @@ impl Server {
         &mut self,
         state: &State,
         stored: Stored,
+        logs: &Logs,
         steps: &mut VecDeque<Step>,
     ) -> Result<(), Refusal> {
         if let (Some(last), Some(seq)) = (self.seq, state.seq)
@@ -169,20 +185,35 @@ impl Server {
         let (Stored { term, log, .. }, index) = (stored, state.commit);
         let leads = state.role == Role::Leader;
         // An only voter needs no answer, so it leads in memory before its vote is durable.
-        let begins_to_lead = leads && self.is_only_voter && self.disk.term < term;
+        let begins_to_lead = leads && self.disk.term < term && self.is_only_voter(logs);
         if stored != self.memory {
             self.pending.push_back(Write { seq: state.seq, stored, begins_to_lead });
         }
+        let declared = self.declared;
         if leads && !begins_to_lead {
-            steps.push_back(Step::Lead { term, log });
+            // One input may commit a configuration, and only then append the next one.
+            let changes = logs.last_change(log) > logs.last_index(self.memory.log);
+            let has_led = self.role == Role::Leader && self.memory.term == term;
+            if changes && has_led && index > self.commit && !self.may_change(logs) {
+                steps.push_back(Step::Commit { term, log, index, declared });
+                self.commit = index;
+            }
+            steps.push_back(Step::Lead { term, log, declared });
         }
         if index > self.commit {
-            let commit = Step::Commit { term, log, index };
+            let commit = Step::Commit { term, log, index, declared };
             steps.push_back(if leads { commit } else { Step::Learn { log, index } });
         }
         (self.memory, self.role, self.commit) = (stored, state.role, index);
         (self.seq, self.has_state) = (state.seq, true);
         Ok(())
+    }
+
+    /// Returns whether the commit index covers the last configuration and an entry of this term.
+    fn may_change(&self, logs: &Logs) -> bool {
+        let Stored { term, log, .. } = self.memory;
+        self.commit >= logs.last_change(log)
+            && logs.at(log, self.commit).is_some_and(|entry| entry.term == term)
     }
 
     fn sync(&mut self, seq: Option<u64>, steps: &mut VecDeque<Step>) -> Result<(), Refusal> {
@@ -207,7 +238,8 @@ impl Server {
             steps.push_back(Step::Store { term, vote });
         }
         if write.begins_to_lead {
-            steps.push_back(Step::Lead { term, log });
+            let declared = Configuration::new(ServerSet::only(self.id)).ok();
+            steps.push_back(Step::Lead { term, log, declared });
         }
         if log != self.disk.log {
             steps.push_back(Step::Replicate { term, log });

@@ -1,7 +1,7 @@
 //! The steps into which events are translated. A step that is refused can be tried again.
 
 use crate::logs::{Entry, Log};
-use quorate_core::{Index, ServerId, Term};
+use quorate_core::{Configuration, Index, ServerId, Term};
 
 /// A step of one server.
 #[derive(Clone, Debug)]
@@ -15,6 +15,8 @@ pub(crate) enum Step {
     Lead {
         term: Term,
         log: Log,
+        /// Its configuration, which counts only if changes take effect when they are applied.
+        declared: Option<Configuration>,
     },
     /// A log becomes durable in a term.
     Replicate {
@@ -26,6 +28,7 @@ pub(crate) enum Step {
         term: Term,
         log: Log,
         index: Index,
+        declared: Option<Configuration>,
     },
     /// Another server raises its commit index.
     Learn {

@@ -1,5 +1,7 @@
 //! Checks small traces, each as one file and as one file for each server.
 
+mod changes;
+
 use crate::{Options, Report, Source, Unreadable, audit, rules};
 use quorate_specification::custom::Properties;
 use serde_json::{Value, json};
@@ -17,10 +19,23 @@ const COMMITTED: &str = "b follower 1 a 0 0 1x 1y; b sync; b ack 1 2; a leader 1
 
 /// Translates `SERVER ROLE TERM VOTE COMMIT [KEEP ENTRY...]` and the other events into JSON. The
 /// entry `1x` has term 1 and value x. `2@1` instead of `KEEP` is a snapshot up to index 2 of term 1.
+/// The entry `1=abd/abc` has a joint configuration, and a state that ends in `in ab` declares one.
 fn event(short: &str) -> Value {
+    let configuration = |sets: &str| {
+        let mut sets = sets.split('/').map(|set| set.chars().collect::<Vec<char>>());
+        json!({ "voters": sets.next(), "outgoing": sets.next(), "learners": sets.next() })
+    };
+    if let Some((state, sets)) = short.split_once(" in ") {
+        let mut state = event(state);
+        state["configuration"] = configuration(sets);
+        return state;
+    }
     let words: Vec<&str> = short.split_whitespace().collect();
     let number = |word: &str| word.parse::<u64>().expect("a number");
-    let entry = |word: &&str| json!({ "term": number(&word[..1]), "value": word[1..] });
+    let entry = |word: &&str| match word.split_once('=') {
+        Some((term, sets)) => json!({ "term": term, "configuration": configuration(sets) }),
+        None => json!({ "term": number(&word[..1]), "value": word[1..] }),
+    };
     let mut event = match words[1..] {
         ["sync"] | ["membership"] => json!({ "event": words[1] }),
         ["vote", term, to] => json!({ "event": "send", "type": "vote", "term": term, "to": to }),
@@ -92,10 +107,19 @@ fn verdict(files: &[impl AsRef<[u8]>]) -> String {
 /// must be in the last event.
 #[track_caller]
 fn assert_verdict(script: &str, expected: &str) {
+    assert_verdict_with(HEADER, script, expected);
+}
+
+#[track_caller]
+fn assert_verdict_with(header: &str, script: &str, expected: &str) {
     let script = script.replace("COMMITTED", &format!("ELECTED; {COMMITTED}"));
     let script = script.replace("ELECTED", ELECTED);
-    let (whole, [a, b, c]) = (file(HEADER, &script, None), files(&script));
-    for found in [verdict(&[&whole]), verdict(&[&a, &b, &c]), verdict(&[&c, &b, &a])] {
+    let whole = file(header, &script, None);
+    let servers = if header == HEADER { 'a'..='c' } else { 'a'..='l' };
+    let split: Vec<String> =
+        servers.map(|name| file(header, &script, Some(&name.to_string()))).collect();
+    let reversed: Vec<&String> = split.iter().rev().collect();
+    for found in [verdict(&[&whole]), verdict(&split), verdict(&reversed)] {
         assert!(found.contains(expected), "{script}\n{found}");
     }
     if let Some(found) = check(&[whole]).expect("a trace").violation {
@@ -308,8 +332,8 @@ fn what_is_not_supported_is_incomplete() {
     {
         assert_verdict(&format!("{first}; b sync; a sync"), "begins in the middle of a run");
     }
-    let newer = HEADER.replace(":1,", ":2,");
-    assert_eq!(verdict(&[newer]), "incomplete: f1:1: version 2; this build reads 1");
+    let newer = HEADER.replace(":1,", ":3,");
+    assert_eq!(verdict(&[newer]), "incomplete: f1:1: version 3; this build reads 1 and 2");
     assert!(verdict(&[HEADER.replace("\"c\"", "3,4,5,6,7,8")]).contains("more than 7 voters"));
 }
 
@@ -374,6 +398,22 @@ fn names_numbers_and_values_have_the_forms_of_any_language() {
         assert!(run.contains(old), "{old}");
         assert_eq!(verdict(&[run.replace(old, new)]), "holds", "{new}");
     }
+}
+
+#[test]
+fn integers_of_any_size_are_compared_exactly() {
+    let run = file(HEADER, &format!("{ELECTED}; b follower 1 a 0 0 1z; b sync"), None);
+    let with = |led: &str, own: &str| verdict(&[run.replace("\"x\"", led).replace("\"z\"", own)]);
+    for digits in ["1844674407370955162", "-922337203685477581", &"7".repeat(400)] {
+        for form in ["N", "N.0", r#"["\"é\\",{"id":N}]"#, r#""\"N""#] {
+            let [one, other] = [1, 2].map(|last| form.replace('N', &format!("{digits}{last}")));
+            assert_eq!(with(&one, &one), "holds");
+            assert!(with(&one, &other).starts_with("EntriesAreTheLeaders"), "{one}");
+        }
+    }
+    assert_eq!(with("1e20", "100000000000000000000"), "holds");
+    assert_eq!(with("0.5", "0.500000000000000000000000"), "holds");
+    assert_ne!(with("1e20", "100000000000000000001"), "holds");
 }
 
 #[test]

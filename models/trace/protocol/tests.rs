@@ -1,12 +1,12 @@
 //! Compares the protocol with one `Abstract` that keeps all facts and whole logs.
 
 use super::{Projection, Protocol};
-use crate::header::{Header, ids, place_of};
+use crate::header::{Changes, Header, ids, place_of};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
 use crate::step::Step;
 use fastrand::Rng;
-use quorate_core::{Index, Payload, ServerId, ServerSet, Term};
+use quorate_core::{Configuration, Index, Payload, ServerId, ServerSet, Term};
 use quorate_specification::{Abstract, GuardFailed};
 use std::collections::BTreeSet;
 
@@ -27,6 +27,7 @@ fn attempt(
     let leads = whole.leaders.get(&term).is_some_and(|leader| leader.server == server);
     let those =
         |test: &dyn Fn(ServerId) -> bool| ids(3).filter(|id| test(*id)).collect::<ServerSet>();
+    let declared = None;
     Some(match random.u8(..32) {
         0 => (Step::Store { term, vote: None }, whole.bump_term(server, term)),
         1 => {
@@ -37,6 +38,15 @@ fn attempt(
             let vote = ids(3).filter(|id| *id != server).nth(random.usize(..2))?;
             (Step::Store { term, vote: Some(vote) }, whole.grant_vote(server, vote, term))
         }
+        10..13 if leads && protocol.changes == Changes::OnAppend => {
+            let [voters, outgoing] = [(); 2].map(|()| ids(3).filter(|_| random.bool()).collect());
+            let next = Configuration::try_from((voters, outgoing, ids(3).collect())).ok()?;
+            let entry = Entry { configuration: Some(Box::new(next)), ..Entry::new(term, "") };
+            let log = protocol.logs.push(led, &entry);
+            let verdict =
+                whole.change_configuration(term, protocol.logs.last_index(log), next.into());
+            (Step::Lead { term, log, declared }, verdict)
+        }
         10..18 => {
             let before = if leads { Some(led) } else { protocol.part(term, server).candidate };
             let log = protocol.logs.push(before.unwrap_or_default(), &Entry::new(term, ""));
@@ -45,7 +55,7 @@ fn attempt(
                 true => whole.leader_append(term, protocol.logs.last_index(log), Payload::NoOp),
                 false => whole.become_leader(server, term, votes),
             };
-            (Step::Lead { term, log }, verdict)
+            (Step::Lead { term, log, declared }, verdict)
         }
         18..26 => {
             let log = protocol.logs.prefix(led, index);
@@ -59,7 +69,10 @@ fn attempt(
             let is_repeated = whole.chooser_of(index).is_some_and(|chooser| chooser.term <= term);
             (leads && !(is_older && is_repeated)).then_some(())?;
             let acknowledged = those(&|id| whole.acked_index(term, id) >= index);
-            (Step::Commit { term, log: led, index }, whole.commit(term, index, acknowledged))
+            let verdict = whole.commit(term, index, acknowledged);
+            let is_early =
+                verdict.as_ref().is_err_and(|failed| protocol.is_early_commit(failed, term, index));
+            (!is_early).then_some((Step::Commit { term, log: led, index, declared }, verdict))?
         }
     })
 }
@@ -67,9 +80,10 @@ fn attempt(
 #[test]
 fn projections_change_no_verdict_and_no_state() {
     let header = r#"{"format":"raft-trace","version":1,"voters":[1,2,3]}"#;
-    let header = Header::parse(header).expect("a header");
+    let mut header = Header::parse(header).expect("a header");
     let mut verdicts = BTreeSet::new();
-    for seed in 0..60 {
+    for seed in 0..160 {
+        header.changes = if seed < 60 { Changes::Never } else { Changes::OnAppend };
         let (mut protocol, mut random) = (Protocol::new(&header), Rng::with_seed(seed));
         let mut whole = Abstract::new(header.configuration, ids(3).collect());
         for _ in 0..400 {
@@ -98,5 +112,5 @@ fn projections_change_no_verdict_and_no_state() {
         }
         assert_eq!(whole.check_safety(), Ok(()));
     }
-    assert_eq!(verdicts.len(), 12, "{verdicts:?}");
+    assert_eq!(verdicts.len(), 14, "{verdicts:?}");
 }

@@ -85,6 +85,10 @@ fn headline(report: &Report, custom: &Properties) -> (String, Colour) {
         Some(Finding { rule, why, .. }) => {
             (format!("VIOLATED {rule}: {}", escape::line(why)), Colour::Red)
         }
+        None if report.holds() && report.is_direct => invariants::holds(
+            custom,
+            &format!("HOLDS: {events} of {servers} pass the direct checks of safety"),
+        ),
         None if report.holds() => invariants::holds(
             custom,
             &format!("HOLDS: {events} of {servers} follow the proved protocol"),
@@ -95,7 +99,7 @@ fn headline(report: &Report, custom: &Properties) -> (String, Colour) {
 
 fn text(report: &Report, custom: &Properties, html: Option<&Path>, elapsed: Duration) -> String {
     let (headline, colour) = headline(report, custom);
-    let own = report.violation.as_ref().filter(|found| custom.contains(&found.rule));
+    let own = report.violation.as_ref().filter(|found| found.is_formula);
     let headline = match own {
         Some(found) => invariants::violation(custom, &found.rule, &escape::line(&found.why)),
         None => wrapped(&headline, 2),
@@ -123,6 +127,7 @@ fn text(report: &Report, custom: &Properties, html: Option<&Path>, elapsed: Dura
     }
     let (leaders, committed) = (counted(report.leaders, "leader"), grouped(report.committed));
     line("reached", &format!("{leaders}, commit index {committed}"));
+    report.method().into_iter().for_each(|method| line("checked", method));
     line("limits", &report.limits().join(" "));
     html.into_iter().for_each(|file| line("page", &shown(file)));
     line("took", &format!("{}, {}", seconds(elapsed), rate(report.events(), elapsed)));
@@ -139,6 +144,7 @@ fn page(report: &Report, custom: &Properties) -> String {
     let order = if report.is_merged { ", in an order that the check has chosen" } else { "" };
     let mut about = vec![title, format!("The page shows the last {events}{order}.")];
     about.extend(report.missing.iter().map(|missing| format!("Incomplete, because {missing}.")));
+    about.extend(report.method().map(|method| format!("Checked: {method}")));
     about.push(report.limits().join(" "));
     let own = custom.formulas().map(|defined| (defined.name(), defined.formula().text()));
     let mut checked: Vec<(&str, &str)> = rules().collect();
@@ -161,6 +167,7 @@ fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
     json!({
         "verdict": verdict(report).0,
         "seconds": elapsed.as_secs_f64(),
+        "method": if report.is_direct { "direct" } else { "guards" },
         "merged": report.is_merged,
         "leaders": report.leaders,
         "committed": report.committed,

@@ -37,7 +37,16 @@ pub(crate) fn seeds() -> Vec<Vec<u8>> {
     let [a, b]: [String; 2] = [r#"{"server":"b""#, r#"{"server":"a""#].map(without);
     let restart = r#""restart","term":1,"vote":"a","role":"follower","commit":0,"#;
     let snapshot = format!(r#"{restart}"snapshot":{{"index":1,"term":1}}"#);
+    let joint = r#""configuration":{"voters":["a","b","d"],"outgoing":["a","b","c"]}"#;
+    let changing = |changes: &str, fields: String| {
+        let header = format!(r#""version":2,"changes":"{changes}""#);
+        whole
+            .replace(r#""version":1"#, &header)
+            .replace(r#""commit":1"#, &format!(r#""commit":1,{fields}"#))
+    };
     let seeds = [
+        changing("append", format!(r#""keep":1,"entries":[{{"term":1,{joint}}}]"#)),
+        changing("apply", joint.into()).replace(restart, &format!("{restart}{joint},")),
         format!("{a}\x0c{b}").replace(r#","c""#, ""),
         whole
             .replace(r#""state","#, r#""state","seq":1,"#)

@@ -2,9 +2,13 @@
 
 use crate::tracer::Tracer;
 use fastrand::Rng;
-use raft::prelude::{Config, Entry, HardState, Message, MessageType, RawNode, Snapshot};
+use protobuf::Message as _;
+use raft::prelude::{
+    ConfChangeV2, ConfState, Config, Entry, EntryType, HardState, Message, MessageType, RawNode,
+    Snapshot,
+};
 use raft::storage::MemStorage;
-use raft::{SnapshotStatus, Storage};
+use raft::{SnapshotStatus, StateRole, Storage};
 use std::collections::VecDeque;
 
 /// A bug in the code around raft-rs.
@@ -18,6 +22,12 @@ pub enum Bug {
     ForgetVote,
     /// Applies entries before they are committed.
     ApplyEarly,
+    /// Starts a new server as the only voter of its configuration.
+    JoinAlone,
+    /// Leaves a joint configuration at once, without a second entry.
+    SkipJoint,
+    /// Does not store the commit index, so a restart returns to an old configuration.
+    ForgetCommit,
 }
 
 /// What one `Ready` stores, and the messages that wait for it.
@@ -48,6 +58,10 @@ pub(crate) struct Server {
     config: Config,
     bug: Option<Bug>,
     disk: MemStorage,
+    /// The durable commit index. `MemStorage` would take its own for the index of the snapshot.
+    commit: u64,
+    /// The configuration after the applied entries.
+    members: ConfState,
     pending: VecDeque<Write>,
 }
 
@@ -63,17 +77,26 @@ fn entries_after(storage: &MemStorage, index: u64) -> Vec<Entry> {
 
 impl Server {
     /// Starts a server from its disk.
-    pub(crate) fn start(mut config: Config, bug: Option<Bug>, disk: MemStorage) -> Server {
+    pub(crate) fn start(
+        mut config: Config,
+        bug: Option<Bug>,
+        disk: MemStorage,
+        commit: u64,
+    ) -> Server {
         let state = disk.initial_state().expect("in memory");
+        let members = state.conf_state.clone();
         let cache = MemStorage::new_with_conf_state(state.conf_state);
         let snapshot = disk.snapshot(0, 0).expect("in memory");
         config.applied = snapshot.get_metadata().index;
         let (hard_state, entries) = (state.hard_state, entries_after(&disk, config.applied));
         Write { number: 0, hard_state, snapshot, entries, messages: Vec::new() }.perform(&cache);
         let logger = slog::Logger::root(slog::Discard, slog::o!());
-        let node = RawNode::new(&config, cache, &logger).expect("a valid configuration");
+        let mut node = RawNode::new(&config, cache, &logger).expect("a valid configuration");
+        if bug != Some(Bug::ForgetCommit) {
+            node.raft.raft_log.commit_to(commit);
+        }
         let tracer = Tracer::start(&node.raft);
-        Server { node, tracer, config, bug, disk, pending: VecDeque::new() }
+        Server { node, tracer, config, bug, disk, commit, members, pending: VecDeque::new() }
     }
 
     /// Handles a `Ready`: sends what need not wait, applies entries, and begins a write.
@@ -102,21 +125,51 @@ impl Server {
             messages,
         };
         write.perform(self.node.store());
+        if !write.snapshot.is_empty() {
+            self.members = write.snapshot.get_metadata().get_conf_state().clone();
+        }
         if self.bug == Some(Bug::ForgetVote) {
             write.hard_state.vote = raft::INVALID_ID;
         }
         self.pending.push_back(write);
         self.node.advance_append_async(ready);
+        for entry in
+            committed.iter().filter(|entry| entry.entry_type == EntryType::EntryConfChangeV2)
+        {
+            self.switch(&ConfChangeV2::parse_from_bytes(&entry.data).expect("a change"));
+        }
         if let Some(last) = committed.last() {
             self.node.advance_apply_to(last.index);
         }
         self.send(at_once, network);
     }
 
+    /// Applies a membership change. All servers refuse the same invalid ones.
+    fn switch(&mut self, change: &ConfChangeV2) {
+        let _ = self.node.apply_conf_change(change);
+        self.tracer.state(&self.node.raft);
+        if self.bug == Some(Bug::SkipJoint) {
+            let _ = self.node.apply_conf_change(&ConfChangeV2::default());
+        }
+        let raft = &mut self.node.raft;
+        self.members = raft.prs().conf().to_conf_state();
+        // raft-rs leaves it to its caller to stop a removed leader.
+        if !raft.promotable() && raft.state != StateRole::Follower {
+            raft.become_follower(raft.term, raft::INVALID_ID);
+        }
+        self.tracer.state(raft);
+    }
+
+    /// Returns whether there is a `Ready` or a pending write.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.node.has_ready() || !self.pending.is_empty()
+    }
+
     /// Finishes the oldest write.
     pub(crate) fn sync(&mut self, network: &mut Vec<Message>) {
         let Some(write) = self.pending.pop_front() else { return };
         write.perform(&self.disk);
+        self.commit = write.hard_state.commit;
         self.tracer.sync(write.number);
         self.node.on_persist_ready(write.number);
         let (installed, log) = (write.snapshot.get_metadata().index, &self.node.raft.raft_log);
@@ -126,10 +179,16 @@ impl Server {
         self.send(write.messages, network);
     }
 
-    /// Starts an election, which raft-rs forbids while an installed snapshot is not applied.
+    /// Starts an election, which raft-rs forbids while an installed snapshot is not applied. An only
+    /// voter wins at once, so its log must be durable.
     pub(crate) fn campaign(&mut self) {
-        if self.node.raft.raft_log.applied + 1
-            >= self.node.store().first_index().expect("in memory")
+        let raft = &self.node.raft;
+        let is_alone = raft.prs().conf().voters().ids().iter().all(|voter| voter == raft.id);
+        let must_wait = is_alone && raft.raft_log.persisted < raft.raft_log.last_index();
+        if raft.promotable()
+            && !must_wait
+            && self.node.raft.raft_log.applied + 1
+                >= self.node.store().first_index().expect("in memory")
         {
             let _ = self.node.campaign();
         }
@@ -153,6 +212,7 @@ impl Server {
         }
         let mut snapshot = cache.snapshot(0, 0).expect("in memory");
         let last = snapshot.mut_metadata();
+        last.set_conf_state(self.members.clone());
         (last.index, last.term) = (index, cache.term(index).expect("an applied entry"));
         let (hard_state, entries) = (self.node.raft.hard_state(), entries_after(cache, index));
         Write { number: 0, hard_state, snapshot, entries, messages: Vec::new() }.perform(cache);
@@ -167,10 +227,13 @@ impl Server {
             let votes =
                 new.vote != raft::INVALID_ID && (old.term, old.vote) != (new.term, new.vote);
             if self.pending.is_empty() && !votes {
-                write.entries.truncate(random.usize(..=write.entries.len()));
+                let lost = write.entries.split_off(random.usize(..=write.entries.len()));
+                let intact = lost.first().map_or(u64::MAX, |entry| entry.index - 1);
+                write.hard_state.commit = write.hard_state.commit.min(intact);
             }
+            self.commit = write.hard_state.commit;
             write.perform(&self.disk);
         }
-        *self = Server::start(self.config.clone(), self.bug, self.disk.clone());
+        *self = Server::start(self.config.clone(), self.bug, self.disk.clone(), self.commit);
     }
 }

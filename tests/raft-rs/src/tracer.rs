@@ -1,15 +1,15 @@
 //! Turns what a raft-rs server does into the lines of a trace.
 
-use raft::prelude::{Entry, Message, MessageType};
+use raft::prelude::{ConfState, Entry, Message, MessageType};
 use raft::{Raft, StateRole, Storage};
 
 /// The last line of a trace.
 pub const END: &str = r#"{"event":"end"}"#;
 
-/// Returns the first line of a trace, for servers with the ids from 1 to `servers`.
+/// Returns the first line of a trace, for initial voters with the ids from 1 to `servers`.
 pub fn header(servers: u64) -> String {
     let voters: Vec<u64> = (1..=servers).collect();
-    format!(r#"{{"format":"raft-trace","version":1,"voters":{voters:?}}}"#)
+    format!(r#"{{"format":"raft-trace","version":2,"changes":"apply","voters":{voters:?}}}"#)
 }
 
 /// Writes the events of one server.
@@ -34,7 +34,7 @@ impl Tracer {
         tracer
     }
 
-    /// Reports the memory. Call it after each input, such as `step`, `tick` or `propose`.
+    /// Reports the memory. Call it after each input, such as `step`, `tick` or `apply_conf_change`.
     pub fn state<S: Storage>(&mut self, raft: &Raft<S>) {
         let unstable = &raft.raft_log.unstable;
         let base = match unstable.snapshot.as_ref().map(|installed| installed.get_metadata()) {
@@ -88,8 +88,15 @@ fn state<S: Storage>(raft: &Raft<S>, base: &str, entries: &[Entry]) -> String {
     let vote = if raft.vote == raft::INVALID_ID { "null".into() } else { raft.vote.to_string() };
     let (term, commit) = (raft.term, raft.raft_log.committed);
     let entries = entries.iter().map(entry).collect::<Vec<String>>().join(",");
+    let members = configuration(raft.prs().conf().to_conf_state());
     format!(
-        r#""term":{term},"vote":{vote},"role":"{role}","commit":{commit},{base},"entries":[{entries}]"#
+        r#""term":{term},"vote":{vote},"role":"{role}","commit":{commit},{members},{base},"entries":[{entries}]"#
+    )
+}
+
+fn configuration(ConfState { voters, voters_outgoing, learners, .. }: ConfState) -> String {
+    format!(
+        r#""configuration":{{"voters":{voters:?},"outgoing":{voters_outgoing:?},"learners":{learners:?}}}"#
     )
 }
 

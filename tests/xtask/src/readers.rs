@@ -1,4 +1,5 @@
-//! The step that passes exported runs to the real readers of their formats.
+//! The step that passes exported runs to the real readers of their formats, and tests the
+//! converter of etcd's traces.
 
 use crate::commands::{BUILD, Line, QUORATE};
 use crate::programs::{CARGO, NODE, Program};
@@ -28,6 +29,10 @@ pub(crate) const STEP: Step = Step {
     needs: &[CARGO, NODE, MERMAID, ITF_PY],
     work: Work::Lines(&[
         BUILD,
+        Line {
+            words: &["python3", "models/trace/examples/test_etcd.py"],
+            environment: ENVIRONMENT,
+        },
         Line { words: &["sh", "-c", READ_DIAGRAMS], environment: ENVIRONMENT },
         Line {
             words: &["target/itf-py/bin/python", "tests/readers/test_itf.py"],
