@@ -5,6 +5,7 @@ use crate::operators::Function;
 use crate::syntax::Binder;
 use crate::types::Type;
 use crate::variables::{History, Variable};
+use std::sync::Arc;
 
 /// An instruction, and the position that its errors name.
 #[derive(Clone, Debug)]
@@ -21,6 +22,8 @@ pub(crate) enum Instruction {
     /// The set `Server`.
     Servers,
     Restarted,
+    /// An error with this message.
+    Undefined(String),
     /// A bound variable. The outermost one has slot 0.
     Bound(usize),
     History(History),
@@ -39,7 +42,9 @@ pub(crate) enum Instruction {
     /// A conjunction or a disjunction. It ends at the first operand with the value `decisive`.
     Junction {
         decisive: bool,
-        operands: Vec<Code>,
+        operands: Box<[Code]>,
+        /// How a report names each operand, if the user has written a conjunction.
+        quotes: Box<[Arc<str>]>,
     },
     /// A premise and a conclusion, with the number of the implication.
     Implies(usize, Box<[Code; 2]>),

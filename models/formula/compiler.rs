@@ -9,6 +9,7 @@
 
 use crate::code::{Binding, Code, Instruction};
 use crate::error::{Error, Position, nearest};
+use crate::globals::{Globals, MAP_IT};
 use crate::limits::{MAX_DEPTH, MAX_EXPRESSIONS, MAX_IMPLICATIONS, MAX_TYPE_SIZE};
 use crate::operators::{self, OPERATORS};
 use crate::scope::{Meaning, Names, Scope, built_in};
@@ -25,6 +26,8 @@ use std::collections::BTreeSet;
 pub(crate) struct Uses {
     pub(crate) reads: Reads,
     pub(crate) implications: Vec<Position>,
+    /// The definitions, by the positions of their names.
+    pub(crate) definitions: BTreeSet<Position>,
     /// The first primed variable, or `restarted`.
     pub(crate) step: Option<Position>,
     /// The first variable that is a history, or is not read at the server in slot 0.
@@ -44,6 +47,7 @@ type Typed = Result<(Instruction, Type), Error>;
 #[derive(Default)]
 pub(crate) struct Compiler<'f> {
     definitions: &'f [Definition],
+    globals: Option<&'f Globals>,
     names: Names<'f>,
     uses: Uses,
     /// The definitions that were used, by the positions of their names.
@@ -69,6 +73,29 @@ fn mismatch(at: Position, what: &str, found: &Type, wanted: &Type) -> Error {
 impl<'f> Compiler<'f> {
     pub(crate) fn new(definitions: &'f [Definition]) -> Compiler<'f> {
         Compiler { definitions, ..Compiler::default() }
+    }
+
+    pub(crate) fn of_specification(globals: &'f Globals) -> Compiler<'f> {
+        Compiler { globals: Some(globals), ..Compiler::default() }
+    }
+
+    /// Returns the meaning of a name, unless it is built in or unknown.
+    fn find(&self, name: &str, at: Position, scope: Scope) -> Result<Option<Meaning<'f>>, Error> {
+        Ok(match (self.names.find(name, scope), self.globals) {
+            (None, Some(globals)) => {
+                globals.find(name, at)?.map(|global| Meaning::Defined(global, Scope::default()))
+            }
+            (found, _) => found,
+        })
+    }
+
+    fn unknown(&self, name: &str, at: Position, scope: Scope) -> Error {
+        at.error(match self.globals {
+            Some(_) if !matches!(name, "Nat" | "Int") => {
+                format!("`{name}` is neither in the subset nor in a local module; {MAP_IT}")
+            }
+            _ => self.names.unknown(name, scope, self.definitions),
+        })
     }
 
     /// Refuses the declaration of a variable or a constant that does not exist.
@@ -122,6 +149,38 @@ impl<'f> Compiler<'f> {
         self.helpers.extend(&self.used);
         self.used.extend(used_before);
         Ok(Compiled { code, of: Type::Bool, uses: std::mem::take(&mut self.uses) })
+    }
+
+    /// Compiles a condition of a whole specification.
+    pub(crate) fn predicate(&mut self, condition: &'f Expression) -> Result<Compiled, Error> {
+        let code = self.condition(condition, Scope::default())?;
+        Ok(Compiled { code, of: Type::Bool, uses: std::mem::take(&mut self.uses) })
+    }
+
+    /// Compiles `[action]_subscript`. If the subscript has variables that we lack, a step that
+    /// changes none of the others may or may not stutter. So it is an error if the action is false.
+    pub(crate) fn action(
+        &mut self,
+        action: &'f Expression,
+        subscript: &'f Expression,
+    ) -> Result<Compiled, Error> {
+        let (at, mut lacking) = (subscript.position, Vec::new());
+        let stutters = self.unchanged(subscript, at, Scope::default(), Some(&mut lacking))?.0;
+        let Compiled { code: action, of, uses } = self.predicate(action)?;
+        let mut if_so = Instruction::Scalar(1);
+        if let Some(name) = lacking.first() {
+            let undefined = Instruction::Undefined(format!(
+                "the action is false in a step that may change `{name}`, which our servers do not \
+                 have; to skip such steps, write `{name} == 0` in a file for --mapping"
+            ));
+            if_so = Instruction::Cases(vec![
+                action.clone(),
+                self.code(if_so, at),
+                self.code(undefined, at),
+            ]);
+        }
+        let cases = Instruction::Cases(vec![self.code(stutters, at), self.code(if_so, at), action]);
+        Ok(Compiled { code: self.code(cases, at), of, uses })
     }
 
     /// Compiles a condition that is not a part of the file.
@@ -235,7 +294,7 @@ impl<'f> Compiler<'f> {
         at: Position,
         scope: Scope,
     ) -> Result<(Code, Type), Error> {
-        let meaning = self.names.find(name, scope);
+        let (meaning, name) = (self.find(name, at, scope)?, name.trim_matches('"'));
         let expected = match &meaning {
             Some(Meaning::Defined(definition, _)) => definition.parameters.len(),
             Some(_) => 0,
@@ -243,7 +302,7 @@ impl<'f> Compiler<'f> {
                 let operator = OPERATORS.iter().find(|operator| operator.name == name);
                 operator.map_or(0, |operator| operator.operands.len())
             }
-            None => return Err(at.error(self.names.unknown(name, scope, self.definitions))),
+            None => return Err(self.unknown(name, at, scope)),
         };
         if arguments.len() != expected {
             return Err(at.error(match expected {
@@ -272,11 +331,13 @@ impl<'f> Compiler<'f> {
         scope: Scope,
     ) -> Result<(Code, Type), Error> {
         self.used.insert(definition.name.position);
+        self.uses.definitions.insert(definition.name.position);
         for (parameter, argument) in definition.parameters.iter().zip(arguments) {
             self.alone(argument, scope)?;
             inner = self.names.add(parameter, Meaning::Argument(argument, scope), inner)?;
         }
-        if self.call.is_some() {
+        // A whole specification checks no definition by itself, so the mistake may be in it.
+        if self.call.is_some() || self.globals.is_some() {
             return self.compile(&definition.body, inner);
         }
         self.call = Some(at);
@@ -339,12 +400,15 @@ impl<'f> Compiler<'f> {
             Form::Record(fields) => self.record(fields, scope),
             Form::Bind(binder, bounds, body) => self.bind(*binder, (bounds, 0), body, at, scope),
             Form::Operator(sign, operands) => match sign.as_str() {
+                _ if self.globals.is_some_and(|globals| globals.get(sign, at).is_some()) => Err(
+                    at.error(format!("a module has its own `{sign}`, which is not in the subset"))
+                ),
                 r"/\" | r"\/" | "~" | "=>" => self.connective(sign, operands, at, scope),
                 "{" | "<<" | "CASE" => self.alike(sign, operands, scope),
                 "[" => self.index(&operands[0], &operands[1], at, scope),
-                "[]" | "<>" | "~>" => Err(misplaced(sign, &operands[0], at)),
+                "[]" | "<>" | "~>" | "]_" => Err(misplaced(sign, &operands[0], at)),
                 "DOMAIN" => self.domain(&operands[0], scope),
-                "UNCHANGED" => self.unchanged(&operands[0], at, scope),
+                "UNCHANGED" => self.unchanged(&operands[0], at, scope, None),
                 r"\in" => self.member(operands, scope),
                 _ => self.strict(sign, operands, scope),
             },
@@ -370,8 +434,9 @@ impl<'f> Compiler<'f> {
 
     /// Compiles `x \in S`, where `S` may also be one of the infinite sets `Nat` and `Int`.
     fn member(&mut self, operands: &'f [Expression], scope: Scope) -> Typed {
+        let at = operands[1].position;
         let function: operators::Function = match &operands[1].form {
-            Form::Call(name, none) if none.is_empty() && self.names.find(name, scope).is_none() => {
+            Form::Call(name, none) if none.is_empty() && self.find(name, at, scope)?.is_none() => {
                 match name.as_str() {
                     "Nat" => operators::is_natural,
                     "Int" => operators::is_integer,
@@ -399,7 +464,11 @@ impl<'f> Compiler<'f> {
         let instruction = match sign {
             "~" => Instruction::Not(Box::new(codes.remove(0))),
             "=>" => Instruction::Implies(number, Box::new([codes.remove(0), codes.remove(0)])),
-            _ => Instruction::Junction { decisive: sign == r"\/", operands: codes },
+            _ => Instruction::Junction {
+                decisive: sign == r"\/",
+                operands: codes.into(),
+                quotes: operands.iter().filter_map(|operand| operand.quote.clone()).collect(),
+            },
         };
         Ok((instruction, Type::Bool))
     }
@@ -481,17 +550,45 @@ impl<'f> Compiler<'f> {
     }
 
     /// Compiles `UNCHANGED e` as `e' = e`. The items of `<<a, b>>` may differ in their types.
-    fn unchanged(&mut self, operand: &'f Expression, at: Position, scope: Scope) -> Typed {
-        let items = match &operand.form {
-            Form::Operator(sign, items) if sign == "<<" => items,
-            _ => std::slice::from_ref(operand),
+    /// Names without a meaning are added to `lacking`, or else refused.
+    fn unchanged(
+        &mut self,
+        operand: &'f Expression,
+        at: Position,
+        scope: Scope,
+        mut lacking: Option<&mut Vec<&'f str>>,
+    ) -> Typed {
+        let (items, scope) = match &operand.form {
+            Form::Call(name, none) if none.is_empty() && self.globals.is_some() => {
+                match (self.find(name, operand.position, scope), &mut lacking) {
+                    (Ok(Some(Meaning::Defined(named, outer))), _)
+                        if named.parameters.is_empty() =>
+                    {
+                        self.uses.definitions.insert(named.name.position);
+                        (Some(std::slice::from_ref(&named.body)), outer)
+                    }
+                    (Err(_), Some(lacking)) => {
+                        lacking.push(name);
+                        (Some(&[][..]), scope)
+                    }
+                    _ => (None, scope),
+                }
+            }
+            _ => (operand.operands("<<"), scope),
         };
+        let Some(items) = items else {
+            let sides = vec![self.primed(operand, at, scope)?.0, self.compile(operand, scope)?.0];
+            return Ok((Instruction::Apply(operators::equal, sides), Type::Bool));
+        };
+        self.descend(at)?;
         let mut operands = Vec::new();
         for item in items {
-            let sides = vec![self.primed(item, at, scope)?.0, self.compile(item, scope)?.0];
-            operands.push(self.code(Instruction::Apply(operators::equal, sides), at));
+            let (same, _) = self.unchanged(item, at, scope, lacking.as_deref_mut())?;
+            operands.push(self.code(same, at));
         }
-        Ok((Instruction::Junction { decisive: false, operands }, Type::Bool))
+        self.depth -= 1;
+        let (operands, quotes) = (operands.into(), Box::default());
+        Ok((Instruction::Junction { decisive: false, operands, quotes }, Type::Bool))
     }
 
     fn field(&mut self, record: &'f Expression, field: &str, at: Position, scope: Scope) -> Typed {

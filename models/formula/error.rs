@@ -10,10 +10,17 @@ pub struct Position {
     pub line: usize,
     /// The character in the line, from 1.
     pub column: usize,
+    pub(crate) file: Option<&'static str>,
 }
 
 impl Position {
-    pub(crate) const START: Position = Position { line: 1, column: 1 };
+    pub(crate) const START: Position = Position { line: 1, column: 1, file: None };
+
+    /// Returns the name of its file, in a whole specification.
+    #[doc(hidden)]
+    pub const fn file(self) -> Option<&'static str> {
+        self.file
+    }
 
     pub(crate) fn error(self, message: impl Into<String>) -> Error {
         Error { position: self, message: message.into() }
@@ -22,6 +29,7 @@ impl Position {
 
 impl fmt::Display for Position {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.file.map_or(Ok(()), |file| write!(f, "{file}, "))?;
         write!(f, "line {}, column {}", self.line, self.column)
     }
 }

@@ -27,12 +27,15 @@ pub struct Evaluation {
     /// The names and values of the quantified variables for which the property fails, from the
     /// outside in. It is empty if the property holds.
     pub bindings: Vec<(String, String)>,
+    /// The innermost conjunct that makes the property fail, with its line.
+    #[doc(hidden)]
+    pub conjunct: Option<String>,
 }
 
 impl Evaluation {
     /// The result where a property does not apply.
     pub(crate) const SKIPPED: Evaluation =
-        Evaluation { holds: true, premises: 0, bindings: Vec::new() };
+        Evaluation { holds: true, premises: 0, bindings: Vec::new(), conjunct: None };
 }
 
 /// What a formula is about.
@@ -54,16 +57,17 @@ pub(crate) fn evaluate(
         Evaluator { subject, slots: Vec::new(), premises: 0, meter: Meter::default() };
     let acting = match subject {
         Subject::State(_) => None,
-        Subject::Step(step) => Some(step.before.state.id),
+        Subject::Step(step) => parameter.and(Some(step.before.state.id)),
     };
     evaluator.slots.extend(acting.map(|id| Datum::server(Some(id))));
     let own = || parameter.zip(acting).map(|(name, id)| (name.to_owned(), id.to_string()));
     let explained = evaluator.test(code).and_then(|holds| {
         let mut evaluation =
-            Evaluation { holds, premises: evaluator.premises, bindings: Vec::new() };
+            Evaluation { holds, premises: evaluator.premises, ..Evaluation::SKIPPED };
         if !holds && explains {
             evaluation.bindings.extend(own());
-            evaluator.explain(code, false, &mut evaluation.bindings)?;
+            let conjunct = evaluator.explain(code, false, &mut evaluation.bindings)?;
+            evaluation.conjunct = conjunct.map(str::to_owned);
         }
         Ok(evaluation)
     });
@@ -124,7 +128,7 @@ impl<'a> Evaluator<'a> {
             Instruction::Bound(slot) => return Ok(self.slots[*slot].clone()),
             Instruction::Part(offset, whole) => return Ok(self.value(whole)?.part(*offset)),
             Instruction::Not(operand) => return Ok(Datum::truth(!self.test(operand)?)),
-            Instruction::Junction { decisive, operands } => {
+            Instruction::Junction { decisive, operands, .. } => {
                 let is_decided = self.first(operands, *decisive)?.is_some();
                 return Ok(Datum::truth(is_decided == *decisive));
             }
@@ -152,11 +156,11 @@ impl<'a> Evaluator<'a> {
         outcome.map_err(|message| failure(code, message))
     }
 
-    /// Returns the first operand with this value.
-    fn first<'c>(&mut self, operands: &'c [Code], truth: bool) -> Evaluated<Option<&'c Code>> {
-        for operand in operands {
+    /// Returns the offset of the first operand with this value.
+    fn first(&mut self, operands: &[Code], truth: bool) -> Evaluated<Option<usize>> {
+        for (offset, operand) in operands.iter().enumerate() {
             if self.test(operand)? == truth {
-                return Ok(Some(operand));
+                return Ok(Some(offset));
             }
         }
         Ok(None)
@@ -214,20 +218,23 @@ impl<'a> Evaluator<'a> {
     }
 
     fn leaf(&mut self, instruction: &Instruction) -> Outcome<'a> {
+        let servers = match self.subject {
+            Subject::State(view) => view.servers.len(),
+            Subject::Step(step) => step.servers,
+        };
         match (instruction, self.subject) {
             (Instruction::NoOp, _) => Ok(Datum::Payload(&NO_OP)),
-            (Instruction::Servers, Subject::State(view)) => Ok(Datum::up_to(view.servers.len())),
-            (Instruction::Servers, Subject::Step(step)) => Ok(Datum::up_to(step.servers)),
+            (Instruction::Undefined(why), _) => Err(why.clone()),
+            (Instruction::Servers, _) => Ok(Datum::up_to(servers)),
             (Instruction::Restarted, Subject::Step(step)) => Ok(Datum::truth(step.restarted)),
             (Instruction::History(history), Subject::State(view)) => {
                 let datum = history.read(&view);
                 let built = if let Datum::List(_, size) = datum { size } else { 0 };
                 self.meter.spend(built).map(|()| datum)
             }
-            (Instruction::Whole { variable, .. }, Subject::State(view)) => {
-                let servers = view.servers.len();
+            (Instruction::Whole { variable, is_primed }, _) => {
                 self.meter.spend(servers)?;
-                let all = (1..=servers as i64).map(|id| self.read(*variable, false, id));
+                let all = (1..=servers as i64).map(|id| self.read(*variable, *is_primed, id));
                 Ok(Datum::function(Datum::up_to(servers), all.collect::<Result<_, _>>()?))
             }
             _ => unreachable!("a property reads only what its subject has"),
@@ -236,10 +243,13 @@ impl<'a> Evaluator<'a> {
 
     fn read(&self, variable: Variable, is_primed: bool, id: i64) -> Outcome<'a> {
         match self.subject {
-            Subject::Step(Step { before, after, servers, committed, .. }) => {
+            Subject::Step(Step { before, after, servers, committed, .. })
+                if id == i64::from(before.state.id.get()) =>
+            {
                 variable.read(if is_primed { after } else { before }, servers, committed)
             }
-            Subject::State(View { servers, committed, .. }) => {
+            Subject::State(View { servers, committed, .. })
+            | Subject::Step(Step { cluster: servers, committed, .. }) => {
                 match usize::try_from(id - 1).map(|offset| servers.get(offset)) {
                     Ok(Some(server)) => variable.read(server, servers.len(), committed),
                     Ok(None) => {
@@ -254,22 +264,28 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Adds the bindings that explain why a formula has this value: the counterexamples of `\A`,
-    /// and the witnesses of `\E`.
-    fn explain(
+    /// and the witnesses of `\E`. Returns the innermost conjunct that alone makes it false.
+    fn explain<'c>(
         &mut self,
-        code: &Code,
+        code: &'c Code,
         truth: bool,
         out: &mut Vec<(String, String)>,
-    ) -> Evaluated<()> {
+    ) -> Evaluated<Option<&'c str>> {
+        let mut conjunct = None;
         // Each level repeats only a part of the evaluation, which was within the limit.
         self.meter = Meter::default();
         let reason = match &code.instruction {
-            Instruction::Not(operand) => return self.explain(operand, !truth, out),
-            Instruction::Junction { decisive, operands } if *decisive == truth => {
-                self.first(operands, truth)?
+            Instruction::Not(operand) => return self.explain(operand, !truth, out).map(|_| None),
+            Instruction::Junction { decisive, operands, quotes } if *decisive == truth => {
+                let offset = self.first(operands, truth)?;
+                conjunct = offset.and_then(|offset| quotes.get(offset)).map(|quote| &**quote);
+                offset.map(|offset| &operands[offset])
             }
             Instruction::Junction { operands, .. } => {
-                return operands.iter().try_for_each(|operand| self.explain(operand, truth, out));
+                for operand in operands {
+                    self.explain(operand, truth, out)?;
+                }
+                None
             }
             Instruction::Implies(_, operands) if !truth => {
                 self.explain(&operands[0], true, out)?;
@@ -284,7 +300,7 @@ impl<'a> Evaluator<'a> {
                     let decides = self.test(&binding.body)? == truth;
                     if decides {
                         out.push(shown(binding, &element));
-                        self.explain(&binding.body, truth, out)?;
+                        conjunct = self.explain(&binding.body, truth, out)?;
                     }
                     self.slots.pop();
                     if decides {
@@ -295,6 +311,6 @@ impl<'a> Evaluator<'a> {
             }
             _ => None,
         };
-        reason.map_or(Ok(()), |reason| self.explain(reason, truth, out))
+        Ok(reason.map_or(Ok(None), |reason| self.explain(reason, truth, out))?.or(conjunct))
     }
 }

@@ -84,8 +84,31 @@ const FOREIGN: &[(&str, &str)] = &[
 ];
 
 /// Returns the tokens of a text. A tab advances to the next multiple of `tab_width`.
-pub(crate) fn tokens(text: &str, tab_width: usize) -> Result<Vec<Token<'_>>, Error> {
-    let mut lexer = Lexer { text, offset: 0, position: Position::START, indent: 0, tab_width };
+pub(crate) fn tokens(
+    text: &str,
+    position: Position,
+    tab_width: usize,
+) -> Result<Vec<Token<'_>>, Error> {
+    scan(Lexer { text, offset: 0, position, indent: 0, tab_width, is_full: false })
+}
+
+/// Returns the tokens of a text in full TLA+, with strings and other signs but no inner modules.
+pub(crate) fn all_tokens(
+    text: &str,
+    position: Position,
+    tab_width: usize,
+) -> Result<Vec<Token<'_>>, Error> {
+    scan(Lexer { text, offset: 0, position, indent: 0, tab_width, is_full: true })
+}
+
+/// Returns whether a token is a sign that the subset lacks.
+pub(crate) fn is_foreign(text: &str) -> bool {
+    let mut known = SIGNS.iter().flat_map(|signs| signs.split(' '));
+    word_length(text) == 0 && !text.starts_with('"') && known.all(|sign| sign != text)
+}
+
+fn scan(mut lexer: Lexer<'_>) -> Result<Vec<Token<'_>>, Error> {
+    let text = lexer.text;
     // An editor shows a new line there, but a comment would continue.
     let mut returns = text.trim_end().match_indices('\r').map(|(at, _)| at);
     if let Some(at) = returns.find(|at| !text[*at..].starts_with("\r\n")) {
@@ -98,7 +121,7 @@ pub(crate) fn tokens(text: &str, tab_width: usize) -> Result<Vec<Token<'_>>, Err
         let length = lines().take(header).map(str::len).sum();
         lexer.skip_outside(length, "precedes the line with MODULE; move it below that line")?;
     }
-    let mut tokens = Vec::new();
+    let (mut tokens, mut open_modules) = (Vec::new(), 0);
     while let Some(first) = lexer.rest().chars().next() {
         let rest = lexer.rest();
         if first.is_whitespace() || first == '\u{feff}' {
@@ -109,11 +132,16 @@ pub(crate) fn tokens(text: &str, tab_width: usize) -> Result<Vec<Token<'_>>, Err
             lexer.skip_comment()?;
         } else if rest.starts_with("----") {
             lexer.skip(rest.len() - rest.trim_start_matches('-').len());
-        } else if rest.starts_with("====") {
+        } else if rest.starts_with("====") && open_modules > 1 {
+            lexer.skip(rest.len() - rest.trim_start_matches('=').len());
+            open_modules -= 1;
+        } else if rest.starts_with("====") && (open_modules == 1 || !lexer.is_full) {
             let why = "follows `====`, which ends the module; move it above that line";
             lexer.skip_outside(rest.len(), why)?;
         } else {
-            tokens.push(lexer.token(first)?);
+            let token = lexer.token(first)?;
+            open_modules += usize::from(lexer.is_full && token.text == "MODULE");
+            tokens.extend((open_modules < 2).then_some(token));
         }
     }
     Ok(tokens)
@@ -142,6 +170,8 @@ struct Lexer<'t> {
     position: Position,
     indent: usize,
     tab_width: usize,
+    /// Whether it accepts full TLA+.
+    is_full: bool,
 }
 
 impl<'t> Lexer<'t> {
@@ -156,7 +186,8 @@ impl<'t> Lexer<'t> {
             if character == '\t' {
                 self.indent = self.indent.next_multiple_of(self.tab_width);
             } else if character == '\n' {
-                self.position = Position { line: self.position.line + 1, column: 1 };
+                self.position =
+                    Position { line: self.position.line + 1, column: 1, ..self.position };
                 self.indent = 0;
             }
         }
@@ -167,7 +198,7 @@ impl<'t> Lexer<'t> {
     /// for checked.
     fn skip_outside(&mut self, bytes: usize, why: &str) -> Result<(), Error> {
         for line in self.rest()[..bytes].split_inclusive('\n') {
-            if is_definition(line.trim_start_matches('\u{feff}')) {
+            if !self.is_full && is_definition(line.trim_start_matches('\u{feff}')) {
                 return Err(self.position.error(format!("this definition {why}")));
             }
             self.skip(line.len());
@@ -194,11 +225,37 @@ impl<'t> Lexer<'t> {
     fn token(&mut self, first: char) -> Result<Token<'t>, Error> {
         let Lexer { offset: start, position, indent, .. } = *self;
         let (text, length) = match word_length(self.rest()) {
-            0 => sign(self.rest(), first).map_err(|message| position.error(message))?,
+            0 => match sign(self.rest(), first) {
+                Ok(known) => known,
+                Err(message) if !self.is_full => return Err(position.error(message)),
+                Err(_) => {
+                    let length = foreign_length(self.rest(), first);
+                    (&self.rest()[..length], length)
+                }
+            },
             length => (&self.rest()[..length], length),
         };
         self.skip(length);
         Ok(Token { text, position, indent, start, end: self.offset })
+    }
+}
+
+/// Returns the length of the string or the foreign sign with which a text begins.
+fn foreign_length(text: &str, first: char) -> usize {
+    let mut is_escaped = false;
+    let ends_string = |c| {
+        let ends = c == '\n' || (c == '"' && !is_escaped);
+        is_escaped = c == '\\' && !is_escaped;
+        ends
+    };
+    match first {
+        '"' => text[1..].find(ends_string).map_or(text.len(), |end| end + 2),
+        '\\' => 1 + word_length(&text[1..]),
+        _ => text
+            .bytes()
+            .take_while(|byte| b"!&+-/:=>@|".contains(byte))
+            .count()
+            .max(first.len_utf8()),
     }
 }
 

@@ -22,13 +22,15 @@
 //! # Reading order
 //! A text passes through `lexer`, `parser` (which yields `syntax`) and `compiler` (which checks
 //! `types` and yields `code`). The `evaluator` runs the code on `variables`, with the `operators`
-//! on `datum`. `module` joins the stages, and `temporal` finds the liveness properties.
+//! on `datum`. `module` joins the stages, and `temporal` finds the liveness properties. `whole`
+//! finds the properties of a whole specification, whose names are the `globals`.
 
 mod code;
 mod compiler;
 mod datum;
 mod error;
 mod evaluator;
+mod globals;
 mod lexer;
 pub mod limits;
 mod module;
@@ -40,6 +42,8 @@ mod temporal;
 mod types;
 mod value;
 mod variables;
+#[doc(hidden)]
+pub mod whole;
 
 pub use error::{Error, Position};
 pub use evaluator::Evaluation;

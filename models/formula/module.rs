@@ -10,8 +10,9 @@ use crate::syntax::{Definition, Name};
 use crate::temporal::{self, Shape};
 use crate::types::Type;
 use crate::variables::{Reads, Step, View};
+use crate::whole::{self, Class, Notes, Property};
 use quorate_cluster::Server;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const AS_STEP: &str = "write a step property as `Name(i) == ...`, where i is the server that acts";
@@ -22,7 +23,9 @@ pub struct Module {
     definitions: Arc<[Definition]>,
     properties: Vec<Formula>,
     /// The first condition on variables that has parameters, and that no definition uses.
-    unchecked: Option<Name>,
+    unused: Option<Name>,
+    /// Only a whole specification has them.
+    notes: Option<Notes>,
 }
 
 impl Module {
@@ -32,6 +35,9 @@ impl Module {
     /// Returns the first mistake. A temporal formula is one, because no state or step decides it.
     pub fn parse(text: &str) -> Result<Module, Error> {
         let (module, temporal) = Module::parse_with_temporal(text)?;
+        if let Some((name, why)) = module.unchecked().first() {
+            return Err(Position::START.error(format!("`{name}` cannot be checked: {why}")));
+        }
         let message = "a temporal formula needs a search; try quorate check --invariant FILE";
         temporal.first().map_or(Ok(module), |formula| Err(formula.position().error(message)))
     }
@@ -43,7 +49,10 @@ impl Module {
     /// Returns the first mistake.
     #[doc(hidden)]
     pub fn parse_with_temporal(text: &str) -> Result<(Module, Vec<Formula>), Error> {
-        let file = parser::file(text)?;
+        if whole::is_specification(text) {
+            return Module::of_specification(text);
+        }
+        let file = parser::file(text, Position::START)?;
         let mut compiler = Compiler::new(&file.definitions);
         file.declared.iter().try_for_each(|name| compiler.declare(name))?;
         let (mut scope, mut properties, mut about_steps) =
@@ -94,10 +103,42 @@ impl Module {
             let message = format!("`{}` has several parameters, so it is never checked", name.text);
             return Err(name.position.error(format!("{message}; {AS_STEP}")));
         }
-        let unchecked = about_states.iter().find(|one| !compiler.is_used(one));
-        let unchecked = unchecked.map(|one| one.name.clone());
+        let unused = about_states.iter().find(|one| !compiler.is_used(one));
+        let unused = unused.map(|one| one.name.clone());
         properties.retain(|one| one.is_step() || !compiler.helpers.contains(&one.position()));
-        Ok((Module { definitions: file.definitions.into(), properties, unchecked }, about_runs))
+        note_users(&mut properties);
+        let definitions = file.definitions.into();
+        Ok((Module { definitions, properties, unused, notes: None }, about_runs))
+    }
+
+    fn of_specification(text: &str) -> Result<(Module, Vec<Formula>), Error> {
+        let (properties, notes) = whole::load(text)?;
+        let formula = |Property { name, text, compiled, class }| Formula {
+            shape: if let Class::Runs(shape) = class { Some(shape) } else { None },
+            reads_cluster: class == Class::Steps,
+            ..Formula::new(&name, &text, None, compiled)
+        };
+        let (temporal, properties) =
+            properties.into_iter().map(formula).partition(|one| one.shape.is_some());
+        Ok((Module { properties, notes: Some(notes), ..Module::default() }, temporal))
+    }
+
+    /// Returns whether the text is a whole specification with its configuration.
+    #[doc(hidden)]
+    pub const fn is_specification(&self) -> bool {
+        self.notes.is_some()
+    }
+
+    /// Returns each property of a specification that cannot be checked, with the reason.
+    #[doc(hidden)]
+    pub fn unchecked(&self) -> &[(String, String)] {
+        self.notes.as_ref().map_or(&[], |notes| &notes.unchecked)
+    }
+
+    /// Returns labelled rows that say how a specification was read.
+    #[doc(hidden)]
+    pub fn remarks(&self) -> &[(&'static str, String)] {
+        self.notes.as_ref().map_or(&[], |notes| &notes.remarks)
     }
 
     /// Refuses a definition that looks like a property, but is none.
@@ -105,7 +146,7 @@ impl Module {
     /// # Errors
     /// A condition on variables has parameters but no prime, and no definition uses it.
     pub fn must_check_each_condition(&self) -> Result<(), Error> {
-        let Some(Name { text, position }) = &self.unchecked else { return Ok(()) };
+        let Some(Name { text, position }) = &self.unused else { return Ok(()) };
         Err(position.error(format!(
             "`{text}` has parameters but no prime, so it is never checked; write an invariant as \
              `{text} == \\A i \\in Server : ...`, or mark an unused operator LOCAL"
@@ -137,6 +178,14 @@ impl Module {
         let code = Code { position: code.position, instruction: Instruction::Not(Box::new(code)) };
         let name = Name { text: "Until".to_owned(), position: Position::START };
         Ok(Formula::new(&name, condition, None, Compiled { code, of, uses }))
+    }
+}
+
+/// Tells each property the first other one that uses it.
+fn note_users(mut properties: &mut [Formula]) {
+    while let Some(first) = properties.split_off_first_mut() {
+        let user = properties.iter().find(|later| later.uses.contains(&first.position()));
+        first.used_by = user.map(|user| user.name.text.clone());
     }
 }
 
@@ -172,6 +221,10 @@ pub struct Formula {
     reads: Reads,
     implications: Vec<Position>,
     shape: Option<Shape>,
+    reads_cluster: bool,
+    /// The definitions that it uses, by the positions of their names.
+    uses: BTreeSet<Position>,
+    used_by: Option<String>,
 }
 
 impl Formula {
@@ -184,6 +237,9 @@ impl Formula {
             reads: compiled.uses.reads,
             implications: compiled.uses.implications,
             shape: None,
+            reads_cluster: false,
+            uses: compiled.uses.definitions,
+            used_by: None,
         }
     }
 
@@ -204,7 +260,19 @@ impl Formula {
 
     /// Returns whether it is a step property.
     pub const fn is_step(&self) -> bool {
-        self.parameter.is_some()
+        self.parameter.is_some() || self.reads_cluster
+    }
+
+    /// Returns whether it is `[][A]_v`, whose steps need [all servers](Step::among).
+    #[doc(hidden)]
+    pub const fn reads_cluster(&self) -> bool {
+        self.reads_cluster
+    }
+
+    /// Returns another property that uses this one, which may thus be meant only as a helper.
+    #[doc(hidden)]
+    pub fn used_by(&self) -> Option<&str> {
+        self.used_by.as_deref()
     }
 
     /// Returns the variables that it reads.
@@ -265,7 +333,8 @@ impl Formula {
         let evaluation =
             evaluate(&self.code, Subject::Step(*step), self.parameter.as_deref(), true);
         // Only a comparison of whole logs shows stuttering, so it comes last.
-        let is_skipped = evaluation != Ok(Evaluation::SKIPPED) && step.stutters();
+        let is_skipped =
+            !self.reads_cluster && evaluation != Ok(Evaluation::SKIPPED) && step.stutters();
         if is_skipped { Ok(Evaluation::SKIPPED) } else { evaluation }
     }
 }

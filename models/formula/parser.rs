@@ -1,7 +1,7 @@
 //! Builds the syntax tree, with the precedences and the bulleted lists of TLA+.
 
 use crate::error::{Error, Position};
-use crate::lexer::{Token, tokens};
+use crate::lexer::{Token, is_foreign, tokens};
 use crate::limits::MAX_DEPTH;
 use crate::syntax::{Binder, Bounds, Definition, Expression, File, Form, Name, too_deep};
 
@@ -19,6 +19,12 @@ const UNSUPPORTED: &[(&str, &str)] = &[
 
 const TEMPORAL: &str = "temporal formulas about steps are not in the subset; write `Name(i) == A` \
                         for `[][A]_vars`, where i is the server that acts";
+
+pub(crate) const TABS: &str =
+    "the bulleted lists of this text depend on the width of a tab; indent with spaces";
+
+/// The characters of a conjunct after which a report cuts it.
+const QUOTED: usize = 80;
 
 /// The precedence of an infix operator. Two operators with overlapping ranges need parentheses,
 /// unless they are the same associative one.
@@ -49,35 +55,49 @@ fn precedence(sign: &str) -> Option<Precedence> {
 }
 
 /// Parses a file.
-pub(crate) fn file(text: &str) -> Result<File, Error> {
-    parse(text, |parser| parser.file())
+pub(crate) fn file(text: &str, start: Position) -> Result<File, Error> {
+    parse(text, start, |parser| parser.file())
 }
 
 /// Parses a text that is one expression.
 pub(crate) fn expression(text: &str) -> Result<Expression, Error> {
-    parse(text, |parser| {
-        let expression = parser.expression()?;
-        if parser.is_done() { Ok(expression) } else { Err(parser.expected("an operator")) }
-    })
+    parse(text, Position::START, |parser| parser.expression())
+}
+
+/// Parses one definition of a whole specification.
+pub(crate) fn definition(tokens: &[Token<'_>]) -> Result<Definition, Error> {
+    parse_all(tokens.to_vec(), |parser| parser.definition())
+}
+
+/// Parses the value of a constant.
+pub(crate) fn literal(tokens: &[Token<'_>]) -> Result<Expression, Error> {
+    parse_all(tokens.to_vec(), |parser| parser.expression())
+}
+
+fn parse_all<T>(
+    tokens: Vec<Token<'_>>,
+    rule: fn(&mut Parser<'_>) -> Result<T, Error>,
+) -> Result<T, Error> {
+    let mut parser = Parser { tokens, next: 0, bullet: None, depth: 0 };
+    let parsed = rule(&mut parser)?;
+    if parser.is_done() { Ok(parsed) } else { Err(parser.expected("an operator")) }
 }
 
 /// Parses a text whose meaning must not depend on the width of a tab.
 fn parse<T: PartialEq>(
     text: &str,
-    rule: impl Fn(&mut Parser<'_>) -> Result<T, Error>,
+    start: Position,
+    rule: fn(&mut Parser<'_>) -> Result<T, Error>,
 ) -> Result<T, Error> {
-    let with_tabs =
-        |width| rule(&mut Parser { tokens: tokens(text, width)?, next: 0, bullet: None, depth: 0 });
+    let with_tabs = |width| parse_all(tokens(text, start, width)?, rule);
     let parsed = with_tabs(8);
     let mut lines = text.lines().zip(1..);
     let tab = lines.find_map(|(content, line)| {
-        Some(Position { line, column: 1 + content.chars().position(|c| c == '\t')? })
+        Some(Position { line, column: 1 + content.chars().position(|c| c == '\t')?, ..start })
     });
     let differs = |width| with_tabs(width).ok().as_ref() != parsed.as_ref().ok();
     match tab {
-        Some(tab) if differs(4) || differs(2) => Err(tab.error(
-            "the bulleted lists of this text depend on the width of a tab; indent with spaces",
-        )),
+        Some(tab) if differs(4) || differs(2) => Err(tab.error(TABS)),
         _ => parsed,
     }
 }
@@ -91,7 +111,7 @@ fn remedy_for(word: &str) -> Option<&'static str> {
     found.map(|(_, remedy)| *remedy)
 }
 
-fn is_name(word: &str) -> bool {
+pub(crate) fn is_name(word: &str) -> bool {
     word.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && !KEYWORDS.split(' ').any(|keyword| keyword == word)
         && remedy_for(word).is_none()
@@ -143,6 +163,9 @@ impl<'t> Parser<'t> {
         if let Some(remedy) = remedy_for(found) {
             return self.position().error(format!("`{found}` is not in the subset; {remedy}"));
         }
+        if is_foreign(found) {
+            return self.position().error(format!("`{found}` is not in the subset"));
+        }
         let remedy = match (*found, self.bullet) {
             (_, Some(bullet)) if self.peek().is_empty() => {
                 format!(", which ends the item at {}; indent it further", bullet.position)
@@ -167,6 +190,25 @@ impl<'t> Parser<'t> {
         let name = Name { text: self.peek().to_owned(), position: self.position() };
         self.next += 1;
         Ok(name)
+    }
+
+    /// Quotes an operand of `/\` that spans the tokens from `first` to the last one taken.
+    fn quote(&self, operand: &mut Expression, sign: &str, first: usize) {
+        if sign != r"/\" {
+            return;
+        }
+        let Token { position, start: mut end, .. } = self.tokens[first];
+        let mut text = String::new();
+        for token in &self.tokens[first..self.next] {
+            if text.len() > QUOTED {
+                text.push_str(" ...");
+                break;
+            }
+            text.extend([if token.start > end { " " } else { "" }, token.text]);
+            end = token.end;
+        }
+        let file = position.file.map(|file| format!("{file}, ")).unwrap_or_default();
+        operand.quote = Some(format!("`{text}` in {file}line {}", position.line).into());
     }
 
     /// Parses one or more items with commas between them.
@@ -230,6 +272,7 @@ impl Parser<'_> {
             return Err(too_deep(self.position()));
         }
         self.depth += 1;
+        let first = self.next;
         let mut left = self.prefixed()?;
         let mut previous: Option<(&str, Precedence)> = None;
         while let Some(own) = precedence(self.peek()).filter(|own| own.low >= least) {
@@ -242,16 +285,23 @@ impl Parser<'_> {
                     at.error(format!("`{sign}` after `{other}` is ambiguous; add parentheses"))
                 );
             }
-            self.next += 1;
-            let mut operands = vec![left, self.binding_at_least(own.high + 1)?];
-            while matches!(sign, r"/\" | r"\/") && self.take(sign) {
-                operands.push(self.binding_at_least(own.high + 1)?);
+            self.quote(&mut left, sign, first);
+            let mut operands = vec![left];
+            while (operands.len() == 1 || matches!(sign, r"/\" | r"\/")) && self.take(sign) {
+                operands.push(self.operand(sign, own.high + 1)?);
             }
             left = operator(sign, operands, at)?;
             previous = Some((sign, own));
         }
         self.depth -= 1;
         Ok(left)
+    }
+
+    fn operand(&mut self, sign: &str, least: u8) -> Result<Expression, Error> {
+        let first = self.next;
+        let mut operand = self.binding_at_least(least)?;
+        self.quote(&mut operand, sign, first);
+        Ok(operand)
     }
 
     /// Parses the forms that begin with an operator or a keyword.
@@ -283,7 +333,7 @@ impl Parser<'_> {
         let mut items = Vec::new();
         while self.tokens.get(self.next).is_some_and(is_bullet) {
             self.next += 1;
-            items.push(self.expression()?);
+            items.push(self.operand(bullet.text, 0)?);
         }
         self.bullet = outer;
         operator(bullet.text, items, bullet.position)
@@ -386,7 +436,7 @@ impl Parser<'_> {
             self.next += 1;
             let message = || format!("`{first}` is not a number; expected digits, below 2^63");
             Form::Number(first.parse().map_err(|_| at.error(message()))?)
-        } else if is_name(first) {
+        } else if is_name(first) || first.starts_with('"') {
             self.next += 1;
             let arguments = if self.take("(") { self.elements(")")? } else { Vec::new() };
             Form::Call(first.to_owned(), arguments)
@@ -424,6 +474,14 @@ impl Parser<'_> {
         self.require("}").map(|()| form)
     }
 
+    /// Parses the end of `[A]_v`. The lexer takes `_v` for one word.
+    fn subscripted(&mut self, action: Expression) -> Result<Form, Error> {
+        if !self.take("_") {
+            self.tokens[self.next].text = &self.peek()[1..];
+        }
+        Ok(Form::Operator("]_".to_owned(), vec![action, self.binding_at_least(16)?]))
+    }
+
     /// Parses the rest of `[x \in S |-> e]` or `[field |-> e, ...]`.
     fn function_or_record(&mut self, at: Position) -> Result<Form, Error> {
         let form = match self.ahead(1) {
@@ -438,7 +496,10 @@ impl Parser<'_> {
                 Ok((field, parser.expression()?))
             })?),
             _ => {
-                self.expression()?;
+                let action = self.expression()?;
+                if at.file.is_some() && self.ahead(1).starts_with('_') && self.take("]") {
+                    return self.subscripted(action);
+                }
                 return Err(match self.peek() {
                     "]" if self.ahead(1).starts_with('_') => at.error(TEMPORAL),
                     "]" | "," => at.error("a sequence is written `<<a, b>>`"),

@@ -107,7 +107,7 @@ impl<'f> Names<'f> {
     }
 }
 
-fn variables() -> impl Iterator<Item = &'static str> {
+pub(crate) fn variables() -> impl Iterator<Item = &'static str> {
     VARIABLES.iter().map(|(name, _)| *name).chain(HISTORIES.iter().map(|(name, _)| *name))
 }
 

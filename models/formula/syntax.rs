@@ -3,6 +3,7 @@
 use crate::error::{Error, Position};
 use crate::limits::MAX_DEPTH;
 use std::ops::Range;
+use std::sync::Arc;
 
 /// A name, and the place where it stands.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +37,8 @@ pub(crate) struct File {
 pub(crate) struct Expression {
     pub(crate) form: Form,
     pub(crate) position: Position,
+    /// How a report names it, if it is a conjunct.
+    pub(crate) quote: Option<Arc<str>>,
     depth: usize,
 }
 
@@ -43,7 +46,7 @@ pub(crate) struct Expression {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Form {
     Number(i64),
-    /// A name and its arguments.
+    /// A name and its arguments, or a string with its quotes.
     Call(String, Vec<Expression>),
     /// A sign or a keyword, and its operands. Brackets go by their opening sign. `CASE` has pairs
     /// of a condition and a result, and perhaps a last result; `IF` is written as `CASE`.
@@ -83,6 +86,12 @@ pub(crate) enum Binder {
 }
 
 impl Expression {
+    /// Returns its operands, if it is this operator.
+    pub(crate) fn operands(&self, sign: &str) -> Option<&[Expression]> {
+        let Form::Operator(own, operands) = &self.form else { return None };
+        (own == sign).then_some(operands)
+    }
+
     /// Returns an expression, unless it is too deep for the functions that recurse on it.
     pub(crate) fn new(form: Form, position: Position) -> Result<Expression, Error> {
         let below = match &form {
@@ -101,7 +110,7 @@ impl Expression {
         };
         match below.unwrap_or(0) {
             MAX_DEPTH.. => Err(too_deep(position)),
-            below => Ok(Expression { form, position, depth: below + 1 }),
+            below => Ok(Expression { form, position, quote: None, depth: below + 1 }),
         }
     }
 }

@@ -75,6 +75,25 @@ impl Type {
         })
     }
 
+    /// Returns the type of its values in ITF, where servers, roles and payloads are strings.
+    pub(crate) fn in_itf(&self) -> String {
+        match self {
+            Type::Bool | Type::Int => self.to_string(),
+            Type::Server | Type::Role | Type::Payload | Type::Unknown => "Str".to_owned(),
+            Type::Set(element) => format!("Set({})", element.in_itf()),
+            Type::Sequence(item) => format!("Seq({})", item.in_itf()),
+            Type::Function(from, to) if matches!(**to, Type::Function(..)) => {
+                format!("{} -> ({})", from.in_itf(), to.in_itf())
+            }
+            Type::Function(from, to) => format!("{} -> {}", from.in_itf(), to.in_itf()),
+            // The reader of traces in Apalache knows only this older notation.
+            Type::Record(fields) => {
+                let fields = fields.iter().map(|(name, of)| format!("{name}: {}", of.in_itf()));
+                format!("[{}]", Vec::from_iter(fields).join(", "))
+            }
+        }
+    }
+
     /// Returns the number of its parts.
     pub(crate) fn size(&self) -> usize {
         1 + match self {

@@ -200,6 +200,14 @@ impl<'a> View<'a> {
         View::new(&cluster.servers, &cluster.history.committed, &cluster.history.leaders)
     }
 
+    /// Returns all variables with their types, as Apalache reads them in a trace.
+    #[doc(hidden)]
+    pub fn types() -> Vec<(&'static str, String)> {
+        let of_servers = VARIABLES.map(|(name, one)| (name, one.of().function_from(Type::Server)));
+        let all = of_servers.into_iter().chain(HISTORIES.map(|(name, one)| (name, one.of())));
+        all.map(|(name, of)| (name, of.in_itf())).collect()
+    }
+
     /// Returns all variables with their values. A log whose snapshot has entries that were never
     /// committed is unknown, so its server is missing from the domain of that variable.
     pub fn variables(&self) -> Vec<(&'static str, Value)> {
@@ -224,6 +232,7 @@ pub struct Step<'a> {
     pub(crate) after: &'a Server,
     pub(crate) restarted: bool,
     pub(crate) servers: usize,
+    pub(crate) cluster: &'a [Server],
     pub(crate) committed: &'a [Committed],
 }
 
@@ -237,7 +246,14 @@ impl<'a> Step<'a> {
         servers: usize,
         committed: &'a [Committed],
     ) -> Step<'a> {
-        Step { before, after, restarted, servers, committed }
+        Step { before, after, restarted, servers, cluster: &[], committed }
+    }
+
+    /// Adds all servers before or after the step, for a formula that reads the other ones too.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn among(self, cluster: &'a [Server]) -> Step<'a> {
+        Step { cluster, ..self }
     }
 
     /// Returns whether the step is no restart, and changes no variable.
@@ -295,6 +311,16 @@ impl Reads {
     /// Returns whether it has `committed`, `committedIn` or `leaders`.
     pub const fn history(self) -> bool {
         self.history
+    }
+
+    /// Returns those of its variables that a crash resets, each with its counterpart on the disk.
+    #[doc(hidden)]
+    pub fn volatile(self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        use Variable::*;
+        let name = |variable: Variable| VARIABLES[variable as usize].0;
+        let pairs = [(CurrentTerm, DurableTerm), (VotedFor, DurableVote), (Log, DurableLog)];
+        let read = pairs.into_iter().filter(move |(volatile, _)| self.has(*volatile));
+        read.map(move |(volatile, durable)| (name(volatile), name(durable)))
     }
 
     /// Appends an unambiguous encoding of these variables of a server.

@@ -23,6 +23,7 @@ mod show;
 mod simulate;
 mod simulate_servers;
 mod snapshots;
+mod specifications;
 mod stops;
 mod texts;
 mod without_proc;

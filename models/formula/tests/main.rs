@@ -8,3 +8,4 @@ mod random;
 mod reference;
 mod refusals;
 mod runs;
+mod whole;

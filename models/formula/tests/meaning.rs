@@ -83,7 +83,8 @@ fn files_mean_the_same_as_people_save_them() {
             .replace("\\in", "∈")
             .replace("<=", "≤"),
     ] {
-        assert_eq!(evaluate(&text), Ok(expected.clone()), "{text}");
+        let Evaluation { holds, bindings, .. } = evaluate(&text).expect(&text);
+        assert_eq!((holds, &bindings), (false, &expected.bindings), "{text}");
     }
 }
 
@@ -138,6 +139,21 @@ fn violations_name_their_values() {
     let (acting, violated) =
         evaluations.find(|(_, evaluation)| !evaluation.holds).expect("an election");
     assert_eq!(bindings(&violated), format!("me = n{acting}"));
+}
+
+#[test]
+fn violations_name_the_innermost_conjunct() {
+    for (text, expected) in [
+        (r"P == 1 > 2 /\ FALSE", Some("`1 > 2` in line 1")),
+        (
+            "F(x) == /\\ TRUE\n        /\\ x (* why *) > 2\nP == TRUE /\\ F(1)",
+            Some("`x > 2` in line 2"),
+        ),
+        (r"P == \A x \in {1} : TRUE => x = 1 /\ (x = 2)", Some("`(x = 2)` in line 1")),
+        (r"P == FALSE \/ (TRUE /\ FALSE)", None),
+    ] {
+        assert_eq!(evaluate(text).expect(text).conjunct.as_deref(), expected);
+    }
 }
 
 #[test]

@@ -1,62 +1,17 @@
-//! `--invariant`: reads a file of properties, and words their part of each report.
+//! Words the part of each report that is about the user's properties.
+
+pub(crate) use super::invariant_files::Invariants;
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::Colour;
-use crate::cli::shell::text::{count, labelled, shell_word, wrapped};
-use crate::cli::shell::text_file::TextFile;
+use crate::cli::shell::text::{count, labelled, wrapped};
 use crate::cli::verify::properties;
-use quorate_specification::carrying;
 use quorate_specification::custom::{EVALUATION, Properties, VacuousImplication};
 use serde_json::{Value, json};
 use std::fmt::Display;
-use std::path::PathBuf;
-
-const FILE: TextFile =
-    TextFile { what: "properties in TLA+", remedy: "quorate help check", max_bytes: 1 << 20 };
 
 /// The width of labels.
 const WIDTH: usize = 10;
-
-/// The option that all checking commands share.
-#[derive(clap::Args, Clone, Debug)]
-pub(crate) struct Invariants {
-    /// Also check the invariants and step properties in this file, written in a subset of TLA+;
-    /// check and ci also take temporal formulas
-    #[arg(long, value_name = "FILE")]
-    invariant: Option<PathBuf>,
-}
-
-impl Invariants {
-    pub(crate) const fn is_given(&self) -> bool {
-        self.invariant.is_some()
-    }
-
-    /// Reads the properties. Without a file, there are none.
-    pub(crate) fn load(&self) -> Result<Properties, Failure> {
-        let Some(file) = &self.invariant else { return Ok(Properties::default()) };
-        Properties::parse(&FILE.read(file)?)
-            .map_err(|why| Failure::new(Exit::BadData, format_args!("{}: {why}", file.display())))
-    }
-
-    /// Reads the properties for a command that cannot check liveness.
-    pub(crate) fn load_safety(&self) -> Result<Properties, Failure> {
-        let custom = self.load()?;
-        custom.must_be_safety().map_err(|refusal| Failure::new(Exit::BadData, refusal.why))?;
-        Ok(custom)
-    }
-
-    /// Returns the text of a scenario that carries the properties, if a file is given.
-    pub(crate) fn put_into(&self, scenario: String) -> Result<String, Failure> {
-        Ok(if self.is_given() { carrying(&scenario, &self.load()?) } else { scenario })
-    }
-
-    /// Returns the option as the end of a command, or an empty string.
-    pub(crate) fn option(&self) -> String {
-        let option =
-            |file: &PathBuf| format!(" --invariant {}", shell_word(&file.to_string_lossy()));
-        self.invariant.as_ref().map(option).unwrap_or_default()
-    }
-}
 
 /// Fails if a violation is an error of evaluation, which is no verdict.
 pub(crate) fn must_be_verdict(

@@ -14,6 +14,7 @@ mod export;
 mod formulas;
 mod history;
 mod inductive;
+mod invariant_files;
 mod invariants;
 mod list;
 mod memory;
