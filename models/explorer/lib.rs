@@ -39,6 +39,8 @@ mod steps;
 mod stories;
 
 pub use live::Fetch;
+#[doc(hidden)]
+pub use page::foreign_with;
 pub use page::{NEW_RUN, foreign, report, saved, standalone};
 pub use run::{Notes, Run};
 pub use search::Search;

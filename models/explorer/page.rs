@@ -3,12 +3,13 @@
 //! There is no build step, so `cargo run` needs no node. The page fetches nothing from elsewhere.
 
 use crate::run::Run;
-use crate::steps::Steps;
+use crate::steps::{Steps, own};
 use crate::stories::stories;
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD, Engine};
 use miniz_oxide::deflate::compress_to_vec;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use quorate_cluster::CollectMap;
+use quorate_specification::custom::Properties;
 use quorate_specification::{ASSERTIONS, COUPLED, GOALS, PROPERTIES, REFINEMENT};
 use serde_json::{Value, json};
 
@@ -41,6 +42,7 @@ const MODULES: &[(&str, &str)] = &[
     ("messages", include_str!("page/messages.js")),
     ("servers", include_str!("page/servers.js")),
     ("network", include_str!("page/network.js")),
+    ("own", include_str!("page/own.js")),
     ("step", include_str!("page/step.js")),
     ("next", include_str!("page/next.js")),
     ("notices", include_str!("page/notices.js")),
@@ -73,11 +75,25 @@ pub fn foreign<'a>(
     frames: &[Value],
     rules: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> String {
+    foreign_with(about, frames, rules, &Properties::default(), false)
+}
+
+/// Does the same as [`foreign`] for a check that has properties of the user, or no verdict.
+pub fn foreign_with<'a>(
+    about: &[String],
+    frames: &[Value],
+    rules: impl Iterator<Item = (&'a str, &'a str)>,
+    custom: &Properties,
+    is_incomplete: bool,
+) -> String {
     let rules = rules.map(|(name, reading)| json!({ "name": name, "reading": reading }));
     let data = json!({
         "name": "trace",
         "mode": "foreign",
-        "run": { "heading": [], "about": about, "expected": null, "frames": frames },
+        "run": {
+            "heading": [], "about": about, "expected": null, "frames": frames,
+            "own": own(custom, None), "incomplete": is_incomplete,
+        },
         "properties": rules.collect::<Vec<Value>>(),
         "goals": [],
         "stories": [],

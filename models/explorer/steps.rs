@@ -6,12 +6,15 @@
 //! - The logs of a server lack the entries up to its index `omitted`.
 //! - `committed` has only a `length`.
 //! - A frame has the `marks` of an [`AbridgedFrame`], if they differ from those before it.
+//! - `own` describes the properties that the scenario carries.
 
 use crate::run::{Notes, Run};
+use quorate_specification::custom::Properties;
 use quorate_specification::{
-    AbridgedFrame, Frame, Scenario, ScenarioError, ServerFrame, abridged_frames,
+    AbridgedFrame, Frame, Scenario, ScenarioError, ServerFrame, abridged_frames, hints,
 };
 use serde::Serialize;
+use serde_json::{Value, json};
 
 /// The maximum length of the JSON, in bytes. Browsers limit a string to twice as much.
 const MAX_LENGTH: usize = 256 << 20;
@@ -33,6 +36,7 @@ impl Steps {
         json.field("heading", &scenario.heading());
         json.field("about", &notes.about);
         json.field("expected", &scenario.expected_violation());
+        json.field("own", &own(scenario.properties(), Some(&scenario)));
         json.0.extend(br#""frames":["#);
         let mut known = Known::default();
         abridged_frames(&scenario, |abridged| {
@@ -57,6 +61,19 @@ impl From<&Run> for Steps {
     fn from(run: &Run) -> Steps {
         Steps { json: serde_json::to_string(run).expect("a run has only texts as keys") }
     }
+}
+
+/// Describes the properties of the user for the module `own` of the page.
+pub(crate) fn own(custom: &Properties, run: Option<&Scenario>) -> Value {
+    let formulas = custom.defined().map(|defined| {
+        json!({
+            "name": defined.name(),
+            "reading": defined.formula().text().trim_end(),
+            "temporal": defined.formula().shape().is_some(),
+            "hints": hints(custom, defined.name(), run),
+        })
+    });
+    json!({ "formulas": Vec::from_iter(formulas), "unchecked": custom.unchecked() })
 }
 
 /// JSON in which each finished value has a comma after it.

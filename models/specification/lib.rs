@@ -19,6 +19,7 @@ pub mod custom;
 mod definition;
 mod deprecated;
 mod frames;
+mod hints;
 mod places;
 pub mod properties;
 pub mod reachability;
@@ -46,6 +47,8 @@ pub use frames::{
     AbridgedFrame, ConfigurationFrame, EntryFrame, Frame, MessageFrame, PeerFrame, RequestFrame,
     ServerFrame, SnapshotFrame, WriteFrame, abridged_frames, frames,
 };
+#[doc(hidden)]
+pub use hints::hints;
 pub use properties::{Check, PROPERTIES, Property, PropertyInfo, check_state, check_step};
 pub use reachability::{GOALS, Goal};
 #[doc(hidden)]

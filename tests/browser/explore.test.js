@@ -156,11 +156,26 @@ test("a saved report shows the run without a server", async () => {
   const file = scenario("wiped_disk");
   await promisify(execFile)(QUORATE, ["explore", file, "--html", report]);
   const page = await openPage(pathToFileURL(report).href);
-  await page.locator("#verdict", { hasText: "TermMonotonic (expected)" }).waitFor();
+  await page.locator("#verdict", { hasText: "Violated: TermMonotonic:" }).waitFor();
   assert.equal(await page.locator("[data-action]").count(), 0);
   await page.keyboard.press("Home");
   await atStep(page, 0);
   await page.waitForURL(/#\.0$/);
+  await rm(folder, { recursive: true });
+});
+
+test("a page shows the violated formula, and says what was not checked", async () => {
+  const folder = await mkdtemp(join(tmpdir(), "quorate-"));
+  const formula = "Zero == \\A i \\in Server :\n  currentTerm[i] = 0";
+  const lines = ["---- MODULE Spec ----", "VARIABLES currentTerm, inbox", formula, "Quiet == inbox = {}", "===="];
+  await writeFile(join(folder, "Spec.tla"), lines.join("\n"));
+  await writeFile(join(folder, "Spec.cfg"), "INVARIANTS Zero Quiet");
+  const { address } = await explore("--invariant", join(folder, "Spec.cfg"));
+  const page = await openPage(address);
+  assert.match(await page.locator("#verdict").textContent(), /^INCOMPLETE.*Not checked: Quiet:.*inbox/);
+  assert.match(await page.locator("#position").textContent(), /INCOMPLETE/);
+  await perform(page, ELECTION[0]);
+  assert.equal(await page.locator("#verdict pre").textContent(), formula);
   await rm(folder, { recursive: true });
 });
 
@@ -184,7 +199,7 @@ test("a counterexample opens at the violation that was asked for, and shows all 
   const clipped = () => page.locator("#verdict, #verdict p, .step:has(.violation), .step:has(.violation) *")
     .evaluateAll((all) => all.filter((it) => it.scrollWidth > it.clientWidth).map((it) => it.textContent));
   await atStep(page, 11, 11);
-  assert.match(await page.locator("#verdict p").first().textContent(), /ElectionSafety \(expected\)/);
+  assert.match(await page.locator("#verdict p").first().textContent(), /Violated: ElectionSafety:/);
   assert.deepEqual(await clipped(), []);
   await page.locator('[data-step="6"]').click();
   await page.locator("#verdict", { hasText: "Refinement" }).waitFor();

@@ -92,3 +92,18 @@ fn an_audit_is_exported() {
     assert_eq!((code, &states[1]["#meta"]["step"]), (Some(0), &json!("2461")));
     assert_eq!(states[1]["log"]["#map"][4][1].as_array().map(Vec::len), Some(185));
 }
+
+#[test]
+fn searches_export_their_runs() {
+    let mut session = Session::new("export_searches");
+    for (line, code) in [("check small --wipes 1 --end-to-end no", 1), ("show leader_elected", 0)] {
+        let run = session.run(&format!("{line} --save run.txt --itf run.json --mermaid run.mmd"));
+        let found = trace(&session);
+        assert_eq!((run.code, found["#meta"]["description"].is_string()), (Some(code), code == 1));
+        assert_eq!(session.read("run.mmd").contains("violates"), code == 1);
+        assert_eq!(found["#meta"]["varTypes"]["log"], "Str -> Seq([term: Int, value: Str])");
+        session.run("replay run.txt --itf run.json");
+        assert_eq!(found["states"], trace(&session)["states"]);
+        session.run(&format!("{line} --save both --itf both")).must_fail(64);
+    }
+}

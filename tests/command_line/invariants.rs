@@ -115,8 +115,10 @@ fn reports_list_vacuous_implications() {
     for line in lines {
         let run = session.run(&format!("{line} --invariant vacuous.tla --format json"));
         let report: Value = serde_json::from_str(&run.stdout).expect("one JSON object");
-        let vacuous = json!([{ "property": "Late", "line": 2, "column": 49 }]);
-        let expected = json!({ "properties": ["own.CommitMonotonic", "Late"], "vacuous": vacuous });
+        let vacuous = json!([{ "property": "Late", "file": null, "line": 2, "column": 49 }]);
+        let names = ["own.CommitMonotonic", "Late"];
+        let expected =
+            json!({ "properties": names, "vacuous": vacuous, "unchecked": {}, "remarks": [] });
         assert_eq!((run.code, &report["invariant"]), (Some(0), &expected), "{line}");
     }
 }

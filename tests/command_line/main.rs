@@ -26,4 +26,5 @@ mod snapshots;
 mod specifications;
 mod stops;
 mod texts;
+mod verdicts;
 mod without_proc;

@@ -24,6 +24,7 @@ class Traces(unittest.TestCase):
     def test_figure_8_overwrites_an_entry_on_a_majority(self):
         trace = exported("replay", "figure-8")
         self.assertEqual([state.meta["index"] for state in trace.states], list(range(120)))
+        self.assertEqual(set(trace.meta["varTypes"]), set(trace.vars))
         holders = []
         for state in trace.states:
             self.assertEqual(list(state.values), trace.vars)

@@ -42,6 +42,7 @@ fn check_and_coverage() {
         check("pair", 0),
         check("pair --search covering", 0),
         check(&mine, 0),
+        check("small --servers 1 --continue", 0),
         check("small --servers 1 --convergence", 0),
         check("small --servers 1 --refinement yes --formulas --coverage coverage.json", 0),
         check("small --servers 1 --validate --search disk --checkpoint states", 0),

@@ -11,7 +11,7 @@
 //! | of a whole state | combination of servers and ghost state |
 //! | a formula about a step | remembered step; ghost step if it reads the entries of a snapshot |
 //! | a formula about a state | distinct value of its variables |
-//! | of whole clusters before and after an action | action; nothing is remembered |
+//! | of whole clusters before and after an action, such as `[][A]_v` | action; nothing is remembered |
 //!
 //! If a check reads messages, the model drops none. A violation marks the state after the step.
 //!
@@ -77,7 +77,9 @@ impl Checks {
 
     /// Returns whether some check reads whole clusters before and after an action.
     pub(super) fn reads_clusters(&self) -> bool {
-        self.reads_messages() || self.any(|check| matches!(check, Check::Cluster(_)))
+        self.reads_messages()
+            || self.any(|check| matches!(check, Check::Cluster(_)))
+            || self.custom.formulas().any(|defined| defined.formula().reads_cluster())
     }
 
     /// Returns the first property with a failing check.
@@ -89,10 +91,18 @@ impl Checks {
         violation.map(|violation| violation.property)
     }
 
-    /// Returns the first formula that the actions of a step violate.
-    pub(super) fn violated_formula(&self, performed: &[PerformedAction]) -> Option<&'static str> {
+    /// Returns the first formula that the actions of a step violate, among those that read whole
+    /// clusters or among the others.
+    pub(super) fn violated_formula(
+        &self,
+        performed: &[PerformedAction],
+        of_clusters: bool,
+    ) -> Option<&'static str> {
         let violated = |performed: &PerformedAction| {
-            let mut formulas = self.custom.formulas();
+            let mut formulas = self
+                .custom
+                .formulas()
+                .filter(|defined| defined.formula().reads_cluster() == of_clusters);
             formulas.find_map(|formula| formula.check_step(&performed.transition()).err())
         };
         performed.iter().find_map(violated).map(|violation| violation.property)

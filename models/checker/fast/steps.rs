@@ -241,7 +241,9 @@ impl Steps {
         });
         match is_deferred {
             true => result.reads_ghost = true,
-            false => result.violated = result.violated.or(self.checks.violated_formula(performed)),
+            false => {
+                result.violated = result.violated.or(self.checks.violated_formula(performed, false))
+            }
         }
     }
 
@@ -297,7 +299,7 @@ impl Steps {
             self.status.note_exercised(refined.unwrap_or_default());
             violated = violated.or(broken).or(refined.err());
         }
-        violated = violated.or(self.checks.violated_formula(&step.performed));
+        violated = violated.or(self.checks.violated_formula(&step.performed, false));
         let place = usize::from(action.place);
         if let Some(old_votes) = &self.old_votes {
             old_votes.watch(&step.performed, place);
@@ -353,9 +355,10 @@ impl Steps {
             cluster.network.send(envelope.clone());
         }
         let step = self.perform_on(cluster, action);
-        step.performed.iter().find_map(|performed| {
+        let violated = step.performed.iter().find_map(|performed| {
             self.checks.first_violation(|check| check.whole(&performed.transition()))
-        })
+        });
+        violated.or_else(|| self.checks.violated_formula(&step.performed, true))
     }
 }
 

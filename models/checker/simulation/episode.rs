@@ -14,6 +14,17 @@ use quorate_specification::{
 /// The number of actions between two checks of the whole cluster.
 const CLUSTER_CHECK_INTERVAL: u64 = 64;
 
+/// The parameters of a simulation besides its [`Plan`].
+#[derive(Clone, Copy)]
+pub struct Extras<'a> {
+    /// The number of voters at the start of each episode. By default it is random.
+    pub voters: Option<u8>,
+    /// A check of every abstract action.
+    pub extra_check: Option<&'a dyn ExtraCheck>,
+    /// The properties besides the built-in ones.
+    pub custom: &'a Properties,
+}
+
 /// Runs one episode of a plan. Calls `observe` before every action.
 ///
 /// `known` are the reachability goals that need not be detected again.
@@ -27,7 +38,8 @@ pub fn run_episode(
     extra_check: Option<&dyn ExtraCheck>,
     observe: &mut dyn FnMut(&Action),
 ) -> Result<Summary, Box<Failure>> {
-    run_episode_while(plan, number, known, extra_check, &Properties::default(), &mut |action| {
+    let extras = Extras { voters: None, extra_check, custom: &Properties::default() };
+    run_episode_while(plan, number, known, extras, &mut |action| {
         observe(action);
         true
     })
@@ -39,12 +51,12 @@ pub(super) fn run_episode_while(
     plan: &Plan,
     number: u64,
     known: GoalSet,
-    extra_check: Option<&dyn ExtraCheck>,
-    custom: &Properties,
+    Extras { voters, extra_check, custom }: Extras<'_>,
     continues: &mut dyn FnMut(&Action) -> bool,
 ) -> Result<Summary, Box<Failure>> {
     let mut random = generator(plan, number);
-    let setup = random_setup(plan.servers, &mut random);
+    let mut setup = random_setup(plan.servers, &mut random);
+    setup.voters = voters.unwrap_or(setup.voters);
     let mut chooser = Chooser::new(plan, &mut random);
     let mut episode = Episode { known, ..Episode::begin(setup, plan.checks, extra_check, custom) };
     let mut run = || {

@@ -22,8 +22,10 @@ mod summary;
 #[doc(hidden)]
 pub use crate::compat::names::simulation::*;
 #[doc(hidden)]
-pub use episode::{episode_setup, run_episode};
+pub use episode::{Extras, episode_setup, run_episode};
 pub use plan::{Checks, Faults, Plan};
+#[doc(hidden)]
+pub use run::simulate_with_extras;
 pub use run::{SimulationResult, simulate, simulate_episodes, simulate_with};
 pub use summary::Summary;
 

@@ -10,6 +10,7 @@ import { legend, networkLine } from "quorate/network";
 import { invitation, nextAction } from "quorate/next";
 import { counted, describeAction } from "quorate/notation";
 import { notify, report } from "quorate/notices";
+import { checkedFormulas, incompleteVerdict, uncheckedLines } from "quorate/own";
 import { openingStep, prepare, toScenario, toTest } from "quorate/run";
 import { Search } from "quorate/search";
 import { serversTable } from "quorate/servers";
@@ -61,16 +62,17 @@ class Page {
     const frame = run.frames[step];
     const last = run.frames.length - 1;
     const perform = this.isServed ? (...actions) => this.perform(...actions) : null;
+    const properties = [...checkedFormulas(run), ...data.properties];
     this.history.moveTo(step);
     replaceChildren(element("moves"), moves(step, last, (target) => this.goTo(target)));
-    replaceChildren(element("verdict"), verdict(run, step, data.properties));
+    replaceChildren(element("verdict"), verdict(run, step, properties), uncheckedLines(run));
     replaceChildren(element("voters"), votersLine(frame.configuration));
     replaceChildren(element("servers"), serversTable(run, step, perform));
     replaceChildren(element("network"), !this.isForeign && networkLine(frame, perform), legend());
     replaceChildren(element("details"),
-      effects(run, step, data.goals), propertyList(frame, data.properties));
+      effects(run, step, data.goals), propertyList(frame, properties));
     replaceChildren(element("next"), nextAction(this));
-    element("position").textContent = `Step ${step} of ${last}. ${spoken(frame)}`;
+    element("position").textContent = `Step ${step} of ${last}. ${spoken(frame, run)}`;
   }
 
   goTo(step) {
@@ -176,10 +178,10 @@ class Page {
 }
 
 /** Describes a step for screen readers. */
-function spoken({ action, violated }) {
+function spoken({ action, violated }, run) {
   const { subject, event, detail } = describeAction(action ?? "start");
   const names = violated.map(([name]) => name).join(", ");
-  return `${subject} ${event} ${detail}. ${names ? `Violated: ${names}` : "All properties hold"}.`;
+  return `${subject} ${event} ${detail}. ${names ? `Violated: ${names}` : incompleteVerdict(run) ?? "All properties hold"}.`;
 }
 
 const embedded = JSON.parse(element("data").textContent);

@@ -1,6 +1,7 @@
 // What a step did, and whether the properties hold after it.
 
 import { h } from "quorate/elements";
+import { explanation, incompleteVerdict } from "quorate/own";
 
 /** Returns the title of a run. Its other paragraphs are folded unless `isOpen`. */
 export function introduction(run, name, isOpen) {
@@ -16,11 +17,11 @@ export function introduction(run, name, isOpen) {
 /** Returns the result of the checks. Each violation has its whole reason, the expected one first. */
 export function verdict(run, step, properties) {
   const { violated } = run.frames[step];
-  if (violated.length === 0) return h("p", {}, `✓ All ${properties.length} properties hold`);
+  if (violated.length === 0) return h("p", {}, incompleteVerdict(run) ?? `✓ All ${properties.length} properties hold`);
   const ordered = violated.toSorted(([a], [b]) => (b === run.expected) - (a === run.expected));
   return ordered.map(([name, reason]) => {
-    const expected = name === run.expected ? " (expected)" : "";
-    return h("p", { class: "violation" }, h("b", {}, `✕ Violated: ${name}${expected}:`), ` ${reason}.`);
+    const label = name === "Evaluation" ? "Cannot evaluate" : `✕ Violated: ${name}:`;
+    return [h("p", { class: "violation" }, h("b", {}, label), ` ${reason}.`), explanation(run, name)];
   });
 }
 
@@ -45,6 +46,7 @@ export function propertyList(frame, properties) {
   const unlisted = [...reasons.keys()].filter((name) => properties.every((it) => it.name !== name));
   const items = [...unlisted.map((name) => ({ name })), ...properties].map(({ name, reading, citation }) => {
     const reason = reasons.get(name);
+    if (frame.violated.some(([kind, why]) => kind === "Evaluation" && why.startsWith(`${name}: `))) return null;
     return h("li", { class: reason && "violation", title: citation || null },
       h("b", {}, `${reason ? "✕" : "✓"} ${name}`),
       reason ? ` violated: ${reason}` : ` ${reading}`);

@@ -53,10 +53,7 @@ impl fmt::Display for VacuousImplication {
 impl Defined {
     /// Returns a property that must hold.
     pub(super) fn property(formula: Formula) -> Defined {
-        let is_taken = is_reserved(formula.name())
-            || (formula.shape().is_some() && definition(formula.name()).is_some());
-        let prefix = if is_taken { "own." } else { "" };
-        let name = interned(&format!("{prefix}{}", formula.name()));
+        let name = interned(&reported_name(formula.name(), formula.shape().is_some()));
         Defined { name, formula, failure: "the formula is false", premises: AtomicU64::new(0) }
     }
 
@@ -123,7 +120,7 @@ impl Defined {
         Cluster { servers, history, .. }: &Cluster,
     ) -> Result<(), Violation> {
         let step = Step::new(before, after, restarted, servers.len(), &history.committed);
-        self.verdict(self.formula.check_step(&step))
+        self.verdict(self.formula.check_step(&step.among(servers)))
     }
 
     /// Returns whether [`Defined::check_step`] reads more than the acting server. The history has
@@ -170,14 +167,16 @@ impl Defined {
     }
 
     fn verdict(&self, evaluated: Result<Evaluation, Error>) -> Result<(), Violation> {
-        let Evaluation { holds, bindings, .. } = self.noted(evaluated)?;
+        let Evaluation { holds, bindings, conjunct, .. } = self.noted(evaluated)?;
         if holds {
             return Ok(());
         }
         let values = bindings.iter().map(|(variable, value)| format!("{variable} = {value}"));
         let values = values.collect::<Vec<String>>().join(", ");
         let link = if values.is_empty() { "" } else { " for " };
-        Err(Violation { property: self.name, why: format!("{}{link}{values}", self.failure) })
+        let part = conjunct.map(|text| format!("; the conjunct {text} fails")).unwrap_or_default();
+        let why = format!("{}{link}{values}{part}", self.failure);
+        Err(Violation { property: self.name, why })
     }
 }
 
@@ -185,6 +184,12 @@ impl Defined {
 fn acting_server<'a>(transition: &Transition<'a>) -> Option<[&'a Server; 2]> {
     let id = transition.acting()?;
     Some([transition.before.server(id)?, transition.after.server(id)?])
+}
+
+/// Returns the name of a definition in reports.
+pub(super) fn reported_name(name: &str, is_temporal: bool) -> String {
+    let is_taken = is_reserved(name) || (is_temporal && definition(name).is_some());
+    if is_taken { format!("own.{name}") } else { name.to_owned() }
 }
 
 /// Returns whether reports use a name for something else.

@@ -30,7 +30,7 @@ pub use temporal::Temporal;
 use crate::properties::{Check, Property, PropertyInfo, ServerChange, Verdict, first_violation};
 use crate::transition::{Transition, Violation};
 use core::fmt;
-use defined::is_reserved;
+use defined::{is_reserved, reported_name};
 use quorate_cluster::Cluster;
 use quorate_formula::Module;
 use std::sync::Arc;
@@ -45,6 +45,9 @@ pub struct Properties {
     temporal: Vec<Arc<Temporal>>,
     /// The text that defines the formulas.
     text: Option<Arc<str>>,
+    unchecked: Vec<(String, String)>,
+    remarks: Vec<(&'static str, String)>,
+    is_specification: bool,
 }
 
 /// A property that is a Rust type.
@@ -95,12 +98,20 @@ impl Properties {
         module.must_check_each_condition().map_err(Refused::Text)?;
         let formulas = module.properties().iter().cloned().map(Defined::property).map(Arc::new);
         let formulas: Vec<Arc<Defined>> = formulas.collect();
-        if formulas.is_empty() && temporal.is_empty() {
+        if formulas.is_empty() && temporal.is_empty() && module.unchecked().is_empty() {
             return Err(Refused::NoProperty);
         }
         let temporal = temporal.into_iter().map(Defined::property).map(Temporal).map(Arc::new);
-        let temporal = temporal.collect();
-        Ok(Properties { types: Vec::new(), formulas, temporal, text: Some(text.into()) })
+        let renamed = |(name, why): &(String, String)| (reported_name(name, false), why.clone());
+        Ok(Properties {
+            types: Vec::new(),
+            formulas,
+            temporal: temporal.collect(),
+            text: Some(text.into()),
+            unchecked: module.unchecked().iter().map(renamed).collect(),
+            remarks: module.remarks().to_vec(),
+            is_specification: module.is_specification(),
+        })
     }
 
     /// Returns one invariant, which is violated where an expression is true.
@@ -152,8 +163,46 @@ impl Properties {
             selected.types.retain(|added| added.info.name == name);
             selected.formulas.retain(|formula| formula.name() == name);
             selected.temporal.retain(|formula| formula.name() == name);
+            selected.unchecked.clear();
         }
         selected
+    }
+
+    /// Returns each property of a whole specification that no check evaluates, with the reason.
+    /// Unless there is none, a check without a violation is incomplete.
+    pub fn unchecked(&self) -> &[(String, String)] {
+        &self.unchecked
+    }
+
+    /// Returns how a whole specification was read, as labels and texts.
+    #[doc(hidden)]
+    pub fn remarks(&self) -> &[(&'static str, String)] {
+        &self.remarks
+    }
+
+    /// Returns whether a `.cfg` file has named the properties.
+    #[doc(hidden)]
+    pub const fn is_specification(&self) -> bool {
+        self.is_specification
+    }
+
+    /// Stops checking a formula, and lists it as unchecked.
+    #[doc(hidden)]
+    pub fn give_up(&mut self, name: &str, why: &str) {
+        self.formulas.retain(|formula| formula.name() != name);
+        self.temporal.retain(|formula| formula.name() != name);
+        self.unchecked.push((name.to_owned(), why.to_owned()));
+    }
+
+    /// Gives up the temporal formulas of a whole specification, which its user cannot split.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_finite_runs(mut self) -> Properties {
+        let why = "a finite run cannot decide a temporal formula; use quorate check";
+        if self.is_specification {
+            self.temporal.clone().iter().for_each(|formula| self.give_up(formula.name(), why));
+        }
+        self
     }
 
     /// Returns whether there is no property.

@@ -39,6 +39,9 @@ pub(super) fn parse(text: &str, first: usize, version: &str) -> Result<Propertie
     };
     let text: String = carried.iter().flat_map(|(_, _, line)| [line, "\n"]).collect();
     Properties::parse(&text).or_else(|refused| match refused {
+        Refused::Text(error) if error.position.file().is_some() => {
+            fail(carried[0].0, error.to_string())
+        }
         Refused::Text(error) => {
             let place = error.position.line.saturating_sub(1);
             let (line, indent, _) = carried.get(place).unwrap_or(last);

@@ -224,6 +224,9 @@ impl Scenario {
         if let [_, line] = scenario.marks[..] {
             return Err(fail(line, "the loop has no end; expected `repeat` after it".to_owned()));
         }
+        if scenario.marks.is_empty() {
+            scenario.properties = scenario.properties.for_finite_runs();
+        }
         match lines.next() {
             Some((line, more)) => {
                 Err(fail(line, format!("{more}; expected nothing after `{END}`")))

@@ -102,7 +102,7 @@ impl Invariants {
 
     /// Reads the properties for a command that cannot check liveness.
     pub(crate) fn load_safety(&self) -> Result<Properties, Failure> {
-        let custom = self.load()?;
+        let custom = self.load()?.for_finite_runs();
         custom.must_be_safety().map_err(|refusal| Failure::new(Exit::BadData, refusal.why))?;
         Ok(custom)
     }

@@ -6,8 +6,10 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::Colour;
 use crate::cli::shell::text::{count, labelled, wrapped};
 use crate::cli::verify::properties;
+use quorate_cluster::CollectMap;
+use quorate_specification::Scenario;
 use quorate_specification::custom::{EVALUATION, Properties, VacuousImplication};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::fmt::Display;
 
 /// The width of labels.
@@ -30,8 +32,13 @@ pub(crate) fn error(why: &str) -> String {
     format!("cannot evaluate {why}")
 }
 
-/// Returns the end of a violation report, with the formula if the user has written it.
+/// Returns the end of the report of a violation that has no scenario.
 pub(crate) fn violation(custom: &Properties, property: &str, why: &str) -> String {
+    explained(custom, property, why, "") + &left_out(custom)
+}
+
+/// Describes a violation. If the user has written the formula, it follows with its hints.
+pub(crate) fn explained(custom: &Properties, property: &str, why: &str, script: &str) -> String {
     let mut out = match custom.contains(property) {
         true => wrapped(&format!("VIOLATED {property}: {why}"), 2),
         false => properties::violation(property, why, WIDTH),
@@ -43,11 +50,36 @@ pub(crate) fn violation(custom: &Properties, property: &str, why: &str) -> Strin
         out.push_str(format!("  {label:WIDTH$} {line}").trim_end());
         out.push('\n');
     }
+    out.extend(hints(custom, property, script).iter().map(|hint| labelled("hint", WIDTH, hint)));
     out
 }
 
-/// Returns a verdict that everything holds, and its colour. It warns of vacuous implications.
+/// Returns why a formula may fail without a bug. `script` is the run, if it is a scenario.
+pub(crate) fn hints(custom: &Properties, property: &str, script: &str) -> Vec<String> {
+    quorate_specification::hints(custom, property, Scenario::parse(script).ok().as_ref())
+}
+
+/// Returns the rows about the parts of a specification that a check has not covered.
+pub(crate) fn left_out(custom: &Properties) -> String {
+    let unchecked = custom.unchecked().iter();
+    let unchecked = unchecked.map(|(name, why)| ("unchecked", format!("{name}: {why}")));
+    let rows = unchecked.chain(custom.remarks().iter().cloned());
+    rows.map(|(label, text)| labelled(label, WIDTH, &text)).collect()
+}
+
+/// Returns the exit code of a check that has ended without a violation.
+pub(crate) fn exit(custom: &Properties) -> Exit {
+    if custom.unchecked().is_empty() { Exit::Holds } else { Exit::Incomplete }
+}
+
+/// Returns a verdict that everything holds, and its colour. It warns of vacuous implications,
+/// and becomes INCOMPLETE if a property is unchecked.
 pub(crate) fn holds(custom: &Properties, verdict: &str) -> (String, Colour) {
+    if let unchecked @ 1.. = custom.unchecked().len() {
+        let text =
+            format!("INCOMPLETE: no violation, but {unchecked} of your properties went unchecked");
+        return (text, Colour::Yellow);
+    }
     match custom.vacuous().len() {
         0 => (verdict.to_owned(), Colour::Green),
         some => (format!("{verdict}, with {}", count(some, "vacuous implication")), Colour::Yellow),
@@ -57,22 +89,31 @@ pub(crate) fn holds(custom: &Properties, verdict: &str) -> (String, Colour) {
 /// Returns the rows of a report without a violation: the properties, and the vacuous implications.
 pub(crate) fn rows(custom: &Properties) -> String {
     if custom.is_empty() {
-        return String::new();
+        return left_out(custom);
     }
     let vacuous = custom.vacuous().into_iter();
     let vacuous = vacuous.map(|implication| labelled("vacuous", WIDTH, &implication.to_string()));
     labelled("your own", WIDTH, &Vec::from_iter(custom.names()).join(", "))
         + &vacuous.collect::<String>()
+        + &left_out(custom)
 }
 
 /// Returns the field `invariant` of a report. A violation ends a run too early to judge vacuity.
 pub(crate) fn json(custom: &Properties, is_violated: bool) -> Value {
-    if custom.is_empty() {
+    if custom.is_empty() && custom.unchecked().is_empty() {
         return Value::Null;
     }
     let vacuous = custom.vacuous().into_iter().filter(|_| !is_violated);
     let vacuous = vacuous.map(|VacuousImplication { property, position, .. }| {
-        json!({ "property": property, "line": position.line, "column": position.column })
+        let (file, line, column) = (position.file(), position.line, position.column);
+        json!({ "property": property, "file": file, "line": line, "column": column })
     });
-    json!({ "properties": Vec::from_iter(custom.names()), "vacuous": Vec::from_iter(vacuous) })
+    let unchecked = custom.unchecked().iter().map(|(name, why)| (name.clone(), json!(why)));
+    let remarks = custom.remarks().iter().map(|(label, text)| format!("{label}: {text}"));
+    json!({
+        "properties": Vec::from_iter(custom.names()),
+        "unchecked": unchecked.collect_map::<Map<String, Value>>(),
+        "remarks": Vec::from_iter(remarks),
+        "vacuous": Vec::from_iter(vacuous),
+    })
 }

@@ -36,7 +36,7 @@ pub(crate) struct ReplayArguments {
 pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let (file, html) = (&arguments.file, arguments.html.as_deref());
     must_be_writable("--html", html)?;
-    arguments.export.check(std::slice::from_ref(file), html)?;
+    arguments.export.check(&[vec![file.clone()], arguments.invariants.files()].concat(), html)?;
     let text = arguments.invariants.put_into(read(file, "replay")?)?;
     let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
     let scenario = Scenario::parse(&text).map_err(fail)?;
@@ -53,13 +53,13 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
         true => abridged_record(&text, &run),
         false => diagram(&text).map_err(fail)? + "\n",
     };
-    let passed = if is_own_run { String::new() } else { passed(&run, custom) };
-    print(&(steps + &difference + &passed + &report(&run, custom)))?;
+    let passed = if is_own_run { String::new() } else { passed(&run, custom, &text) };
+    print(&(steps + &difference + &passed + &report(&run, custom, &text)))?;
     explore::save_page(html, &file.display().to_string(), &text)?;
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     arguments.export.scenario(&name, &text, &run)?;
     if run.violation.is_none() {
-        return Ok(Exit::Holds);
+        return Ok(invariants::exit(custom));
     }
     print(&format!("  next       {next}\n"))?;
     Ok(Exit::Violated)
@@ -89,16 +89,16 @@ fn difference(text: &str, run: &Replay) -> String {
 }
 
 /// Returns the violations of the user's properties on the way to the expected violation.
-fn passed(run: &Replay, custom: &Properties) -> String {
+fn passed(run: &Replay, custom: &Properties, script: &str) -> String {
     run.unexpected()
         .filter(|found| custom.contains(found.property) && run.violation.as_ref() != Some(*found))
-        .map(|found| invariants::violation(custom, found.property, &found.why))
+        .map(|found| invariants::explained(custom, found.property, &found.why, script))
         .map(|text| coloured(&text, Colour::Red))
         .collect()
 }
 
 /// Returns the verdict.
-fn report(run: &Replay, custom: &Properties) -> String {
+fn report(run: &Replay, custom: &Properties, script: &str) -> String {
     let actions = count(run.performed.len(), "action");
     let holds = format!("HOLDS: every property, after each of {actions}");
     let (verdict, colour) = match (&run.violation, &run.expected) {
@@ -107,12 +107,13 @@ fn report(run: &Replay, custom: &Properties) -> String {
             let expected =
                 other.map_or_else(String::new, |property| format!(" (expected {property})"));
             let why = format!("{}{expected}", found.why);
-            return coloured(&invariants::violation(custom, found.property, &why), Colour::Red);
+            let text = invariants::explained(custom, found.property, &why, script);
+            return coloured(&text, Colour::Red) + &invariants::left_out(custom);
         }
-        (None, Some(expected)) => {
+        (None, Some(expected)) if custom.unchecked().is_empty() => {
             (format!("{holds}; the scenario expects that {expected} is violated"), Colour::Yellow)
         }
-        (None, None) => invariants::holds(custom, &holds),
+        (None, _) => invariants::holds(custom, &holds),
     };
     coloured(&(verdict + "\n"), colour) + &invariants::rows(custom)
 }

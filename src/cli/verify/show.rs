@@ -7,6 +7,7 @@ use crate::cli::shell::output_file::{must_be_writable, write};
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds};
 use crate::cli::shell::values::{self, one_of};
+use crate::cli::verify::export::Export;
 use crate::cli::verify::{diagram, explore, invariants, memory};
 use quorate_models::{Counterexample, Engine, Limits, ModelCheck, NAMED, Named, Verdict};
 use quorate_specification::custom::Properties;
@@ -35,6 +36,8 @@ pub(crate) struct ShowArguments {
     /// Stop after this time, such as 90s, 5m or 2h
     #[arg(long, value_name = "TIME", value_parser = values::time_limit)]
     time_limit: Option<Duration>,
+    #[command(flatten)]
+    export: Export,
 }
 
 /// What the search looks for.
@@ -67,6 +70,7 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     let default = || format!("{}.txt", goal.map_or("until", |goal| goal.name)).into();
     let file = arguments.save.clone().unwrap_or_else(default);
     must_be_writable("--save", Some(&file))?;
+    arguments.export.check_with_save(&[], None, Some(&file))?;
     let memory = memory::default_limit();
     // A single-threaded breadth-first search reaches the nearest states first.
     let check = ModelCheck::new(model.bounds)
@@ -93,6 +97,7 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     let (text, colour, exit) = match &report.verdict {
         Verdict::Violated(found) => {
             write(&file, &found.script)?;
+            arguments.export.found(found, found.property == target.property)?;
             invariants::must_be_verdict(found.property, &found.why, explore::command(&file))?;
             let next = format!("  next       {}\n", explore::command(&file));
             if found.property == target.property {

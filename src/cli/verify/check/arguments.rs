@@ -5,6 +5,7 @@ use crate::cli::shell::exit::Failure;
 use crate::cli::shell::values::{self, Format, one_of};
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
+use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::memory;
 use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
@@ -44,6 +45,9 @@ pub(crate) struct CheckArguments {
     /// Check only this property from `quorate list` or --invariant, or only the end-to-end ones
     #[arg(long, value_name = "NAME", value_parser = AnyName, hide_possible_values = true)]
     pub(crate) property: Option<&'static str>,
+    /// Search again after a violation, until each property has a verdict
+    #[arg(long = "continue")]
+    pub(crate) continues: bool,
     /// Also report goals, actions and bounds, and every effect in a counterexample
     #[arg(long, short)]
     pub(crate) verbose: bool,
@@ -53,6 +57,8 @@ pub(crate) struct CheckArguments {
     /// Save the counterexample as an HTML page
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) export: Export,
     /// Output format
     #[arg(long, value_parser = values::format(), default_value = "human")]
     pub(crate) format: Format,
@@ -167,13 +173,27 @@ impl CheckArguments {
             .property(self.property)
             .recovery(self.recovery)
             .validate(self.validate);
-        if self.convergence.is_none() && self.any_order.is_none() {
+        if !self.asks_for_convergence() {
             return check;
         }
         let usual = Calm::usual(self.bounds(model).servers);
         let mut calm = self.convergence.flatten().unwrap_or(usual);
         calm.any_order = self.any_order == Some(true);
         check.convergence(calm)
+    }
+
+    pub(crate) const fn asks_for_convergence(&self) -> bool {
+        self.convergence.is_some() || self.any_order.is_some()
+    }
+
+    /// Returns the arguments of a search for nothing but one property.
+    pub(crate) fn only(&self, property: &'static str, is_liveness: bool) -> CheckArguments {
+        CheckArguments {
+            property: Some(property),
+            convergence: self.convergence.filter(|_| is_liveness),
+            any_order: self.any_order.filter(|_| is_liveness),
+            ..self.clone()
+        }
     }
 
     /// Returns whether the search is the covering one.
@@ -192,6 +212,7 @@ impl CheckArguments {
         let is_default = self.name.is_none() && self.property.is_none() && !self.plain;
         let is_default = is_default && !self.formulas && self.changes.0.is_empty();
         let is_default = is_default && !self.invariants.is_given();
+        let is_default = is_default && !self.continues && !self.export.is_wanted();
         is_default && self.save.is_none() && self.format == Format::Human
     }
 
@@ -225,6 +246,9 @@ impl CheckArguments {
         let bounds = self.changes.apply(model.bounds);
         let is_given = self.changes.0.iter().any(|(bound, _)| bound.flag == "refinement");
         let subject = format!("--property: {property:?}");
+        if self.continues {
+            return refuse(&subject, "all properties with --continue", &line.without("--property"));
+        }
         if Possibility::named(property).is_some() && !self.recovery {
             return refuse(&subject, "--recovery yes", &line.with("--recovery", "yes"));
         }

@@ -2,6 +2,7 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::check::verdicts::PropertyVerdict;
 use crate::cli::verify::end_to_end::EndToEnd;
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
 use quorate_models::{Bounds, CheckOutcome, Coverage, FINGERPRINT_BITS, ModelCheck, Named, Report};
@@ -18,6 +19,8 @@ pub(crate) struct Finished<'a> {
     /// The properties of `--invariant` that were checked.
     pub(crate) custom: &'a Properties,
     pub(crate) outcome: CheckOutcome,
+    /// The verdicts of `--continue`.
+    pub(crate) verdicts: Vec<PropertyVerdict>,
     /// The verdict of the search that followed the violation of a local property.
     pub(crate) end_to_end: Option<EndToEnd>,
     /// Statistics on the proof formulas, if they were evaluated.

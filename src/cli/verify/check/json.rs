@@ -3,10 +3,12 @@
 use crate::cli::verify::check::arguments::ENGINES;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
+use crate::cli::verify::check::verdicts::{PropertyVerdict, word};
 use crate::cli::verify::end_to_end::EndToEnd;
 use crate::cli::verify::{coverage, formulas, invariants};
 use quorate_cluster::CollectMap;
 use quorate_models::{BOUNDS, Counterexample, FINGERPRINT_BITS, Verdict, memory_peak};
+use quorate_specification::custom::Properties;
 use quorate_specification::{Scenario, frames};
 use serde_json::{Map, Value, json};
 
@@ -17,14 +19,14 @@ impl Finished<'_> {
         let (report, check) = (&outcome.report, self.check());
         let search = ENGINES.iter().find(|(_, engine)| *engine == outcome.engine);
         let (verdict, stopped_by) = match &report.verdict {
-            Verdict::Exhausted => ("exhausted", None),
-            Verdict::Violated(_) => ("violated", None),
-            Verdict::Vacuous => ("vacuous", None),
-            Verdict::CountChanged(_) => ("count changed", None),
+            Verdict::Exhausted if !self.custom.unchecked().is_empty() => {
+                ("incomplete", Some("unchecked properties".to_owned()))
+            }
             Verdict::Incomplete(reason) => ("incomplete", Some(reason.to_string())),
+            other => (word(other), None),
         };
         let violation = match &report.verdict {
-            Verdict::Violated(counterexample) => violation(counterexample),
+            Verdict::Violated(counterexample) => violation(counterexample, self.custom),
             _ => Value::Null,
         };
         let bounds =
@@ -47,6 +49,7 @@ impl Finished<'_> {
             "mode": arguments.mode(model).name(),
             "search": search.map(|(name, _)| name),
             "verdict": verdict,
+            "verdicts": Vec::from_iter(self.verdicts.iter().map(PropertyVerdict::json)),
             "distinct": report.counts.distinct,
             "generated": report.counts.generated,
             "covering": covering,
@@ -83,11 +86,12 @@ impl Finished<'_> {
     }
 }
 
-fn violation(found: &Counterexample) -> Value {
+fn violation(found: &Counterexample, custom: &Properties) -> Value {
     let steps = found.steps.iter().map(|step| json!({ "action": step.action, "did": step.did }));
     json!({
         "property": found.property,
         "why": found.why,
+        "hints": invariants::hints(custom, found.property, &found.script),
         "length": found.steps.len(),
         "shortest": found.is_shortest,
         "steps": steps.collect::<Vec<Value>>(),

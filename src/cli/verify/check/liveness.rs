@@ -35,17 +35,19 @@ pub(super) fn faults(text: &str) -> Result<Calm, Expected> {
     Ok(calm)
 }
 
-/// Refuses a check of liveness with options that exclude it.
+/// Refuses a check of liveness, or `--continue`, with options that exclude it.
 pub(super) fn must_be_possible(
     check: &ModelCheck,
     is_saved: bool,
+    continues: bool,
     line: &CommandLine,
 ) -> Result<(), Failure> {
     let (problem, instead) = match check.temporal_reading_snapshots() {
-        _ if is_saved && check.calm().is_some() => {
+        _ if is_saved && (continues || check.calm().is_some()) => {
             let options = ["--checkpoint", "--search", "--processes", "--hosts", "--process"];
             let in_memory = options.iter().fold(line.clone(), |line, option| line.without(option));
-            ("liveness; expected a search in memory, without a checkpoint".to_owned(), in_memory)
+            let subject = if continues { "--continue" } else { "liveness" };
+            (format!("{subject}; expected a search in memory, without a checkpoint"), in_memory)
         }
         Some(name) => {
             let problem = format!("{name} is temporal and reads logs; expected no snapshots");

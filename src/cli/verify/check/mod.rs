@@ -12,7 +12,9 @@ mod on_disk;
 mod processes;
 mod progress;
 pub(crate) mod render;
+mod repeat;
 mod selection;
+mod verdicts;
 mod without_leader;
 
 use crate::cli::shell::allocator::request_huge_pages;
@@ -39,6 +41,7 @@ use std::path::PathBuf;
 use std::process::Child;
 use std::sync::Arc;
 use std::time::Instant;
+use verdicts::PropertyVerdict;
 
 pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit, Failure> {
     let begun = on_disk::first_start();
@@ -50,13 +53,15 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
     let check = arguments.check(model).properties(custom);
     let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
-    liveness::must_be_possible(&check, is_saved, line)?;
+    liveness::must_be_possible(&check, is_saved, arguments.continues, line)?;
     if arguments.update_counts && check.calm().is_some() {
         let next = format!("quorate check {} --update-counts", model.name);
         return Err(Failure::usage(format!("--update-counts; expected no liveness; try {next}")));
     }
     must_be_writable("--save", arguments.save.as_deref())?;
     must_be_writable("--html", arguments.html.as_deref())?;
+    let (html, save) = (arguments.html.as_deref(), arguments.save.as_deref());
+    arguments.export.check_with_save(&arguments.invariants.files(), html, save)?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     request_huge_pages();
     let formulas = arguments.formulas.then(formulas::prepared);
@@ -71,6 +76,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
 }
 
 /// A run of the command for a model of the protocol.
+#[derive(Clone)]
 struct Run<'a> {
     arguments: &'a CheckArguments,
     line: &'a CommandLine,
@@ -97,11 +103,15 @@ impl Run<'_> {
             return Ok(Exit::Violated);
         }
         let mut printer = self.announce();
-        let outcome = check.run(&mut move |progress| printer.show(progress)).map_err(incomplete)?;
+        let first = check.run(&mut move |progress| printer.show(progress));
+        let mut custom = custom.clone();
+        let (result, verdicts) = self.repeat(first, &resources, &mut custom);
+        let outcome = result.map_err(incomplete)?;
         if let Verdict::Incomplete(StopReason::Memory(limit)) = outcome.report.verdict
             && arguments.search.is_none()
             && !arguments.covers(model)
             && outcome.calm.is_none()
+            && !arguments.continues
             // Never discard the work of earlier runs unless the user asks.
             && outcome.report.restored == 0
             && !resources.stopper.is_interrupted()
@@ -110,7 +120,8 @@ impl Run<'_> {
             checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
             return Err(on_disk::start_again(line, limit, begun));
         }
-        self.finish(&resources, outcome, arguments.checkpoint.clone(), 1)
+        let run = Run { custom: &custom, ..self.clone() };
+        run.finish(&resources, outcome, verdicts, arguments.checkpoint.clone(), 1)
     }
 
     /// Searches on disk. Adds the processes that it starts to `children`.
@@ -138,7 +149,13 @@ impl Run<'_> {
         }
         let report = match result {
             Ok(outcome) if process == 0 => {
-                return self.finish(&resources, outcome, Some(storage.folder), processes);
+                return self.finish(
+                    &resources,
+                    outcome,
+                    Vec::new(),
+                    Some(storage.folder),
+                    processes,
+                );
             }
             Ok(outcome) => outcome.report,
             Err(CheckError::OnDisk(error))
@@ -158,7 +175,7 @@ impl Run<'_> {
             _ if is_child => {}
             _ => note(&format!("process {process}: done; process 0 prints the report")),
         }
-        Ok(exit(&report.verdict))
+        Ok(exit(&report.verdict, custom))
     }
 
     #[cfg_attr(not(feature = "distributed"), allow(unused_variables, clippy::ptr_arg))]
@@ -216,6 +233,7 @@ impl Run<'_> {
         &self,
         resources: &Resources,
         mut outcome: CheckOutcome,
+        verdicts: Vec<PropertyVerdict>,
         folder: Option<PathBuf>,
         processes: usize,
     ) -> Result<Exit, Failure> {
@@ -245,6 +263,7 @@ impl Run<'_> {
             model,
             custom,
             outcome,
+            verdicts,
             evaluated,
             merged,
             folder,
@@ -261,7 +280,7 @@ impl Run<'_> {
                 _ => note("counts: not recorded; expected the verdict EXHAUSTED"),
             }
         }
-        failure.map_or(Ok(exit(&report.verdict)), Err)
+        failure.map_or(Ok(exit(&report.verdict, custom)), Err)
     }
 
     /// Checks the end-to-end properties, if a search for all properties has ended at a local one.
@@ -270,9 +289,9 @@ impl Run<'_> {
         let time = arguments.end_to_end;
         let is_open =
             matches!(&report.verdict, Verdict::Violated(found) if is_local(found.property));
-        (is_open && arguments.property.is_none() && !time.is_zero()).then(|| {
-            EndToEnd::search(&arguments.bounds(model), arguments.mode(model), resources, time)
-        })
+        (is_open && arguments.property.is_none() && !arguments.continues && !time.is_zero()).then(
+            || EndToEnd::search(&arguments.bounds(model), arguments.mode(model), resources, time),
+        )
     }
 
     /// Saves the counterexample and the coverage. Returns the merged coverage.
@@ -281,6 +300,7 @@ impl Run<'_> {
         if let Verdict::Violated(found) = &report.verdict {
             arguments.save.iter().try_for_each(|file| write(file, &found.script))?;
             explore::save_page(arguments.html.as_deref(), found.property, &found.script)?;
+            arguments.export.found(found, false)?;
         }
         coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(report))
     }
@@ -290,9 +310,9 @@ fn incomplete(error: CheckError) -> Failure {
     Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}"))
 }
 
-fn exit(verdict: &Verdict) -> Exit {
+fn exit(verdict: &Verdict, custom: &Properties) -> Exit {
     match verdict {
-        Verdict::Exhausted => Exit::Holds,
+        Verdict::Exhausted => invariants::exit(custom),
         Verdict::Violated(found) if found.property == EVALUATION => Exit::BadData,
         Verdict::Violated(_) | Verdict::Vacuous | Verdict::CountChanged(_) => Exit::Violated,
         Verdict::Incomplete(_) => Exit::Incomplete,

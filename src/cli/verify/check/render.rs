@@ -77,6 +77,7 @@ impl Finished<'_> {
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
         out.push_str(&invariants::rows(self.custom));
+        out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
         out.push_str(&liveness::rows(&self.outcome, WIDTH));
         out.push_str(&line("states", &self.states()));
         out.push_str(&self.skipped());
@@ -334,11 +335,19 @@ impl Finished<'_> {
         } else {
             liveness::abridged(steps)
         });
-        let _ = write!(out, "\n{}", invariants::violation(self.custom, found.property, &found.why));
+        out.push('\n');
+        out.push_str(&invariants::explained(
+            self.custom,
+            found.property,
+            &found.why,
+            &found.script,
+        ));
         if let Some(shape) = shape {
             out.push_str(&line("run", &(shape + liveness::FAIRNESS)));
             out.push_str(&liveness::rows(&self.outcome, WIDTH));
         }
+        out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
+        out.push_str(&invariants::left_out(self.custom));
         out.extend(self.end_to_end.iter().map(|verdict| end_to_end::line(&verdict.text())));
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
@@ -349,8 +358,9 @@ impl Finished<'_> {
         if matches!(self.end_to_end, Some(EndToEnd::Violated(_) | EndToEnd::Incomplete(_))) {
             // These options would stop that search too, or name the files of this one.
             let own = ["--time-limit", "--state-limit", "--save", "--html", "--checkpoint"];
+            let own = own.into_iter().chain(["--itf", "--mermaid", "--last"]);
             let line = self.line.without("--refinement").with("--property", END_TO_END);
-            commands.push(own.iter().fold(line, |line, option| line.without(option)).to_string());
+            commands.push(own.fold(line, |line, option| line.without(option)).to_string());
         }
         out.push_str(&next(&commands));
         out
@@ -410,7 +420,7 @@ impl Finished<'_> {
         // An on-disk search needs its own directory, and has a default one.
         let on_disk = self.line.without("--checkpoint").with("--search", "disk");
         match (self.outcome.report.on_disk, &self.folder) {
-            _ if self.outcome.calm.is_some() => vec![more.to_string()],
+            _ if self.outcome.calm.is_some() || self.arguments.continues => vec![more.to_string()],
             (Some(_), _) => vec![more.to_string()],
             (None, None) if self.outcome.engine != Engine::Covering => vec![on_disk.to_string()],
             (None, _) => vec![more.to_string(), on_disk.to_string()],

@@ -1,8 +1,8 @@
 //! `--property`: finds the built-in or custom property that a word names.
 
 use crate::cli::shell::command_line::CommandLine;
-use crate::cli::shell::exit::Failure;
-use crate::cli::shell::values::{find_name, nearest_name};
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::values::{find_name, is_name, nearest_name};
 use clap::builder::{PossibleValue, TypedValueParser};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::END_TO_END;
@@ -43,6 +43,12 @@ pub(super) fn resolve(
     let as_written = |name: &'static str| name.trim_start_matches("own.");
     let written = find_name(word, custom.names().map(as_written));
     let found = custom.names().find(|&name| Some(as_written(name)) == written);
+    let is_meant =
+        |name: &str| is_name(word, name) || is_name(word, name.trim_start_matches("own."));
+    let unchecked = custom.unchecked().iter().find(|(name, _)| is_meant(name));
+    if let Some((name, why)) = unchecked.filter(|_| written != Some(word)) {
+        return Err(Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {name}: {why}")));
+    }
     let names: Vec<&'static str> = custom.names().chain(built_in()).collect();
     found.or_else(|| find_name(word, names.iter().copied())).ok_or_else(|| {
         let corrected = |name| line.corrected("--property", word, name).to_string();

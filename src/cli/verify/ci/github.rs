@@ -50,7 +50,9 @@ fn markdown(outcomes: &[Outcome], summary: &str) -> String {
         let (states, time) = (grouped(*states), seconds(*elapsed));
         let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
     }
-    for outcome in outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed) {
+    let has_details =
+        |outcome: &&Outcome| outcome.kind == Kind::Failed || outcome.name == Outcome::UNCHECKED;
+    for outcome in outcomes.iter().filter(has_details) {
         // No line of the details may close the block.
         let details = escape::lines(&outcome.details).replace("```", r"\u0060``");
         let _ = write!(out, "\n**{}**\n```\n{details}```\n", outcome.name);

@@ -56,7 +56,12 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     let jobs = Job::all();
     let width = jobs.iter().map(|job| job.name.len()).max().unwrap_or(0);
     print(&format!("{:width$}  {:13}  {:>11}  {:>8}\n", "check", "verdict", "states", "time"))?;
-    let mut outcomes: Vec<Outcome> = Vec::new();
+    let print_row = |Outcome { name, verdict, states, elapsed, .. }: &Outcome| {
+        let (states, time) = (grouped(*states), seconds(*elapsed));
+        print(&format!("{name:width$}  {verdict:13}  {states:>11}  {time:>8}\n"))
+    };
+    let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
+    outcomes.iter().try_for_each(print_row)?;
     for job in jobs {
         let left = arguments.budget.saturating_sub(begun.elapsed());
         // After a violation, more results would only delay the report. After a changed count or a
@@ -69,9 +74,7 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
             () if left.is_zero() => Outcome::not_run(job.name, "the budget is used up"),
             () => job.run(left, &request, &stopper),
         };
-        let (name, verdict) = (&outcome.name, outcome.verdict);
-        let (states, time) = (grouped(outcome.states), seconds(outcome.elapsed));
-        print(&format!("{name:width$}  {verdict:13}  {states:>11}  {time:>8}\n"))?;
+        print_row(&outcome)?;
         outcomes.push(outcome);
     }
     if let Some(violated) = outcomes.iter_mut().find(|outcome| outcome.is_violated()) {
@@ -85,8 +88,9 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     }
     let summary = summary(&outcomes);
     print(&format!("\n{summary} in {}\n", seconds(begun.elapsed())))?;
-    if !outcomes.iter().any(Outcome::is_violated) {
-        print(&invariants::rows(&request.custom))?;
+    match outcomes.iter().any(Outcome::is_violated) {
+        true => print(&invariants::left_out(&request.custom))?,
+        false => print(&invariants::rows(&request.custom))?,
     }
     if let Some(file) = &arguments.junit {
         write(file, &junit::xml(&outcomes))?;

@@ -1,9 +1,8 @@
 //! The outcome of one check of `quorate ci`.
 
 use crate::cli::verify::invariants;
-use crate::cli::verify::properties::violation;
-use quorate_specification::Violation;
-use quorate_specification::custom::EVALUATION;
+use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::{Scenario, Violation};
 use std::time::Duration;
 
 /// The kind of an outcome, which decides the exit code.
@@ -33,6 +32,16 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    /// The name of the outcome that lists unchecked properties.
+    pub(crate) const UNCHECKED: &str = "invariant";
+
+    /// Returns the outcome of the properties that no check evaluates, if there are any.
+    pub(crate) fn unchecked(custom: &Properties) -> Option<Outcome> {
+        let lines = custom.unchecked().iter().map(|(name, why)| format!("{name}: {why}\n"));
+        let outcome = Outcome::incomplete(0, lines.reduce(|all, line| all + &line)?);
+        Some(Outcome { name: Outcome::UNCHECKED.into(), ..outcome })
+    }
+
     /// Returns an outcome that has no name and no time yet.
     pub(crate) fn new(kind: Kind, verdict: &'static str, states: u64, details: String) -> Outcome {
         let (name, script, elapsed) = (String::new(), String::new(), Duration::ZERO);
@@ -52,9 +61,10 @@ impl Outcome {
     /// Returns the outcome of a violation. `next` is a command that reproduces it, and `steps`
     /// describes the counterexample.
     pub(crate) fn violated(found: &Violation, states: u64, next: &str, steps: &str) -> Outcome {
+        let own = Scenario::parse(steps).map(|run| run.properties().clone()).unwrap_or_default();
         let (verdict, reason) = match found.property {
             EVALUATION => ("ERROR", invariants::error(&found.why) + "\n"),
-            property => ("VIOLATED", violation(property, &found.why, 10)),
+            property => ("VIOLATED", invariants::explained(&own, property, &found.why, steps)),
         };
         let details = format!("{reason}  next       {next}\n\n{}\n", steps.trim());
         let property = Some(found.property);

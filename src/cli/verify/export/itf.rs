@@ -1,6 +1,6 @@
 //! Writes a run in the Informal Trace Format (ITF), with the variables of the TLA+ subset.
 //!
-//! All additions to `#meta` are strings, because the crate `itf` accepts no other values there.
+//! Our own fields of `#meta` are strings, because the crate `itf` accepts no other values there.
 
 use super::step::Step;
 use quorate_cluster::{CollectMap, Server};
@@ -49,6 +49,8 @@ impl Itf {
     pub(super) fn end(self, violation: Option<&Violation>) -> String {
         let mut meta =
             json!({ "format": "ITF", "format-description": SPECIFICATION, "source": self.name });
+        let types = View::types().into_iter().map(|(name, of)| (name.to_owned(), json!(of)));
+        meta["varTypes"] = Json::Object(types.collect_map());
         if let Some(Violation { property, why }) = violation {
             meta["description"] = format!("violates {property}: {why}").into();
         }

@@ -14,11 +14,12 @@ use crate::cli::shell::output_file::{must_be_writable, must_differ};
 use crate::cli::shell::values;
 use documents::Documents;
 use quorate_audit::Report;
-use quorate_specification::Replay;
+use quorate_models::Counterexample;
+use quorate_specification::{Replay, Violation};
 use std::path::{Path, PathBuf};
 
 /// The options of a command that exports its run.
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone, Debug)]
 pub(crate) struct Export {
     /// Save the run as a Mermaid sequence diagram
     #[arg(long, value_name = "FILE")]
@@ -34,6 +35,16 @@ pub(crate) struct Export {
 impl Export {
     /// Checks the options before the work begins. The command also reads `inputs`, and writes `html`.
     pub(crate) fn check(&self, inputs: &[PathBuf], html: Option<&Path>) -> Result<(), Failure> {
+        self.check_with_save(inputs, html, None)
+    }
+
+    /// Does the same for a command that also has `--save`.
+    pub(crate) fn check_with_save(
+        &self,
+        inputs: &[PathBuf],
+        html: Option<&Path>,
+        save: Option<&Path>,
+    ) -> Result<(), Failure> {
         if self.last.is_some() && !self.is_wanted() {
             let expected = "expected --mermaid or --itf with it; try quorate help replay";
             return Err(Failure::usage(format_args!("--last: nothing is exported; {expected}")));
@@ -41,7 +52,8 @@ impl Export {
         let (mermaid, itf) = (self.mermaid.as_deref(), self.itf.as_deref());
         must_be_writable("--mermaid", mermaid)?;
         must_be_writable("--itf", itf)?;
-        must_differ(inputs, &[("--html", html), ("--mermaid", mermaid), ("--itf", itf)])
+        let outputs = [("--save", save), ("--html", html), ("--mermaid", mermaid), ("--itf", itf)];
+        must_differ(inputs, &outputs)
     }
 
     /// Exports the run of a scenario, up to its verdict.
@@ -53,6 +65,14 @@ impl Export {
         documents.save(run.violation.as_ref())
     }
 
+    /// Exports a run that a search has found. A goal is no violation.
+    pub(crate) fn found(&self, run: &Counterexample, is_goal: bool) -> Result<(), Failure> {
+        let Counterexample { property, why, steps, script, .. } = run;
+        let Some(mut documents) = self.begin(property, steps.len() as u64) else { return Ok(()) };
+        scenario::export(script, &mut documents)?;
+        documents.save((!is_goal).then_some(&Violation { property, why: why.clone() }))
+    }
+
     /// Exports the steps that an audit has checked. It reads the recordings again.
     pub(crate) fn audit(&self, directories: &[PathBuf], report: &Report) -> Result<(), Failure> {
         let inputs = report.servers.iter().map(|coverage| coverage.inputs).sum();
@@ -61,7 +81,7 @@ impl Export {
         documents.save(report.finding.as_ref().map(|found| &found.violation))
     }
 
-    const fn is_wanted(&self) -> bool {
+    pub(crate) const fn is_wanted(&self) -> bool {
         self.mermaid.is_some() || self.itf.is_some()
     }
 

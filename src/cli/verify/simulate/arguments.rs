@@ -15,6 +15,9 @@ pub(crate) struct SimulateArguments {
     /// Number of servers, 1 to 7
     #[arg(long, value_name = "N", value_parser = number::<u8>(1..=7, 3), default_value = "3")]
     servers: u8,
+    /// Servers that vote at the start of each episode [default: a random number]
+    #[arg(long, value_name = "N", value_parser = number::<u8>(1..=7, 3))]
+    pub(crate) voters: Option<u8>,
     /// Random seed
     #[arg(long, value_name = "N", value_parser = number::<u64>(0..=u64::MAX, 1), default_value = "1")]
     pub(crate) seed: u64,
@@ -69,6 +72,12 @@ impl SimulateArguments {
                 ("--checks refinement or all", line.with("--checks", "all"));
             return Err(Failure::usage(format_args!(
                 "--formulas; expected {expected}; try {suggestion}"
+            )));
+        }
+        if let Some(voters) = self.voters.filter(|voters| *voters > self.servers) {
+            return Err(Failure::usage(format_args!(
+                "--voters: {voters}; expected at most the number of servers; try {}",
+                line.with("--servers", &voters.to_string())
             )));
         }
         match self.only {

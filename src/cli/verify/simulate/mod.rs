@@ -13,7 +13,7 @@ use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::{coverage, explore, formulas, invariants};
 use arguments::SimulateArguments;
-use quorate_models::simulation::{SimulationResult, simulate_with};
+use quorate_models::simulation::{Extras, SimulationResult, simulate_with_extras};
 use quorate_models::{Coverage, Stopper};
 use quorate_specification::ExtraCheck;
 use quorate_specification::custom::Properties;
@@ -65,7 +65,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     };
     Ok(match (&finished.outcome.failure, is_complete) {
         (Some(_), _) => Exit::Violated,
-        (None, true) => Exit::Holds,
+        (None, true) => invariants::exit(custom),
         (None, false) => Exit::Incomplete,
     })
 }
@@ -88,7 +88,8 @@ fn execute(
         line.show(elapsed, || progress(elapsed, done, actions));
     };
     let threads = arguments.threads;
-    let outcome = simulate_with(&plan, episodes, threads, stopper, extra_check, custom, &mut show);
+    let extras = Extras { voters: arguments.voters, extra_check, custom };
+    let outcome = simulate_with_extras(&plan, episodes, threads, stopper, extras, &mut show);
     line.end();
     let is_complete = outcome.failure.is_none() && outcome.summary.actions == actions;
     (outcome, is_complete)

@@ -65,15 +65,13 @@ impl Finished<'_> {
         if let (Some(failure), Some(minimal)) = (&self.outcome.failure, &self.minimal) {
             let (all, few) =
                 (count(failure.actions.len(), "action"), minimal.failure.actions.len());
+            let script = minimal.failure.script_with(self.custom);
             if minimal.is_minimal || few <= MAX_DIAGRAM {
-                let script = minimal.failure.script_with(self.custom);
                 let _ = writeln!(out, "{}", diagram::of_script(&script));
             }
             let (property, why) = (failure.violation.property, self.why(failure, minimal));
-            out.push_str(&coloured(
-                &invariants::violation(self.custom, property, why),
-                Colour::Red,
-            ));
+            let text = invariants::explained(self.custom, property, why, &script);
+            out.push_str(&(coloured(&text, Colour::Red) + &invariants::left_out(self.custom)));
             let stopped = if minimal.is_minimal { "" } else { " before it was stopped" };
             let episode = failure.episode;
             out.push_str(&line(
@@ -96,6 +94,7 @@ impl Finished<'_> {
         let servers = count(plan.servers.into(), "server");
         let faults = faults_in_words(plan.faults);
         out.push_str(&line("cluster", &format!("{servers}, seed {}; faults: {faults}", plan.seed)));
+        out.push_str(&line("voters", &self.voters_in_words()));
         out.push_str(&line("checked", checks_in_words(plan.checks)));
         if self.outcome.failure.is_none() {
             out.push_str(&invariants::rows(self.custom));
@@ -118,6 +117,21 @@ impl Finished<'_> {
         // The command is not wrapped, so that it can be pasted.
         let _ = writeln!(out, "  next       {}", self.next());
         out
+    }
+
+    /// Returns the number of initial voters: in the failed episode, or else in all.
+    fn voters(&self) -> Option<u8> {
+        self.outcome.failure.as_ref().map(|failure| failure.setup.voters).or(self.arguments.voters)
+    }
+
+    fn voters_in_words(&self) -> String {
+        let names = |voters| Vec::from_iter((1..=voters).map(|id| format!("n{id}"))).join(", ");
+        let random = "each episode picks their number at random, unless --voters sets it";
+        match (self.voters().map(names), self.arguments.voters) {
+            (None, _) => random.to_owned(),
+            (Some(names), None) => format!("{names} at the start; {random}"),
+            (Some(names), Some(_)) => format!("{names} at the start"),
+        }
     }
 
     /// Returns the reason of a violation. The values of a formula's variables are those of the
@@ -199,11 +213,12 @@ impl Finished<'_> {
         };
         let verdict = match (&self.outcome.failure, self.is_complete) {
             (Some(_), _) => "violated",
-            (None, true) => "simulated",
-            (None, false) => "incomplete",
+            (None, true) if self.custom.unchecked().is_empty() => "simulated",
+            (None, _) => "incomplete",
         };
         let violation = self.outcome.failure.as_ref().zip(self.minimal.as_ref());
         let violation = violation.map(|(failure, minimal)| {
+            let script = minimal.failure.script_with(self.custom);
             json!({
                 "property": failure.violation.property,
                 "why": self.why(failure, minimal),
@@ -211,12 +226,14 @@ impl Finished<'_> {
                 "actions": failure.actions.len(),
                 "needed": minimal.failure.actions.len(),
                 "minimal": minimal.is_minimal,
-                "script": minimal.failure.script_with(self.custom),
+                "hints": invariants::hints(self.custom, failure.violation.property, &script),
+                "script": script,
                 "again": self.again(),
             })
         });
         json!({
             "servers": plan.servers,
+            "voters": self.voters(),
             "seed": plan.seed,
             "episode": plan.episode,
             "faults": plan.faults.names(),

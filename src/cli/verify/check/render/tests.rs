@@ -44,6 +44,7 @@ fn described(line: &str, model: &Named, outcome: CheckOutcome) -> Checked {
         model,
         custom,
         outcome,
+        verdicts: Vec::new(),
         evaluated: None,
         merged: None,
         folder: None,
