@@ -39,7 +39,7 @@ P == Low                              ¦ CONSTANT Limit = -1     ¦ ¦ fails
 P == Low                              ¦ CONSTANT Limit <- Seven ¦ ¦ holds
 P == Low                              ¦ CONSTANT Limit = 2      ¦ Limit == 1 ¦ fails [("mapped", "Limit")]
 P == Low                              ¦ CONSTANT Limit = 0      ¦ currentTerm == durableTerm ¦ holds
-P == Low                              ¦ ¦ ¦ unchecked Base.tla, line 7, column 45: `Limit` is a constant
+P == Low                              ¦ ¦ ¦ unchecked Base.tla, line 7, column 44: `Limit` is a constant
 P == Same(1) = 2 /\ Pick(2) = 4       ¦ CONSTANTS Same <- Twice Pick <- Twice ¦ ¦ holds
 P == Same(1) = 1                      ¦ CONSTANT Same <- [Base]Twice ¦ ¦ one module only
 P == 2 \in Nat                        ¦ CONSTANT Nat = {0, 1}   ¦ ¦ fails
@@ -78,6 +78,7 @@ fn load(module: &str, configuration: &str, mapping: &str) -> Result<Module, Erro
 
 #[test]
 fn a_property_has_the_meaning_of_the_specification_or_is_unchecked() {
+    let mut wrong = Vec::new();
     for row in CASES.trim().lines() {
         let cells = Vec::from_iter(row.split('¦').map(|cell| cell.trim().replace('⏎', "\n")));
         let outcome = match load(&cells[0], &format!("INVARIANT P\n{}", cells[1]), &cells[2]) {
@@ -91,8 +92,9 @@ fn a_property_has_the_meaning_of_the_specification_or_is_unchecked() {
                 format!("{} {:?}", if holds { "holds" } else { "fails" }, module.remarks())
             }
         };
-        assert!(outcome.contains(&cells[3]), "{row}\n{outcome}");
+        wrong.extend((!outcome.contains(&cells[3])).then(|| format!("{row}\n{outcome}")));
     }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
