@@ -10,7 +10,7 @@
 #![cfg_attr(doc, doc(hidden))]
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
@@ -30,21 +30,42 @@ pub fn read(file: &Path, max_bytes: u64) -> io::Result<String> {
 /// # Errors
 /// Those of [`read`], except for the encoding.
 pub fn read_lossy(file: &Path, max_bytes: u64) -> io::Result<String> {
+    read_replacing(file, max_bytes, char::REPLACEMENT_CHARACTER)
+}
+
+/// Reads a text file like [`read_lossy`], with another replacement and the same errors.
+pub fn read_replacing(file: &Path, max_bytes: u64, replacement: char) -> io::Result<String> {
     let bytes = bytes(file, max_bytes)?;
     let characters = Encoding::of(&bytes).decode(&bytes);
-    Ok(normalised(
-        &characters.map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)).collect::<String>(),
-    ))
+    Ok(normalised(&characters.map(|c| c.unwrap_or(replacement)).collect::<String>()))
+}
+
+/// Opens a text file or a pipe.
+///
+/// # Errors
+/// Those of the system, [`ErrorKind::IsADirectory`], and [`ErrorKind::InvalidData`] if it is compressed.
+pub fn open(path: &Path) -> io::Result<BufReader<File>> {
+    if path == Path::new("-") && !path.exists() {
+        return Err(io::Error::new(ErrorKind::NotFound, "no file; standard input is /dev/stdin"));
+    } else if path.is_dir() {
+        return Err(io::Error::new(ErrorKind::IsADirectory, "a directory"));
+    }
+    let mut reader = BufReader::with_capacity(1 << 16, File::open(path)?);
+    let command = match reader.fill_buf()? {
+        [0x1f, 0x8b, ..] => "gzip -dc",
+        [0x28, 0xb5, 0x2f, 0xfd, ..] => "zstd -dc",
+        [0xfd, b'7', b'z', b'X', b'Z', ..] => "xz -dc",
+        [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', ..] => "bzip2 -dc",
+        [b'P', b'K', 3, 4, ..] => "unzip",
+        _ => return Ok(reader),
+    };
+    Err(io::Error::new(ErrorKind::InvalidData, format!("compressed; unpack it with {command}")))
 }
 
 fn bytes(file: &Path, max_bytes: u64) -> io::Result<Vec<u8>> {
-    let file = File::open(file)?;
-    if file.metadata()?.is_dir() {
-        return Err(io::Error::new(ErrorKind::IsADirectory, "a directory"));
-    }
     // The metadata of a pipe or a device has no length.
     let mut bytes = Vec::new();
-    file.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
+    open(file)?.take(max_bytes.saturating_add(1)).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > max_bytes {
         let limit = match max_bytes % (1 << 20) {
             0 => format!("{} MiB", max_bytes >> 20),
