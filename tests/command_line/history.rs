@@ -44,6 +44,7 @@ fn verdicts_are_explained_with_lines() {
     let mut session = Session::new("history");
     session.write("stale.edn", edn(STALE));
     assert_eq!(session.run("history stale.edn").code, Some(1));
+    assert_eq!(session.run("history stale.edn --budget 1").code, Some(1));
     session.write("fresh.edn", edn(&STALE.replace("read 1", "read 2")));
     assert_eq!(session.run("history fresh.edn").code, Some(0));
     assert_eq!(session.run("history fresh.edn --budget 2").code, Some(2));
@@ -84,6 +85,8 @@ fn all_notations_give_the_same_report() {
         written(STALE, "PROCESS\t:TYPE\t:FUNCTION\tVALUE"),
         written(STALE, "INFO  jepsen.util - PROCESS  :TYPE :FUNCTION  VALUE") + noise,
         written(STALE, modern),
+        written(STALE, console) + "2 :invoke :write 1",
+        format!("#_ #_ [1] 2 [{} #_ {{}}]", edn(STALE)),
         written(STALE, console),
         json_lines(STALE),
         format!("[{}]", json_lines(STALE).trim_end().replace('\n', ",\n")),
@@ -104,6 +107,60 @@ fn all_notations_give_the_same_report() {
     let spread =
         report(&mut session, format!("; a title\n\n({})", edn(STALE).replace(", ", "\n")), "");
     assert_eq!(spread["violation"]["line"], 3 + 8 * 4);
+}
+
+#[test]
+fn values_are_compared_exactly() {
+    let mut session = Session::new("history_values");
+    let mut check = |notation: fn(&str) -> String, one: &str, other: &str, verdict: &str| {
+        let history = format!("0 invoke put [{one}]\n1 invoke get nil\n1 ok get [{other}]");
+        assert_eq!(report(&mut session, notation(&history), "")["verdict"], verdict, "{history}");
+    };
+    for notation in [edn, json_lines] {
+        for digits in ["9".repeat(20), "9".repeat(400), format!("-0.{}", "9".repeat(20))] {
+            check(notation, &format!("{digits}1"), &format!("{digits}2"), "violated");
+        }
+        check(notation, r#""\u00e9\ud83e\udd80\b\f\ufffd""#, "\"é🦀\x08\x0c\u{fffd}\"", "holds");
+        check(notation, "0.1,-0.0,25e-3", "0.10000000000000001,0,0.0250", "holds");
+    }
+    check(json_lines, "1e20", "100000000000000000000", "holds");
+    check(edn, r"+7N 0x10 2r11 1.50M \u0061\u0020", r"7 16 3 1.5M \a \space", "holds");
+    check(edn, "(1 #_ 2) #{1 2} ^:m {:a 1 :b 2}", "[1] #{2 1} {:b 2, :a 1}", "holds");
+    let printed = r##"##NaN ##-Inf 1/3 \] #"\d\"" #'a/b #:a{:b 1} #object[A 0x1f "a"] #<A b>"##;
+    check(edn, printed, printed, "holds");
+    for other in ["-1", "10", "0.1", "1/2", ":1", r"\1", "\"1\"", "#a 1"] {
+        check(edn, "1", other, "violated");
+    }
+}
+
+#[test]
+fn other_lines_of_a_log_are_ignored() {
+    let mut session = Session::new("history_log");
+    let noise = b"{0 :ok\n 1 :ok\n 2 :down}\ndb - 0 :retries :put\ndb - 0 :info :up\n\xe9\0\xff\n";
+    let lines = ["log - 0 :invoke :put 12\n", "log - 1 :invoke :get nil\n", "log - 1 :ok :get 12"];
+    let log = lines.map(|line| [noise, line.as_bytes()].concat()).concat();
+    assert_eq!(report(&mut session, log, "")["verdict"], "holds");
+}
+
+#[test]
+fn lost_data_is_refuted_without_a_search() {
+    let mut session = Session::new("history_loss");
+    for (function, outcome, result) in [
+        ("put", "ok", "nil"),
+        ("put", "ok", "\"never\""),
+        ("put", "info", "\"a\""),
+        ("append", "ok", "\"a<7>\""),
+        ("append", "ok", "\"ab<99>\""),
+    ] {
+        let unknown = (2..60).map(|client| format!("{client} invoke {function} \"<{client}>\"\n"));
+        let history = unknown.collect::<String>()
+            + &format!(
+                "1 invoke put \"a\"\n1 {outcome} put nil\n0 invoke get nil\n0 ok get \"a\"\n\
+             0 invoke {function} \"b\"\n0 ok {function} nil\n0 invoke get nil\n0 ok get {result}"
+            );
+        let found = report(&mut session, edn(&history), "--budget 1");
+        assert_eq!(found["violation"]["line"], 65, "{function} {result}");
+    }
 }
 
 #[test]
@@ -143,12 +200,13 @@ fn the_operations_show_the_object() {
 #[test]
 fn a_hard_key_hides_no_easy_refutation() {
     let mut session = Session::new("history_rounds");
-    let events =
-        |phase| (0..40).map(move |process| format!("{process} {phase} write [1 {process}]\n"));
+    let events = |phase| {
+        (0..40).map(move |process| format!("{process} {phase} write [1 {}]\n", process / 2))
+    };
     let hard = events("invoke").chain(events("ok")).collect::<String>()
-        + "0 invoke read [1 nil]\n0 ok read [1 99]\n";
+        + "0 invoke read [1 nil]\n1 invoke read [1 nil]\n0 ok read [1 0]\n1 ok read [1 1]\n";
     assert_eq!(report(&mut session, edn(&hard), "--budget 1000")["undecided"], json!(["1"]));
-    let both = hard + "0 invoke read [2 nil]\n0 ok read [2 99]";
+    let both = hard + "0 invoke cas [2 [nil 1]]\n1 invoke cas [2 [nil 2]]\n0 ok cas 0\n1 ok cas 0";
     assert_eq!(report(&mut session, edn(&both), "--budget 1e15")["violation"]["key"], "2");
 }
 
@@ -174,6 +232,11 @@ fn wrong_histories_are_refused_with_the_line() {
         ("not_invoked", edn("0 ok read 1"), 1),
         ("other_function", edn("0 invoke read nil\n0 ok write 1"), 2),
         ("other_key", edn("0 invoke read [1 nil]\n0 ok read [2 1]"), 2),
+        ("bank", edn("0 invoke read nil\n0 ok read {0 5, 1 5}"), 2),
+        ("set", edn("1 invoke put 1\n0 invoke get nil\n0 ok get [1]"), 3),
+        ("batch", edn("1 invoke put [[:w 1]]\n0 invoke get [[:r nil]]\n0 ok get [[:r 1]]"), 3),
+        ("cut_value", "1 :invoke :put 12\n0 :invoke :get nil\n0 :ok :get 1".to_owned(), 3),
+        ("cut_key", "0 :invoke :get [1 nil]\n0 :ok :get [1 nil]\n0 :invoke :get".to_owned(), 3),
         ("no_string", edn("0 invoke append \"a\"\n1 invoke write 1"), 2),
     ];
     for (name, text, line) in files {
@@ -184,6 +247,11 @@ fn wrong_histories_are_refused_with_the_line() {
     }
     session.write("register", stale);
     session.run("history register --object kv").must_fail(65);
+    session.write("latin", b"0 :invoke :write [\"\xe9\"]\n");
+    session.run("history latin").must_fail(65);
+    session.write("packed", b"\x1f\x8b\x08\0");
+    session.run("history packed").must_fail(65);
+    session.run("history -").must_fail(66);
     session.run("history missing").must_fail(66);
     session.must_refuse(&["history a --object registr", "history a --initial [1"]);
     session.end();

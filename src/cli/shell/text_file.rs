@@ -32,7 +32,8 @@ impl TextFile {
         }
     }
 
-    fn failure(&self, file: &Path, error: &io::Error) -> Failure {
+    /// Describes an error of reading a file of this kind.
+    pub(crate) fn failure(&self, file: &Path, error: &io::Error) -> Failure {
         let exit = match error.kind() {
             ErrorKind::InvalidData | ErrorKind::FileTooLarge => Exit::BadData,
             _ => Exit::NoInput,

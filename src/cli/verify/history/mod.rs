@@ -1,23 +1,29 @@
 //! `quorate history`: checks that a client history in one of Jepsen's notations is linearizable.
 //!
-//! `notation` reads the events of a file, `operations` pairs them, `search` looks for an order on
-//! each key of the `register`, and `report` explains the verdict.
+//! `notation` reads the events of a file, with `edn` and `number`, and `operations` pairs them. On
+//! each key of the `register`, `sources` refutes what it can at once, and `search` looks for an
+//! order. `report` explains the verdict.
 
+mod edn;
 mod notation;
+mod number;
 mod operations;
 mod register;
 mod report;
 mod search;
+mod sources;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text_file::TextFile;
 use crate::cli::shell::values::{self, Expected, Format, one_of};
-use operations::{Kind, Operations};
+use notation::{Event, LineError};
+use operations::{Kind, Operations, must_be_registers};
 use quorate_linearizability::BUDGET;
 use register::Value;
 use report::Report;
+use search::Outcome;
 use std::path::PathBuf;
 use std::time::Instant;
 
@@ -53,20 +59,36 @@ pub(crate) struct HistoryArguments {
 
 fn initial(text: &str) -> Result<Value, Expected> {
     let expected = || Expected::new("one value in EDN, like 0, nil or '\"text\"'", "");
-    notation::value(text).map(|value| Value::of(&value)).ok_or_else(expected)
+    notation::value(text).and_then(|value| Value::of(&value).ok()).ok_or_else(expected)
 }
 
 pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Exit, Failure> {
     let HistoryArguments { file, object, initial, budget, format } = arguments;
     let begun = Instant::now();
-    let text = HISTORY.read(file)?;
-    let read = notation::events(&text)
-        .and_then(|events| Operations::of(&events, *object, initial.as_ref()));
-    let operations = read.map_err(|error| {
+    let text = quorate_text::read_replacing(file, HISTORY.max_bytes, edn::UNDECODABLE);
+    let text = text.map_err(|error| HISTORY.failure(file, &error))?;
+    let refused = |error: LineError| {
         let message = format_args!("{}: {error}; try {}", file.display(), line.help());
         Failure::new(Exit::BadData, message)
-    })?;
-    let outcome = search::check(&operations.keys, &operations.initial, *budget);
+    };
+    let paired = |events: &[Event<'_>]| Operations::of(events, *object, initial.as_ref());
+    let events = notation::events(&text).map_err(refused)?;
+    let mut operations = paired(&events).map_err(refused)?;
+    let mut outcome = search::check(&operations.keys, &operations.initial, *budget);
+    if let (Outcome::Refuted(_), [earlier @ .., last]) = (&outcome, &events[..]) {
+        // A violation must not depend on a value that may be cut short.
+        if last.may_be_cut {
+            operations = paired(earlier).map_err(refused)?;
+            outcome = search::check(&operations.keys, &operations.initial, *budget);
+        }
+        if !matches!(outcome, Outcome::Refuted(_)) {
+            let reason =
+                "a value that may be cut short; expected a line end, so add one or remove the line";
+            return Err(refused(LineError { line: last.line, reason: reason.into() }));
+        }
+        let whole = if last.may_be_cut { earlier } else { &events };
+        must_be_registers(whole, *object, &operations.initial).map_err(refused)?;
+    }
     let elapsed = begun.elapsed();
     let report = Report { operations: &operations, outcome, budget: *budget, elapsed };
     match format {

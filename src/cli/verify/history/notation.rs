@@ -1,9 +1,8 @@
 //! Reads the events of a history from EDN, from JSON, or from the lines of Jepsen's log.
 
-use clojure_reader::edn::{self, Edn};
-use clojure_reader::error::{Code, Error as EdnError};
-use quorate_cluster::CollectMap;
-use serde_json::Value as Json;
+use super::edn::{Edn, Reader, UNFINISHED, decoded};
+use serde::de::IgnoredAny;
+use std::collections::BTreeSet;
 use std::fmt;
 
 /// The invocation or the completion of an operation.
@@ -19,6 +18,8 @@ pub(super) struct Event<'a> {
     pub(super) key: Option<Edn<'a>>,
     pub(super) value: Option<Edn<'a>>,
     pub(super) time: Option<i64>,
+    /// Whether the file ends where the value could continue.
+    pub(super) may_be_cut: bool,
 }
 
 /// An invalid line.
@@ -38,19 +39,22 @@ impl fmt::Display for LineError {
 /// The process that injects faults. Its events are no operations on the object.
 const NEMESIS: &str = "nemesis";
 
-/// The maximum depth of EDN, which equals that of JSON. Copying and printing a value recurse.
-const MAX_DEPTH: usize = 127;
-
 /// Returns the events of all clients, in the order of the text.
 pub(super) fn events(text: &str) -> Result<Vec<Event<'_>>, LineError> {
     let start = without_separators(text);
     let first = without_separators(start.strip_prefix(['[', '(']).unwrap_or(start));
-    let mut events = match first.strip_prefix('{') {
-        Some(fields) if fields.trim_start().starts_with('"') => maps(text, read_json)?,
-        Some(_) => maps(text, read_edn)?,
-        None if first.starts_with('#') => maps(text, read_edn)?,
-        None => log_lines(text)?,
-    };
+    let is_json = first.strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"'));
+    let mut events = Vec::new();
+    if let Err(error) = maps(text, if is_json { read_json } else { read_edn }, &mut events) {
+        if !events.is_empty() {
+            return Err(error);
+        }
+        // A log may begin with anything but an event, even with a map.
+        events = log_lines(text)?;
+        if events.is_empty() && first.starts_with(['{', '#']) {
+            return Err(error);
+        }
+    }
     events.retain(|event| event.process != NEMESIS);
     Ok(events)
 }
@@ -76,8 +80,12 @@ fn without_separators(mut text: &str) -> &str {
 type Parsed<'a> = Result<(Edn<'a>, &'a str), LineError>;
 
 /// Reads a sequence of maps, which may be in brackets.
-fn maps<'a>(text: &'a str, read: fn(&'a str) -> Parsed<'a>) -> Result<Vec<Event<'a>>, LineError> {
-    let (mut events, mut closing) = (Vec::new(), None);
+fn maps<'a>(
+    text: &'a str,
+    read: fn(&'a str) -> Parsed<'a>,
+    events: &mut Vec<Event<'a>>,
+) -> Result<(), LineError> {
+    let (mut closing, mut discards) = (None, 0_usize);
     let (mut rest, mut line, mut counted) = (text, 1, 0);
     loop {
         rest = without_separators(rest);
@@ -85,85 +93,47 @@ fn maps<'a>(text: &'a str, read: fn(&'a str) -> Parsed<'a>) -> Result<Vec<Event<
         line += text[counted..offset].matches('\n').count();
         counted = offset;
         match (rest.chars().next(), closing) {
-            (None, None) => return Ok(events),
+            (None, None) => return Ok(()),
             (None, Some(bracket)) => {
                 let reason = format!("the end; expected {bracket}, so the file is cut short");
                 return Err(LineError { line: text.lines().count(), reason });
             }
-            (Some('['), None) => (closing, rest) = (Some(']'), &rest[1..]),
-            (Some('('), None) => (closing, rest) = (Some(')'), &rest[1..]),
+            (Some('['), None) if discards == 0 => (closing, rest) = (Some(']'), &rest[1..]),
+            (Some('('), None) if discards == 0 => (closing, rest) = (Some(')'), &rest[1..]),
             (next, _) if next == closing => (closing, rest) = (None, &rest[1..]),
+            _ if rest.starts_with("#_") => (discards, rest) = (discards + 1, &rest[2..]),
             _ => {
                 let moved = |error: LineError| LineError { line: line + error.line - 1, ..error };
                 let map;
                 (map, rest) = read(rest).map_err(moved)?;
-                events.push(event(line, &map).map_err(|reason| LineError { line, reason })?);
+                if discards == 0 {
+                    events.push(event(line, &map).map_err(|reason| LineError { line, reason })?);
+                }
+                discards = discards.saturating_sub(1);
             }
         }
     }
 }
 
 fn read_edn(text: &str) -> Parsed<'_> {
-    let too_deep = || {
-        let reason = format!("deeply nested values; expected at most {MAX_DEPTH} levels");
-        LineError { line: 1, reason }
-    };
-    if opens_too_many_brackets(text) {
-        return Err(too_deep());
-    }
-    let (value, rest) = edn::read(text).map_err(|EdnError { code, line, .. }| {
-        let (line, found) = match code {
-            // The reader notices this far behind the cause.
-            Code::UnexpectedEOF => (None, "an unfinished value".to_owned()),
-            Code::UnmatchedDelimiter(bracket) => (line, format!("an unmatched {bracket}")),
-            Code::HashMapDuplicateKey | Code::SetDuplicateKey => (line, "a repeated key".into()),
-            Code::InvalidEscape => (line, r#"an escape other than \t, \r, \n, \\ and \""#.into()),
-            Code::InvalidNumber => (line, "a number that is invalid or exceeds 64 bits".into()),
-            _ => (line, "an invalid word".into()),
-        };
-        LineError { line: line.unwrap_or(1), reason: format!("{found}; expected EDN") }
+    read_value(Reader { rest: text, is_json: false })
+}
+
+fn read_value(mut reader: Reader<'_>) -> Parsed<'_> {
+    let text = reader.rest;
+    let value = reader.value(0).map_err(|reason| {
+        // The reader notices an unfinished value far behind the cause.
+        let offset = if reason == UNFINISHED { 0 } else { text.len() - reader.rest.len() };
+        LineError { line: 1 + text[..offset].matches('\n').count(), reason }
     })?;
-    if is_deeper_than(&value, MAX_DEPTH) {
-        return Err(too_deep());
-    }
-    Ok((value, rest))
-}
-
-/// Returns whether the first collection of a text is too deep. The reader would need quadratic time
-/// for nested keys.
-fn opens_too_many_brackets(text: &str) -> bool {
-    let (mut depth, mut is_string, mut bytes) = (0, false, text.bytes());
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'\\' => _ = bytes.next(),
-            b'"' => is_string = !is_string,
-            _ if is_string => {}
-            b';' => _ = bytes.find(|byte| *byte == b'\n'),
-            b'{' | b'[' | b'(' if depth > MAX_DEPTH => return true,
-            b'{' | b'[' | b'(' => depth += 1,
-            b'}' | b']' | b')' if depth <= 1 => return false,
-            b'}' | b']' | b')' => depth -= 1,
-            _ => {}
-        }
-    }
-    false
-}
-
-fn is_deeper_than(value: &Edn<'_>, levels: usize) -> bool {
-    let is_deeper = |part: &Edn<'_>| levels == 0 || is_deeper_than(part, levels - 1);
-    match value {
-        Edn::Vector(parts) | Edn::List(parts) => parts.iter().any(is_deeper),
-        Edn::Set(parts) => parts.iter().any(is_deeper),
-        Edn::Map(fields) => fields.keys().chain(fields.values()).any(is_deeper),
-        Edn::Tagged(_, part) => is_deeper(part),
-        _ => false,
-    }
+    Ok((value, reader.rest))
 }
 
 fn read_json(text: &str) -> Parsed<'_> {
-    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Json>();
+    // `serde_json` only checks the syntax, because it would round large numbers.
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
     let (line, found) = match values.next() {
-        Some(Ok(value)) => return Ok((from_json(value), &text[values.byte_offset()..])),
+        Some(Ok(_)) => return read_value(Reader { rest: text, is_json: true }),
         Some(Err(error)) if !error.is_eof() => {
             let message = error.to_string();
             (error.line(), message.split(" at line ").next().unwrap_or_default().to_owned())
@@ -173,33 +143,12 @@ fn read_json(text: &str) -> Parsed<'_> {
     Err(LineError { line: line.max(1), reason: format!("{found}; expected JSON") })
 }
 
-fn from_json(value: Json) -> Edn<'static> {
-    match value {
-        Json::Null => Edn::Nil,
-        Json::Bool(truth) => Edn::Bool(truth),
-        Json::Number(number) => {
-            // JSON has one type of numbers, so 1.0 is 1.
-            let text = number.to_string();
-            text.trim_end_matches(".0").parse().map_or_else(|_| Edn::symbol(text), Edn::Int)
-        }
-        Json::String(text) => Edn::string(text),
-        Json::Array(items) => Edn::Vector(items.into_iter().map(from_json).collect()),
-        Json::Object(fields) => Edn::Map(
-            fields
-                .into_iter()
-                .map(|(name, value)| (Edn::string(name), from_json(value)))
-                .collect_map(),
-        ),
-    }
-}
-
 /// Returns the text of a keyword, a string or a number, without a colon.
 fn name(value: &Edn<'_>) -> Option<String> {
     match value {
-        Edn::Key(text) | Edn::Str(text) | Edn::Symbol(text) => {
+        Edn::Key(text) | Edn::Str(text) | Edn::Atom(text) => {
             Some(text.trim().trim_start_matches(':').to_owned())
         }
-        Edn::Int(number) => Some(number.to_string()),
         _ => None,
     }
 }
@@ -218,7 +167,7 @@ fn event<'a>(line: usize, map: &Edn<'a>) -> Result<Event<'a>, String> {
     let required = |wanted: &str| {
         field(wanted).and_then(name).ok_or_else(|| format!("no {wanted}; {EXPECTED}"))
     };
-    let process = required("process")?;
+    let process = decoded(required("process")?)?;
     // The functions of a nemesis may be any values.
     let function = if process == NEMESIS { String::new() } else { required("f")? };
     Ok(Event {
@@ -228,45 +177,78 @@ fn event<'a>(line: usize, map: &Edn<'a>) -> Result<Event<'a>, String> {
         function: function.to_lowercase(),
         key: field("key").filter(|key| !matches!(key, Edn::Nil)).cloned(),
         value: field("value").cloned(),
-        time: if let Some(Edn::Int(time)) = field("time") { Some(*time) } else { None },
+        time: if let Some(Edn::Atom(time)) = field("time") { time.parse().ok() } else { None },
+        may_be_cut: false,
     })
+}
+
+/// A message of a log that begins like an event, with a number and a keyword.
+struct Message<'a> {
+    line: usize,
+    logger: &'a str,
+    process: &'a str,
+    phase: String,
+    function: String,
+    /// The text after the function.
+    rest: &'a str,
 }
 
 /// Reads the lines that have an operation, and skips all other messages of a log.
 fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
-    let mut events = Vec::new();
-    for (line, text) in (1..).zip(text.lines()) {
-        let Some((process, rest)) = operation_in(text) else { continue };
-        let (phase, rest) = first_word(rest);
-        let (function, rest) = first_word(rest);
+    let messages = (1..).zip(text.lines()).filter_map(|(line, text)| message(line, text));
+    let (mut loggers, mut functions) = (BTreeSet::new(), BTreeSet::new());
+    for invocation in
+        messages.clone().filter(|one| one.phase == "invoke" && !one.function.is_empty())
+    {
+        loggers.insert(invocation.logger);
+        functions.insert(invocation.function);
+    }
+    let (mut events, whole_lines) = (Vec::new(), text.matches('\n').count());
+    for Message { line, logger, process, phase, function, rest } in messages {
+        // Two of three signs make an event, so a damaged one is refused instead of skipped.
+        let has_type = matches!(&*phase, "invoke" | "ok" | "fail" | "info");
+        let signs = [has_type, loggers.contains(logger), functions.contains(&function)];
+        if signs.into_iter().filter(|sign| *sign).count() < 2 {
+            continue;
+        }
         // An error may follow the value. An operation without a result has any text in its place.
-        let has_value = matches!(phase, ":invoke" | ":ok") && !rest.is_empty();
-        let value = has_value.then(|| read_edn(rest)).transpose();
+        let has_value = matches!(&*phase, "invoke" | "ok");
+        let read = (has_value && !rest.is_empty()).then(|| read_edn(rest)).transpose();
+        let (value, after) = read.map_err(|error| LineError { line, ..error })?.unzip();
+        let is_closed = rest == "nil" || rest.ends_with([']', ')', '}', '"']);
+        let may_be_cut =
+            line > whole_lines && has_value && !is_closed && after.is_none_or(str::is_empty);
+        let process = process.to_owned();
         events.push(Event {
             line,
-            process: process.to_owned(),
-            phase: phase[1..].to_lowercase(),
-            function: function.trim_start_matches(':').to_lowercase(),
+            process,
+            phase,
+            function,
             key: None,
-            value: value.map_err(|error| LineError { line, ..error })?.map(|(value, _)| value),
+            value,
             time: None,
+            may_be_cut,
         });
     }
     Ok(events)
 }
 
-/// Finds a number and a keyword at the start of a line, or after the name of a logger. Returns the
-/// number, and the text from the keyword on.
-fn operation_in(line: &str) -> Option<(&str, &str)> {
-    let (mut rest, mut begins_message) = (line.trim_start(), true);
+/// Finds a number and a keyword at the start of a line, or after the name of a logger.
+fn message(line: usize, text: &str) -> Option<Message<'_>> {
+    let (mut rest, mut logger, mut begins_message) = (text.trim_start(), "", true);
     while !rest.is_empty() {
         let word;
         (word, rest) = first_word(rest);
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
         if begins_message && is_number && rest.starts_with(':') {
-            return Some((word, rest));
+            let (phase, rest) = first_word(&rest[1..]);
+            let (function, rest) = first_word(rest);
+            let function = function.trim_start_matches(':').to_lowercase();
+            let phase = phase.to_lowercase();
+            return Some(Message { line, logger, process: word, phase, function, rest });
         }
         begins_message = word.ends_with(['-', ':']) || word.starts_with("jepsen.");
+        logger = if matches!(word, "-" | ":") { logger } else { word };
     }
     None
 }

@@ -4,10 +4,10 @@
 //! took effect, and `fail` that it did not. After `info`, or without a completion, it may take
 //! effect at any later time, or never.
 
+use super::edn::Edn;
 use super::notation::{Event, LineError};
 use super::register::{Function, Operation, Value};
-use clojure_reader::edn::Edn;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The kind of object.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -166,14 +166,14 @@ impl Open<'_> {
             let line = self.invocation.line;
             return Err(format!("the key {key}; expected {}, as on line {line}", self.key));
         }
-        *result = Value::of(value.ok_or("no value; expected the result of the read")?);
+        *result = Value::of(value.ok_or("no value; expected the result of the read")?)?;
         Ok(())
     }
 }
 
 fn pair<'a>(value: &'a Edn<'a>) -> Option<(&'a Edn<'a>, &'a Edn<'a>)> {
     match value {
-        Edn::Vector(parts) | Edn::List(parts) if parts.len() == 2 => Some((&parts[0], &parts[1])),
+        Edn::List(parts) if parts.len() == 2 => Some((&parts[0], &parts[1])),
         _ => None,
     }
 }
@@ -200,12 +200,12 @@ fn key_and_value<'a>(
     let value = event.value.as_ref();
     match place {
         Keys::None => Ok((Some(Value::Nil), value)),
-        Keys::InField => Ok((event.key.as_ref().map(Value::of), value)),
+        Keys::InField => Ok((event.key.as_ref().map(Value::of).transpose()?, value)),
         Keys::InValue => {
             let expected =
                 "no key; expected the field key, a value [KEY VALUE], or --object register";
             let (key, value) = value.and_then(pair).ok_or(expected)?;
-            Ok((Some(Value::of(key)), Some(value)))
+            Ok((Some(Value::of(key)?), Some(value)))
         }
     }
 }
@@ -216,13 +216,13 @@ fn function<'a>(event: &Event<'_>, value: Option<&'a Edn<'a>>) -> Result<Functio
     let value = || value.ok_or_else(|| format!("no value; expected the argument of {name}"));
     match name {
         "read" | "get" => Ok(Function::Read(Value::Nil)),
-        "write" | "put" | "set" => Ok(Function::Write(Value::of(value()?))),
+        "write" | "put" | "set" => Ok(Function::Write(Value::of(value()?)?)),
         "delete" => Ok(Function::Write(Value::Nil)),
         "cas" => {
             let (old, new) = pair(value()?).ok_or("cas without a pair; expected [OLD NEW]")?;
-            Ok(Function::Cas { old: Value::of(old), new: Value::of(new) })
+            Ok(Function::Cas { old: Value::of(old)?, new: Value::of(new)? })
         }
-        "append" => match Value::of(value()?) {
+        "append" => match Value::of(value()?)? {
             Value::Text(suffix) => Ok(Function::Append(suffix)),
             other => Err(format!("append {other}; expected a string")),
         },
@@ -242,13 +242,44 @@ fn must_append_to_strings(
         return Err(LineError { line: append.invoked.line, reason });
     }
     for Operation { function, invoked, .. } in operations {
-        if let Function::Write(Value::Other(value))
-        | Function::Cas { new: Value::Other(value), .. } = function
-        {
+        if let Some(Value::Other(value)) = function.written() {
             let line = append.invoked.line;
             let reason = format!("{value}; expected a string, because line {line} appends to it");
             return Err(LineError { line: invoked.line, reason });
         }
+    }
+    Ok(())
+}
+
+/// Refuses the reads of other objects, which would look like violations.
+pub(super) fn must_be_registers(
+    events: &[Event<'_>],
+    kind: Option<Kind>,
+    initial: &Value,
+) -> Result<(), LineError> {
+    let bracket = |value: &dyn ToString| value.to_string().pop().filter(|c| "]}".contains(*c));
+    let (place, mut arguments) = (place_of_keys(events, kind), BTreeMap::new());
+    let values = events.iter().filter_map(|one| Some((one, key_and_value(one, place).ok()?.1?)));
+    let mut written = BTreeSet::from([None, bracket(initial)]);
+    for (event, value) in values.clone().filter(|(event, _)| event.phase == "invoke") {
+        written.insert(function(event, Some(value)).ok().and_then(|one| bracket(one.written()?)));
+    }
+    for (event, value) in values.filter(|(event, _)| matches!(&*event.function, "read" | "get")) {
+        let reason = match (&*event.phase, arguments.remove(&event.process)) {
+            ("ok", _) if !written.contains(&bracket(value)) => {
+                "a read of a collection that no client writes, as from a bank or a set; \
+                 expected a register, or this value with --initial"
+            }
+            ("ok", Some(argument)) if argument != value && kind.is_none() => {
+                "a read with arguments, as in a transaction; expected nil in its invocation, or --object"
+            }
+            ("invoke", _) if bracket(value).is_some() => {
+                arguments.insert(&event.process, value);
+                continue;
+            }
+            _ => continue,
+        };
+        return Err(LineError { line: event.line, reason: reason.into() });
     }
     Ok(())
 }

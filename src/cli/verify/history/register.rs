@@ -1,6 +1,6 @@
 //! The sequential specification of one key: a register with compare-and-set and append.
 
-use clojure_reader::edn::Edn;
+use super::edn::{Edn, decoded};
 use std::fmt;
 
 /// A key, or the content of a register.
@@ -13,12 +13,13 @@ pub(super) enum Value {
 }
 
 impl Value {
-    pub(super) fn of(value: &Edn<'_>) -> Value {
-        match value {
+    /// Converts a value, unless a part of it was lost in decoding.
+    pub(super) fn of(value: &Edn<'_>) -> Result<Value, String> {
+        Ok(match value {
             Edn::Nil => Value::Nil,
-            Edn::Str(text) => Value::Text(text.to_string()),
-            other => Value::Other(other.to_string()),
-        }
+            Edn::Str(text) => Value::Text(decoded(text.to_string())?),
+            other => Value::Other(decoded(other.to_string())?),
+        })
     }
 }
 
@@ -51,6 +52,14 @@ impl Function {
         match self {
             Function::Read(value) | Function::Cas { old: value, .. } => Some(value),
             Function::Write(_) | Function::Append(_) => None,
+        }
+    }
+
+    /// Returns the value that replaces that of the register.
+    pub(super) const fn written(&self) -> Option<&Value> {
+        match self {
+            Function::Write(value) | Function::Cas { new: value, .. } => Some(value),
+            Function::Read(_) | Function::Append(_) => None,
         }
     }
 

@@ -121,7 +121,10 @@ impl Report<'_> {
     }
 
     /// Describes the order that gets furthest, and the operation at which it ends.
-    fn explanation(&self, Refuted { unexplained, order, open, .. }: &Refuted<'_>) -> String {
+    fn explanation(
+        &self,
+        Refuted { unexplained, order, open, direct, .. }: &Refuted<'_>,
+    ) -> String {
         let mut register = self.operations.initial.clone();
         for operation in order {
             operation.function.apply(&mut register);
@@ -139,15 +142,22 @@ impl Report<'_> {
         let mut others: Vec<String> = open.iter().take(LISTED).map(|one| row(one, 0)).collect();
         others.extend((open.len() > LISTED).then(|| format!("and {} more", open.len() - LISTED)));
         let mut out = list("best order", &steps);
-        out += &line("leaves", &abridged(&register, equal));
-        out += &list("but", &[row(unexplained, equal)]);
+        let after = direct.as_ref().and_then(|direct| direct.after);
+        if direct.is_some() {
+            out += &list("after", after.map(|one| row(one, 0)).as_slice());
+            out += &list("read", &[row(unexplained, 0)]);
+            out += &line("but", "no write can have left this value at that time");
+        } else {
+            out += &line("leaves", &abridged(&register, equal));
+            out += &list("but", &[row(unexplained, equal)]);
+        }
         out += &list("concurrent", &others);
         if let Some(number) = self.operations.out_of_order {
             let hint = "only the order of the file counts, so sort it if that is not the real one";
             out += &line("hint", &format!("the time decreases on line {number}; {hint}"));
         }
         let has_written = order.iter().any(|one| !matches!(one.function, Function::Read(_)));
-        if !has_written && unexplained.function.observed().is_some() {
+        if !has_written && after.is_none() && unexplained.function.observed().is_some() {
             out += &line("hint", "if the object began with a value, name it with --initial");
         }
         out

@@ -5,6 +5,7 @@
 //! merges all of these into one state, so it visits sets of appends instead of their orders.
 
 use super::register::{Function, Operation, Value};
+use super::sources::{self, Unexplained};
 use quorate_cluster::cold_sort;
 use quorate_linearizability::{Access, Effect, History, Object, OperationId, Refutation, Verdict};
 use std::collections::BTreeMap;
@@ -32,6 +33,8 @@ pub(super) struct Refuted<'a> {
     pub(super) unexplained: &'a Operation,
     pub(super) order: Vec<&'a Operation>,
     pub(super) open: Vec<&'a Operation>,
+    /// The refutation that needed no search, if there is no order to show.
+    pub(super) direct: Option<Unexplained<'a>>,
 }
 
 /// Searches all keys in rounds with a growing budget, so that a hard key hides no easy refutation.
@@ -40,6 +43,15 @@ pub(super) fn check<'a>(
     initial: &Value,
     budget: u64,
 ) -> Outcome<'a> {
+    for (key, operations) in keys {
+        let direct = sources::unexplained(operations, initial);
+        let Some(Unexplained { read: unexplained, .. }) = direct else { continue };
+        // The verdict is certain. A short search may still find an order that illustrates it.
+        return Outcome::Refuted(match check_key(operations, initial, FIRST_BUDGET.min(budget)) {
+            Verdict::NotLinearizable(found) => refuted(key, operations, &found),
+            _ => Refuted { key, unexplained, order: Vec::new(), open: Vec::new(), direct },
+        });
+    }
     let (mut undecided, mut allowed) = (keys.keys().collect::<Vec<&Value>>(), FIRST_BUDGET);
     loop {
         for key in std::mem::take(&mut undecided) {
@@ -86,6 +98,7 @@ fn refuted<'a>(key: &'a Value, operations: &'a [Operation], found: &Refutation) 
         unexplained: operation(&found.unexplained).expect("the initial write is possible"),
         order: found.order.iter().filter_map(operation).collect(),
         open,
+        direct: None,
     }
 }
 
@@ -267,7 +280,7 @@ impl fmt::Display for Request<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Function, Operation, Value, Verdict, check_key};
+    use super::{Function, Operation, Value, Verdict, check_key, sources};
 
     /// Tries every order on the real values.
     fn is_linearizable(register: &Value, rest: &[&Operation]) -> bool {
@@ -304,18 +317,24 @@ mod tests {
     }
 
     #[test]
-    fn merged_states_and_hints_change_no_verdict() {
-        let mut verdicts = [0, 0];
+    fn merged_states_hints_and_sources_change_no_verdict() {
+        let (mut verdicts, mut direct) = ([0, 0], 0);
         for seed in 0..6_000 {
             let (random, appends) = (&mut fastrand::Rng::with_seed(seed), seed % 2 == 0);
-            let operations: Vec<_> = (0..7).map(|_| operation(random, appends)).collect();
+            let mut operations: Vec<_> = (0..7).map(|_| operation(random, appends)).collect();
+            operations.sort_by_key(|operation| operation.invoked.time);
             let initial = value(random, appends);
             let expected = is_linearizable(&initial, &operations.iter().collect::<Vec<_>>());
             let verdict = check_key(&operations, &initial, u64::MAX);
             let found = matches!(verdict, Verdict::Linearizable { .. });
             assert_eq!(found, expected, "seed {seed}: from {initial}: {operations:#?}");
             verdicts[usize::from(expected)] += 1;
+            if sources::unexplained(&operations, &initial).is_some() {
+                assert!(!expected, "seed {seed}: from {initial}: {operations:#?}");
+                direct += 1;
+            }
         }
+        assert!(direct > verdicts[0] * 3 / 4, "{direct} of {verdicts:?}");
         assert!(verdicts.iter().all(|count| *count > 1_000), "{verdicts:?}");
     }
 }

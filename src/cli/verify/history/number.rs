@@ -1,0 +1,46 @@
+//! Gives each number one spelling, so that numbers of any size can be compared as texts.
+
+/// The number of significant digits that identifies a double.
+const DOUBLE_DIGITS: usize = 17;
+
+/// Returns the spelling of a valid number. Its type does not count, so 1.0 and 1N are 1.
+pub(super) fn canonical(word: &str) -> Option<String> {
+    let sign = if word.starts_with('-') { "-" } else { "" };
+    let word = word.trim_start_matches(['+', '-']);
+    let in_radix = |digits, radix| decimal(&u128::from_str_radix(digits, radix).ok()?.to_string());
+    let magnitude = if let Some(("0", digits)) = word.split_once(['x', 'X']) {
+        in_radix(digits, 16)?
+    } else if let Some((radix, digits)) = word.split_once(['r', 'R']) {
+        in_radix(digits, radix.parse().ok().filter(|radix| (2..=36).contains(radix))?)?
+    } else if let Some((numerator, denominator)) = word.split_once('/') {
+        format!("{}/{}", decimal(numerator)?, decimal(denominator)?)
+    } else if let Some(exact) = word.strip_suffix('M') {
+        decimal(exact)?
+    } else {
+        let exact = decimal(word.strip_suffix('N').unwrap_or(word))?;
+        let is_short = exact.trim_start_matches(['0', '.']).len() <= DOUBLE_DIGITS + 1;
+        // Printers of doubles disagree on the last digits, as in 0.10000000000000001.
+        if is_short && exact.contains('.') { exact.parse::<f64>().ok()?.to_string() } else { exact }
+    };
+    Some(if magnitude == "0" { magnitude } else { format!("{sign}{magnitude}") })
+}
+
+/// Removes needless zeros from a number without a sign, and a small exponent.
+fn decimal(word: &str) -> Option<String> {
+    let (mantissa, exponent) = word.split_once(['e', 'E']).unwrap_or((word, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let all = [whole, fraction].concat();
+    let shift = whole.len() as i64 - all.trim_end_matches('0').len() as i64;
+    let exponent = i64::from(exponent.parse::<i32>().ok()?) + shift;
+    let (digits, places) = (all.trim_matches('0'), exponent.unsigned_abs() as usize);
+    Some(match exponent {
+        _ if all.is_empty() || !all.bytes().all(|byte| byte.is_ascii_digit()) => return None,
+        _ if digits.is_empty() => "0".into(),
+        0..40 => [digits, &"0".repeat(places)].concat(),
+        -40..0 => {
+            let (whole, fraction) = digits.split_at(digits.len().saturating_sub(places));
+            format!("{whole:0>1}.{fraction:0>places$}")
+        }
+        _ => format!("{digits}e{exponent}"),
+    })
+}
