@@ -26,7 +26,7 @@ const LINKS: [(&str, &str); 7] = [
 ];
 
 /// The rules for membership changes that the proof does not cover.
-const DIRECT: [(&str, &str); 4] = [
+pub(crate) const DIRECT: [(&str, &str); 4] = [
     (
         DECLARED_QUORUM,
         "A leader wins and commits with a quorum of the configuration that it declares.",

@@ -1,6 +1,7 @@
 //! The result of the check of a trace.
 
 use crate::header::Changes;
+use crate::refusal::{DECLARED_QUORUM, DIRECT, rules};
 use serde_json::Value;
 
 /// The result of the check of a trace.
@@ -36,7 +37,7 @@ pub struct Report {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The name of one of the [`rules`](crate::rules), or of a formula.
+    /// The name of one of the [`rules`], or of a formula.
     pub rule: String,
     /// Whether `rule` is a formula, which may have the name of a rule.
     pub is_formula: bool,
@@ -75,6 +76,17 @@ impl Report {
     /// Returns the number of checked events.
     pub fn events(&self) -> u64 {
         self.servers.iter().map(|server| server.events).sum()
+    }
+
+    /// Returns those of the [`rules`] that apply to this trace.
+    pub fn rules(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        rules().filter(|rule| match rule.0 {
+            DECLARED_QUORUM => self.changes == Changes::OnApply,
+            "become_leader.votes_are_a_quorum" => self.changes != Changes::OnApply,
+            "commit.acknowledgers_are_a_quorum" => !self.is_direct,
+            name if name.starts_with("change_configuration") => self.changes == Changes::OnAppend,
+            _ => self.is_direct || !DIRECT.contains(rule),
+        })
     }
 
     /// Says how membership changes were checked, if the version of the trace has them.

@@ -2,7 +2,7 @@
 
 mod changes;
 
-use crate::{Options, Report, Source, Unreadable, audit, rules};
+use crate::{Options, Report, Source, Unreadable, audit};
 use quorate_specification::custom::Properties;
 use serde_json::{Value, json};
 
@@ -95,7 +95,7 @@ fn verdict(files: &[impl AsRef<[u8]>]) -> String {
     let report = check(files).expect("a trace");
     match &report.violation {
         Some(found) => {
-            assert!(rules().any(|(name, _)| name == found.rule), "{}", found.rule);
+            assert!(report.rules().any(|(name, _)| name == found.rule), "{}", found.rule);
             format!("{}: {}", found.rule, found.why)
         }
         None if report.holds() => "holds".into(),

@@ -64,7 +64,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
         Format::Json => print(&format!("{:#}\n", as_json(&report, custom, elapsed)))?,
     }
     arguments.export.audit(directories, &report)?;
-    Ok(verdict(&report).1)
+    Ok(verdict(&report, custom).1)
 }
 
 /// Returns the total size of the files in a directory.
@@ -80,10 +80,12 @@ fn progress(elapsed: Duration, done: u64, length: u64) -> String {
 }
 
 /// Returns the machine-readable verdict and the exit code.
-fn verdict(report: &Report) -> (&'static str, Exit) {
+fn verdict(report: &Report, custom: &Properties) -> (&'static str, Exit) {
     match &report.finding {
         Some(_) => ("violated", Exit::Violated),
-        None if !report.is_complete() => ("incomplete", Exit::Incomplete),
+        None if !report.is_complete() || !custom.unchecked().is_empty() => {
+            ("incomplete", Exit::Incomplete)
+        }
         None => ("holds", Exit::Holds),
     }
 }
@@ -173,7 +175,7 @@ fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
         })
     });
     json!({
-        "verdict": verdict(report).0,
+        "verdict": verdict(report, custom).0,
         "servers": report.servers.iter().map(server).collect::<Vec<Value>>(),
         "invariant": invariants::json(custom, violation.is_some()),
         "seconds": elapsed.as_secs_f64(),

@@ -7,7 +7,7 @@ use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::invariants;
-use quorate_explorer::foreign;
+use quorate_explorer::foreign_with;
 use quorate_specification::custom::Properties;
 use quorate_trace::{Finding, Options, Report, ServerSummary, Source, Unreadable, audit, rules};
 use serde_json::{Value, json};
@@ -52,14 +52,14 @@ pub(crate) fn run(
         Format::Human => print(&text(&report, custom, html, elapsed))?,
         Format::Json => print(&format!("{:#}\n", as_json(&report, custom, elapsed)))?,
     }
-    Ok(verdict(&report).1)
+    Ok(verdict(&report, custom).1)
 }
 
 /// Returns the machine-readable verdict and the exit code.
-fn verdict(report: &Report) -> (&'static str, Exit) {
+fn verdict(report: &Report, custom: &Properties) -> (&'static str, Exit) {
     match report.violation {
         Some(_) => ("violated", Exit::Violated),
-        None if report.holds() => ("holds", Exit::Holds),
+        None if report.holds() && custom.unchecked().is_empty() => ("holds", Exit::Holds),
         None => ("incomplete", Exit::Incomplete),
     }
 }
@@ -146,10 +146,8 @@ fn page(report: &Report, custom: &Properties) -> String {
     about.extend(report.missing.iter().map(|missing| format!("Incomplete, because {missing}.")));
     about.extend(report.method().map(|method| format!("Checked: {method}")));
     about.push(report.limits().join(" "));
-    let own = custom.formulas().map(|defined| (defined.name(), defined.formula().text()));
-    let mut checked: Vec<(&str, &str)> = rules().collect();
-    checked.splice(..0, own);
-    foreign(&about, &report.frames, checked.into_iter())
+    let is_incomplete = matches!(verdict(report, custom).1, Exit::Incomplete);
+    foreign_with(&about, &report.frames, report.rules(), custom, is_incomplete)
 }
 
 fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
@@ -165,7 +163,7 @@ fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
         };
     let finding = |Finding { rule, why, server, file, line, .. }: &Finding| json!({ "property": rule, "why": why, "server": server, "file": file, "line": line });
     json!({
-        "verdict": verdict(report).0,
+        "verdict": verdict(report, custom).0,
         "seconds": elapsed.as_secs_f64(),
         "method": if report.is_direct { "direct" } else { "guards" },
         "merged": report.is_merged,
