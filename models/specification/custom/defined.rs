@@ -9,10 +9,9 @@ use crate::transition::{Transition, Violation};
 use core::fmt;
 use quorate_cluster::{Action, Cluster, Server};
 use quorate_core::Index;
+use quorate_formula::whole::interned;
 use quorate_formula::{Error, Evaluation, Formula, Position, Shape, Step, View};
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 /// The name under which a check reports a property that it cannot evaluate, such as a formula with
 /// an index outside a log. Such a violation is no verdict on the property.
@@ -200,14 +199,4 @@ pub(super) fn is_reserved(name: &str) -> bool {
     // Released programs may have a safety property with this name, which keeps it.
     let is_built_in = definition(name).is_some() && name != "Convergence";
     is_built_in || reachability::find(name).is_some() || others.contains(&name)
-}
-
-/// Returns a name that lives as long as the process, as a [`Violation`] needs it. Each distinct name
-/// is allocated once.
-fn interned(name: &str) -> &'static str {
-    static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
-    let name = names.get(name).copied().unwrap_or_else(|| name.to_owned().leak());
-    names.insert(name);
-    name
 }

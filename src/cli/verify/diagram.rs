@@ -6,6 +6,7 @@ use quorate_cluster::Action;
 use quorate_core::{ServerId, Successor};
 use quorate_explorer::Notes;
 use quorate_models::Counterexample;
+use quorate_specification::custom::EVALUATION;
 use quorate_specification::{
     AbridgedFrame, ConfigurationFrame, EntryFrame, Frame, Scenario, ScenarioError, ServerFrame,
     SnapshotFrame, abridged_frames,
@@ -155,7 +156,8 @@ fn events(before: &[ServerFrame], frame: &Frame) -> Vec<String> {
     }
     let refusals = frame.did.iter().filter(|event| event.starts_with("refuses the change"));
     events.extend(refusals.cloned());
-    events.extend(frame.violated.iter().map(|(property, _)| format!("violates {property}")));
+    let violated = frame.violated.iter().filter(|(property, _)| *property != EVALUATION);
+    events.extend(violated.map(|(property, _)| format!("violates {property}")));
     events
 }
 

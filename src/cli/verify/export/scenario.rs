@@ -5,6 +5,7 @@ use super::step::Step;
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_cluster::{Action, Server};
 use quorate_explorer::Notes;
+use quorate_specification::custom::EVALUATION;
 use quorate_specification::{AbridgedFrame, CheckedCluster, Scenario, abridged_frames, guarded};
 
 /// Runs a scenario. Frames have the actions, lines and violations, but no whole logs. So a second
@@ -22,7 +23,7 @@ pub(super) fn export(text: &str, documents: &mut Documents<'_>) -> Result<(), Fa
             // The action is possible, and the frame reports a failed assertion.
             let _ = guarded(|| cluster.perform(&parameters, action));
         }
-        frame.violated.retain(|(property, _)| !known.contains(property));
+        frame.violated.retain(|(property, _)| *property != EVALUATION && !known.contains(property));
         known.extend(frame.violated.iter().map(|(property, _)| *property));
         note.extend(notes.before(frame.line));
         documents.add(&Step {
