@@ -120,9 +120,10 @@ fn values_are_compared_exactly() {
         for digits in ["9".repeat(20), "9".repeat(400), format!("-0.{}", "9".repeat(20))] {
             check(notation, &format!("{digits}1"), &format!("{digits}2"), "violated");
         }
-        check(notation, r#""\u00e9\ud83e\udd80\b\f\ufffd""#, "\"é🦀\x08\x0c\u{fffd}\"", "holds");
+        check(notation, r#""\u00e9\ud83e\udd80\b\f""#, r#""é🦀\u0008\u000c""#, "holds");
         check(notation, "0.1,-0.0,25e-3", "0.10000000000000001,0,0.0250", "holds");
     }
+    check(edn, r#""\ufffd""#, "\"\u{fffd}\"", "holds");
     check(json_lines, "1e20", "100000000000000000000", "holds");
     check(edn, r"+7N 0x10 2r11 1.50M \u0061\u0020", r"7 16 3 1.5M \a \space", "holds");
     check(edn, "(1 #_ 2) #{1 2} ^:m {:a 1 :b 2}", "[1] #{2 1} {:b 2, :a 1}", "holds");

@@ -17,6 +17,9 @@ const FIRST_BUDGET: u64 = 200_000;
 /// The factor by which the budget grows in each round.
 const GROWTH: u64 = 10;
 
+/// The most unknown outcomes with which a search is tried only for the report. Each slows all steps.
+const FEW_UNKNOWN: usize = 100;
+
 /// The result for all keys.
 #[derive(Debug)]
 pub(super) enum Outcome<'a> {
@@ -47,8 +50,10 @@ pub(super) fn check<'a>(
         let direct = sources::unexplained(operations, initial);
         let Some(Unexplained { read: unexplained, .. }) = direct else { continue };
         // The verdict is certain. A short search may still find an order that illustrates it.
-        return Outcome::Refuted(match check_key(operations, initial, FIRST_BUDGET.min(budget)) {
-            Verdict::NotLinearizable(found) => refuted(key, operations, &found),
+        let unknown = operations.iter().filter(|one| one.completed.is_none()).count();
+        let search = || check_key(operations, initial, FIRST_BUDGET.min(budget));
+        return Outcome::Refuted(match (unknown <= FEW_UNKNOWN).then(search) {
+            Some(Verdict::NotLinearizable(found)) => refuted(key, operations, &found),
             _ => Refuted { key, unexplained, order: Vec::new(), open: Vec::new(), direct },
         });
     }
