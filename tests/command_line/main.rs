@@ -23,6 +23,8 @@ mod show;
 mod simulate;
 mod simulate_servers;
 mod snapshots;
+mod specifications;
 mod stops;
 mod texts;
+mod verdicts;
 mod without_proc;

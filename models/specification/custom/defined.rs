@@ -9,10 +9,9 @@ use crate::transition::{Transition, Violation};
 use core::fmt;
 use quorate_cluster::{Action, Cluster, Server};
 use quorate_core::Index;
+use quorate_formula::whole::interned;
 use quorate_formula::{Error, Evaluation, Formula, Position, Shape, Step, View};
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 
 /// The name under which a check reports a property that it cannot evaluate, such as a formula with
 /// an index outside a log. Such a violation is no verdict on the property.
@@ -53,10 +52,7 @@ impl fmt::Display for VacuousImplication {
 impl Defined {
     /// Returns a property that must hold.
     pub(super) fn property(formula: Formula) -> Defined {
-        let is_taken = is_reserved(formula.name())
-            || (formula.shape().is_some() && definition(formula.name()).is_some());
-        let prefix = if is_taken { "own." } else { "" };
-        let name = interned(&format!("{prefix}{}", formula.name()));
+        let name = interned(&reported_name(formula.name(), formula.shape().is_some()));
         Defined { name, formula, failure: "the formula is false", premises: AtomicU64::new(0) }
     }
 
@@ -123,7 +119,7 @@ impl Defined {
         Cluster { servers, history, .. }: &Cluster,
     ) -> Result<(), Violation> {
         let step = Step::new(before, after, restarted, servers.len(), &history.committed);
-        self.verdict(self.formula.check_step(&step))
+        self.verdict(self.formula.check_step(&step.among(servers)))
     }
 
     /// Returns whether [`Defined::check_step`] reads more than the acting server. The history has
@@ -170,14 +166,16 @@ impl Defined {
     }
 
     fn verdict(&self, evaluated: Result<Evaluation, Error>) -> Result<(), Violation> {
-        let Evaluation { holds, bindings, .. } = self.noted(evaluated)?;
+        let Evaluation { holds, bindings, conjunct, .. } = self.noted(evaluated)?;
         if holds {
             return Ok(());
         }
         let values = bindings.iter().map(|(variable, value)| format!("{variable} = {value}"));
         let values = values.collect::<Vec<String>>().join(", ");
         let link = if values.is_empty() { "" } else { " for " };
-        Err(Violation { property: self.name, why: format!("{}{link}{values}", self.failure) })
+        let part = conjunct.map(|text| format!("; the conjunct {text} fails")).unwrap_or_default();
+        let why = format!("{}{link}{values}{part}", self.failure);
+        Err(Violation { property: self.name, why })
     }
 }
 
@@ -185,6 +183,12 @@ impl Defined {
 fn acting_server<'a>(transition: &Transition<'a>) -> Option<[&'a Server; 2]> {
     let id = transition.acting()?;
     Some([transition.before.server(id)?, transition.after.server(id)?])
+}
+
+/// Returns the name of a definition in reports.
+pub(super) fn reported_name(name: &str, is_temporal: bool) -> String {
+    let is_taken = is_reserved(name) || (is_temporal && definition(name).is_some());
+    if is_taken { format!("own.{name}") } else { name.to_owned() }
 }
 
 /// Returns whether reports use a name for something else.
@@ -195,14 +199,4 @@ pub(super) fn is_reserved(name: &str) -> bool {
     // Released programs may have a safety property with this name, which keeps it.
     let is_built_in = definition(name).is_some() && name != "Convergence";
     is_built_in || reachability::find(name).is_some() || others.contains(&name)
-}
-
-/// Returns a name that lives as long as the process, as a [`Violation`] needs it. Each distinct name
-/// is allocated once.
-fn interned(name: &str) -> &'static str {
-    static NAMES: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
-    let name = names.get(name).copied().unwrap_or_else(|| name.to_owned().leak());
-    names.insert(name);
-    name
 }
