@@ -108,7 +108,7 @@ function tags(frame, before) {
   const hasNewLeader = frame.servers.some(({ role }, place) =>
     role === "leader" && before.servers[place].role !== role);
   const known = new Set(before.violated.map(([name]) => name));
-  const violated = frame.violated.filter(([name]) => !known.has(name));
+  const violated = frame.violated.filter(([name]) => name !== "Evaluation" && !known.has(name));
   const committed = frame.committed.length;
   return [
     hasNewLeader && h("span", { class: "tag" }, "leader"),
