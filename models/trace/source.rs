@@ -1,8 +1,7 @@
 //! Reads the lines of a trace one at a time, because a trace may exceed the memory.
 
 use std::fmt;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::io::{self, BufRead, Cursor, ErrorKind, Read};
 use std::path::Path;
 
 /// The maximum length of a line, in bytes.
@@ -55,9 +54,9 @@ impl<'a> Source<'a> {
         let name = path.display().to_string();
         let failed = |error: io::Error| Unreadable {
             message: format!("{name}: {error}; expected a file with a trace"),
-            is_missing: error.kind() != ErrorKind::FileTooLarge,
+            is_missing: !matches!(error.kind(), ErrorKind::FileTooLarge | ErrorKind::InvalidData),
         };
-        let mut reader = BufReader::with_capacity(1 << 16, File::open(path).map_err(failed)?);
+        let mut reader = quorate_text::open(path).map_err(failed)?;
         let start = reader.fill_buf().map_err(failed)?;
         let is_wide = start.iter().take(4).any(|byte| *byte == 0);
         let has_other_line_ends = start.contains(&b'\r') && !start.contains(&b'\n');
