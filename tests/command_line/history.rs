@@ -122,9 +122,13 @@ fn values_are_compared_exactly() {
         }
         check(notation, r#""\u00e9\ud83e\udd80\b\f""#, r#""é🦀\u0008\u000c""#, "holds");
         check(notation, "0.1,-0.0,25e-3", "0.10000000000000001,0,0.0250", "holds");
+        check(notation, "1e23,1e-45", "9.999999999999999e22,9.9999999999999998e-46", "holds");
+        check(notation, "1e400", "2e400", "violated");
+        check(notation, "1e-400", "0", "violated");
     }
     check(edn, r#""\ufffd""#, "\"\u{fffd}\"", "holds");
     check(json_lines, "1e20", "100000000000000000000", "holds");
+    check(edn, "0x10N", "16", "holds");
     check(edn, r"+7N 0x10 2r11 1.50M \u0061\u0020", r"7 16 3 1.5M \a \space", "holds");
     check(edn, "(1 #_ 2) #{1 2} ^:m {:a 1 :b 2}", "[1] #{2 1} {:b 2, :a 1}", "holds");
     let printed = r##"##NaN ##-Inf 1/3 \] #"\d\"" #'a/b #:a{:b 1} #object[A 0x1f "a"] #<A b>"##;

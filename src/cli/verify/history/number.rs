@@ -9,7 +9,7 @@ pub(super) fn canonical(word: &str) -> Option<String> {
     let word = word.trim_start_matches(['+', '-']);
     let in_radix = |digits, radix| decimal(&u128::from_str_radix(digits, radix).ok()?.to_string());
     let magnitude = if let Some(("0", digits)) = word.split_once(['x', 'X']) {
-        in_radix(digits, 16)?
+        in_radix(digits.strip_suffix('N').unwrap_or(digits), 16)?
     } else if let Some((radix, digits)) = word.split_once(['r', 'R']) {
         in_radix(digits, radix.parse().ok().filter(|radix| (2..=36).contains(radix))?)?
     } else if let Some((numerator, denominator)) = word.split_once('/') {
@@ -18,9 +18,14 @@ pub(super) fn canonical(word: &str) -> Option<String> {
         decimal(exact)?
     } else {
         let exact = decimal(word.strip_suffix('N').unwrap_or(word))?;
-        let is_short = exact.trim_start_matches(['0', '.']).len() <= DOUBLE_DIGITS + 1;
+        let digits = exact.split('e').next()?.replace('.', "").trim_matches('0').len();
+        let is_double =
+            digits <= DOUBLE_DIGITS && (exact.contains('.') || word.contains(['e', 'E']));
         // Printers of doubles disagree on the last digits, as in 0.10000000000000001.
-        if is_short && exact.contains('.') { exact.parse::<f64>().ok()?.to_string() } else { exact }
+        match word.parse::<f64>() {
+            Ok(double) if is_double && double.is_normal() => decimal(&double.to_string())?,
+            _ => exact,
+        }
     };
     Some(if magnitude == "0" { magnitude } else { format!("{sign}{magnitude}") })
 }
