@@ -25,6 +25,8 @@ use std::collections::BTreeSet;
 #[derive(Clone, Default)]
 pub(crate) struct Uses {
     pub(crate) reads: Reads,
+    /// What `A` reads in `[][A]_v`.
+    pub(crate) action_reads: Option<Reads>,
     pub(crate) implications: Vec<Position>,
     /// The definitions, by the positions of their names.
     pub(crate) definitions: BTreeSet<Position>,
@@ -166,12 +168,23 @@ impl<'f> Compiler<'f> {
     ) -> Result<Compiled, Error> {
         let (at, mut lacking) = (subscript.position, Vec::new());
         let stutters = self.unchanged(subscript, at, Scope::default(), Some(&mut lacking))?.0;
-        let Compiled { code: action, of, uses } = self.predicate(action)?;
+        let is_constant = self.uses.reads == Reads::default();
+        if is_constant && lacking.is_empty() {
+            return Err(at.error(
+                "this subscript never changes, so no step would be checked; give it a variable",
+            ));
+        }
+        let of_subscript = std::mem::take(&mut self.uses.reads);
+        let Compiled { code: action, of, mut uses } = self.predicate(action)?;
+        uses.action_reads = Some(uses.reads);
+        uses.reads.add_all(of_subscript);
         let mut if_so = Instruction::Scalar(1);
-        if let Some(name) = lacking.first() {
+        if !lacking.is_empty() {
+            let how = if is_constant { "by our variables" } else { "as 0 to skip such steps" };
             let undefined = Instruction::Undefined(format!(
-                "the action is false in a step that may change `{name}`, which our servers do not \
-                 have; to skip such steps, write `{name} == 0` in a file for --mapping"
+                "the action is false in a step that may change `{}`, which our servers do not \
+                 have; in a file for --mapping, define each {how}",
+                lacking.join("`, `")
             ));
             if_so = Instruction::Cases(vec![
                 action.clone(),
@@ -567,7 +580,8 @@ impl<'f> Compiler<'f> {
                         self.uses.definitions.insert(named.name.position);
                         (Some(std::slice::from_ref(&named.body)), outer)
                     }
-                    (Err(_), Some(lacking)) => {
+                    // An error elsewhere is in a definition, which may hide variables of ours.
+                    (Err(error), Some(lacking)) if error.position == operand.position => {
                         lacking.push(name);
                         (Some(&[][..]), scope)
                     }

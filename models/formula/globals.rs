@@ -10,6 +10,11 @@ pub(crate) const SUPPLIED: [&str; 5] = ["Server", "Nil", "Follower", "Candidate"
 /// The remedy for a name that has no meaning here.
 pub(crate) const MAP_IT: &str = "define it in a file for --mapping";
 
+/// Returns the remedy for a model value or a string. Only the user knows whether it is a role.
+fn map_value(name: &str) -> String {
+    format!("{MAP_IT}, with `{name} == OtherRole(1)` if it is a role that our servers never have")
+}
+
 /// The meaning of a name. Only the properties that use a refused or invalid one go unchecked.
 pub(crate) enum Global {
     Defined(Definition),
@@ -17,6 +22,8 @@ pub(crate) enum Global {
     BuiltIn,
     /// The reason why it has no meaning, as the end of a sentence about it.
     Refused(String),
+    /// A constant that the configuration sets to a model value or a string.
+    ModelValue,
     /// A definition outside the subset.
     Invalid(Error),
 }
@@ -57,7 +64,9 @@ impl Globals {
             // A constant with this name may have another value than the string.
             return match SUPPLIED[1..].contains(&name) && !matches!(global, Some(Global::BuiltIn)) {
                 true => Ok(None),
-                false => Err(at.error(format!("the string {text} stands for `{name}`; {MAP_IT}"))),
+                false => Err(
+                    at.error(format!("the string {text} stands for `{name}`; {}", map_value(name)))
+                ),
             };
         }
         let is_standard = || {
@@ -67,6 +76,10 @@ impl Globals {
         match (global, self.instance) {
             (Some(Global::Defined(definition)), _) => Ok(Some(definition)),
             (Some(Global::Refused(why)), _) => Err(at.error(format!("`{name}` {why}; {MAP_IT}"))),
+            (Some(Global::ModelValue), _) => Err(at.error(format!(
+                "`{name}` is a constant without a value in our model; {}",
+                map_value(name)
+            ))),
             (Some(Global::Invalid(error)), _) => Err(error.clone()),
             (None, Some(instance)) if !is_standard() => Err(at.error(format!(
                 "`{name}` may stem from the INSTANCE in {instance}, which is not read; use \

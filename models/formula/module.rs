@@ -219,6 +219,7 @@ pub struct Formula {
     parameter: Option<String>,
     code: Arc<Code>,
     reads: Reads,
+    action_reads: Option<Reads>,
     implications: Vec<Position>,
     shape: Option<Shape>,
     reads_cluster: bool,
@@ -235,6 +236,7 @@ impl Formula {
             parameter: parameter.map(|parameter| parameter.text.clone()),
             code: Arc::new(compiled.code),
             reads: compiled.uses.reads,
+            action_reads: compiled.uses.action_reads,
             implications: compiled.uses.implications,
             shape: None,
             reads_cluster: false,
@@ -267,6 +269,12 @@ impl Formula {
     #[doc(hidden)]
     pub const fn reads_cluster(&self) -> bool {
         self.reads_cluster
+    }
+
+    /// Returns the volatile variables that it reads outside a subscript, each with its durable one.
+    #[doc(hidden)]
+    pub fn volatile(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+        self.action_reads.unwrap_or(self.reads).volatile()
     }
 
     /// Returns another property that uses this one, which may thus be meant only as a helper.

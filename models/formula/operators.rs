@@ -11,6 +11,7 @@ pub(crate) enum Shape {
     Bool,
     Int,
     Server,
+    Role,
     Payload,
     T,
     Set(&'static Shape),
@@ -24,6 +25,7 @@ impl Shape {
             Shape::Bool => Type::Bool,
             Shape::Int => Type::Int,
             Shape::Server => Type::Server,
+            Shape::Role => Type::Role,
             Shape::Payload => Type::Payload,
             Shape::T => t.clone(),
             Shape::Set(element) => element.with(t).set(),
@@ -117,6 +119,7 @@ pub(crate) const OPERATORS: &[Operator] = &[
     row("Range", &[SEQ], SET, |x, meter| meter.set(flattened(x))),
     row("VotersOf", &[Shape::Payload], SERVERS, |x, _| servers(&x[0], Configuration::voters)),
     row("OutgoingOf", &[Shape::Payload], SERVERS, |x, _| servers(&x[0], Configuration::outgoing)),
+    row("OtherRole", &[INT], Shape::Role, other_role),
 ];
 
 /// Counts the work of an evaluation. The count depends on the sizes of values and never on their
@@ -161,6 +164,14 @@ fn negated(truth: Datum<'_>) -> Datum<'_> {
 
 pub(crate) fn equal<'a>(x: &[Datum<'a>], meter: &mut Meter) -> Outcome<'a> {
     meter.spend(x[0].size().min(x[1].size())).map(|()| Datum::truth(x[0] == x[1]))
+}
+
+/// A role that no server has. It is negative, because the roles of servers count from 0.
+fn other_role<'a>(x: &[Datum<'a>], _: &mut Meter) -> Outcome<'a> {
+    match x[0].scalar() {
+        number @ 1.. => Ok(Datum::Scalar(-number)),
+        number => Err(format!("there is no OtherRole({number}); count from 1")),
+    }
 }
 
 fn checked<'a>(number: Option<i64>) -> Outcome<'a> {

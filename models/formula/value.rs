@@ -49,7 +49,10 @@ impl Value {
             (Type::Server, _) => {
                 ServerId::new(datum.scalar() as u32).map_or(Value::Nil, Value::Server)
             }
-            (Type::Role, _) => Value::Name(ROLES[datum.scalar() as usize].to_owned()),
+            (Type::Role, _) => Value::Name(match datum.scalar() {
+                ours @ 0.. => ROLES[ours as usize].to_owned(),
+                other => format!("OtherRole({})", -other),
+            }),
             (Type::Set(element), _) => Value::Set(all(datum, element)),
             (Type::Sequence(item), _) => Value::Seq(all(datum, item)),
             (Type::Function(argument, result), _) => {

@@ -294,6 +294,11 @@ impl Reads {
         self.variables |= 1 << variable as u32;
     }
 
+    pub(crate) const fn add_all(&mut self, other: Reads) {
+        self.variables |= other.variables;
+        self.history |= other.history;
+    }
+
     pub(crate) const fn add_history(&mut self) {
         self.history = true;
     }
@@ -314,8 +319,7 @@ impl Reads {
     }
 
     /// Returns those of its variables that a crash resets, each with its counterpart on the disk.
-    #[doc(hidden)]
-    pub fn volatile(self) -> impl Iterator<Item = (&'static str, &'static str)> {
+    pub(crate) fn volatile(self) -> impl Iterator<Item = (&'static str, &'static str)> {
         use Variable::*;
         let name = |variable: Variable| VARIABLES[variable as usize].0;
         let pairs = [(CurrentTerm, DurableTerm), (VotedFor, DurableVote), (Log, DurableLog)];

@@ -16,7 +16,7 @@ pub fn hints(custom: &Properties, property: &str, run: Option<&Scenario>) -> Vec
              LOCAL before its definition."
         ));
     }
-    let (volatile, durable): (Vec<&str>, Vec<&str>) = formula.reads().volatile().unzip();
+    let (volatile, durable): (Vec<&str>, Vec<&str>) = formula.volatile().unzip();
     if !volatile.is_empty() && run.is_none_or(|run| has(run, ActionKind::Crash)) {
         let (volatile, durable) = (volatile.join(" and "), durable.join(" and "));
         let how = if custom.is_specification() { " through --mapping" } else { "" };

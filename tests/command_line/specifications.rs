@@ -25,6 +25,7 @@ fn each_refusal_leads_to_a_verdict() {
         ("M.cfg", "INVARIANT Counted NoBoss", plain, 2, "Base.tla, line 7"),
         ("M.cfg", "PROPERTY Alone", &format!("{mapped} --save run.txt"), 1, "VIOLATED Alone"),
         ("Base.tla", "", "replay run.txt", 1, "VIOLATED Alone"),
+        ("own.cfg", "P == TRUE", "check small --invariant own.cfg", 0, "EXHAUSTED"),
         ("M.tla", "P == TRUE", "check small --invariant M.tla --mapping map.tla", 64, ".cfg"),
     ] {
         session.write(file, text);

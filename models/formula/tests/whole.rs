@@ -49,6 +49,11 @@ P == \A s \in Server : state[s] # "Boss"   ¦ ¦ ¦ the string "Boss"
 P == \A s \in Server : state[s] # "Boss"   ¦ ¦ Boss == Follower ¦ fails
 P == \A s \in Server : state[s] = "Follower" ¦ ¦ ¦ holds
 P == \A s \in Server : log[s] # <<1>> ¦ ¦ ¦ needs Seq(Entry)
+P == \A s \in Server : state[s] # Boss ¦ CONSTANT Boss = Boss ¦ ¦ `Boss == OtherRole(1)`
+P == \A s \in Server : state[s] # Boss ¦ CONSTANT Boss = Boss ¦ Boss == OtherRole(1) ¦ holds
+P == \A r \in {Boss} : r \in {Leader, Candidate, "Idle"} ¦ ¦ Boss == OtherRole(1)⏎Idle == OtherRole(2) ¦ fails
+P == TRUE⏎Q == [][FALSE]_mail         ¦ PROPERTY Q ¦ mail == 0 ¦ never changes
+P == TRUE⏎v == <<log, 2^2>>⏎Q == [][FALSE]_<<state, v>> ¦ PROPERTY Q ¦ ¦ `^` is not in the subset
 P == mail = {}                        ¦ ¦ ¦ our servers do not have
 P == leaders = {}                     ¦ ¦ ¦ may differ
 P == leaders = {}                     ¦ ¦ leaders == leaders ¦ holds
@@ -58,6 +63,7 @@ P == 1 = 1 ^ 2                        ¦ ¦ ¦ `^` is not in the subset
 P == TRUE⏎  /\ Seven == 8             ¦ ¦ ¦ unchecked
 a \o b == a⏎P == <<>> \o <<>> = <<>>  ¦ ¦ ¦ unchecked
 INSTANCE Other⏎P == Min({1}) = 1      ¦ ¦ ¦ may stem from the INSTANCE
+INSTANCE Other⏎P == TRUE              ¦ CONSTRAINT Far INVARIENT Low ¦ ¦ did you mean `INVARIANT`?
 P == state' = state                   ¦ ¦ ¦ can describe a step
 P == TRUE                             ¦ PROPERTY P ¦ ¦ unchecked M.cfg, line 2
 P == TRUE⏎Q == []FALSE                ¦ PROPERTY Q ¦ ¦ fails
@@ -119,6 +125,14 @@ fn an_action_describes_all_servers_whenever_its_subscript_changes() {
         let found = (verdicts.contains(&Some(false)), verdicts.contains(&None));
         assert_eq!(found, (fails, is_undecided), "{action}");
     }
+}
+
+#[test]
+fn a_subscript_is_read_but_gets_no_hint_about_crashes() {
+    let module = load("P == [][currentTerm' = currentTerm]_vars", "PROPERTY P", "").unwrap();
+    let formula = &module.properties()[0];
+    assert!(formula.reads().logs());
+    assert_eq!(Vec::from_iter(formula.volatile()), [("currentTerm", "durableTerm")]);
 }
 
 #[test]

@@ -100,8 +100,10 @@ fn assigned(globals: &Globals, setting: &Setting<'_>) -> Result<Global, Error> {
         return Ok(Global::Refused("is replaced in one module only".to_owned()));
     } else if first.text != name.text && SUPPLIED.contains(&first.text) {
         call(first.text, Vec::new())?
-    } else if SUPPLIED.contains(&name.text) || !(is_override || value.iter().all(is_literal)) {
-        return Ok(constant(name.text));
+    } else if SUPPLIED.contains(&name.text) {
+        return Ok(Global::BuiltIn);
+    } else if !(is_override || value.iter().all(is_literal)) {
+        return Ok(if value.len() == 1 { Global::ModelValue } else { constant(name.text) });
     } else if is_override {
         if let Some(other) = globals.find(first.text, first.position)? {
             parameters.clone_from(&other.parameters);

@@ -128,10 +128,17 @@ fn must_be_defined(
     globals: &Globals,
     Token { text, position, .. }: Token<'_>,
 ) -> Result<(), Error> {
-    let Ok(None) = globals.find(text, position) else { return Ok(()) };
+    let keywords = ["INVARIANT", "PROPERTY", "PROPERTIES"];
+    let is_like_keyword =
+        !text.contains(char::is_lowercase) && nearest(text, keywords.into_iter()).is_some();
+    match globals.find(text, position) {
+        Ok(None) => {}
+        // An INSTANCE may define any name, but hardly this one.
+        Err(_) if is_like_keyword && globals.get(text, position).is_none() => {}
+        _ => return Ok(()),
+    }
     let names = globals.names.keys().filter(|(file, _)| file.is_none()).map(|(_, name)| &**name);
-    let similar =
-        nearest(text, names.chain(["INVARIANT", "PROPERTY"]).filter(|name| *name != text));
+    let similar = nearest(text, names.chain(keywords).filter(|name| *name != text));
     let remedy = similar.map_or("remove it".into(), |name| format!("did you mean `{name}`?"));
     Err(position.error(format!("no module defines `{text}`; {remedy}")))
 }

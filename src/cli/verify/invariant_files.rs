@@ -53,7 +53,14 @@ impl Invariants {
     pub(crate) fn load(&self) -> Result<Properties, Failure> {
         let Some(file) = &self.invariant else { return Ok(Properties::default()) };
         if is_configuration(file) {
-            let text = self.bundle(file, &FILE.read_lossy(file)?)?;
+            let text = FILE.read_lossy(file)?;
+            // A file of definitions may have any name. No configuration of TLC parses as one.
+            if let (Ok(properties), None) = (Properties::parse(&text), &self.mapping)
+                && !properties.is_empty()
+            {
+                return Ok(properties);
+            }
+            let text = self.bundle(file, &text)?;
             return Properties::parse(&text).map_err(|why| Failure::new(Exit::BadData, why));
         }
         let (text, configuration) = (FILE.read(file)?, file.with_extension("cfg"));
