@@ -183,7 +183,7 @@ fn event<'a>(line: usize, map: &Edn<'a>) -> Result<Event<'a>, String> {
 }
 
 /// A message of a log that begins like an event, with a number and a keyword.
-struct Message<'a> {
+struct LogLine<'a> {
     line: usize,
     logger: &'a str,
     process: &'a str,
@@ -204,7 +204,7 @@ fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
         functions.insert(invocation.function);
     }
     let (mut events, whole_lines) = (Vec::new(), text.matches('\n').count());
-    for Message { line, logger, process, phase, function, rest } in messages {
+    for LogLine { line, logger, process, phase, function, rest } in messages {
         // Two of three signs make an event, so a damaged one is refused instead of skipped.
         let has_type = matches!(&*phase, "invoke" | "ok" | "fail" | "info");
         let signs = [has_type, loggers.contains(logger), functions.contains(&function)];
@@ -234,7 +234,7 @@ fn log_lines(text: &str) -> Result<Vec<Event<'_>>, LineError> {
 }
 
 /// Finds a number and a keyword at the start of a line, or after the name of a logger.
-fn message(line: usize, text: &str) -> Option<Message<'_>> {
+fn message(line: usize, text: &str) -> Option<LogLine<'_>> {
     let (mut rest, mut logger, mut begins_message) = (text.trim_start(), "", true);
     while !rest.is_empty() {
         let word;
@@ -245,7 +245,7 @@ fn message(line: usize, text: &str) -> Option<Message<'_>> {
             let (function, rest) = first_word(rest);
             let function = function.trim_start_matches(':').to_lowercase();
             let phase = phase.to_lowercase();
-            return Some(Message { line, logger, process: word, phase, function, rest });
+            return Some(LogLine { line, logger, process: word, phase, function, rest });
         }
         begins_message = word.ends_with(['-', ':']) || word.starts_with("jepsen.");
         logger = if matches!(word, "-" | ":") { logger } else { word };
