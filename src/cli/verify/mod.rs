@@ -35,7 +35,7 @@ use explore::FetchStatus;
 /// A subcommand that checks something or shows a run.
 #[derive(clap::Subcommand)]
 pub(crate) enum VerifyCommand {
-    Check(check::arguments::CheckArguments),
+    Check(Box<check::arguments::CheckArguments>),
     Explore(explore::ExploreArguments),
     Show(show::ShowArguments),
     Simulate(simulate::arguments::SimulateArguments),
