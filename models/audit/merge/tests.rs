@@ -338,7 +338,9 @@ fn custom_properties_see_the_true_indices_and_every_restart() {
         let holds =
             r"P == \A i \in Server : commitIndex[i] <= Len(committed) /\ Len(log[i]) <= 506";
         assert_eq!(audited(holds), None);
-        assert_eq!(audited(&holds.replace("506", "505")), false_for(1));
+        let conjunct = "; the conjunct `Len(log[i]) <= 505` in line 1 fails";
+        let too_long = false_for(1).map(|(server, why)| (server, why + conjunct));
+        assert_eq!(audited(&holds.replace("506", "505")), too_long);
         assert_eq!(audited("P(i) == commitIndex'[i] >= commitIndex[i]"), false_for(2));
     }
 }
