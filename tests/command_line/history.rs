@@ -128,6 +128,9 @@ fn values_are_compared_exactly() {
     }
     check(edn, r#""\ufffd""#, "\"\u{fffd}\"", "holds");
     check(json_lines, "1e20", "100000000000000000000", "holds");
+    check(edn, "{1 2, 1.0 3, 1M 4} #{1.0 2}", "{1.0M 4, 1e0 3, 1 2} #{1 2}", "holds");
+    check(edn, "{1 2, 1.0 3}", "{1 3, 1.0 2}", "violated");
+    check(edn, "#{[1] [1.0]}", "#{[1]}", "violated");
     check(edn, "0x10N", "16", "holds");
     check(edn, r"+7N 0x10 2r11 1.50M \u0061\u0020", r"7 16 3 1.5M \a \space", "holds");
     check(edn, "(1 #_ 2) #{1 2} ^:m {:a 1 :b 2}", "[1] #{2 1} {:b 2, :a 1}", "holds");

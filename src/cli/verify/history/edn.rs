@@ -53,10 +53,16 @@ pub(super) struct Reader<'a> {
     /// The text after the last value, or after the cause of an error.
     pub(super) rest: &'a str,
     /// Whether the text is valid JSON, which differs from EDN in colons and `null`.
-    pub(super) is_json: bool,
+    is_json: bool,
+    /// Whether 1, 1.0 and 1M differ. They do within a set or a map that needs this for distinct keys.
+    keeps_types: bool,
 }
 
 impl<'a> Reader<'a> {
+    pub(super) fn new(text: &'a str, is_json: bool) -> Self {
+        Reader { rest: text, is_json, keeps_types: false }
+    }
+
     /// Reads a value that is nested in `depth` others.
     pub(super) fn value(&mut self, depth: usize) -> Result<Edn<'a>, String> {
         if depth > MAX_DEPTH {
@@ -72,7 +78,7 @@ impl<'a> Reader<'a> {
             [b'[', ..] => Edn::List(self.items("[", ']', depth)?),
             [b'{', ..] => self.map(depth)?,
             [b'"', ..] => Edn::Str(unescaped(self.quoted("\"", b'"')?)?),
-            [b'#', b'{', ..] => Edn::Set(self.items("#{", '}', depth)?.into_iter().collect()),
+            [b'#', b'{', ..] => Edn::Set(self.keyed("#{", 1, depth)?.into_iter().collect()),
             [b'#', b'"', ..] => Edn::Atom(format!("#\"{}\"", self.quoted("#\"", b'"')?).into()),
             [b'#', b'<', ..] => Edn::Atom(format!("#<{}>", self.quoted("#<", b'>')?).into()),
             [b'#', b'#' | b'\'', ..] => Edn::Atom(self.word(2).into()),
@@ -80,8 +86,8 @@ impl<'a> Reader<'a> {
             [b':', ..] => Edn::Key(self.word(1)[1..].into()),
             [b'\\', ..] => Edn::Atom(character(self.word(2)).into()),
             [b'0'..=b'9', ..] | [b'+' | b'-', b'0'..=b'9', ..] => {
-                let number = number::canonical(self.word(1));
-                Edn::Atom(number.ok_or("an invalid number; expected EDN")?.into())
+                let spell = if self.keeps_types { number::typed } else { number::canonical };
+                Edn::Atom(spell(self.word(1)).ok_or("an invalid number; expected EDN")?.into())
             }
             _ => match (self.word(1), self.is_json) {
                 ("nil", _) | ("null", true) => Edn::Nil,
@@ -141,8 +147,20 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Reads the items of a set or a map, which has `width` of them for each key.
+    fn keyed(&mut self, open: &str, width: usize, depth: usize) -> Result<Vec<Edn<'a>>, String> {
+        let mut typed = Reader { keeps_types: true, ..*self };
+        let items = self.items(open, '}', depth)?;
+        let mut keys = BTreeSet::new();
+        let are_distinct = items.iter().step_by(width).all(|key| keys.insert(key));
+        if are_distinct || self.keeps_types || self.is_json {
+            return Ok(items);
+        }
+        typed.items(open, '}', depth)
+    }
+
     fn map(&mut self, depth: usize) -> Result<Edn<'a>, String> {
-        let (mut items, mut fields) = (self.items("{", '}', depth)?.into_iter(), BTreeMap::new());
+        let (mut items, mut fields) = (self.keyed("{", 2, depth)?.into_iter(), BTreeMap::new());
         while let Some(key) = items.next() {
             let value = items.next().ok_or("a key without a value; expected EDN")?;
             if fields.insert(key, value).is_some() && !self.is_json {

@@ -116,7 +116,7 @@ fn maps<'a>(
 }
 
 fn read_edn(text: &str) -> Parsed<'_> {
-    read_value(Reader { rest: text, is_json: false })
+    read_value(Reader::new(text, false))
 }
 
 fn read_value(mut reader: Reader<'_>) -> Parsed<'_> {
@@ -133,7 +133,7 @@ fn read_json(text: &str) -> Parsed<'_> {
     // `serde_json` only checks the syntax, because it would round large numbers.
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<IgnoredAny>();
     let (line, found) = match values.next() {
-        Some(Ok(_)) => return read_value(Reader { rest: text, is_json: true }),
+        Some(Ok(_)) => return read_value(Reader::new(text, true)),
         Some(Err(error)) if !error.is_eof() => {
             let message = error.to_string();
             (error.line(), message.split(" at line ").next().unwrap_or_default().to_owned())

@@ -30,6 +30,17 @@ pub(super) fn canonical(word: &str) -> Option<String> {
     Some(if magnitude == "0" { magnitude } else { format!("{sign}{magnitude}") })
 }
 
+/// Like [`canonical`], but an integer, a double and an exact decimal differ, as they do in EDN.
+pub(super) fn typed(word: &str) -> Option<String> {
+    let suffix = match () {
+        () if word.contains(['x', 'X', 'r', 'R']) => "",
+        () if word.ends_with('M') => "M",
+        () if word.contains(['.', 'e', 'E']) => "e0",
+        () => "",
+    };
+    Some(canonical(word)? + suffix)
+}
+
 /// Removes needless zeros from a number without a sign, and a small exponent.
 fn decimal(word: &str) -> Option<String> {
     let (mantissa, exponent) = word.split_once(['e', 'E']).unwrap_or((word, "0"));
