@@ -12,9 +12,10 @@ use crate::{
 };
 use compat::bucket;
 use deadlines::Deadlines;
-use imbl::OrdMap;
 use queries::View;
 use siphasher::sip::SipHasher13;
+use std::num::NonZeroU64;
+use tree::Tree;
 use watches::Tracking;
 
 pub use extensions::Execution;
@@ -26,7 +27,7 @@ const FREED_BY_OTHERS: usize = 2;
 /// Keys with their values. Clones share structure, so cloning is cheap.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Store {
-    values: OrdMap<Place, Stored>,
+    values: Tree<Place, Stored>,
     deadlines: Deadlines,
     tracking: Tracking,
     /// The number of the last change. Only [`Tracking::Keys`] counts changes.
@@ -40,15 +41,28 @@ pub struct Store {
     thresholds: Thresholds,
 }
 
-/// The value of a key, and the number of its last change.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// The value of a key, the number of its last change, and its deadline.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Stored {
     value: Bytes,
     change: u64,
+    /// Only [`Deadlines`] changes it.
+    deadline: Option<NonZeroU64>,
+}
+
+impl Stored {
+    /// Returns the deadline, even if it has passed.
+    fn deadline(&self) -> Option<u64> {
+        self.deadline.map(u64::from)
+    }
+
+    fn has_expired(&self, now: u64) -> bool {
+        self.deadline().is_some_and(|deadline| deadline <= now)
+    }
 }
 
 /// The position of a key.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 struct Place {
     hash: u64,
     key: Bytes,
@@ -89,7 +103,7 @@ impl Store {
 
     /// Returns whether there are no keys.
     pub fn is_empty(&self) -> bool {
-        self.values.is_empty()
+        self.len() == 0
     }
 
     /// Returns the number of keys with a deadline.
@@ -184,7 +198,7 @@ impl Store {
 
     /// Returns the deadline of a key that has not expired.
     fn deadline(&self, key: &Bytes) -> Option<u64> {
-        self.deadlines.get(&Place::of(key)).filter(|deadline| *deadline > self.deadlines.now())
+        self.values.get(&Place::of(key))?.deadline().filter(|deadline| *deadline > self.time())
     }
 
     fn set(
@@ -246,19 +260,17 @@ impl Store {
         let (place, before) = (Place::of(key), self.get(key).cloned());
         let is_changed = match deadline {
             _ if before.is_none() => false,
-            Some(deadline) => {
-                let holds = condition.holds(self.deadlines.get(&place), deadline);
-                if holds {
-                    self.set_deadline(&place, deadline);
-                }
-                holds
-            }
-            None => self.deadlines.remove(&place),
+            Some(deadline) => condition.holds(self.deadline(key), deadline),
+            None => self.deadline(key).is_some(),
         };
         if is_changed {
+            if self.deadlines.has_passed(deadline) {
+                self.remove(&place);
+            }
             let change = self.record_change(&place);
-            if let Some(stored) = self.values.get_mut(&place) {
+            if let Some((place, stored)) = self.values.get_mut(&place) {
                 stored.change = change;
+                self.deadlines.set(place, stored, deadline);
             }
         }
         if get { value(before.as_ref()) } else { Reply::Integer(i64::from(is_changed)) }
@@ -288,44 +300,36 @@ impl Store {
     }
 
     /// Sets a value. Keeps an existing key, so that the memory of the new one is released with its
-    /// log entry.
+    /// log entry. If the deadline has passed, removes the key.
     fn put(&mut self, key: &Bytes, value: Bytes, deadline: Option<u64>) {
         let place = Place::of(key);
         let change = self.record_change(&place);
         self.size += value.len() as u64;
         match self.values.get_mut(&place) {
-            Some(before) => {
-                self.size -= before.value.len() as u64;
-                *before = Stored { value, change };
+            Some((place, stored)) => {
+                self.size -= stored.value.len() as u64;
+                (stored.value, stored.change) = (value, change);
+                self.deadlines.set(place, stored, deadline);
             }
             None => {
                 self.size += key.len() as u64;
-                self.values.insert(place.clone(), Stored { value, change });
+                let mut stored = Stored { value, change, deadline: None };
+                self.deadlines.set(&place, &mut stored, deadline);
+                self.values.insert(place.clone(), stored);
             }
         }
-        match deadline {
-            Some(deadline) => self.set_deadline(&place, deadline),
-            None => _ = self.deadlines.remove(&place),
-        }
-    }
-
-    /// Sets the deadline of an existing key. If it has passed, removes the key.
-    fn set_deadline(&mut self, place: &Place, deadline: u64) {
-        if deadline <= self.deadlines.now() {
-            self.remove(place);
-        } else if let Some((place, _)) = self.values.get_key_value(place) {
-            // Both share the memory of the existing key.
-            self.deadlines.set(place, deadline);
+        if self.deadlines.has_passed(deadline) {
+            self.remove(&place);
         }
     }
 
     /// Removes a key. Returns whether it existed and had not expired.
     fn remove(&mut self, place: &Place) -> bool {
-        let Some(Stored { value, change }) = self.values.remove(place) else { return false };
-        self.size -= (place.key.len() + value.len()) as u64;
-        let has_expired = self.deadlines.has_passed(place);
-        self.deadlines.remove(place);
-        self.record_removal(place, change, has_expired);
+        let Some(mut stored) = self.values.remove(place) else { return false };
+        self.size -= (place.key.len() + stored.value.len()) as u64;
+        let has_expired = stored.has_expired(self.time());
+        self.deadlines.set(place, &mut stored, None);
+        self.record_removal(place, stored.change, has_expired);
         !has_expired
     }
 }
@@ -348,4 +352,5 @@ mod snapshot;
 mod step_replies;
 #[cfg(test)]
 mod tests;
+mod tree;
 mod watches;

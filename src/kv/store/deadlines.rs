@@ -4,18 +4,18 @@
 //! index, even when they replay the log. A command from a server with a slow clock does not turn
 //! the time back; only an operator does.
 
-use super::Place;
-use imbl::{OrdMap, OrdSet};
+use super::tree::Tree;
+use super::{Place, Stored};
 use std::mem;
+use std::num::NonZeroU64;
 
-/// The deadlines of the keys that have one. All times are in milliseconds since 1970.
+/// An index of the keys that have a deadline. All times are in milliseconds since 1970.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Deadlines {
     /// The latest timestamp that any command has carried.
     now: u64,
-    of_keys: OrdMap<Place, u64>,
-    /// The same deadlines, the earliest one first.
-    in_order: OrdSet<(u64, Place)>,
+    /// The deadlines with their keys, the earliest one first.
+    in_order: Tree<(u64, Place), ()>,
     /// The number of those that have passed.
     passed: usize,
 }
@@ -26,7 +26,7 @@ impl Deadlines {
     }
 
     pub(super) fn len(&self) -> usize {
-        self.of_keys.len()
+        self.in_order.len()
     }
 
     /// Advances the time. An earlier time has no effect.
@@ -43,15 +43,20 @@ impl Deadlines {
     /// Returns the keys whose deadlines pass between the own time and this one.
     pub(super) fn due(&self, now: u64) -> impl Iterator<Item = &Place> {
         let may_have_any = now > self.now && self.first().is_some_and(|(first, _)| *first <= now);
-        let later = || self.in_order.range((self.now + 1, Place { hash: 0, key: "".into() })..);
-        let later = may_have_any.then(later).into_iter().flatten();
+        let later = || self.in_order.iter_from((self.now + 1, Place::default()));
+        let later = may_have_any.then(later).into_iter().flatten().map(|(entry, ())| entry);
         later.take_while(move |(deadline, _)| *deadline <= now).map(|(_, place)| place)
     }
 
     /// Moves the time and all deadlines back by the same distance. No deadline has passed.
-    pub(super) fn set_back(&mut self, distance: u64) {
+    pub(super) fn set_back(&mut self, distance: u64, values: &mut Tree<Place, Stored>) {
         let before = mem::replace(self, Deadlines { now: self.now - distance, ..Self::default() });
-        before.of_keys.iter().for_each(|(place, deadline)| self.set(place, deadline - distance));
+        for ((deadline, place), ()) in before.in_order.iter() {
+            if let Some((place, stored)) = values.get_mut(place) {
+                stored.deadline = None;
+                self.set(place, stored, Some(deadline - distance));
+            }
+        }
     }
 
     /// Removes all deadlines.
@@ -59,43 +64,29 @@ impl Deadlines {
         *self = Deadlines { now: self.now, ..Deadlines::default() };
     }
 
-    /// Returns the deadline of a key, even if it has passed.
-    pub(super) fn get(&self, place: &Place) -> Option<u64> {
-        self.of_keys.get(place).copied()
-    }
-
-    /// Returns whether the deadline of a key has passed.
-    pub(super) fn has_passed(&self, place: &Place) -> bool {
-        self.get(place).is_some_and(|deadline| deadline <= self.now)
-    }
-
-    /// Returns the keys that have expired at this time, in the order of the store.
-    pub(super) fn expired(&self, now: u64) -> impl Iterator<Item = &Place> {
-        self.of_keys.iter().filter(move |(_, deadline)| **deadline <= now).map(|(place, _)| place)
+    pub(super) fn has_passed(&self, deadline: Option<u64>) -> bool {
+        deadline.is_some_and(|deadline| deadline <= self.now)
     }
 
     /// Returns the earliest deadline and its key.
     pub(super) fn first(&self) -> Option<&(u64, Place)> {
-        self.in_order.get_min()
+        self.in_order.first_key()
     }
 
-    /// Sets a deadline that has not passed.
-    pub(super) fn set(&mut self, place: &Place, deadline: u64) {
-        if let Some(before) = self.of_keys.insert(place.clone(), deadline) {
+    /// Sets or removes the deadline of a key. Ignores one that has passed: the caller then removes
+    /// the key.
+    pub(super) fn set(&mut self, place: &Place, stored: &mut Stored, deadline: Option<u64>) {
+        if stored.deadline() == deadline || self.has_passed(deadline) {
+            return;
+        }
+        if let Some(before) = stored.deadline() {
             self.passed -= usize::from(before <= self.now);
             self.in_order.remove(&(before, place.clone()));
         }
-        self.in_order.insert((deadline, place.clone()));
-    }
-
-    /// Removes the deadline of a key. Returns whether it had one.
-    pub(super) fn remove(&mut self, place: &Place) -> bool {
-        // Most keys have none, and a lookup does not copy memory that is shared with a snapshot.
-        let Some(deadline) = self.get(place) else { return false };
-        self.passed -= usize::from(deadline <= self.now);
-        self.of_keys.remove(place);
-        self.in_order.remove(&(deadline, place.clone()));
-        true
+        if let Some(deadline) = deadline {
+            self.in_order.insert((deadline, place.clone()), ());
+        }
+        stored.deadline = deadline.and_then(NonZeroU64::new);
     }
 }
 

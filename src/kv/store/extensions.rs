@@ -7,6 +7,7 @@ use super::compat::Changes;
 use super::queries::View;
 use super::removals::Removals;
 use super::step_replies::StepReplies;
+use super::tree::Tree;
 use super::watches::Tracking;
 use super::{FREED_BY_OTHERS, Store};
 use crate::request::{Answer, MAX_COPIED, Marked, Step, StepReply};
@@ -193,7 +194,7 @@ impl Execution {
         let store = &mut self.next;
         self.work += store.len();
         store.record_flush();
-        store.values.clear();
+        store.values = Tree::default();
         store.deadlines.clear();
         store.size = 0;
         Reply::Done
@@ -207,7 +208,7 @@ impl Execution {
         if lead > 0 {
             self.work += store.expiring();
             store.advance(self.latest, usize::MAX);
-            store.deadlines.set_back(lead);
+            store.deadlines.set_back(lead, &mut store.values);
         }
         Reply::Integer(i64::try_from(lead).unwrap_or(i64::MAX))
     }

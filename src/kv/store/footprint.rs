@@ -7,9 +7,10 @@ use super::Store;
 use crate::request::Step;
 use crate::{Bytes, Command, Extension};
 
-/// The memory of a key besides its name and value, in bytes: two allocations, and a place in a tree.
+/// An upper bound on the memory of a key besides its name and value, in bytes: a place in a tree,
+/// and two allocations unless both are short.
 const KEY: u64 = 176;
-/// The memory of a deadline, in bytes: a place in two trees.
+/// An upper bound on the memory of a deadline, in bytes: a place in another tree.
 const DEADLINE: u64 = 160;
 /// The maximum length of a counter.
 const COUNTER: usize = 20;

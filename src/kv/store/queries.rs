@@ -38,7 +38,10 @@ impl Store {
     /// Returns the [prerequisite](Store::prerequisite) of a query at a cluster version.
     #[doc(hidden)]
     pub fn prerequisite_in(&self, version: u16, query: &Query, now: u64) -> Option<Command> {
-        let is_due = |key: &Bytes| self.deadline(key).is_some_and(|deadline| deadline <= now);
+        // Usually no key is due, which saves a lookup.
+        let may_be_due = self.has_expired_keys(now);
+        let is_due =
+            |key: &Bytes| may_be_due && self.deadline(key).is_some_and(|deadline| deadline <= now);
         let meets_due_key = match query {
             Query::Get(key)
             | Query::Length(key)
@@ -132,17 +135,13 @@ impl<'a> View<'a> {
 
     /// Returns the value of a key that has not expired.
     pub(super) fn get(&self, key: &Bytes) -> Option<&'a Bytes> {
-        let place = Place::of(key);
-        self.store.values.get(&place).filter(|_| self.is_alive(&place)).map(|stored| &stored.value)
+        let stored = self.store.values.get(&Place::of(key))?;
+        (!stored.has_expired(self.now)).then_some(&stored.value)
     }
 
     /// Returns the number of keys that have not expired.
     fn len(&self) -> usize {
         self.store.len() - self.store.deadlines.passed_at(self.now)
-    }
-
-    fn is_alive(&self, place: &Place) -> bool {
-        self.store.deadlines.get(place).is_none_or(|deadline| deadline > self.now)
     }
 
     fn type_of(&self, key: &Bytes) -> StepReply {
@@ -165,11 +164,8 @@ impl<'a> View<'a> {
             return Reply::Failed(Failure::TooManyKeys(MAX_LISTED as u64));
         }
         let (mut keys, mut work) = (Vec::new(), 0);
-        // Any number of keys may have expired, so a lookup for each would take too long.
-        let mut expired = self.store.deadlines.expired(self.now).peekable();
-        for place in self.store.values.keys() {
-            let key = &place.key;
-            if expired.next_if_eq(&place).is_none() && matches_in(pattern, key, &mut work) {
+        for (Place { key, .. }, stored) in self.store.values.iter() {
+            if !stored.has_expired(self.now) && matches_in(pattern, key, &mut work) {
                 keys.push(Some(key.clone()));
             }
             if work >= MAX_COMPARED {
@@ -186,7 +182,7 @@ impl<'a> View<'a> {
         let hash = cursor.checked_mul(1 << DROPPED_BITS).unwrap_or(cursor);
         let first = Place { hash, key: Bytes::from("") };
         let (mut keys, mut size, mut work, mut last) = (Vec::new(), 0, 0, None);
-        for (seen, (place, _)) in self.store.values.range(first..).enumerate() {
+        for (seen, (place, stored)) in self.store.values.iter_from(first).enumerate() {
             let (cursor, key) = (place.hash >> DROPPED_BITS, &place.key);
             // Keys with the same cursor are returned together.
             let is_enough = seen >= count || size >= MAX_RETURNED || work >= MAX_COMPARED;
@@ -195,7 +191,7 @@ impl<'a> View<'a> {
             }
             last = Some(cursor);
             let is_match = pattern.is_some_and(|pattern| matches_in(pattern, key, &mut work));
-            if is_match && self.is_alive(place) {
+            if is_match && !stored.has_expired(self.now) {
                 size += key.len();
                 keys.push(key.clone());
             }

@@ -2,10 +2,10 @@
 //!
 //! Equal stores write equal bytes. `src/guide/reference_formats.md` specifies them.
 
+use super::Store;
 use super::compat::Changes;
 use super::removals::{Generations, Removals, Rows};
 use super::watches::Tracking;
-use super::{Place, Store};
 use crate::{Bytes, Thresholds};
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -43,6 +43,12 @@ impl Store {
         self.changed == 0
     }
 
+    /// Returns the size of the keys in a snapshot in bytes, each with two lengths and a deadline.
+    #[doc(hidden)]
+    pub fn snapshot_size(&self) -> u64 {
+        self.size + (3 * size_of::<u64>() * self.len()) as u64
+    }
+
     /// Returns the version of the data of its snapshot, and so the cluster version they need.
     #[doc(hidden)]
     pub fn snapshot_version(&self) -> u16 {
@@ -62,12 +68,12 @@ impl Store {
         for number in [self.changed, self.last_size, now, count] {
             out.write_all(&number.to_le_bytes())?;
         }
-        for (place, stored) in &self.values {
+        for (place, stored) in self.values.iter() {
             for bytes in [&place.key, &stored.value] {
                 out.write_all(&(bytes.len() as u64).to_le_bytes())?;
                 out.write_all(bytes)?;
             }
-            let deadline = self.deadlines.get(place).unwrap_or(0);
+            let deadline = stored.deadline().unwrap_or(0);
             out.write_all(&deadline.to_le_bytes())?;
         }
         match &self.tracking {
@@ -78,8 +84,8 @@ impl Store {
                 out.write_all(&self.last_change.to_le_bytes())?;
                 write_removals(removals, out)?;
                 self.values
-                    .values()
-                    .try_for_each(|stored| out.write_all(&stored.change.to_le_bytes()))
+                    .iter()
+                    .try_for_each(|(_, stored)| out.write_all(&stored.change.to_le_bytes()))
             }
         }
     }
@@ -107,30 +113,15 @@ impl Store {
         } else if next == Some(WITH_REMOVALS) {
             store.last_change = read_number(data)?;
             store.tracking = Tracking::Keys(read_removals(data)?);
-            store.read_last_changes(data)?;
+            store
+                .values
+                .try_for_each_mut(|stored| read_number(data).map(|last| stored.change = last))?;
             next = read_byte(data)?;
         }
         match next {
             None => Ok(store),
             Some(_) => Err(io::Error::new(ErrorKind::InvalidData, "more data than keys")),
         }
-    }
-
-    /// Reads the last change of each key. The map has no mutable iterator, and a copy of all keys
-    /// would need much memory, so this takes them in batches.
-    fn read_last_changes(&mut self, data: &mut dyn Read) -> io::Result<()> {
-        const BATCH: usize = 1000;
-        let mut places: Vec<Place> = self.values.keys().take(BATCH).cloned().collect();
-        while let Some(last) = places.last().cloned() {
-            for place in &places {
-                if let Some(stored) = self.values.get_mut(place) {
-                    stored.change = read_number(data)?;
-                }
-            }
-            let later = self.values.range(last..).skip(1);
-            places = later.take(BATCH).map(|(place, _)| place.clone()).collect();
-        }
-        Ok(())
     }
 }
 
@@ -239,6 +230,7 @@ mod tests {
         let read = Store::read(&mut &data[..]).expect("whole");
         assert_eq!((read.len(), &read), (250, &store));
         assert_eq!(written(&read), data);
+        assert_eq!(store.snapshot_size(), (data.len() - written(&Store::new()).len()) as u64);
         for end in [0, 7, 15, 16, 20, data.len() - 1] {
             Store::read(&mut &data[..end]).expect_err("cut off");
         }

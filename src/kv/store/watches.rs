@@ -66,11 +66,11 @@ impl Store {
 
     /// Returns the number of keys with this hash that have not expired.
     fn living_with(&self, hash: u64) -> usize {
-        self.with_hash(hash).filter(|(place, _)| !self.deadlines.has_passed(place)).count()
+        self.with_hash(hash).filter(|(_, stored)| !stored.has_expired(self.time())).count()
     }
 
-    fn with_hash(&self, hash: u64) -> impl Iterator<Item = (&Place, &Stored)> {
-        let from_hash = self.values.range(Place { hash, key: "".into() }..);
+    fn with_hash(&self, hash: u64) -> impl Iterator<Item = &(Place, Stored)> {
+        let from_hash = self.values.iter_from(Place { hash, key: "".into() });
         from_hash.take_while(move |(place, _)| place.hash == hash)
     }
 
@@ -101,7 +101,7 @@ impl Store {
     fn has_changed(&self, key: &Bytes, existed: bool, since: u64, removals: &Removals) -> bool {
         let place = Place::of(key);
         match self.values.get(&place) {
-            Some(stored) => stored.change > since || (existed && self.deadlines.has_passed(&place)),
+            Some(stored) => stored.change > since || (existed && stored.has_expired(self.time())),
             None => existed || removals.last_change(place.hash) > since,
         }
     }
@@ -148,22 +148,23 @@ impl Store {
         let removals = match &mut self.tracking {
             Tracking::Off => return,
             Tracking::Buckets(changes) => {
-                let living = values.keys().filter(|place| !self.deadlines.has_passed(place));
-                changes.record_flush(values.len(), living.map(|place| place.hash));
+                let now = self.deadlines.now();
+                let living = values.iter().filter(|(_, stored)| !stored.has_expired(now));
+                changes.record_flush(values.len(), living.map(|(place, _)| place.hash));
                 return;
             }
             Tracking::Keys(removals) => removals,
         };
         let Generations { young, old } = removals.pinned.clone();
         if values.len() <= MAX_RECORDED.max(young.len() + old.len()) {
-            for (place, stored) in values {
+            for (place, stored) in values.iter() {
                 removals.record(place.hash, stored.change, capacity);
             }
             return;
         }
         removals.forgotten = self.last_change;
         for &hash in young.keys().chain(old.keys()) {
-            let from_hash = values.range(Place { hash, key: "".into() }..);
+            let from_hash = values.iter_from(Place { hash, key: "".into() });
             for (_, stored) in from_hash.take_while(|(place, _)| place.hash == hash) {
                 removals.record(hash, stored.change, capacity);
             }
