@@ -9,9 +9,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The memory of an entry besides its keys and values, in bytes.
-const ENTRY: usize = 200;
+const ENTRY: usize = 216;
 /// The memory of each key or value in a list besides its content, in bytes.
-const ITEM: usize = 48;
+const ITEM: usize = 56;
+/// The memory that the entries may always take besides their keys and values, in bytes.
+const MIN_OVERHEAD: u64 = 64 << 20;
 
 /// The estimated memory of the entries since the last snapshot, in bytes.
 #[derive(Debug, Default)]
@@ -20,6 +22,8 @@ pub(crate) struct LogMemory {
     limit: AtomicU64,
     /// Only the driver changes it.
     used: AtomicU64,
+    /// The number of those entries. Only the driver changes it.
+    entries: AtomicU64,
     /// Each snapshot in progress holds a clone.
     snapshots: Arc<()>,
     /// Whether the process is near a limit of the system.
@@ -44,10 +48,15 @@ impl LogMemory {
         };
         let bytes = (ENTRY + ITEM * items + command.size()) as u64;
         self.used.store(self.used.load(Ordering::Relaxed) + bytes, Ordering::Relaxed);
+        self.entries.store(self.entries.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
     }
 
-    pub(crate) fn wants_snapshot(&self) -> bool {
-        self.is_full() && !self.is_saving()
+    /// Returns whether a snapshot of this size is due. Even without a limit, one is due when it
+    /// frees more overhead than it writes bytes. The store counts only the data of commands, so
+    /// small ones would otherwise take several times its memory.
+    pub(crate) fn wants_snapshot(&self, size: u64) -> bool {
+        let overhead = self.entries.load(Ordering::Relaxed) * ENTRY as u64;
+        (self.is_full() || overhead >= size.max(MIN_OVERHEAD)) && !self.is_saving()
     }
 
     /// Returns whether writes must wait for the end of a snapshot, because the next one is due.
@@ -60,6 +69,7 @@ impl LogMemory {
         // The driver discards a second snapshot at the same time.
         if !self.is_saving() {
             self.used.store(0, Ordering::Relaxed);
+            self.entries.store(0, Ordering::Relaxed);
         }
         Arc::clone(&self.snapshots)
     }
@@ -71,4 +81,16 @@ impl LogMemory {
     fn is_saving(&self) -> bool {
         Arc::strong_count(&self.snapshots) > 1
     }
+}
+
+#[test]
+fn many_small_entries_make_a_snapshot_due_unless_it_is_larger() {
+    let memory = LogMemory::default();
+    for _ in 0..MIN_OVERHEAD.div_ceil(ENTRY as u64) {
+        assert!(!memory.wants_snapshot(0));
+        memory.record(&Command::Expire { now: 1 });
+    }
+    assert!(memory.wants_snapshot(MIN_OVERHEAD) && !memory.wants_snapshot(2 * MIN_OVERHEAD));
+    drop(memory.begin_snapshot());
+    assert!(!memory.wants_snapshot(0));
 }

@@ -126,7 +126,8 @@ impl StateMachine for SharedStore {
     }
 
     fn wants_snapshot(&self) -> bool {
-        self.lock().wants_snapshot() || self.log_memory.wants_snapshot()
+        let store = self.lock();
+        store.wants_snapshot() || self.log_memory.wants_snapshot(store.snapshot_size())
     }
 
     fn freeze(&self) -> Option<Frozen> {
