@@ -45,7 +45,7 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask bench [NAME...]
        cargo xtask bench-check [PART...]
        cargo xtask bench-processes [MODEL...]
-       cargo xtask bench-cluster [PART...]
+       cargo xtask bench-cluster [compare OLD NEW] [PART...]
        cargo xtask models [NAME...]
        cargo xtask compare [MODEL...]
        cargo xtask reproduce [RESULT...] [--again] [--update]
@@ -75,7 +75,8 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                checks their numbers of states with 1, 2 and 4 processes
   bench-cluster
                measures three servers on this machine, with Redis as a reference; parts: load,
-               failover, in minutes; or by name: tls, snapshots, endurance
+               failover, in minutes; or by name: tls, snapshots, endurance; or compares two binaries of
+               quorate in alternating pairs; parts: set, get, million, failover, memory
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
   reproduce    lists the published results, or measures `all` or some of them and compares them with

@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const WARM_UP: usize = 100;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Fault {
+pub(super) enum Fault {
     /// SIGKILL.
     Kill,
     /// SIGSTOP. No connection breaks.
@@ -103,7 +103,7 @@ fn measure_restart(servers: &mut Servers) -> Result<Duration, String> {
 }
 
 /// Injects a fault into the leader, and repairs it after the next acknowledged write.
-fn measure_once(servers: &mut Servers, fault: Fault) -> Result<Duration, String> {
+pub(super) fn measure_once(servers: &mut Servers, fault: Fault) -> Result<Duration, String> {
     let leader = servers.leader()?.index;
     let mut writers = Writers::start(servers)?;
     for _ in 0..WARM_UP {

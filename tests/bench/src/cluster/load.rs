@@ -5,8 +5,11 @@
 
 use super::connections::{Connections, Reply};
 use super::servers::Servers;
-use quorate_kv::resp::Value;
+use quorate_kv::resp::{Value, write_array, write_bulk};
 use quorate_support::footprint::thread_cpu_seconds;
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// The keys of a load, and the length of their values.
@@ -23,6 +26,14 @@ pub(super) const SMALL: Data = Data { keys: 1_000, value_bytes: 256 };
 const TIMEOUT: Duration = Duration::from_secs(20);
 /// The interval in which clients wait for their turn if the load has a rate.
 const PACE: Duration = Duration::from_millis(1);
+/// The pause before each attempt, in which servers finish their background work.
+const PAUSE: Duration = Duration::from_millis(200);
+const ATTEMPTS: usize = 3;
+/// The number of commands that [`fill_pipelined`] sends at once.
+const PIPELINE: usize = 1_000;
+
+/// Each load has its own seed. Otherwise, all samples would use the same few keys of a large store.
+static SEED: AtomicU64 = AtomicU64::new(1);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Operation {
@@ -111,6 +122,51 @@ pub(super) fn fill(servers: &Servers, data: Data) -> Result<(), String> {
     run(servers, 64, Operation::Set, data, Until::Count(data.keys)).map(drop)
 }
 
+/// Sets each key once in a pipeline, which is faster than [`fill`]. Deadlines are all different, and
+/// at least a day away.
+pub(super) fn fill_pipelined(
+    servers: &Servers,
+    data: Data,
+    has_deadlines: bool,
+) -> Result<(), String> {
+    let (value, mut filled) = (vec![b'v'; data.value_bytes], 0);
+    let mut resume = |port: u16| {
+        let stream = TcpStream::connect(("127.0.0.1", port))?;
+        stream.set_nodelay(true)?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
+        let mut replies = BufReader::new(&stream).lines();
+        while filled < data.keys {
+            let (batch, mut bytes) = (filled..data.keys.min(filled + PIPELINE), Vec::new());
+            for number in batch.clone() {
+                let (key, seconds) = (key_name(number), (86_400 + number).to_string());
+                let words = [b"SET", &key[..], &value, b"EX", seconds.as_bytes()];
+                let words = if has_deadlines { &words[..] } else { &words[..3] };
+                write_array(&mut bytes, words.len());
+                words.iter().for_each(|word| write_bulk(&mut bytes, word));
+            }
+            (&stream).write_all(&bytes)?;
+            for _ in batch {
+                match replies.next().transpose()?.as_deref() {
+                    Some("+OK") => filled += 1,
+                    other => return Err(io::Error::other(format!("unexpected reply {other:?}"))),
+                }
+            }
+        }
+        Ok(())
+    };
+    retry(|| resume(servers.leader_port()?).map_err(|error| format!("SET: {error}")))
+}
+
+/// Repeats a load that fails, because an election can disturb it.
+pub(super) fn retry<T>(mut load: impl FnMut() -> Result<T, String>) -> Result<T, String> {
+    let mut attempt = |number| {
+        std::thread::sleep(PAUSE);
+        load().inspect_err(|error| eprintln!("-- attempt {number} failed: {error}"))
+    };
+    (2..=ATTEMPTS).fold(attempt(1), |result, number| result.or_else(|_| attempt(number)))
+}
+
 /// Sends requests from this number of clients to the leader.
 ///
 /// # Errors
@@ -157,12 +213,13 @@ impl Clients {
         data: Data,
     ) -> Result<Clients, String> {
         let mut connections = Connections::new(servers.certificates.clone())?;
-        let port = servers.cluster.ports[servers.leader()?.index].clients;
+        let port = servers.leader_port()?;
         for _ in 0..count {
             connections.connect(port)?;
         }
         let Data { keys, value_bytes } = data;
-        let (value, random) = (vec![b'v'; value_bytes], fastrand::Rng::with_seed(1));
+        let seed = SEED.fetch_add(1, Ordering::Relaxed);
+        let (value, random) = (vec![b'v'; value_bytes], fastrand::Rng::with_seed(seed));
         let mut clients =
             Clients { connections, count, operation, keys, value, random, rate: None };
         clients.run(Until::Count(count))?;

@@ -8,6 +8,7 @@
 //!
 //! All data is in the build directory, on the same disk. Both systems have the same clients.
 
+mod compare;
 mod connections;
 mod endurance;
 mod failover;
@@ -48,13 +49,28 @@ const USAGE_ERROR: u8 = 64;
 /// Measures the named parts, or the short ones. Returns the exit code: 3 if a measurement failed,
 /// and 64 for an unknown part or option. A missed target is no failure.
 pub(crate) fn run(arguments: &[String]) -> u8 {
-    let (parts, scale) = match parse(arguments) {
-        Ok(parsed) => parsed,
-        Err(why) => {
-            eprintln!("benchmark: {why}");
-            return USAGE_ERROR;
-        }
+    let summary = match arguments.split_first() {
+        Some((first, rest)) if first == "compare" => compare_binaries(rest),
+        _ => measure_parts(arguments),
     };
+    let summary = summary.inspect_err(|why| eprintln!("benchmark: {why}"));
+    summary.map_or(USAGE_ERROR, |summary| summary.finish())
+}
+
+fn compare_binaries(arguments: &[String]) -> Result<Summary, String> {
+    let (programs, parts) = compare::parse(arguments)?;
+    let mut summary = Summary::default();
+    println!("{}", compare::HEADER);
+    for (name, measure) in parts {
+        let directory = ScratchDirectory::new(&format!("bench-compare-{name}"));
+        let result = directory.and_then(|directory| measure(&programs, directory.path()));
+        summary.add(name, result.map(|()| Vec::new()));
+    }
+    Ok(summary)
+}
+
+fn measure_parts(arguments: &[String]) -> Result<Summary, String> {
+    let (parts, scale) = parse(arguments)?;
     let mut summary = Summary::default();
     for (name, measure) in parts {
         println!("\n{HEADER}");
@@ -63,7 +79,7 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
             Err(error) => summary.add(name, Err(error)),
         }
     }
-    summary.finish()
+    Ok(summary)
 }
 
 /// Returns the parts to measure, and the scale of the long ones.
@@ -108,7 +124,9 @@ mod tests {
 
     #[test]
     fn unknown_parts_and_options_are_usage_errors() {
-        for line in ["laod", "--minutes", "endurance --minutes x", "--megabytes 0", "--hours 1"] {
+        let parts = ["laod", "--minutes", "endurance --minutes x", "--megabytes 0", "--hours 1"];
+        let pairs = ["compare /bin/sh", "compare /bin/sh /", "compare /bin/sh /bin/sh load"];
+        for line in parts.into_iter().chain(pairs) {
             let words: Vec<String> = line.split(' ').map(String::from).collect();
             assert_eq!(run(&words), USAGE_ERROR, "{line}");
         }

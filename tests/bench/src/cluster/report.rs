@@ -45,9 +45,8 @@ fn name_of(operation: Operation) -> &'static str {
     if operation == Operation::Set { "SET" } else { "GET" }
 }
 
-fn title(operation: Operation, clients: usize) -> String {
+pub(super) fn title(operation: Operation, clients: usize) -> String {
     let name = name_of(operation);
-    let clients = CLIENTS[clients];
     format!("{name}, {clients} client{}", if clients == 1 { "" } else { "s" })
 }
 
@@ -70,7 +69,7 @@ impl Rounds {
     pub(super) fn tables(&self) -> String {
         let mut out = String::new();
         for (operation, clients) in loads() {
-            let title = title(operation, clients);
+            let title = title(operation, CLIENTS[clients]);
             // Writing to a string cannot fail.
             let _ = writeln!(
                 out,
@@ -78,13 +77,8 @@ impl Rounds {
                 "k/s", "least to most", "p50 ms", "p99 ms", "servers us", "clients us", "share"
             );
             for row in self.rows(operation, clients) {
-                let mut rates = row.values(Latencies::rate);
-                rates.sort_by(f64::total_cmp);
-                let range = match &rates[..] {
-                    [] => "not measured".into(),
-                    [least, .., most] => format!("{least:.1} to {most:.1}"),
-                    [only] => format!("{only:.1}"),
-                };
+                let rates = row.values(Latencies::rate);
+                let range = range(&rates, 1);
                 let p50 = median(row.values(|latencies| latencies.percentile(50)));
                 let p99 = median(row.values(|latencies| latencies.percentile(99)));
                 let (name, rate, costs) = (row.name, median(rates), row.costs);
@@ -116,10 +110,10 @@ impl Rounds {
 
     /// Returns the figures with a target.
     pub(super) fn targets(&self) -> Vec<Figure> {
-        let figure = |clients, what, unit, goal, value: fn(&Latencies) -> f64| {
+        let figure = |clients: usize, what, unit, goal, value: fn(&Latencies) -> f64| {
             let rows = self.rows(Operation::Set, clients);
             let ours = rows.iter().find(|row| row.name == System::Quorate.name())?;
-            let name = format!("{}: {what}", title(Operation::Set, clients));
+            let name = format!("{}: {what}", title(Operation::Set, CLIENTS[clients]));
             Some(Figure { name, rounds: ours.values(value), unit, goal: Some(goal) })
         };
         let latency = figure(0, "p50", "ms", SET_LATENCY, |latencies| latencies.percentile(50));
@@ -142,7 +136,7 @@ impl Rounds {
                 figures.push(Figure {
                     name: format!(
                         "{}: rate relative to {}",
-                        title(operation, clients),
+                        title(operation, CLIENTS[clients]),
                         reference.name
                     ),
                     rounds: rates.map(|(ours, reference)| ours / reference).collect(),
@@ -156,9 +150,16 @@ impl Rounds {
 }
 
 /// Returns the median, or NaN without values.
-fn median(mut values: Vec<f64>) -> f64 {
+pub(super) fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     values.get(values.len() / 2).copied().unwrap_or(f64::NAN)
+}
+
+/// Formats the least and the greatest value.
+pub(super) fn range(values: &[f64], decimals: usize) -> String {
+    let [least, most] =
+        [f64::min, f64::max].map(|pick| values.iter().copied().fold(f64::NAN, pick));
+    format!("{least:.decimals$} to {most:.decimals$}")
 }
 
 /// Formats the CPU time of servers and clients for a request in microseconds, and the share

@@ -4,10 +4,9 @@
 //! same round. Each round begins with another system, so their order has no influence either.
 
 use super::limit::Logs;
-use super::load::{Latencies, Operation, SMALL, Sample, Until, fill, run};
+use super::load::{Latencies, Operation, SMALL, Sample, Until, fill, retry, run};
 use super::servers::{Options, Servers, System};
 use std::path::Path;
-use std::thread;
 use std::time::Duration;
 
 /// The numbers of concurrent clients.
@@ -16,10 +15,6 @@ const ROUNDS: usize = 5;
 const SET_TIME: Duration = Duration::from_millis(1_500);
 const GET_TIME: Duration = Duration::from_millis(1_000);
 const LIMIT_TIME: Duration = Duration::from_millis(700);
-/// The pause before each sample, in which servers finish their background work.
-const PAUSE: Duration = Duration::from_millis(200);
-/// An election can disturb a sample, which is then repeated.
-const ATTEMPTS: usize = 3;
 
 /// Samples of all rounds, for each number of clients and each operation.
 pub(super) type Samples = [[Vec<Sample>; 2]; CLIENTS.len()];
@@ -39,7 +34,7 @@ struct RunningSystem {
 impl RunningSystem {
     fn start(system: System, directory: &Path) -> RunningSystem {
         let servers = Servers::start(Options { system, ..Options::default() }, directory);
-        let servers = servers.and_then(|servers| fill(&servers, SMALL).map(|()| servers));
+        let servers = servers.and_then(|servers| retry(|| fill(&servers, SMALL)).map(|()| servers));
         RunningSystem { system, servers, samples: Samples::default() }
     }
 
@@ -47,13 +42,7 @@ impl RunningSystem {
     fn sample(&mut self, clients: usize) {
         let Ok(servers) = &self.servers else { return };
         for (operation, time) in [(Operation::Set, SET_TIME), (Operation::Get, GET_TIME)] {
-            let attempt = |number| {
-                thread::sleep(PAUSE);
-                let sample = run(servers, CLIENTS[clients], operation, SMALL, Until::Time(time));
-                sample.inspect_err(|error| eprintln!("-- attempt {number} failed: {error}"))
-            };
-            let first = attempt(1);
-            match (2..=ATTEMPTS).fold(first, |result, number| result.or_else(|_| attempt(number))) {
+            match retry(|| run(servers, CLIENTS[clients], operation, SMALL, Until::Time(time))) {
                 Ok(sample) => self.samples[clients][operation as usize].push(sample),
                 Err(error) => {
                     self.servers = Err(error);

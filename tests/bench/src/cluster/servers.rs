@@ -68,12 +68,21 @@ impl System {
 impl Servers {
     /// Starts servers with empty logs, and waits for a leader.
     pub(super) fn start(options: Options, directory: &Path) -> Result<Servers, String> {
+        Servers::launch(&options.system.program()?, options, directory)
+    }
+
+    /// Like [`Servers::start`], with this binary.
+    pub(super) fn launch(
+        program: &Path,
+        options: Options,
+        directory: &Path,
+    ) -> Result<Servers, String> {
         let Options { system, has_short_timeouts, has_proxies, has_tls } = options;
         installed("setpriv", "util-linux")?;
         let directory = directory.join(system.name());
         fs::create_dir_all(&directory).map_err(at(&directory))?;
         let count = if system == System::Quorate { 3 } else { 1 };
-        let mut cluster = Cluster::new(system.program()?, directory, count);
+        let mut cluster = Cluster::new(program.into(), directory, count);
         cluster.launcher = killed_with_parent;
         if has_short_timeouts {
             cluster.options = SHORT_TIMEOUTS.split(' ').map(String::from).collect();
@@ -143,6 +152,11 @@ impl Servers {
                 is_ready.then_some(Leader { index: 0, term: 0 })
             }),
         }
+    }
+
+    /// Returns the client port of the leader.
+    pub(super) fn leader_port(&self) -> Result<u16, String> {
+        Ok(self.cluster.ports[self.leader()?.index].clients)
     }
 
     /// Returns the commit index of the leader.

@@ -4,6 +4,7 @@
 //! the machine disturb both alike. Clients run on the same cores, and their part of the
 //! encryption counts, too.
 
+use super::compare::alternate;
 use super::load::{Operation, SMALL, Sample, Until, fill, run};
 use super::servers::{Options, Servers};
 use crate::figure::{Figure, Goal};
@@ -27,15 +28,9 @@ fn rounds(directory: &Path) -> Result<Vec<[Sample; 2]>, String> {
         fill(&servers, SMALL).map(|()| servers)
     };
     let clusters = [start("tls", true)?, start("plain", false)?];
-    let sample =
-        |cluster: usize| run(&clusters[cluster], CLIENTS, Operation::Set, SMALL, Until::Time(TIME));
-    (0..ROUNDS)
-        .map(|round| {
-            let first = round % 2;
-            let (one, other) = (sample(first)?, sample(1 - first)?);
-            Ok(if first == 0 { [one, other] } else { [other, one] })
-        })
-        .collect()
+    alternate(ROUNDS, |side| {
+        run(&clusters[side], CLIENTS, Operation::Set, SMALL, Until::Time(TIME))
+    })
 }
 
 fn figures(rounds: &[[Sample; 2]]) -> Vec<Figure> {

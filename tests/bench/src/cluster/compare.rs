@@ -1,0 +1,155 @@
+//! Compares two binaries of `quorate` in alternating pairs.
+//!
+//! Each binary has its own three servers. A ratio compares the two samples of one pair, which other
+//! programs on the machine disturb alike.
+
+use super::failover::{Fault, measure_once};
+use super::load::{Data, Operation, SMALL, Until, fill_pipelined, retry, run};
+use super::report::{median, range, title};
+use super::servers::{Options, Servers};
+use super::usage::{MIB, Usage};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+const PAIRS: usize = 7;
+/// Election timeouts are random, so failovers vary more than rates do.
+const FAILOVER_PAIRS: usize = 31;
+const LARGE: Data = Data { keys: 1_000_000, ..SMALL };
+/// With its name, a key has 27 bytes of data.
+const SHORT_VALUES: Data = Data { value_bytes: 17, ..LARGE };
+
+pub(super) const HEADER: &str = concat!(
+    "medians                                                  old       new",
+    "  new / old   least to most"
+);
+
+/// The old and the new binary.
+type Programs = [PathBuf; 2];
+type Part = (&'static str, fn(&Programs, &Path) -> Result<(), String>);
+
+const PARTS: [Part; 5] = [
+    ("set", |programs, directory| load(programs, directory, Operation::Set, SMALL)),
+    ("get", |programs, directory| load(programs, directory, Operation::Get, SMALL)),
+    ("million", |programs, directory| load(programs, directory, Operation::Set, LARGE)),
+    ("failover", failover),
+    ("memory", memory),
+];
+
+/// Returns the binaries, and the named parts or all of them.
+pub(super) fn parse(arguments: &[String]) -> Result<(Programs, Vec<Part>), String> {
+    let known = PARTS.map(|(name, _)| name).join(", ");
+    let usage = format!("expected the paths of an old and a new quorate, and any of {known}");
+    let [old, new, names @ ..] = arguments else { return Err(format!("compare: {usage}")) };
+    let program = |path: &String| {
+        let file = std::fs::canonicalize(path).ok().filter(|file| file.is_file());
+        file.ok_or_else(|| format!("{path:?} is no file; {usage}"))
+    };
+    let parts = names.iter().map(|word| {
+        let part = PARTS.into_iter().find(|(name, _)| name == word);
+        part.ok_or_else(|| format!("{word:?}; {usage}"))
+    });
+    let parts = if names.is_empty() { PARTS.into() } else { parts.collect::<Result<_, _>>()? };
+    Ok(([program(old)?, program(new)?], parts))
+}
+
+/// Samples the sides 0 and 1 in pairs. Each pair begins with the side that ended the previous one.
+pub(super) fn alternate<T>(
+    pairs: usize,
+    mut sample: impl FnMut(usize) -> Result<T, String>,
+) -> Result<Vec<[T; 2]>, String> {
+    let pair = |number: usize| {
+        let first = number % 2;
+        let (one, other) = (sample(first)?, sample(1 - first)?);
+        Ok(if first == 0 { [one, other] } else { [other, one] })
+    };
+    (0..pairs).map(pair).collect()
+}
+
+fn start([old, new]: &Programs, directory: &Path) -> Result<[Servers; 2], String> {
+    let start = |program, name| Servers::launch(program, Options::default(), &directory.join(name));
+    Ok([start(old, "old")?, start(new, "new")?])
+}
+
+/// Waits until all servers have applied the log and none saves a snapshot, which would slow down the
+/// other binary. Returns their memory in bytes.
+fn settle(servers: &Servers) -> Result<Vec<f64>, String> {
+    let committed = servers.commit_index()?;
+    let memory = |index| {
+        let usage = Usage::of(servers, index).ok()?;
+        (usage.last_applied >= committed && usage.progress.is_none()).then_some(usage.memory * MIB)
+    };
+    let cluster = &servers.cluster;
+    cluster.try_wait("the servers are idle", || cluster.running().map(memory).collect())
+}
+
+fn load(
+    programs: &Programs,
+    directory: &Path,
+    operation: Operation,
+    data: Data,
+) -> Result<(), String> {
+    let clusters = start(programs, directory)?;
+    clusters.iter().try_for_each(|servers| fill_pipelined(servers, data, false))?;
+    // The numbers of clients, each with the seconds of a sample.
+    let loads: &[_] = if data == LARGE { &[(256, 5)] } else { &[(256, 2), (1, 1)] };
+    for &(clients, seconds) in loads {
+        let until = Until::Time(Duration::from_secs(seconds));
+        let pairs = alternate(PAIRS, |side| {
+            clusters.iter().try_for_each(|servers| settle(servers).map(drop))?;
+            retry(|| run(&clusters[side], clients, operation, data, until))
+        })?;
+        let name = format!("{}, {} keys: k/s", title(operation, clients), data.keys);
+        println!("{}", line(&name, &pairs, |sample| sample.latencies.rate()));
+        println!("{}", line("  p99: ms", &pairs, |sample| sample.latencies.percentile(99)));
+        let name = "  CPU time of the servers for a request: us";
+        println!("{}", line(name, &pairs, |sample| sample.server_time().unwrap_or(f64::NAN)));
+    }
+    Ok(())
+}
+
+fn failover(programs: &Programs, directory: &Path) -> Result<(), String> {
+    let mut clusters = start(programs, directory)?;
+    let pairs = alternate(FAILOVER_PAIRS, |side| measure_once(&mut clusters[side], Fault::Kill))?;
+    println!("{}", line("failover, leader killed: ms", &pairs, |time| time.as_secs_f64() * 1e3));
+    Ok(())
+}
+
+/// Compares the growth of the resident memory. Other programs hardly change it, so each cluster is
+/// filled once, and the servers form three pairs in the order of their growth.
+fn memory(programs: &Programs, directory: &Path) -> Result<(), String> {
+    for (name, has_deadlines) in [("without", false), ("with", true)] {
+        let [old, new] = start(programs, &directory.join(name))?.map(|servers| {
+            let before = settle(&servers)?;
+            fill_pipelined(&servers, SHORT_VALUES, has_deadlines)?;
+            let sizes = settle(&servers)?.into_iter().zip(before);
+            let mut growth: Vec<f64> = sizes.map(|(after, before)| after - before).collect();
+            growth.sort_by(f64::total_cmp);
+            Ok::<_, String>(growth)
+        });
+        let pairs: Vec<[f64; 2]> = old?.into_iter().zip(new?).map(Into::into).collect();
+        let name = format!("memory of a small key {name} a deadline: bytes");
+        println!("{}", line(&name, &pairs, |bytes| bytes / SHORT_VALUES.keys as f64));
+    }
+    Ok(())
+}
+
+/// Formats the median of each binary, and the median and the range of the ratios.
+fn line<T>(name: &str, pairs: &[[T; 2]], value: fn(&T) -> f64) -> String {
+    let side = |side: usize| median(pairs.iter().map(|pair| value(&pair[side])).collect());
+    let ratios: Vec<f64> = pairs.iter().map(|[old, new]| value(new) / value(old)).collect();
+    let range = range(&ratios, 2);
+    format!("{name:<50}{:>10.2}{:>10.2}{:>11.2}{range:>16}", side(0), side(1), median(ratios))
+}
+
+#[test]
+fn pairs_alternate_and_ratios_stay_within_a_pair() {
+    let mut samples = [(0, 1.0), (1, 4.0), (1, 1.0), (0, 2.0), (0, 4.0), (1, 6.0)].into_iter();
+    let pairs = alternate(3, |side| {
+        let (expected, value) = samples.next().expect("three pairs");
+        assert_eq!(side, expected);
+        Ok(value)
+    });
+    let line = line("x", &pairs.expect("sampled"), |value| *value);
+    assert!(line.split_whitespace().eq("x 2.00 4.00 1.50 0.50 to 4.00".split(' ')), "{line}");
+    assert_eq!(line.len(), HEADER.len());
+}
