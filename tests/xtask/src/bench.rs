@@ -27,10 +27,10 @@ pub(crate) fn processes(models: &[String]) -> u8 {
     run_release(BENCH, Some("--processes"), models)
 }
 
-/// `cargo xtask bench-cluster`: measures three servers, with Redis as a reference. Returns the exit
-/// code.
+/// `cargo xtask bench-cluster`: measures three servers, with etcd and Redis as references. Returns
+/// the exit code.
 pub(crate) fn cluster(parts: &[String]) -> u8 {
-    run_release(BENCH, Some("--cluster"), parts)
+    run_release(&[&["--features=etcd"], BENCH].concat(), Some("--cluster"), parts)
 }
 
 /// `cargo xtask models`: measures the named models, or all of them, and writes `models/README.md`.

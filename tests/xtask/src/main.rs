@@ -74,7 +74,7 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                compares a check in two processes with one in one process; with models or `all`,
                checks their numbers of states with 1, 2 and 4 processes
   bench-cluster
-               measures three servers on this machine, with Redis as a reference; parts: load,
+               measures three servers on this machine, beside etcd and Redis; parts: load,
                failover, in minutes; or by name: tls, snapshots, endurance; or compares two binaries of
                quorate in alternating pairs; parts: set, get, million, failover, memory
   models       measures all named models, or these, and writes models/README.md

@@ -18,6 +18,15 @@ const EVENTS: usize = 1_024;
 const BUFFER_BYTES: usize = 16_384;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Carries the requests of numbered clients, and their replies.
+pub(super) trait Transport {
+    /// Sends a command. Each client has at most one pending request.
+    fn request(&mut self, number: usize, words: &[&[u8]]) -> Result<(), String>;
+
+    /// Waits for replies until the timeout, and adds them to the list.
+    fn poll(&mut self, timeout: Duration, replies: &mut Vec<Reply>) -> Result<(), String>;
+}
+
 /// Connections to servers, numbered from zero.
 pub(super) struct Connections {
     poll: Poll,
@@ -73,9 +82,10 @@ impl Connections {
         self.connections.push(Connection { stream, received, unsent, requested: None });
         Ok(number)
     }
+}
 
-    /// Sends a command. Each connection has at most one pending request.
-    pub(super) fn request(&mut self, number: usize, words: &[&[u8]]) -> Result<(), String> {
+impl Transport for Connections {
+    fn request(&mut self, number: usize, words: &[&[u8]]) -> Result<(), String> {
         let connection = &mut self.connections[number];
         write_array(&mut connection.unsent, words.len());
         words.iter().for_each(|word| write_bulk(&mut connection.unsent, word));
@@ -83,12 +93,7 @@ impl Connections {
         connection.send().map_err(|error| error.to_string())
     }
 
-    /// Waits for replies until the timeout, and adds them to the list.
-    pub(super) fn poll(
-        &mut self,
-        timeout: Duration,
-        replies: &mut Vec<Reply>,
-    ) -> Result<(), String> {
+    fn poll(&mut self, timeout: Duration, replies: &mut Vec<Reply>) -> Result<(), String> {
         match self.poll.poll(&mut self.events, Some(timeout)) {
             Err(error) if error.kind() == ErrorKind::Interrupted => return Ok(()),
             polled => polled.map_err(|error| error.to_string())?,
@@ -153,7 +158,7 @@ impl Connection {
 
 #[cfg(test)]
 mod tests {
-    use super::{Certificates, Connections, Value};
+    use super::{Certificates, Connections, Transport, Value};
     use std::io::{Read, Write};
     use std::net::TcpListener;
     use std::thread;

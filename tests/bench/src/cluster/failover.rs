@@ -5,7 +5,7 @@
 //! first acknowledgement of a write that was sent after the fault. It contains the election, and
 //! the time for which servers send their clients to the old leader.
 
-use super::connections::{Connections, Reply};
+use super::connections::{Connections, Reply, Transport};
 use super::servers::{Options, Servers};
 use crate::figure::{Figure, Goal};
 use crate::summary::Summary;

@@ -3,7 +3,7 @@
 //!
 //! Each connection has served one request before the measurement begins.
 
-use super::connections::{Connections, Reply};
+use super::connections::{Reply, Transport};
 use super::servers::Servers;
 use quorate_kv::resp::{Value, write_array, write_bulk};
 use quorate_support::footprint::thread_cpu_seconds;
@@ -194,7 +194,7 @@ pub(super) fn run(
 
 /// Connected clients.
 pub(super) struct Clients {
-    connections: Connections,
+    connections: Box<dyn Transport>,
     count: usize,
     operation: Operation,
     keys: usize,
@@ -212,11 +212,7 @@ impl Clients {
         operation: Operation,
         data: Data,
     ) -> Result<Clients, String> {
-        let mut connections = Connections::new(servers.certificates.clone())?;
-        let port = servers.leader_port()?;
-        for _ in 0..count {
-            connections.connect(port)?;
-        }
+        let connections = servers.connect(count)?;
         let Data { keys, value_bytes } = data;
         let seed = SEED.fetch_add(1, Ordering::Relaxed);
         let (value, random) = (vec![b'v'; value_bytes], fastrand::Rng::with_seed(seed));

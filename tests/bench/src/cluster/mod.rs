@@ -1,17 +1,21 @@
-//! Benchmarks of three servers on this machine, with Redis and the disk as references.
+//! Benchmarks of three servers on this machine, with etcd, Redis and the disk as references.
 //!
-//! Absolute figures depend on the machine. The load is therefore measured in turns with two
+//! Absolute figures depend on the machine. The load is therefore measured in turns with three
 //! references:
+//! - three servers of etcd, with the same guarantees;
 //! - one server of Redis that makes each write durable, and does not replicate;
 //! - [`limit`], batches of writes to three logs in this process, without sockets, protocol or
 //!   store.
 //!
-//! All data is in the build directory, on the same disk. Both systems have the same clients.
+//! All data is in the build directory, on the same disk. All systems get the same load.
 
 mod compare;
 mod connections;
 mod endurance;
+mod etcd;
 mod failover;
+#[cfg(feature = "etcd")]
+mod grpc;
 mod limit;
 mod load;
 mod report;
@@ -115,7 +119,10 @@ fn measure_load(directory: &Path, summary: &mut Summary) {
     }
     summary.add("disks alone", rounds.limit.as_ref().map(|_| Vec::new()));
     summary.add("load", Ok::<_, String>([rounds.targets(), rounds.ratios()].concat()));
-    println!("{}", if prints_rows() { rounds.document() } else { rounds.tables() });
+    println!("{}", rounds.tables());
+    if prints_rows() {
+        println!("{}", rounds.document());
+    }
 }
 
 #[cfg(test)]

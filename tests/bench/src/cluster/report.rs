@@ -33,6 +33,12 @@ impl Row<'_> {
     fn values(&self, value: impl Fn(&Latencies) -> f64) -> Vec<f64> {
         self.rounds.iter().map(|latencies| value(latencies)).collect()
     }
+
+    /// Returns the rate of each round, divided by that of a reference in the same round.
+    fn relative_to(&self, reference: &Row<'_>) -> Vec<f64> {
+        let rounds = self.rounds.iter().zip(&reference.rounds);
+        rounds.map(|(ours, reference)| ours.rate() / reference.rate()).collect()
+    }
 }
 
 /// All pairs of an operation and an index into [`CLIENTS`].
@@ -94,14 +100,18 @@ impl Rounds {
         let mut out = String::new();
         for operation in [Operation::Set, Operation::Get] {
             let columns = [0, 1, 2].map(|clients| self.rows(operation, clients));
+            let mut write = |label: String, unit: &str, values: &dyn Fn(&[Row<'_>]) -> Vec<f64>| {
+                let cell = |rows: &Vec<_>| format!("{} {unit}", two_digits(median(values(rows))));
+                let cells = columns.each_ref().map(cell).join(" | ");
+                let _ = writeln!(out, "| {}, {label} | {cells} |", name_of(operation));
+            };
             for (index, Row { name, .. }) in columns[0].iter().enumerate() {
                 for (what, unit, value) in QUANTITIES {
-                    let _ = write!(out, "| {}, {name}: {what} |", name_of(operation));
-                    for rows in &columns {
-                        let median = two_digits(median(rows[index].values(value)));
-                        let _ = write!(out, " {median} {unit} |");
-                    }
-                    out.push('\n');
+                    write(format!("{name}: {what}"), unit, &|rows| rows[index].values(value));
+                }
+                if index > 0 && columns[0][0].name == System::Quorate.name() {
+                    let label = format!("quorate / {name}: rate");
+                    write(label, "x", &|rows| rows[0].relative_to(&rows[index]));
                 }
             }
         }
@@ -131,17 +141,15 @@ impl Rounds {
                 continue;
             }
             for reference in references {
-                let rates = ours.values(Latencies::rate).into_iter();
-                let rates = rates.zip(reference.values(Latencies::rate));
                 figures.push(Figure {
                     name: format!(
                         "{}: rate relative to {}",
                         title(operation, CLIENTS[clients]),
                         reference.name
                     ),
-                    rounds: rates.map(|(ours, reference)| ours / reference).collect(),
+                    rounds: ours.relative_to(reference),
                     unit: "x",
-                    goal: Some(Goal::more()),
+                    goal: Some(Goal::more().by_median()),
                 });
             }
         }
@@ -243,7 +251,8 @@ mod tests {
         let document = rounds([20_000, 40_000], [40_000, 50_000]).document();
         let rows: Vec<&str> = document.lines().collect();
         assert_eq!(rows[0], "| SET, quorate: rate | 40 k/s | 40 k/s | 40 k/s |");
-        assert_eq!(rows[7], "| SET, disks alone: p50 | 1.0 ms | 1.0 ms | 1.0 ms |");
-        assert_eq!(rows.len(), 3 * (3 + 2));
+        assert_eq!(rows[6], "| SET, quorate / redis: rate | 0.80 x | 0.80 x | 0.80 x |");
+        assert_eq!(rows[8], "| SET, disks alone: p50 | 1.0 ms | 1.0 ms | 1.0 ms |");
+        assert_eq!(rows.len(), 3 * (3 + 2) + (2 + 1));
     }
 }

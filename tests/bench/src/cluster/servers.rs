@@ -1,8 +1,10 @@
 //! The servers of one system, as processes on loopback.
 //!
-//! Servers run with their default settings, with two exceptions. Redis syncs its log before
-//! each reply, and one failover uses shorter timeouts.
+//! Servers of this project run with their default settings, except in one failover with shorter
+//! timeouts. The references get the same durability, and etcd the same election timeouts.
 
+use super::connections::{Connections, Transport};
+use super::etcd::{self, Etcd};
 use crate::child::run;
 use quorate_kv::resp::Value;
 use quorate_peers::certificates::Certificates;
@@ -18,11 +20,23 @@ const REPLACEMENT_TIMEOUT: Duration = Duration::from_secs(300);
 
 const SHORT_TIMEOUTS: &str = "--heartbeat 20ms --election-min 75ms --election-max 150ms";
 
+/// etcd waits for one to two election timeouts, like our 150 to 300 ms. It demands five heartbeats in
+/// a timeout, so it refuses our 50 ms. With this quota, it needs no time for compaction. It would log
+/// each slow request as a warning.
+const ETCD_OPTIONS: &str = "--election-timeout=150 --heartbeat-interval=30 --pre-vote=true \
+    --quota-backend-bytes=8589934592 --logger=zap --log-level=error --enable-grpc-gateway=false";
+
+/// Installing Debian's package would start a service.
+const INSTALL_ETCD: &str = "install etcd from conda-forge, or on Debian: apt-get download \
+    etcd-server && dpkg -x etcd-server_*.deb ~/etcd && PATH=~/etcd/usr/bin:$PATH";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum System {
     /// Three servers of this project.
     #[default]
     Quorate,
+    /// Three servers of etcd.
+    Etcd,
     /// One server of Redis, without replication.
     Redis,
 }
@@ -43,25 +57,35 @@ pub(super) struct Servers {
     system: System,
     pub(super) cluster: Cluster,
     /// The certificates of clients.
-    pub(super) certificates: Certificates,
+    certificates: Certificates,
 }
 
 impl System {
-    pub(super) const ALL: [System; 2] = [System::Quorate, System::Redis];
+    pub(super) const ALL: [System; 3] = [System::Quorate, System::Etcd, System::Redis];
 
     pub(super) fn name(self) -> &'static str {
         match self {
             System::Quorate => "quorate",
+            System::Etcd => "etcd",
             System::Redis => "redis",
         }
     }
 
     /// Returns the path of the server program, which is built first if it belongs to this project.
+    /// Prints the version of a reference.
     fn program(self) -> Result<PathBuf, String> {
-        if self == System::Quorate {
-            return crate::checker::build_command();
-        }
-        installed("redis-server", "it")
+        let program = match self {
+            System::Quorate => {
+                let given = std::env::var_os("QUORATE_BENCH_SERVER");
+                return given.map_or_else(crate::checker::build_command, |path| Ok(path.into()));
+            }
+            System::Etcd if cfg!(feature = "etcd") => installed("etcd", INSTALL_ETCD)?,
+            System::Etcd => return Err("no gRPC client; build with --features etcd".into()),
+            System::Redis => installed("redis-server", "install the system's package of Redis")?,
+        };
+        let version = run(Command::new(&program).arg("--version"), TIMEOUT)?.stdout;
+        eprintln!("-- {}", version.lines().next().unwrap_or_default());
+        Ok(program)
     }
 }
 
@@ -78,10 +102,10 @@ impl Servers {
         directory: &Path,
     ) -> Result<Servers, String> {
         let Options { system, has_short_timeouts, has_proxies, has_tls } = options;
-        installed("setpriv", "util-linux")?;
+        installed("setpriv", "install the system's package util-linux")?;
         let directory = directory.join(system.name());
         fs::create_dir_all(&directory).map_err(at(&directory))?;
-        let count = if system == System::Quorate { 3 } else { 1 };
+        let count = if system == System::Redis { 1 } else { 3 };
         let mut cluster = Cluster::new(program.into(), directory, count);
         cluster.launcher = killed_with_parent;
         if has_short_timeouts {
@@ -96,6 +120,7 @@ impl Servers {
             System::Quorate => {
                 (0..count).try_for_each(|index| servers.start_server(index, &["--init"]))?;
             }
+            System::Etcd => start_etcd(&mut servers.cluster)?,
             System::Redis => start_redis(&mut servers.cluster)?,
         }
         servers.leader()?;
@@ -146,6 +171,9 @@ impl Servers {
     pub(super) fn leader(&self) -> Result<Leader, String> {
         match self.system {
             System::Quorate => self.cluster.try_leader(self.cluster.running().count(), 0),
+            System::Etcd => self
+                .cluster
+                .try_wait("etcd has a leader", || etcd::leader(&self.cluster.client_ports())),
             System::Redis => self.cluster.try_wait("Redis replies", || {
                 let mut client = Client::connect(self.cluster.ports[0].clients, TIMEOUT).ok()?;
                 let is_ready = matches!(client.request(&["PING"]), Ok(Value::Simple(_)));
@@ -157,6 +185,17 @@ impl Servers {
     /// Returns the client port of the leader.
     pub(super) fn leader_port(&self) -> Result<u16, String> {
         Ok(self.cluster.ports[self.leader()?.index].clients)
+    }
+
+    /// Connects this number of clients to the leader.
+    pub(super) fn connect(&self, clients: usize) -> Result<Box<dyn Transport>, String> {
+        let port = self.leader_port()?;
+        if self.system == System::Etcd {
+            return Ok(Box::new(Etcd::connect(port)?));
+        }
+        let mut connections = Connections::new(self.certificates.clone())?;
+        (0..clients).try_for_each(|_| connections.connect(port).map(drop))?;
+        Ok(Box::new(connections))
     }
 
     /// Returns the commit index of the leader.
@@ -171,16 +210,16 @@ impl Servers {
 }
 
 /// Finds a program on the search path.
-fn installed(name: &str, package: &str) -> Result<PathBuf, String> {
+fn installed(name: &str, remedy: &str) -> Result<PathBuf, String> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut programs = std::env::split_paths(&path).map(|folder| folder.join(name));
-    programs.find(|program| program.is_file()).ok_or_else(|| {
-        format!("{name} is missing; install {package} with the system's package manager")
-    })
+    programs
+        .find(|program| program.is_file())
+        .ok_or_else(|| format!("{name} is missing; to run it: {remedy}"))
 }
 
-/// Returns a command that the kernel kills if the benchmark is killed. Neither Redis nor a paused
-/// server would notice the end of its input.
+/// Returns a command that the kernel kills if the benchmark is killed. Neither a reference nor a
+/// paused server would notice the end of its input.
 fn killed_with_parent(program: &Path) -> Command {
     let mut command = piped(Path::new("setpriv"));
     command.args(["--pdeathsig", "KILL", "--"]).arg(program);
@@ -199,6 +238,22 @@ fn certify(cluster: &Cluster) -> Result<Certificates, String> {
     let certificates = Certificates::default();
     certificates.load(&folder.join("operator"), None)?;
     Ok(certificates)
+}
+
+/// Bootstraps a cluster of etcd. By default, a write is durable on a majority before the reply.
+fn start_etcd(cluster: &mut Cluster) -> Result<(), String> {
+    let url = |port: u16| format!("http://127.0.0.1:{port}");
+    let member = |index: usize| format!("n{}={}", index + 1, url(cluster.ports[index].peers));
+    let members = (0..cluster.ports.len()).map(member).collect::<Vec<_>>().join(",");
+    (0..cluster.ports.len()).try_for_each(|index| {
+        let [peers, clients] = [cluster.ports[index].peers, cluster.ports[index].clients].map(url);
+        let mut command = killed_with_parent(&cluster.program);
+        command.args(["--name", &format!("n{}", index + 1), "--initial-cluster", &members]);
+        command.args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers]);
+        command.args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients]);
+        command.arg("--data-dir").arg(cluster.data(index));
+        cluster.try_start(index, command.args(ETCD_OPTIONS.split(' ')))
+    })
 }
 
 /// Starts Redis without snapshots. It makes each write durable before the reply.

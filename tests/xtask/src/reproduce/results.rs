@@ -25,7 +25,7 @@ pub(super) const RESULTS: &[Published] = &[
     Published {
         name: "load",
         document: FIGURES,
-        minutes: 2.0,
+        minutes: 3.0,
         work: Work::Whole(&["cargo", "xtask", "bench-cluster", "load"]),
     },
     Published {
