@@ -17,6 +17,9 @@ const FAILOVER_PAIRS: usize = 31;
 const LARGE: Data = Data { keys: 1_000_000, ..SMALL };
 /// With its name, a key has 27 bytes of data.
 const SHORT_VALUES: Data = Data { value_bytes: 17, ..LARGE };
+/// Writes that extend the log until a snapshot is due, but hardly the store.
+const PADDING: Data = Data { keys: 1, value_bytes: 200_000 };
+const MAX_PADDING_ROUNDS: usize = 1_000;
 
 pub(super) const HEADER: &str = concat!(
     "medians                                                  old       new",
@@ -71,15 +74,15 @@ fn start([old, new]: &Programs, directory: &Path) -> Result<[Servers; 2], String
 }
 
 /// Waits until all servers have applied the log and none saves a snapshot, which would slow down the
-/// other binary. Returns their memory in bytes.
-fn settle(servers: &Servers) -> Result<Vec<f64>, String> {
+/// other binary.
+fn settle(servers: &Servers) -> Result<Vec<Usage>, String> {
     let committed = servers.commit_index()?;
-    let memory = |index| {
+    let idle = |index| {
         let usage = Usage::of(servers, index).ok()?;
-        (usage.last_applied >= committed && usage.progress.is_none()).then_some(usage.memory * MIB)
+        (usage.last_applied >= committed && usage.progress.is_none()).then_some(usage)
     };
     let cluster = &servers.cluster;
-    cluster.try_wait("the servers are idle", || cluster.running().map(memory).collect())
+    cluster.try_wait("the servers are idle", || cluster.running().map(idle).collect())
 }
 
 fn load(
@@ -118,19 +121,40 @@ fn failover(programs: &Programs, directory: &Path) -> Result<(), String> {
 /// filled once, and the servers form three pairs in the order of their growth.
 fn memory(programs: &Programs, directory: &Path) -> Result<(), String> {
     for (name, has_deadlines) in [("without", false), ("with", true)] {
-        let [old, new] = start(programs, &directory.join(name))?.map(|servers| {
-            let before = settle(&servers)?;
-            fill_pipelined(&servers, SHORT_VALUES, has_deadlines)?;
-            let sizes = settle(&servers)?.into_iter().zip(before);
-            let mut growth: Vec<f64> = sizes.map(|(after, before)| after - before).collect();
-            growth.sort_by(f64::total_cmp);
-            Ok::<_, String>(growth)
-        });
-        let pairs: Vec<[f64; 2]> = old?.into_iter().zip(new?).map(Into::into).collect();
-        let name = format!("memory of a small key {name} a deadline: bytes");
-        println!("{}", line(&name, &pairs, |bytes| bytes / SHORT_VALUES.keys as f64));
+        let [old, new] = start(programs, &directory.join(name))?;
+        let (old, new) = (growth(old, has_deadlines)?, growth(new, has_deadlines)?);
+        let name = format!("memory of a key {name} a deadline, with log: B");
+        for (moment, name) in [&name, "  restarted from a snapshot: B"].iter().enumerate() {
+            let pairs = [0, 1, 2].map(|rank| [old[moment][rank], new[moment][rank]]);
+            println!("{}", line(name, &pairs, |bytes| bytes / SHORT_VALUES.keys as f64));
+        }
     }
     Ok(())
+}
+
+/// Returns the sorted growth of the servers' memory after they are filled, and after a restart from a
+/// snapshot. The first contains the log since the last snapshot, and the second only the store.
+fn growth(mut servers: Servers, has_deadlines: bool) -> Result<[Vec<f64>; 2], String> {
+    let empty = settle(&servers)?;
+    fill_pipelined(&servers, SHORT_VALUES, has_deadlines)?;
+    let (filled, last) = (settle(&servers)?, servers.commit_index()?);
+    let mut rounds = 0..MAX_PADDING_ROUNDS;
+    while settle(&servers)?.iter().any(|usage| usage.snapshot < last) {
+        rounds.next().ok_or("the servers save no snapshot")?;
+        let pad = || run(&servers, 1, Operation::Set, PADDING, Until::Count(3));
+        pad().or_else(|_| retry(pad))?;
+    }
+    for index in 0..empty.len() {
+        servers.cluster.kill(index);
+        servers.restart(index)?;
+    }
+    Ok([filled, settle(&servers)?].map(|usages| {
+        let pairs = usages.iter().zip(&empty);
+        let mut bytes: Vec<f64> =
+            pairs.map(|(now, empty)| (now.memory - empty.memory) * MIB).collect();
+        bytes.sort_by(f64::total_cmp);
+        bytes
+    }))
 }
 
 /// Formats the median of each binary, and the median and the range of the ratios.

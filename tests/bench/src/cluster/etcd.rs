@@ -62,7 +62,8 @@ impl Transport for Etcd {
     }
 }
 
-/// Returns the value in a response, or OK if it has only a revision. No load accepts OK for GET.
+/// Returns the value in a response, or OK if it has only a revision. For GET, OK therefore means a
+/// missing key, which fails the load.
 fn translate(message: &[u8]) -> Option<Value> {
     field(message, REVISION)?;
     Some(field(message, FIRST_VALUE).map_or(Value::OK, |value| Value::Bulk(value.into())))
