@@ -3,15 +3,17 @@
 //! A check reads a cluster, but a state holds numbers. Assembling a cluster for each check costs
 //! more than the check. Successive states have most parts in common, so the cache keeps the last
 //! cluster and replaces only the parts that differ. It also keeps replaced parts, because the
-//! search soon returns to them. A step needs copies of a cluster, and reuses those of earlier steps
-//! in the same way.
+//! search soon returns to them. A step borrows two such clusters. If it has several actions, it needs
+//! further copies, and reuses those of earlier steps.
 
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::state::{FastState, MAX_SERVERS};
+use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use crate::model::counters::{SHARDS, own_shard};
 use quorate_cluster::{Clients, Cluster, History, Network, Server};
 use std::mem;
+use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaced parts with their numbers.
@@ -95,6 +97,25 @@ impl CachedCluster {
     }
 }
 
+/// Makes a copy equal to a cluster, from whose servers it differs at most at these places. It clones
+/// only the parts that differ.
+fn restore(copy: &mut Cluster, cluster: &Cluster, places: Range<usize>) {
+    fn assign<T: Clone + PartialEq>(old: &mut T, new: &T) {
+        if old != new {
+            old.clone_from(new);
+        }
+    }
+    let Cluster { servers, network, clients, history } = copy;
+    for place in places {
+        let Server { state, disk } = &mut servers[place];
+        assign(state, &cluster.servers[place].state);
+        assign(disk, &cluster.servers[place].disk);
+    }
+    assign(network, &cluster.network);
+    assign(clients, &cluster.clients);
+    assign(history, &cluster.history);
+}
+
 /// The greatest number of spare clusters of a thread.
 const SPARE: usize = 8;
 
@@ -119,25 +140,13 @@ impl ClusterCache {
 
     /// Returns a copy of a cluster. It clones only the parts that a spare cluster lacks.
     pub(super) fn copy(&self, cluster: &Cluster) -> Cluster {
-        fn assign<T: Clone + PartialEq>(old: &mut T, new: &T) {
-            if old != new {
-                old.clone_from(new);
-            }
-        }
         let Some(mut copy) = self.own().spare.pop() else { return cluster.clone() };
-        let Cluster { servers, network, clients, history } = &mut copy;
-        for (Server { state, disk }, new) in servers.iter_mut().zip(&cluster.servers) {
-            assign(state, &new.state);
-            assign(disk, &new.disk);
-        }
-        assign(network, &cluster.network);
-        assign(clients, &cluster.clients);
-        assign(history, &cluster.history);
+        restore(&mut copy, cluster, 0..cluster.servers.len());
         copy
     }
 
     /// Keeps clusters of this model for later copies.
-    pub(super) fn recycle(&self, clusters: impl Iterator<Item = Cluster>) {
+    fn recycle(&self, clusters: impl Iterator<Item = Cluster>) {
         let spare = &mut self.own().spare;
         spare.extend(clusters.take(SPARE - spare.len()));
     }
@@ -149,11 +158,42 @@ impl ClusterCache {
         state: &FastState,
         read: impl FnOnce(&Cluster) -> T,
     ) -> T {
+        let cached = self.take(parts, state);
+        let result = read(&cached.cluster);
+        self.own().cached.push(cached);
+        result
+    }
+
+    fn take(&self, parts: &PartTables, state: &FastState) -> CachedCluster {
         let cached = self.own().cached.pop();
         let mut cached = cached.unwrap_or_else(|| CachedCluster::new(parts, state));
         cached.update(parts, state);
-        let result = read(&cached.cluster);
-        self.own().cached.push(cached);
+        cached
+    }
+
+    /// Lends two clusters of a state to a step of the server at a place. They become the clusters
+    /// before and after its first action, so the other servers are neither cloned nor compared.
+    pub(super) fn lend<T>(
+        &self,
+        parts: &PartTables,
+        state: &FastState,
+        place: usize,
+        perform: impl FnOnce([Cluster; 2]) -> (T, AtomicStep),
+    ) -> T {
+        let (first, second) = (self.take(parts, state), self.take(parts, state));
+        let (result, step) = perform([first.cluster, second.cluster]);
+        let mut performed = step.performed.into_iter();
+        // After a failed assertion, the cache begins anew.
+        let Some(PerformedAction { mut before, mut after, .. }) = performed.next() else {
+            return result;
+        };
+        self.recycle(performed.flat_map(|done| [done.after, done.before]));
+        before.network.in_flight.clear();
+        restore(&mut after, &before, place..place + 1);
+        debug_assert!(after == before, "a step changes one server");
+        let cached = &mut self.own().cached;
+        cached.push(CachedCluster { cluster: after, ..second });
+        cached.push(CachedCluster { cluster: before, ..first });
         result
     }
 }

@@ -3,7 +3,7 @@
 //! Reads take no lock, because values are never moved or changed. Additions take a lock, but a
 //! search adds a few thousand values and reads a billion times.
 
-use std::collections::BTreeMap;
+use rustc_hash::FxHashMap;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 /// The size of the first chunk. Each further chunk is twice as large as the previous one.
@@ -59,12 +59,12 @@ impl<T> Store<T> {
 #[derive(Debug)]
 pub(super) struct Interner<T> {
     store: Store<T>,
-    numbers: Mutex<BTreeMap<u128, u32>>,
+    numbers: Mutex<FxHashMap<u128, u32>>,
 }
 
 impl<T> Default for Interner<T> {
     fn default() -> Interner<T> {
-        Interner { store: Store::default(), numbers: Mutex::new(BTreeMap::new()) }
+        Interner { store: Store::default(), numbers: Mutex::default() }
     }
 }
 

@@ -251,6 +251,7 @@ impl FastModel {
     }
 
     /// Returns the use of each budget after an action, unless it exceeds the bound on elections.
+    #[inline(always)]
     fn budget_use_after(
         &self,
         mut budget_use: PackedBudgetUse,
@@ -284,6 +285,7 @@ impl FastModel {
 
     /// Returns whether the model skips a step. After the search, it repeats paths and skips
     /// nothing.
+    #[inline(always)]
     fn skips(&self, state: &FastState, step: &Step<'_>) -> bool {
         let skips = |filter: &StepFilter| filter.skips(&self.steps, state, step);
         self.skipped.as_ref().is_some_and(skips) && !self.steps.status.is_repeating()

@@ -232,6 +232,7 @@ impl PartTables {
     }
 
     /// Returns the same state without its fingerprint.
+    #[inline(always)]
     pub(super) fn assemble(&self, servers: &[u32], ghost: u32) -> FastState {
         let mut numbers = [0; MAX_SERVERS];
         numbers[..servers.len()].copy_from_slice(servers);
@@ -256,6 +257,7 @@ impl PartTables {
     }
 
     /// Replaces the server at a place of a state.
+    #[inline(always)]
     pub(super) fn replace_server(&self, state: &mut FastState, place: usize, server: u32) {
         state.subtract_keys(&self.server(state.servers[place]).keys);
         state.add_keys(&self.server(server).keys);
@@ -263,6 +265,7 @@ impl PartTables {
     }
 
     /// Replaces the ghost state of a state.
+    #[inline(always)]
     pub(super) fn replace_ghost(&self, state: &mut FastState, ghost: u32) {
         state.subtract_keys(&self.ghosts.get(state.ghost).keys);
         state.add_keys(&self.ghosts.get(ghost).keys);
@@ -299,6 +302,7 @@ impl PartTables {
 
     /// Gives a state without messages the fingerprint of its core, which ignores budgets. Returns
     /// the renamings to the canonical names.
+    #[inline(always)]
     pub(super) fn complete_core(&self, state: &mut FastState) -> Renamings {
         let mut renamings = Renamings::new();
         let parts = || self.servers_and_ghost(state).collect();

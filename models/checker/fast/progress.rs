@@ -10,7 +10,8 @@ const DIGIT: u32 = 6;
 /// The greatest value of the last digit.
 pub(super) const LAST_DIGIT: u64 = (1 << DIGIT) - 1;
 
-/// Returns the progress of a server. It does not depend on the names of the servers.
+/// Returns the progress of a server. It must not depend on the names of the servers, because it
+/// also selects the shard in which the covering search looks up a core.
 pub(super) fn progress(Server { state, disk }: &Server) -> u64 {
     let (role, within_role, least) = match &state.role {
         Role::Follower(follower) => {

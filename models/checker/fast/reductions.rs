@@ -8,6 +8,9 @@ use super::steps::Steps;
 use super::summary::place_of;
 use crate::{ANY, Bounds};
 use quorate_cluster::ActionKind;
+use rustc_hash::FxBuildHasher;
+use std::hash::BuildHasher;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The reductions of a fast model besides symmetry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,6 +43,45 @@ impl Lifetime {
     }
 }
 
+/// The number of lifetimes that a thread remembers.
+const RECENT_LIFETIMES: usize = 1 << 14;
+
+/// The lifetimes that one thread has recently needed, by message and by its sender and receiver.
+#[derive(Debug)]
+pub(super) struct RecentLifetimes(Vec<Option<(u16, [u32; 2], Lifetime)>>);
+
+impl RecentLifetimes {
+    pub(super) fn new() -> RecentLifetimes {
+        RecentLifetimes(vec![None; RECENT_LIFETIMES])
+    }
+
+    /// Returns [`MessageFilter::lifetime`].
+    #[inline(always)]
+    pub(super) fn get(
+        &mut self,
+        filter: &MessageFilter,
+        steps: &Steps,
+        state: &FastState,
+        message: u16,
+    ) -> Lifetime {
+        let [from, to] = steps.parts.endpoints.of(u32::from(message));
+        let ends @ [from, to] = [state.servers[from], state.servers[to]];
+        let slot = &mut self.0[(FxBuildHasher.hash_one((from, to)) as usize)
+            .wrapping_add(message.into())
+            % RECENT_LIFETIMES];
+        match *slot {
+            Some((known, between, lifetime)) if (known, between) == (message, ends) => lifetime,
+            _ => {
+                let lifetime = filter.lifetime(steps, state, message);
+                if !filter.has_read_more.load(Ordering::Relaxed) {
+                    *slot = Some((message, ends, lifetime));
+                }
+                lifetime
+            }
+        }
+    }
+}
+
 /// Drops dead messages from states.
 #[derive(Debug)]
 pub(super) struct MessageFilter {
@@ -48,6 +90,8 @@ pub(super) struct MessageFilter {
     max_crashes: u64,
     every_reply_counts: bool,
     recent: RecentAnswers,
+    /// Whether some decision has read more than the sender and the receiver of its message.
+    has_read_more: AtomicBool,
 }
 
 impl MessageFilter {
@@ -57,6 +101,7 @@ impl MessageFilter {
             max_crashes: bounds.crashes,
             every_reply_counts: bounds.every_reply_counts(),
             recent: RecentAnswers::new(14),
+            has_read_more: AtomicBool::new(false),
         }
     }
 
@@ -107,6 +152,7 @@ impl MessageFilter {
     }
 
     /// Returns the lifetime of a message. It does not read the messages or budgets of the state.
+    #[inline(never)]
     pub(super) fn lifetime(&self, steps: &Steps, state: &FastState, message: u16) -> Lifetime {
         let Some(rule) = self.rule else { return Lifetime::Alive };
         let summary = &steps.parts.message(u32::from(message)).summary;
@@ -158,6 +204,9 @@ impl MessageFilter {
         let follows_rule = rule(&steps.parts.message(message).summary, from, to, future);
         let is_dead = follows_rule && is_inert(steps, state, message, rule, future);
         let is_reusable = !follows_rule || depends_on_endpoints(steps, state, message);
+        if !is_reusable && !self.has_read_more.load(Ordering::Relaxed) {
+            self.has_read_more.store(true, Ordering::Relaxed);
+        }
         if let Some(question) = question.filter(|_| is_reusable) {
             self.recent.set(question, is_dead);
         }
@@ -204,4 +253,25 @@ fn is_inert(
                     changes_nothing(result, sent) && result.sends.is_empty()
                 })
         })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{RecentLifetimes, Reductions};
+    use crate::Bounds;
+    use crate::fast::FastModel;
+    use crate::fast::tests::status;
+    use stateright::Model;
+
+    #[test]
+    fn lifetimes_are_not_remembered_if_they_can_depend_on_the_ghost_state() {
+        for refinement in [false, true] {
+            let bounds = Bounds { refinement, ..Bounds::LEAST };
+            let model = FastModel::new(bounds, Reductions::ALL, None, status());
+            model.search_shallow(100, &mut |_| ());
+            let mut recent = RecentLifetimes::new();
+            recent.get(&model.messages, &model.steps, &model.init_states()[0], 0);
+            assert_eq!(recent.0.iter().all(Option::is_none), refinement);
+        }
+    }
 }

@@ -61,7 +61,7 @@ impl StateChecks {
 
     /// Returns whether every check of the servers and the ghost state succeeds. It tests the
     /// recovery of each set of servers once.
-    pub(super) fn parts_hold(&self, steps: &Steps, state: &FastState) -> bool {
+    fn parts_hold(&self, steps: &Steps, state: &FastState) -> bool {
         self.are_safe(steps, state)
             && self.recovery.as_ref().is_none_or(|recovery| recovery.hold(steps, state))
     }
@@ -72,7 +72,8 @@ impl StateChecks {
             || self.recovery.as_ref().is_some_and(|recovery| !recovery.recovers(steps, state))
     }
 
-    fn are_safe(&self, steps: &Steps, state: &FastState) -> bool {
+    /// Returns whether every check besides the recovery tests succeeds.
+    pub(super) fn are_safe(&self, steps: &Steps, state: &FastState) -> bool {
         self.clauses.hold(steps, state)
             && self.is_coupled(steps, state)
             && self.invariants.as_ref().is_none_or(|invariants| invariants.hold(steps, state))
@@ -107,6 +108,8 @@ impl StateChecks {
 pub(super) struct RecoveryTests {
     pub(super) check: RecoveryCheck,
     recent: RecentKeys,
+    /// Recent servers that have recovered. A hit saves a fingerprint and a lookup in a large table.
+    recently_recovered: RecentKeys,
 }
 
 /// The number of the initial ghost state, which names no server.
@@ -120,7 +123,11 @@ impl RecoveryTests {
         hook: Hook<'_>,
     ) -> Option<RecoveryTests> {
         let check = RecoveryCheck::new(setup, possibilities, hook)?;
-        Some(RecoveryTests { check, recent: RecentKeys::new(16) })
+        Some(RecoveryTests {
+            check,
+            recent: RecentKeys::new(16),
+            recently_recovered: RecentKeys::new(15),
+        })
     }
 
     /// Returns whether the cluster recovers. One violation ends the search, so known servers are
@@ -134,26 +141,34 @@ impl RecoveryTests {
         !self.check.tested.insert(servers_fingerprint(steps, state)) || self.recovers(steps, state)
     }
 
-    #[cold]
-    fn recovers(&self, steps: &Steps, state: &FastState) -> bool {
+    /// Returns whether the cluster recovers, even if these servers were tested before.
+    #[inline(never)]
+    pub(super) fn recovers(&self, steps: &Steps, state: &FastState) -> bool {
         if self.check.hook.is_some()
             && steps.with_cluster(state, |cluster| self.check.ends_at(cluster))
         {
             return false;
         }
         let finished = with_finished_writes(steps, state);
+        let key = Key::of(finished.servers(), INITIAL_GHOST);
+        if self.recently_recovered.contains(key) {
+            return true;
+        }
         let server = |number: &u32| &steps.parts.server(*number).server.state;
         let passes = || self.check.passes(finished.servers().iter().map(server));
+        if self.check.tested.recover(servers_fingerprint(steps, &finished), passes) {
+            self.recently_recovered.insert(key);
+            return true;
+        }
         // A snapshot may follow a finished write. So only the state itself can show a violation,
         // and the search reaches the finished one later.
-        self.check.tested.recover(servers_fingerprint(steps, &finished), passes)
-            || steps.with_cluster(state, |cluster| self.check.violated(cluster)).is_none()
+        steps.with_cluster(state, |cluster| self.check.violated(cluster)).is_none()
     }
 }
 
 /// Returns a state in which every disk has finished its writes, as far as the bounds allow.
 fn with_finished_writes(steps: &Steps, state: &FastState) -> FastState {
-    let mut state = state.clone();
+    let mut state = FastState { messages: Default::default(), ..*state };
     for place in 0..state.server_count {
         loop {
             let server = state.servers[usize::from(place)];
@@ -170,5 +185,7 @@ fn with_finished_writes(steps: &Steps, state: &FastState) -> FastState {
 
 /// Returns the fingerprint of the servers only. It is the same if they differ only in names.
 pub(super) fn servers_fingerprint(steps: &Steps, state: &FastState) -> Fingerprint {
-    steps.parts.state(state.servers(), INITIAL_GHOST).fingerprint
+    let mut servers = steps.parts.assemble(state.servers(), INITIAL_GHOST);
+    steps.parts.complete(&mut servers);
+    servers.fingerprint
 }

@@ -129,21 +129,27 @@ impl Steps {
         action: FastAction,
         read: impl FnOnce(&mut AtomicStep) -> T,
     ) -> T {
-        let mut cluster = self.with_cluster(state, |cluster| self.clusters.copy(cluster));
-        let action = self.parts.action(state, action);
-        if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &action {
-            cluster.network.send(envelope.clone());
-        }
-        let mut step = self.perform_on(cluster, action);
-        let result = read(&mut step);
-        self.clusters
-            .recycle(step.performed.into_iter().flat_map(|done| [done.after, done.before]));
-        result
+        let (place, action) = (usize::from(action.place), self.parts.action(state, action));
+        self.clusters.lend(&self.parts, state, place, |[mut cluster, mut copy]| {
+            if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &action {
+                cluster.network.send(envelope.clone());
+                copy.network.send(envelope.clone());
+            }
+            let mut step = self.perform_on(cluster, Some(copy), action);
+            (read(&mut step), step)
+        })
     }
 
-    fn perform_on(&self, cluster: Cluster, action: Action) -> AtomicStep {
-        let (parameters, copy) = (&self.parts.setup.parameters, |old: &_| self.clusters.copy(old));
-        let step = AtomicStep::perform_with(cluster, parameters, &self.bounds, action, &copy);
+    /// Performs an action on a cluster. A given `copy` of it becomes the cluster after the action.
+    fn perform_on(
+        &self,
+        cluster: Cluster,
+        mut copy: Option<Cluster>,
+        action: Action,
+    ) -> AtomicStep {
+        let parameters = &self.parts.setup.parameters;
+        let copy = &mut |old: &_| copy.take().unwrap_or_else(|| self.clusters.copy(old));
+        let step = AtomicStep::perform_with(cluster, parameters, &self.bounds, action, copy);
         step.unwrap_or_else(|invalid| unreachable!("an enabled action is valid: {invalid}"))
     }
 
@@ -354,7 +360,7 @@ impl Steps {
         {
             cluster.network.send(envelope.clone());
         }
-        let step = self.perform_on(cluster, action);
+        let step = self.perform_on(cluster, None, action);
         let violated = step.performed.iter().find_map(|performed| {
             self.checks.first_violation(|check| check.whole(&performed.transition()))
         });

@@ -52,6 +52,8 @@ pub(super) struct Symmetry {
     /// The permutations: the new name of each server, the identity first.
     permutations: Vec<Vec<ServerId>>,
     sorts: bool,
+    /// The results of [`Symmetry::then_undo`], if there are few.
+    undone: Vec<u16>,
 }
 
 /// A part with its hashes after each renaming.
@@ -69,7 +71,11 @@ impl Symmetry {
     /// Returns the method with a key for each permutation.
     pub(super) fn by_renamings(servers: u8) -> Symmetry {
         let ids: Vec<ServerId> = (1..=u32::from(servers)).filter_map(ServerId::new).collect();
-        Symmetry { servers: ids.len(), permutations: permutations(&ids), sorts: false }
+        let permutations = permutations(&ids);
+        let count = if servers <= 4 { permutations.len() as u16 } else { 0 };
+        let plain = Symmetry { servers: ids.len(), permutations, sorts: false, undone: Vec::new() };
+        let undone = (0..count * count).map(|pair| plain.then_undo(pair / count, pair % count));
+        Symmetry { undone: undone.collect(), ..plain }
     }
 
     /// Returns the method that sorts the servers.
@@ -90,6 +96,7 @@ impl Symmetry {
     pub(super) fn broken(mut self) -> Symmetry {
         let identity = self.permutations[0].clone();
         self.permutations.fill(identity);
+        self.undone.fill(0);
         self
     }
 
@@ -144,6 +151,11 @@ impl Symmetry {
 
     /// Returns the renaming that applies one renaming and then undoes another.
     pub(super) fn then_undo(&self, applied: u16, undone: u16) -> u16 {
+        if let Some(known) =
+            self.undone.get(usize::from(applied) * self.count() + usize::from(undone))
+        {
+            return *known;
+        }
         if applied == undone {
             return 0;
         }
@@ -166,16 +178,11 @@ impl Symmetry {
         renamings: &mut Renamings,
     ) -> Fingerprint {
         if !self.sorts {
-            let sums = &keys[..self.permutations.len()];
-            let least = sums.iter().fold(u64::MAX, |least, sum| least.min(*sum));
-            let mut bits =
-                sums.iter().rfold(0_u32, |bits, sum| bits << 1 | u32::from(*sum == least));
-            while bits != 0 {
-                renamings.push(bits.trailing_zeros() as u16);
-                bits &= bits - 1;
-            }
-            let total = sums.iter().fold(0_u64, |total, sum| total.wrapping_add(*sum));
-            return Fingerprint::new((mix(total) >> 48) as u16, mix(least));
+            return match self.permutations.len() {
+                // The compiler unrolls the loops for three servers.
+                6 => least_renamed(&keys[..6], renamings),
+                count => least_renamed(&keys[..count], renamings),
+            };
         }
         let mut least = [u64::MAX; 2];
         self.for_each_fitting(keys, &parts(), |renaming, sums| {
@@ -239,6 +246,19 @@ impl Symmetry {
             for_each_order(0, &mut order, &ends[..count], &mut add);
         }
     }
+}
+
+/// Computes [`Symmetry::canonical`] from a sum for each permutation.
+#[inline(always)]
+fn least_renamed(sums: &[u64], renamings: &mut Renamings) -> Fingerprint {
+    let least = sums.iter().fold(u64::MAX, |least, sum| least.min(*sum));
+    let mut bits = sums.iter().rfold(0_u32, |bits, sum| bits << 1 | u32::from(*sum == least));
+    while bits != 0 {
+        renamings.push(bits.trailing_zeros() as u16);
+        bits &= bits - 1;
+    }
+    let total = sums.iter().fold(0_u64, |total, sum| total.wrapping_add(*sum));
+    Fingerprint::new((mix(total) >> 48) as u16, mix(least))
 }
 
 /// Returns a hash of the keys of a part that is the same after every renaming, because renaming

@@ -44,7 +44,7 @@ impl AtomicStep {
         bounds: &Bounds,
         action: Action,
     ) -> Result<AtomicStep, InvalidAction> {
-        AtomicStep::perform_with(cluster, parameters, bounds, action, &Cluster::clone)
+        AtomicStep::perform_with(cluster, parameters, bounds, action, &mut Cluster::clone)
     }
 
     /// Does the same, and copies clusters with `copy`.
@@ -53,7 +53,7 @@ impl AtomicStep {
         parameters: &Parameters,
         bounds: &Bounds,
         action: Action,
-        copy: &dyn Fn(&Cluster) -> Cluster,
+        copy: &mut dyn FnMut(&Cluster) -> Cluster,
     ) -> Result<AtomicStep, InvalidAction> {
         let mut performed = Vec::with_capacity(1);
         let (mut before, mut action) = (cluster, action);

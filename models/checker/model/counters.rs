@@ -28,6 +28,12 @@ pub(crate) fn own_shard() -> usize {
     OWN.with(|own| *own)
 }
 
+impl<const COUNT: usize> Default for Counters<COUNT> {
+    fn default() -> Counters<COUNT> {
+        Counters::new()
+    }
+}
+
 impl<const COUNT: usize> Counters<COUNT> {
     pub(crate) fn new() -> Counters<COUNT> {
         Counters(array::from_fn(|_| Shard(array::from_fn(|_| AtomicU64::new(0)))))

@@ -6,7 +6,7 @@
 //! history. Its result depends only on the servers, and there are far fewer sets of servers than
 //! states.
 
-use crate::model::counters::{SHARDS, own_shard};
+use crate::model::counters::{Counters, SHARDS, own_shard};
 use crate::model::start_hook::{Hook, StartHook};
 use crate::model::symmetry::permutations;
 use dashmap::DashSet;
@@ -27,6 +27,8 @@ const CACHED_STATES: usize = 1 << 16;
 #[derive(Debug, Default)]
 pub(crate) struct TestedServers {
     reached: DashSet<Fingerprint, FxBuildHasher>,
+    /// The number of further sets, which a covering search stores with its cores.
+    counted: Counters<1>,
     /// The sets from which a recovery succeeded.
     recovering: DashSet<Fingerprint, FxBuildHasher>,
 }
@@ -35,6 +37,13 @@ impl TestedServers {
     /// Adds a set that the search has reached. Returns whether it is new.
     pub(crate) fn insert(&self, servers: Fingerprint) -> bool {
         self.reached.insert(servers)
+    }
+
+    /// Counts a set that the caller stores, and never names again. Returns whether it is new.
+    pub(crate) fn count_once(&self, servers: Fingerprint) -> bool {
+        let is_new = !self.reached.contains(&servers);
+        self.counted.add(0, u64::from(is_new));
+        is_new
     }
 
     /// Returns whether the cluster recovers from a set. Runs `test` unless the result is known.
@@ -49,14 +58,14 @@ impl TestedServers {
         recovers
     }
 
-    /// Returns the sets that the search has reached.
+    /// Returns the inserted sets.
     pub(crate) fn reached(&self) -> impl Iterator<Item = Fingerprint> {
         self.reached.iter().map(|servers| *servers)
     }
 
     /// Returns the number of sets that the search has reached.
     pub(crate) fn count(&self) -> u64 {
-        self.reached.len() as u64
+        self.reached.len() as u64 + self.counted.totals()[0]
     }
 }
 

@@ -137,6 +137,7 @@ impl Price {
     }
 
     /// Appends to a list what the action leaves of each supply that allows it.
+    #[inline(always)]
     pub(super) fn pay_all(&self, supplies: &Supplies, rests: &mut Supplies) {
         rests.extend_from(supplies, |supply| {
             let is_met = self.is_met_by(supply);

@@ -3,12 +3,14 @@
 //! A step reads all of its target. So a core is one block of memory: the numbers of its parts, the
 //! messages that have a bit in it, and the supplies with their origins.
 
+use super::index::SupplyIndex;
+use super::queue::Position;
 use super::supplies::Supplies;
 use crate::fast::part_tables::PartTables;
 use crate::fast::remembered_steps::MAX_MESSAGES;
 use crate::fast::state::{FastState, MAX_SERVERS};
 use quorate_search::Fingerprint;
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaces the origin of a supply that has been explored.
@@ -97,11 +99,6 @@ impl Core {
         self.stored_messages().iter().map(|bytes| Listed(u16::from_ne_bytes(*bytes)))
     }
 
-    /// Returns the message at an index of the list.
-    pub(super) fn message(&self, index: usize) -> Option<Listed> {
-        self.stored_messages().get(index).map(|bytes| Listed(u16::from_ne_bytes(*bytes)))
-    }
-
     /// Makes room for more bytes. Doubling would waste a third of the memory of a search.
     fn reserve(&mut self, more: usize) {
         if self.bytes.capacity() - self.bytes.len() < more {
@@ -109,18 +106,15 @@ impl Core {
         }
     }
 
-    /// Appends a message to the list, and returns its index.
-    pub(super) fn list(&mut self, message: Listed) -> usize {
-        let (end, length, bytes) =
-            (self.end_of_messages(), self.bytes.len(), message.0.to_ne_bytes());
-        self.reserve(2);
-        self.bytes.extend_from_slice(&bytes);
+    /// Appends messages to the list.
+    pub(super) fn list(&mut self, messages: &[Listed]) {
+        let (end, length, more) = (self.end_of_messages(), self.bytes.len(), 2 * messages.len());
+        self.reserve(more);
+        self.bytes.extend(messages.iter().flat_map(|message| message.0.to_ne_bytes()));
         if end < length {
-            self.bytes.copy_within(end..length, end + 2);
-            self.bytes[end..end + 2].copy_from_slice(&bytes);
+            self.bytes[end..].rotate_right(more);
         }
-        self.listed += 1;
-        usize::from(self.listed - 1)
+        self.listed += messages.len() as u16;
     }
 
     /// Gives each supply at least this many words.
@@ -162,24 +156,66 @@ impl Core {
                 covers_some |= fewer == 0;
             }
         }
-        let mut removed = 0;
-        if covers_some {
-            let mut end = first;
-            for start in (first..self.bytes.len()).step_by(stride) {
-                let entry = &self.bytes[start..][..stride];
-                if images.chunks_exact(width).any(|image| differences(image, entry).1 == 0) {
-                    removed += 1;
-                } else {
-                    self.bytes.copy_within(start..start + stride, end);
-                    end += stride;
-                }
-            }
-            self.bytes.truncate(end);
-        }
-        self.reserve(stride);
-        self.bytes.extend_from_slice(&origin.to_ne_bytes());
-        images[..width].iter().for_each(|word| self.bytes.extend_from_slice(&word.to_ne_bytes()));
+        let keeps = |_, entry: &[u8]| {
+            images.chunks_exact(width).all(|image| differences(image, entry).1 != 0)
+        };
+        let removed = if covers_some { self.retain(stride, keeps) } else { 0 };
+        self.push(&images[..width], origin);
         Some(removed)
+    }
+
+    /// Replaces the content of an index by the supplies.
+    pub(super) fn begin_indexed(&self, index: &mut SupplyIndex) {
+        index.reset(usize::from(self.width));
+        let entries = self.bytes[self.end_of_messages()..].chunks_exact(self.stride());
+        entries.for_each(|entry| index.push(words(entry)));
+    }
+
+    /// Does the same as [`Core::add`], but removes supplies only from the index. Returns whether
+    /// the supply was added.
+    pub(super) fn add_indexed(
+        &mut self,
+        images: &[u64],
+        origin: u32,
+        index: &mut SupplyIndex,
+    ) -> bool {
+        let width = usize::from(self.width);
+        let is_new = !images.chunks(width).any(|image| index.covers(image));
+        if is_new {
+            images.chunks(width).for_each(|image| index.remove_covered(image));
+            index.push(images[..width].iter().copied());
+            self.push(&images[..width], origin);
+        }
+        is_new
+    }
+
+    /// Removes the supplies that the index has removed, and returns their number.
+    pub(super) fn end_indexed(&mut self, index: &SupplyIndex) -> usize {
+        self.retain(self.stride(), |number, _| index.keeps(number))
+    }
+
+    #[inline(always)]
+    fn push(&mut self, supply: &[u64], origin: u32) {
+        self.reserve(WORD * supply.len() + NUMBER);
+        self.bytes.extend_from_slice(&origin.to_ne_bytes());
+        supply.iter().for_each(|word| self.bytes.extend_from_slice(&word.to_ne_bytes()));
+    }
+
+    /// Keeps some supplies, by their number and their bytes. Returns how many it has removed.
+    #[inline(always)]
+    fn retain(&mut self, stride: usize, keeps: impl Fn(usize, &[u8]) -> bool) -> usize {
+        let mut removed = 0;
+        for (number, start) in
+            (self.end_of_messages()..self.bytes.len()).step_by(stride).enumerate()
+        {
+            if !keeps(number, &self.bytes[start..][..stride]) {
+                removed += 1;
+            } else if removed > 0 {
+                self.bytes.copy_within(start..start + stride, start - removed * stride);
+            }
+        }
+        self.bytes.truncate(self.bytes.len() - removed * stride);
+        removed
     }
 
     /// Copies the supplies that have not been explored, and marks them as explored.
@@ -217,39 +253,52 @@ fn differences(supply: &[u64], entry: &[u8]) -> (u64, u64) {
     pairs.fold((0, 0), |(more, fewer), (word, known)| (more | word & !known, fewer | known & !word))
 }
 
-/// The number of shards for each thread.
-const SHARDS_PER_THREAD: usize = 256;
+/// The number of shards.
+const SHARDS: usize = 1 << 14;
 
-/// Some cores by their fingerprints.
-pub(super) type Shard = FxHashMap<Fingerprint, Core>;
+/// The cores at some positions of the search order.
+#[derive(Debug, Default)]
+pub(super) struct Shard {
+    pub(super) cores: FxHashMap<Fingerprint, Core>,
+    /// Their sets of servers.
+    pub(super) server_sets: FxHashSet<Fingerprint>,
+}
 
 /// All cores of a search.
+///
+/// The position of a core selects its shard. Successive visits reach the same few positions, so
+/// their shards stay in the cache of the CPU. If the fingerprint selected the shard, most lookups
+/// would miss the cache twice.
 #[derive(Debug)]
 pub(super) struct Cores {
     shards: Box<[Mutex<Shard>]>,
 }
 
 impl Cores {
-    pub(super) fn new(threads: usize) -> Cores {
-        let count = (SHARDS_PER_THREAD * threads).next_power_of_two().min(1 << u16::BITS);
-        Cores { shards: (0..count).map(|_| Mutex::default()).collect() }
+    pub(super) fn new() -> Cores {
+        Cores { shards: (0..SHARDS).map(|_| Mutex::default()).collect() }
     }
 
-    fn shard(&self, core: Fingerprint) -> &Mutex<Shard> {
-        let [first, second, ..] = core.bytes();
-        &self.shards[usize::from(u16::from_le_bytes([first, second])) & (self.shards.len() - 1)]
+    /// Locks the shard of the cores at a position.
+    #[inline(always)]
+    pub(super) fn lock(&self, position: Position) -> MutexGuard<'_, Shard> {
+        let shard = &self.shards[position.neighbourhood() as usize % SHARDS];
+        shard.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Locks the shard of a core.
-    pub(super) fn lock(&self, core: Fingerprint) -> MutexGuard<'_, Shard> {
-        self.shard(core).lock().unwrap_or_else(PoisonError::into_inner)
+    /// Loads the cores at a position into the cache of the CPU, in one loop, so that the misses
+    /// overlap.
+    pub(super) fn prefetch(&self, position: Position, cores: &[Fingerprint]) {
+        let shard = self.lock(position);
+        let blocks = cores.iter().filter_map(|core| shard.cores.get(core)).map(|core| &core.bytes);
+        std::hint::black_box(blocks.fold(0, |sum, bytes| sum ^ bytes[0] ^ bytes[bytes.len() - 1]));
     }
 
     /// Calls `read` with every core.
     #[cfg(test)]
     pub(super) fn for_each(&self, mut read: impl FnMut(&Core)) {
         for shard in &self.shards {
-            shard.lock().expect("no thread has panicked").values().for_each(&mut read);
+            shard.lock().expect("no thread has panicked").cores.values().for_each(&mut read);
         }
     }
 }

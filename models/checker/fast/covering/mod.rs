@@ -26,14 +26,18 @@
 //!
 //! On small bounds, tests compare the kept states with the greatest that stateright reaches.
 //!
+//! The search takes independent steps in every order. In a broken core, a message can be dead after
+//! one step and alive after two, so a partial-order reduction could lose it.
+//!
 //! # Reading order
-//! - `supplies` and `budgets`: a supply as a set of bits
+//! - `supplies` and `budgets`: a supply as a set of bits, and the `index` of many supplies
 //! - `cores` and `queue`: what the threads share
 //! - `worker`: the visit of a core, with its `moves` and the `translation` of its supplies
 //! - `trail` and `runs`: counterexamples.
 
 mod budgets;
 mod cores;
+mod index;
 mod moves;
 mod queue;
 mod runs;
@@ -48,7 +52,6 @@ pub(crate) use budgets::{MAX_UNITS, units};
 
 use super::model::FastModel;
 use super::state::FastState;
-use super::state_checks::servers_fingerprint;
 use crate::model::counters::Counters;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
@@ -118,7 +121,7 @@ pub(crate) struct Covering<'a> {
     budgets: Budgets,
     cores: Cores,
     queue: Queue,
-    /// The sets of servers, unless the recovery tests of the model count them.
+    /// Counts the sets of servers, unless the recovery tests of the model do.
     server_sets: TestedServers,
     totals: Counters<5>,
     /// The first reason to end early.
@@ -143,7 +146,7 @@ impl<'a> Covering<'a> {
             model,
             threads,
             budgets: Budgets::new(&model.steps.bounds),
-            cores: Cores::new(threads),
+            cores: Cores::new(),
             queue: Queue::new(threads),
             server_sets: TestedServers::default(),
             totals: Counters::new(),
@@ -211,7 +214,7 @@ impl<'a> Covering<'a> {
 
     /// Returns the memory of a finished search.
     pub(crate) fn into_tables(self) -> impl Send + use<> {
-        (self.cores, self.server_sets)
+        self.cores
     }
 
     fn work(&self, thread: usize) -> Trail {
@@ -236,14 +239,17 @@ impl<'a> Covering<'a> {
         if may_continue { Ok(()) } else { Err(Halt::Stopped) }
     }
 
-    /// Returns whether a new core passes every check of states.
-    fn holds(&self, core: &FastState) -> Result<bool, Halt> {
+    /// Returns whether a new core passes every check of states. `servers` is the fingerprint of its
+    /// set of servers, if no earlier core has this set.
+    fn holds(&self, core: &FastState, servers: Option<Fingerprint>) -> Result<bool, Halt> {
         self.proceed()?;
         let FastModel { steps, states, .. } = self.model;
-        if states.recovery.is_none() {
-            self.server_sets.insert(servers_fingerprint(steps, core));
-        }
-        Ok(states.parts_hold(steps, core))
+        let tested = self.model.recoveries().unwrap_or(&self.server_sets);
+        let recovers = |servers| {
+            !tested.count_once(servers)
+                || states.recovery.as_ref().is_none_or(|tests| tests.recovers(steps, core))
+        };
+        Ok(states.are_safe(steps, core) && servers.is_none_or(recovers))
     }
 
     /// Moves the work of a thread to the totals.

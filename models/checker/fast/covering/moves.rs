@@ -6,15 +6,16 @@
 
 use super::budgets::{Budgets, Price};
 use super::cores::Listed;
+use super::index::SupplyIndex;
 use super::supplies::{BITS, Supplies, bits_in, has, set, width_for};
 use crate::SearchStatus;
 use crate::fast::model::{Effect, FastModel};
-use crate::fast::reductions::Lifetime;
+use crate::fast::reductions::{Lifetime, RecentLifetimes};
 use crate::fast::remembered_steps::Step;
 use crate::fast::state::{FastAction, FastState};
 use quorate_cluster::ActionKind;
-use smallvec::SmallVec;
 use stateright::Model;
+use std::ops::Range;
 
 /// A move that changes the core or violates a property.
 pub(super) struct Move<'a> {
@@ -26,19 +27,22 @@ pub(super) struct Move<'a> {
 /// A move that stays in the core.
 struct Stay {
     price: Price,
-    /// The bits of the live messages that it sends.
-    sends: SmallVec<[u16; 8]>,
+    /// Its part of [`Moves::sent`].
+    sends: Range<usize>,
 }
 
 /// The moves of the core that a thread visits.
 pub(super) struct Moves<'a> {
     model: &'a FastModel,
     budgets: &'a Budgets,
+    lifetimes: RecentLifetimes,
     /// The message of each bit: those of the core, and then those that only a stay sends.
     pub(super) messages: Vec<Listed>,
     pub(super) leaving: Vec<Move<'a>>,
     free: Vec<Stay>,
     paid: Vec<Stay>,
+    /// The bits of the live messages that the stays send.
+    sent: Vec<u16>,
     /// The bits that some supply has, or gains by stays.
     offered: Vec<u64>,
     /// The offered bits of messages whose arrival has not been tried.
@@ -46,20 +50,22 @@ pub(super) struct Moves<'a> {
     /// The number of moves of each kind so far.
     pub(super) fired: [u64; ActionKind::COUNT],
     actions: Vec<FastAction>,
-    /// Steps whose effects are not known yet, each with the bit of its message.
-    found: Vec<(Step<'a>, Option<usize>)>,
+    /// Steps whose effects are not known yet, each with the bit of its message if it has one.
+    found: Vec<(Step<'a>, usize)>,
     buffer: Vec<u64>,
 }
 
 impl<'a> Moves<'a> {
-    pub(super) const fn new(model: &'a FastModel, budgets: &'a Budgets) -> Moves<'a> {
+    pub(super) fn new(model: &'a FastModel, budgets: &'a Budgets) -> Moves<'a> {
         Moves {
             model,
             budgets,
+            lifetimes: RecentLifetimes::new(),
             messages: Vec::new(),
             leaving: Vec::new(),
             free: Vec::new(),
             paid: Vec::new(),
+            sent: Vec::new(),
             offered: Vec::new(),
             untried: Vec::new(),
             fired: [0; ActionKind::COUNT],
@@ -79,6 +85,7 @@ impl<'a> Moves<'a> {
         self.leaving.clear();
         self.free.clear();
         self.paid.clear();
+        self.sent.clear();
         supplies.span(&mut self.offered, &mut self.buffer);
         for (index, word) in self.offered.iter().enumerate() {
             let budgets = if index == 0 { self.budgets.full } else { 0 };
@@ -93,21 +100,27 @@ impl<'a> Moves<'a> {
                 // The supplies may differ in how many of the requests were reads.
                 action.argument = steps.parts.ghost(state.ghost).clients.issued as u32 + 1;
             }
-            found.extend(steps.step(state, action).map(|step| (step, None)));
+            steps.step(state, action).into_iter().for_each(|step| found.push((step, 0)));
         }
-        while !(found.is_empty() && self.untried.is_empty()) {
+        for (step, _) in found.drain(..) {
+            let action = step.action;
+            let Some(effect) = model.effect_of::<false>(state, step) else { continue };
+            let price = self.budgets.price(action.kind, effect.budget_use != state.budget_use);
+            self.add(state, Move { action, effect, price });
+        }
+        while !self.untried.is_empty() {
             for bit in self.untried.drain(..) {
                 let message = self.messages[bit - self.budgets.units].message();
                 let step = steps.step(state, steps.deliver(u32::from(message)));
-                found.extend(step.map(|step| (step, Some(bit))));
+                step.into_iter().for_each(|step| found.push((step, bit)));
             }
             for (step, bit) in found.drain(..) {
-                let action = step.action;
-                let Some(effect) = model.effect_of::<false>(state, step) else { continue };
-                let price = match bit {
-                    Some(bit) => Price::of_arrival(bit, effect.takes_message),
-                    None => self.budgets.price(action.kind, effect.budget_use != state.budget_use),
+                // With a constant kind, the compiler removes the work on budgets.
+                let action = FastAction { kind: ActionKind::Deliver, ..step.action };
+                let Some(effect) = model.effect_of::<false>(state, Step { action, ..step }) else {
+                    continue;
                 };
+                let price = Price::of_arrival(bit, effect.takes_message);
                 self.add(state, Move { action, effect, price });
             }
         }
@@ -125,11 +138,15 @@ impl<'a> Moves<'a> {
         if effect.changes_core(state, *action) {
             self.leaving.push(found);
         } else if !effect.result.sends.is_empty() {
-            let sends = effect.result.sends.iter().filter_map(|sent| self.offer(state, *sent));
-            let sends: SmallVec<[u16; 8]> = sends.collect();
+            let first = self.sent.len();
+            for sent in &effect.result.sends {
+                let bit = self.offer(state, *sent);
+                self.sent.extend(bit);
+            }
+            let sends = first..self.sent.len();
             for price in [*price].into_iter().chain(duplicate).filter(|_| !sends.is_empty()) {
                 let stays = if price.is_free() { &mut self.free } else { &mut self.paid };
-                stays.push(Stay { price, sends: SmallVec::from_slice(&sends) });
+                stays.push(Stay { price, sends: sends.clone() });
             }
         }
     }
@@ -140,7 +157,8 @@ impl<'a> Moves<'a> {
         let known = self.messages.iter().position(|listed| listed.message() == message);
         let index = known.unwrap_or(self.messages.len());
         if known.is_none() {
-            let lifetime = self.model.messages.lifetime(&self.model.steps, state, message);
+            let lifetime =
+                self.lifetimes.get(&self.model.messages, &self.model.steps, state, message);
             if lifetime.is_over(can_crash) {
                 return None;
             }
@@ -161,12 +179,20 @@ impl<'a> Moves<'a> {
 
     /// Computes the supplies that stays make of some supplies, unless the search is stopped. It may
     /// leave out covered ones.
-    pub(super) fn stay(&mut self, from: &Supplies, to: &mut Supplies, status: &SearchStatus) {
+    pub(super) fn stay(
+        &mut self,
+        from: &Supplies,
+        to: &mut Supplies,
+        known: &mut SupplyIndex,
+        status: &SearchStatus,
+    ) {
         to.reset(from.width());
         if self.free.is_empty() && self.paid.is_empty() {
             return;
         }
         let mut supply = std::mem::take(&mut self.buffer);
+        // Only a paid stay that adds a message needs the index, so it is filled on demand.
+        known.reset(from.width());
         let mut index = 0;
         while index < from.len() + to.len() && status.may_continue() {
             let later = index.checked_sub(from.len());
@@ -179,6 +205,9 @@ impl<'a> Moves<'a> {
                 to.push(supply.iter().copied(), origin);
                 continue;
             }
+            if self.paid.is_empty() {
+                continue;
+            }
             supply.extend_from_within(..);
             let (before, after) = supply.split_at_mut(from.width());
             for stay in self.paid.iter().filter(|stay| stay.price.is_met_by(before)) {
@@ -186,7 +215,12 @@ impl<'a> Moves<'a> {
                 stay.price.pay(after);
                 if self.send(stay, after) {
                     self.saturate(after);
-                    if !from.cover(after) && !to.cover(after) {
+                    for number in known.len()..from.len() + to.len() {
+                        let later = number.checked_sub(from.len());
+                        let supply = later.map_or_else(|| from.get(number), |place| to.get(place));
+                        known.push(supply.iter().copied());
+                    }
+                    if !known.covers(after) {
                         to.push(after.iter().copied(), origin);
                     }
                 }
@@ -214,7 +248,7 @@ impl<'a> Moves<'a> {
     #[inline(always)]
     fn send(&self, stay: &Stay, supply: &mut [u64]) -> bool {
         let mut grows = false;
-        for bit in stay.sends.iter().map(|bit| usize::from(*bit)) {
+        for bit in self.sent[stay.sends.clone()].iter().map(|bit| usize::from(*bit)) {
             if !has(supply, bit)
                 && (self.budgets.can_crash(supply)
                     || !self.messages[bit - self.budgets.units].needs_crash())

@@ -9,9 +9,10 @@
 //! Each thread has a row of its own while it can stay behind the columns of all earlier rows.
 
 use crate::fast::progress::LAST_DIGIT;
+use crate::fast::state::MAX_SERVERS;
+use crate::hashing::mix;
 use quorate_search::Fingerprint;
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 /// The greatest number of cores that a thread takes at once.
@@ -44,20 +45,33 @@ impl Position {
         Position { row: Row { sweep, progress }, column: sum - progress }
     }
 
+    /// Returns a hash of the row and the column. It ignores the sweep, so it is the same at each
+    /// arrival at a core. It also ignores the last two digits, to which many steps are confined.
+    pub(super) const fn neighbourhood(self) -> u64 {
+        mix(self.row.progress.rotate_left(u64::BITS / 2)
+            ^ self.column >> (2 * LAST_DIGIT.count_ones()))
+    }
+
     /// Returns the position after a step that gives the server at a place another progress. A core
     /// far behind, as after a crash, waits for the next sweep. A small step back closes a short
     /// cycle, such as a timeout and a heartbeat, which is finished first.
-    pub(super) fn after_step(self, servers: &[u64], place: usize, after: u64) -> Position {
+    pub(super) fn after_step(
+        self,
+        servers: &[u64; MAX_SERVERS],
+        place: usize,
+        after: u64,
+    ) -> Position {
         let is_behind = after + LAST_DIGIT < servers[place];
-        let progress =
-            |(other, before): (usize, &u64)| if other == place { after } else { *before };
         let sweep = self.row.sweep.saturating_add(u32::from(is_behind));
-        Position::new(sweep, servers.iter().enumerate().map(progress))
+        let mut servers = *servers;
+        servers[place] = after;
+        Position::new(sweep, servers.into_iter())
     }
 }
 
-/// The cores of a row with their columns. It is never empty.
-type Columns = BinaryHeap<(Reverse<u64>, Fingerprint)>;
+/// The cores of a row by column. No collection is empty. A column keeps the order of arrival, in
+/// which neighbours share most of their parts and lie close together in memory.
+type Columns = BTreeMap<u64, VecDeque<Fingerprint>>;
 
 #[derive(Debug)]
 struct Waiting {
@@ -74,7 +88,7 @@ impl Waiting {
     /// it returns the first of all, because another visit costs less than waiting.
     fn next(&self) -> Option<Position> {
         let mut firsts = self.rows.iter().filter_map(|(row, columns)| {
-            columns.peek().map(|(Reverse(column), _)| Position { row: *row, column: *column })
+            columns.first_key_value().map(|(column, _)| Position { row: *row, column: *column })
         });
         let mut earlier = u64::MAX;
         let is_complete = |first: &Position| {
@@ -92,8 +106,11 @@ impl Waiting {
     fn take(&mut self, taken: &mut Vec<Fingerprint>) -> Option<Position> {
         let position = self.next()?;
         let columns = self.rows.get_mut(&position.row)?;
-        while taken.len() < BATCH && columns.peek().is_some_and(|(at, _)| at.0 == position.column) {
-            taken.extend(columns.pop().map(|(_, core)| core));
+        let mut column = columns.first_entry()?;
+        let count = column.get().len().min(BATCH);
+        taken.extend(column.get_mut().drain(..count));
+        if column.get().is_empty() {
+            column.remove();
         }
         if columns.is_empty() {
             self.rows.remove(&position.row);
@@ -130,7 +147,7 @@ impl Queue {
     ) -> Option<Position> {
         let mut waiting = self.lock();
         for (Position { row, column }, core) in reached.drain(..) {
-            waiting.rows.entry(row).or_default().push((Reverse(column), core));
+            waiting.rows.entry(row).or_default().entry(column).or_default().push_back(core);
         }
         waiting.working[thread] = None;
         waiting.busy -= 1;

@@ -97,28 +97,20 @@ impl Supplies {
         }
     }
 
-    /// Returns whether some supply of the list covers this one.
-    pub(super) fn cover(&self, supply: &[u64]) -> bool {
-        match supply {
-            [word] => self.words.iter().any(|known| word & !known == 0),
-            _ => self.iter().any(|(known, _)| covers(known, supply)),
-        }
-    }
-
-    /// Appends a supply, and removes those that it covers.
-    pub(super) fn replace_covered(&mut self, supply: &[u64], origin: u32) {
-        let mut index = 0;
-        while index < self.len() {
-            if covers(supply, self.get(index)) {
-                let last = self.words.len() - self.width;
-                self.words.copy_within(last.., index * self.width);
-                self.words.truncate(last);
-                self.origins.swap_remove(index);
-            } else {
-                index += 1;
+    /// Keeps the supplies for which `keeps` returns `true`. It gets each one with its index.
+    pub(super) fn retain(&mut self, mut keeps: impl FnMut(usize, &[u64]) -> bool) {
+        let (width, mut length) = (self.width, 0);
+        for index in 0..self.len() {
+            if keeps(index, self.get(index)) {
+                for word in 0..width {
+                    self.words[length * width + word] = self.words[index * width + word];
+                }
+                self.origins[length] = self.origins[index];
+                length += 1;
             }
         }
-        self.push(supply.iter().copied(), origin);
+        self.words.truncate(length * width);
+        self.origins.truncate(length);
     }
 
     /// Gives each supply at least this many words.
@@ -131,6 +123,7 @@ impl Supplies {
     }
 
     /// Computes the bits that some supply has, and those that all have.
+    #[inline(always)]
     pub(super) fn span(&self, some: &mut Vec<u64>, all: &mut Vec<u64>) {
         some.clear();
         all.clear();

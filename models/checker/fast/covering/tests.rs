@@ -3,6 +3,7 @@
 mod referee;
 
 use super::cores::{Core, Listed};
+use super::index::SupplyIndex;
 use super::supplies::covers;
 use super::{Covering, Outcome};
 use crate::fast::symmetry::Symmetry;
@@ -199,7 +200,7 @@ fn a_core_keeps_the_greatest_supplies_while_it_grows() {
         expected.iter_mut().for_each(|supply| supply.resize(width, 0));
         for _ in 0..200 {
             let message = core.messages().len() as u16;
-            core.list(Listed::new(message, random.bool()));
+            core.list(&[Listed::new(message, random.bool())]);
             let supply: Vec<u64> =
                 (0..width).map(|_| random.u64(..8) << random.u32(60..62)).collect();
             let (is_new, before) =
@@ -213,4 +214,27 @@ fn a_core_keeps_the_greatest_supplies_while_it_grows() {
         }
     }
     assert!(core.messages().map(Listed::message).eq(0..800));
+}
+
+#[test]
+fn an_index_keeps_the_same_supplies_as_comparisons_in_pairs() {
+    let state = model(TWO).init_states().remove(0);
+    let [mut core, mut expected] = [(); 2].map(|()| Core::new(&state, 0, 0, 0));
+    let (mut index, mut random) = (SupplyIndex::default(), fastrand::Rng::with_seed(1));
+    for (width, renamings) in [(1, 1), (1, 2), (3, 1)] {
+        core.widen(width);
+        expected.widen(width);
+        core.begin_indexed(&mut index);
+        let mut removed = 0;
+        for _ in 0..500 {
+            let word = |index| random.u64(..) << if index % width == 0 { 40 } else { 63 };
+            let images: Vec<u64> = (0..width * renamings).map(word).collect();
+            let added = expected.add(&images, 0);
+            assert_eq!(core.add_indexed(&images, 0, &mut index), added.is_some());
+            removed += added.unwrap_or(0);
+        }
+        assert_eq!(core.end_indexed(&index), removed);
+        assert!(core.supplies().eq(expected.supplies()));
+        assert!(removed > 0 && index.len() > 256, "several blocks: {}", index.len());
+    }
 }

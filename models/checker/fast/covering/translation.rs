@@ -5,12 +5,11 @@
 
 use super::budgets::Budgets;
 use super::cores::{Core, Listed};
-use super::supplies::{Supplies, bits_in, has, set, width_for};
+use super::supplies::{BITS, Supplies, bits_in, set, width_for};
 use crate::fast::model::FastModel;
-use crate::fast::reductions::Lifetime;
+use crate::fast::reductions::{Lifetime, RecentLifetimes};
 use crate::fast::remembered_steps::MAX_MESSAGES;
 use crate::fast::state::FastState;
-use crate::fast::symmetry::Renamings;
 
 /// Supplies that reach a core.
 pub(super) struct Arrival<'a> {
@@ -28,27 +27,35 @@ pub(super) struct Arrival<'a> {
 /// Stands for a renamed message that is not known yet.
 const UNKNOWN: u16 = u16::MAX;
 
+/// Stands for the bit of a dead message.
+const DEAD: u16 = u16::MAX;
+
 /// The translation for one arrival. A thread reuses it for the next one.
 #[derive(Debug)]
 pub(super) struct Translation<'a> {
     model: &'a FastModel,
     budgets: &'a Budgets,
+    lifetimes: RecentLifetimes,
     /// The renamed messages, by renaming and message.
     renamed: Vec<Vec<u16>>,
-    /// By message, its index in the list of the target. It is arbitrary if the list lacks it.
-    indices: Box<[u16; MAX_MESSAGES]>,
-    /// The renamings from the names of the arrival to those of the target.
-    renamings: Renamings,
+    /// The number of arrivals so far, shifted above the bits of an entry of `listed`.
+    stamp: u64,
+    /// By message, its bit in the target plus `stamp`. So entries of earlier arrivals are smaller.
+    listed: Box<[u64]>,
+    /// The messages that the arrival adds to the list of the target, and the bit of the next one.
+    new: Vec<Listed>,
+    next_bit: usize,
     /// The bits of the live messages that only some supplies have.
     varying: Vec<u64>,
-    /// The bits that all supplies have.
+    /// The bits of the live messages that all supplies have.
     common: Vec<u64>,
-    /// By varying bit and renaming, the bit in the target.
+    /// For each renaming, the bit in the target of each bit of the arrival and then of each sent
+    /// message. These are `stride` numbers.
     bits: Vec<u16>,
-    /// For each renaming, the bits in the target that all supplies have. Each has `room` words.
+    stride: usize,
+    /// For each renaming, the bits in the target that all supplies have.
     fixed: Vec<u64>,
-    room: usize,
-    /// The bits in the target of the messages that are dead unless a crash can follow.
+    /// The bits in the target that a supply loses unless a crash can follow in it.
     needing_crash: Vec<u64>,
     /// Whether a crash can follow in some supply.
     can_crash: bool,
@@ -62,14 +69,17 @@ impl<'a> Translation<'a> {
         Translation {
             model,
             budgets,
+            lifetimes: RecentLifetimes::new(),
             renamed: vec![Vec::new(); model.steps.parts.symmetry.count()],
-            indices: Box::new([0; MAX_MESSAGES]),
-            renamings: Renamings::new(),
+            stamp: 0,
+            listed: vec![0; MAX_MESSAGES].into(),
+            new: Vec::new(),
+            next_bit: 0,
             varying: Vec::new(),
             common: Vec::new(),
             bits: Vec::new(),
+            stride: 0,
             fixed: Vec::new(),
-            room: 0,
             needing_crash: Vec::new(),
             can_crash: false,
             images: Vec::new(),
@@ -81,76 +91,92 @@ impl<'a> Translation<'a> {
     /// the model has no room for a renamed message.
     pub(super) fn prepare(&mut self, arrival: &Arrival<'_>, target: &mut Core) -> Option<()> {
         let (symmetry, units) = (&self.model.steps.parts.symmetry, self.budgets.units);
-        self.renamings.clear();
-        for renaming in arrival.renamings {
-            self.renamings.push(symmetry.then_undo(*renaming, target.renaming));
+        self.stamp += 1 << u16::BITS;
+        let (listed, mut some_need_crash) = (&mut self.listed[..MAX_MESSAGES], false);
+        for (message, entry) in target.messages().zip(self.stamp + units as u64..) {
+            listed[usize::from(message.message()) % MAX_MESSAGES] = entry;
+            some_need_crash |= message.needs_crash();
         }
-        for (index, listed) in target.messages().enumerate() {
-            self.indices[usize::from(listed.message()) % MAX_MESSAGES] = index as u16;
-        }
+        self.new.clear();
+        self.next_bit = units + target.messages().len();
         arrival.supplies.span(&mut self.varying, &mut self.common);
         self.can_crash = self.budgets.can_crash(&self.varying);
         self.varying[0] &= !self.budgets.full;
-        let (count, messages) = (self.renamings.len(), arrival.messages.len());
-        let most = target.messages().len() + count * (messages + arrival.sends.len());
-        self.room = width_for(units + most);
-        zero(&mut self.fixed, count * self.room);
-        zero(&mut self.needing_crash, self.room);
-        if self.bits.len() < count * (units + messages) {
-            self.bits.resize(count * (units + messages), 0);
-        }
-        for word in 0..self.varying.len() {
-            for bit in bits_in(word, std::mem::take(&mut self.varying[word])) {
-                let varying = (!has(&self.common, bit)).then_some(bit);
-                self.add(arrival.messages[bit - units].message(), varying, arrival.state, target)?;
+        let (count, first_sent) = (arrival.renamings.len(), units + arrival.messages.len());
+        self.stride = first_sent + arrival.sends.len();
+        let mut bits = std::mem::take(&mut self.bits);
+        bits.resize(bits.len().max(count * self.stride), 0);
+        for (place, renaming) in arrival.renamings.iter().enumerate() {
+            let bits = &mut bits[place * self.stride..];
+            match symmetry.then_undo(*renaming, target.renaming) {
+                // Most arrivals keep their names, and get a loop of their own.
+                0 => self.find_bits(arrival, 0, bits)?,
+                renaming => self.find_bits(arrival, renaming, bits)?,
             }
         }
-        for sent in arrival.sends {
-            self.add(*sent, None, arrival.state, target)?;
+        self.bits = bits;
+        self.width = width_for(self.next_bit);
+        if !self.new.is_empty() {
+            target.list(&self.new);
+            target.widen(self.width);
+            some_need_crash |= self.can_crash;
         }
-        self.width = width_for(units + target.messages().len());
+        zero(&mut self.needing_crash, self.width);
+        if some_need_crash && !self.budgets.can_crash(&self.common) {
+            for (bit, listed) in (units..).zip(target.messages()) {
+                self.needing_crash[bit / BITS] |= u64::from(listed.needs_crash()) << (bit % BITS);
+            }
+        }
+        zero(&mut self.fixed, count * self.width);
         self.images.resize(count * self.width, 0);
-        target.widen(self.width);
+        for place in 0..count {
+            let bits = &self.bits[place * self.stride..][..self.stride];
+            let fixed = &mut self.fixed[place * self.width..][..self.width];
+            translate(&self.common, &self.varying, bits, fixed);
+            let sent = bits[first_sent..].iter().filter(|bit| **bit != DEAD);
+            sent.for_each(|bit| set(fixed, usize::from(*bit)));
+        }
+        self.varying.iter_mut().zip(&self.common).for_each(|(varying, common)| *varying &= !common);
         Some(())
     }
 
-    /// Adds a message that all supplies have, or one with a varying bit, unless it is dead.
+    /// Finds the bit in the target of each message after a renaming, and drops the dead messages.
     #[inline(always)]
-    fn add(
-        &mut self,
-        message: u16,
-        varying: Option<usize>,
-        state: &FastState,
-        target: &mut Core,
-    ) -> Option<()> {
-        let count = self.renamings.len();
-        for place in 0..count {
-            let renamed = self.rename(message, self.renamings[place])?;
-            let index = &mut self.indices[usize::from(renamed) % MAX_MESSAGES];
-            let listed = target.message(usize::from(*index));
-            let needs_crash = match listed.filter(|listed| listed.message() == renamed) {
-                Some(listed) => listed.needs_crash(),
-                None => {
-                    let lifetime = self.model.messages.lifetime(&self.model.steps, state, message);
-                    if lifetime.is_over(self.can_crash) {
-                        return Some(());
-                    }
-                    let needs_crash = lifetime == Lifetime::UntilLastCrash;
-                    *index = target.list(Listed::new(renamed, needs_crash)) as u16;
-                    needs_crash
+    fn find_bits(&mut self, arrival: &Arrival<'_>, renaming: u16, bits: &mut [u16]) -> Option<()> {
+        let units = self.budgets.units;
+        for word in 0..self.varying.len() {
+            let mut dead = 0;
+            for bit in bits_in(word, self.varying[word]) {
+                bits[bit] =
+                    self.bit_of(arrival.messages[bit - units].message(), renaming, arrival)?;
+                if bits[bit] == DEAD {
+                    dead |= 1 << (bit % BITS);
                 }
-            };
-            let bit = self.budgets.units + usize::from(*index);
-            if needs_crash {
-                set(&mut self.needing_crash, bit);
             }
-            match varying {
-                Some(old) => self.bits[old * count + place] = bit as u16,
-                None => set(&mut self.fixed[place * self.room..], bit),
-            }
+            self.varying[word] &= !dead;
         }
-        varying.into_iter().for_each(|bit| set(&mut self.varying, bit));
+        for (bit, sent) in bits[units + arrival.messages.len()..].iter_mut().zip(arrival.sends) {
+            *bit = self.bit_of(*sent, renaming, arrival)?;
+        }
         Some(())
+    }
+
+    /// Returns the bit in the target of a message after a renaming, and lists it unless it is dead.
+    #[inline(always)]
+    fn bit_of(&mut self, message: u16, renaming: u16, arrival: &Arrival<'_>) -> Option<u16> {
+        let renamed = self.rename(message, renaming)?;
+        let entry = &mut self.listed[usize::from(renamed)];
+        if *entry < self.stamp {
+            let FastModel { steps, messages, .. } = self.model;
+            let lifetime = self.lifetimes.get(messages, steps, arrival.state, message);
+            if lifetime.is_over(self.can_crash) {
+                return Some(DEAD);
+            }
+            *entry = self.stamp + self.next_bit as u64;
+            self.next_bit += 1;
+            self.new.push(Listed::new(renamed, lifetime == Lifetime::UntilLastCrash));
+        }
+        Some(*entry as u16)
     }
 
     #[inline(always)]
@@ -176,7 +202,7 @@ impl<'a> Translation<'a> {
     /// Returns a supply of the arrival in the bits of the target, once for each renaming.
     #[inline]
     pub(super) fn images(&mut self, supply: &[u64]) -> &[u64] {
-        let (count, budgets) = (self.renamings.len(), supply[0] & self.budgets.full);
+        let budgets = supply[0] & self.budgets.full;
         let dying = if self.budgets.can_crash(supply) { 0 } else { u64::MAX };
         if let ([word], [image]) = (supply, &mut self.images[..]) {
             // The common case needs no memory for the image.
@@ -185,21 +211,35 @@ impl<'a> Translation<'a> {
             *image = budgets | messages & !(dying & self.needing_crash[0]);
             return &self.images;
         }
-        for place in 0..count {
-            let image = &mut self.images[place * self.width..][..self.width];
-            image.fill(0);
-            for (index, (word, varying)) in supply.iter().zip(&self.varying).enumerate() {
-                for bit in bits_in(index, word & varying) {
-                    set(image, usize::from(self.bits[bit * count + place]));
-                }
-            }
-            let masks = self.fixed[place * self.room..].iter().zip(&self.needing_crash);
+        for (place, image) in self.images.chunks_mut(self.width).enumerate() {
+            translate(supply, &self.varying, &self.bits[place * self.stride..], image);
+            let masks = self.fixed[place * self.width..].iter().zip(&self.needing_crash);
             for (word, (fixed, needing_crash)) in image.iter_mut().zip(masks) {
                 *word = (*word | fixed) & !(dying & needing_crash);
             }
             image[0] |= budgets;
         }
         &self.images
+    }
+}
+
+/// Replaces an image by the new `bits` of those bits of a supply that are in a mask.
+#[inline(always)]
+fn translate(supply: &[u64], mask: &[u64], bits: &[u16], image: &mut [u64]) {
+    let new = |index: usize| bits_in(index, supply[index] & mask[index]).map(|bit| bits[bit]);
+    let words = 0..supply.len();
+    // The common widths fit into registers.
+    match image {
+        [only] => *only = words.fold(0, |all, word| new(word).fold(all, |all, bit| all | 1 << bit)),
+        [low, high] => {
+            let all =
+                words.fold(0_u128, |all, word| new(word).fold(all, |all, bit| all | 1 << bit));
+            (*low, *high) = (all as u64, (all >> BITS) as u64);
+        }
+        _ => {
+            image.fill(0);
+            words.flat_map(new).for_each(|bit| set(image, usize::from(bit)));
+        }
     }
 }
 

@@ -2,16 +2,17 @@
 //! to the table.
 
 use super::cores::{Core, EXPLORED};
+use super::index::{MANY_QUERIES, SupplyIndex};
 use super::moves::{Move, Moves};
 use super::queue::Position;
-use super::supplies::Supplies;
+use super::supplies::{Supplies, covers};
 use super::trail::{START, Trail};
 use super::translation::{Arrival, Translation};
 use super::{Covering, Halt, Tally};
 use crate::fast::state::{FastState, MAX_SERVERS};
+use crate::fast::state_checks::servers_fingerprint;
 use crate::fast::symmetry::Renamings;
 use quorate_search::Fingerprint;
-use smallvec::SmallVec;
 use stateright::Model;
 
 /// A thread of a search.
@@ -21,7 +22,8 @@ pub(super) struct Worker<'a> {
     batch: Supplies,
     /// Their successors after one move, or after the stays.
     successors: Supplies,
-    /// The target of each move that leaves the core.
+    /// The target of each move that leaves the core, and then unused ones. They are large, so each
+    /// visit overwrites them in place.
     targets: Vec<Target>,
     table: TableWriter<'a>,
     pub(super) trail: Trail,
@@ -38,6 +40,7 @@ struct Target {
 struct TableWriter<'a> {
     search: &'a Covering<'a>,
     translation: Translation<'a>,
+    index: SupplyIndex,
     /// The indices of the supplies of the last arrival that were not covered.
     added: Vec<usize>,
     /// The cores that this thread must queue.
@@ -49,13 +52,13 @@ struct TableWriter<'a> {
 impl<'a> Worker<'a> {
     pub(super) fn new(search: &'a Covering<'a>, thread: usize) -> Worker<'a> {
         let translation = Translation::new(search.model, &search.budgets);
-        let (added, reached, tally) = Default::default();
+        let (index, added, reached, tally) = Default::default();
         Worker {
             moves: Moves::new(search.model, &search.budgets),
             batch: Supplies::default(),
             successors: Supplies::default(),
             targets: Vec::new(),
-            table: TableWriter { search, translation, added, reached, tally },
+            table: TableWriter { search, translation, index, added, reached, tally },
             trail: Trail::new(thread, search.threads),
         }
     }
@@ -86,6 +89,7 @@ impl<'a> Worker<'a> {
         while let Some(position) =
             search.queue.exchange(thread, &mut self.table.reached, &mut taken)
         {
+            search.cores.prefetch(position, &taken);
             taken.drain(..).try_for_each(|core| self.visit(core, position))?;
             search.report(&mut self.table.tally);
         }
@@ -97,8 +101,8 @@ impl<'a> Worker<'a> {
         let search = self.table.search;
         search.proceed()?;
         let mut state = {
-            let mut shard = search.cores.lock(key);
-            let core = shard.get_mut(&key).expect("a queued core is in the table");
+            let mut shard = search.cores.lock(position);
+            let core = shard.cores.get_mut(&key).expect("a queued core is in the table");
             core.is_queued = false;
             core.take_new(&mut self.batch);
             self.moves.messages.clear();
@@ -113,20 +117,36 @@ impl<'a> Worker<'a> {
         self.trail.record(key, &mut self.batch.origins).ok_or(Halt::TooLarge)?;
         self.table.tally.explored += self.batch.len() as u64;
         self.find_targets(&state, position);
-        (0..self.targets.len()).try_for_each(|index| self.leave(index))
+        (0..self.moves.leaving.len()).try_for_each(|index| self.leave(index))
     }
 
     /// Adds the supplies that stays lead to, both to the core and to the batch.
     fn stay(&mut self, state: &mut FastState, position: Position) -> Result<(), Halt> {
         let steps = &self.table.search.model.steps;
-        self.moves.stay(&self.batch, &mut self.successors, &steps.status);
+        self.moves.stay(&self.batch, &mut self.successors, &mut self.table.index, &steps.status);
         if self.successors.len() > 0 {
             let renamings = &steps.parts.complete_core(state);
             let (messages, supplies) = (&self.moves.messages[..], &self.successors);
             let arrival = Arrival { state, renamings, messages, supplies, sends: &[] };
             self.table.add(&arrival, position, true)?;
-            for index in &self.table.added {
-                self.batch.replace_covered(supplies.get(*index), supplies.origins[*index]);
+            let (TableWriter { index, added, .. }, batch) = (&mut self.table, &mut self.batch);
+            let is_indexed = added.len() >= MANY_QUERIES;
+            if is_indexed {
+                index.load(batch);
+            }
+            for (supply, origin) in
+                added.iter().map(|at| (supplies.get(*at), supplies.origins[*at]))
+            {
+                if is_indexed {
+                    index.remove_covered(supply);
+                    index.push(supply.iter().copied());
+                } else {
+                    batch.retain(|_, old| !covers(supply, old));
+                }
+                batch.push(supply.iter().copied(), origin);
+            }
+            if is_indexed {
+                batch.retain(|number, _| index.keeps(number));
             }
         }
         Ok(())
@@ -135,17 +155,26 @@ impl<'a> Worker<'a> {
     /// Computes the core to which each move leads.
     fn find_targets(&mut self, state: &FastState, from: Position) {
         let (model, parts) = (self.table.search.model, &self.table.search.model.steps.parts);
-        let servers: SmallVec<[u64; MAX_SERVERS]> = parts.progress(state).collect();
-        self.targets.clear();
-        for Move { action, effect, .. } in &self.moves.leaving {
-            let mut state = FastState { messages: SmallVec::new(), ..*state };
-            model.replace_core(&mut state, *action, effect);
-            let after = parts.server(effect.result.server).progress;
-            let position = from.after_step(&servers, usize::from(action.place), after);
-            self.targets.push(Target { state, renamings: Renamings::new(), position });
+        let mut servers = [0; MAX_SERVERS];
+        servers.iter_mut().zip(parts.progress(state)).for_each(|(slot, one)| *slot = one);
+        while self.targets.len() < self.moves.leaving.len() {
+            self.targets.push(Target {
+                state: state.clone(),
+                renamings: Renamings::new(),
+                position: from,
+            });
         }
-        for target in &mut self.targets {
-            target.renamings = parts.complete_core(&mut target.state);
+        let targets = &mut self.targets[..self.moves.leaving.len()];
+        for (to, Move { action, effect, .. }) in targets.iter_mut().zip(&self.moves.leaving) {
+            (to.state.servers, to.state.ghost, to.state.keys) =
+                (state.servers, state.ghost, state.keys);
+            to.state.budget_use = state.budget_use;
+            model.replace_core(&mut to.state, *action, effect);
+            let after = parts.server(effect.result.server).progress;
+            to.position = from.after_step(&servers, usize::from(action.place), after);
+        }
+        for to in targets {
+            to.renamings = parts.complete_core(&mut to.state);
         }
     }
 
@@ -173,18 +202,27 @@ impl TableWriter<'_> {
     /// new. If `are_explored`, the current visit explores them.
     fn add(&mut self, arrival: &Arrival<'_>, at: Position, are_explored: bool) -> Result<(), Halt> {
         let (search, Arrival { state, supplies, .. }) = (self.search, arrival);
-        let mut shard = search.cores.lock(state.fingerprint);
+        let mut shard = search.cores.lock(at);
         let mut is_new = false;
-        let core = shard.entry(state.fingerprint).or_insert_with(|| {
+        let core = shard.cores.entry(state.fingerprint).or_insert_with(|| {
             is_new = true;
             let messages = arrival.messages.len() + arrival.sends.len();
             Core::new(state, arrival.renamings[0], messages, supplies.len())
         });
         self.translation.prepare(arrival, core).ok_or(Halt::TooLarge)?;
         self.added.clear();
+        let is_indexed = supplies.len() >= MANY_QUERIES;
+        if is_indexed {
+            core.begin_indexed(&mut self.index);
+        }
         for (index, (supply, origin)) in supplies.iter().enumerate() {
             let origin = if are_explored { EXPLORED } else { origin };
-            if let Some(removed) = core.add(self.translation.images(supply), origin) {
+            let images = self.translation.images(supply);
+            let removed = match is_indexed {
+                true => core.add_indexed(images, origin, &mut self.index).then_some(0),
+                false => core.add(images, origin),
+            };
+            if let Some(removed) = removed {
                 self.added.push(index);
                 self.tally.removed += removed as u64;
             }
@@ -193,15 +231,20 @@ impl TableWriter<'_> {
                 search.proceed()?;
             }
         }
+        if is_indexed && !self.added.is_empty() {
+            self.tally.removed += core.end_indexed(&self.index) as u64;
+        }
         if !are_explored && !self.added.is_empty() && !core.is_queued {
             core.is_queued = true;
             self.reached.push((at, state.fingerprint));
         }
+        let servers = is_new.then(|| servers_fingerprint(&search.model.steps, state));
+        let new_servers = servers.filter(|servers| shard.server_sets.insert(*servers));
         drop(shard);
         self.tally.generated += supplies.len() as u64;
         self.tally.added += self.added.len() as u64;
         self.tally.cores += u64::from(is_new);
-        if is_new && !search.holds(state)? {
+        if is_new && !search.holds(state, new_servers)? {
             let core = Some(state.fingerprint);
             return Err(Halt::Violation { origin: supplies.origins[0], core });
         }
