@@ -1,4 +1,6 @@
 use crate::session::{Run, Session, quorate};
+use std::collections::BTreeSet;
+use std::path::Path;
 
 #[test]
 fn checks_beyond_the_budget_do_not_count_as_passed() {
@@ -26,4 +28,30 @@ fn run_in_which_no_check_ends_fails() {
     let run = Run::of(&command.output().expect("the command was built"));
     assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
     assert!(run.stdout.contains("::error title=quorate budget%3A VACUOUS::"), "{}", run.stdout);
+}
+
+/// `cargo xtask mutants` compares the record with real runs.
+#[test]
+fn checks_that_are_the_first_to_catch_a_mutation_run_before_all_others() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("models/mutants");
+    let read = |path: &Path| std::fs::read_to_string(path).expect("a text file");
+    let record = read(&folder.join("caught_in_ci.txt"));
+    let lines = record.lines().filter(|line| !line.starts_with('#'));
+    let (mut mutations, catching): (BTreeSet<&str>, BTreeSet<&str>) =
+        lines.filter_map(|line| line.split_once(' ')).unzip();
+    for entry in folder.read_dir().expect("a folder") {
+        let patch = read(&entry.expect("an entry").path());
+        let Some(name) = patch.lines().find_map(|line| line.strip_prefix("# name: ")) else {
+            continue;
+        };
+        let needs_line = patch.contains("\n# check: check ") && patch.contains("\n# killed by: ");
+        assert!(mutations.remove(name) || !needs_line, "caught_in_ci.txt lacks {name}");
+    }
+    assert!(mutations.is_empty(), "no patches: {mutations:?}");
+    let (session, mut command) = (Session::new("ci_order"), quorate());
+    command.args(["ci", "--budget", "1e-9s"]).current_dir(&session.directory);
+    command.env_remove("GITHUB_STEP_SUMMARY");
+    let table = Run::of(&command.output().expect("the command was built")).stdout;
+    let order = table.lines().skip(1).filter_map(|row| row.split(' ').next());
+    assert_eq!(BTreeSet::from_iter(order.take(catching.len())), catching);
 }

@@ -15,6 +15,8 @@ const TUNABLES: &str = "GLIBC_TUNABLES";
 const SECOND_START: &str = "QUORATE_SECOND_START";
 /// The value that requests pages of 2 MiB instead of 4 KiB.
 const HUGE_PAGES: &str = "glibc.malloc.hugetlb=1";
+/// The same, with heaps that grow by 64 MiB at once, which is the whole heap of a thread.
+const HUGE_HEAPS: &str = "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864";
 /// The value that makes all threads share one malloc arena.
 const ONE_ARENA: &str = "glibc.malloc.arena_max=1";
 /// The file that holds Linux's policy for transparent huge pages.
@@ -24,10 +26,13 @@ const POLICY: &str = "/sys/kernel/mm/transparent_hugepage/enabled";
 ///
 /// A search looks up states at random positions in a table of several gigabytes. With small pages,
 /// address translation takes most of that time.
-pub(crate) fn request_huge_pages() {
+///
+/// A search that `covers` keeps its states in small blocks instead. By default, the heap of a thread
+/// grows by one small page at a time, with a system call for each, and never gets a huge page.
+pub(crate) fn request_huge_pages(covers: bool) {
     let policy = std::fs::read_to_string(POLICY).unwrap_or_default();
     if is_useful(&policy, env::var_os(TUNABLES).as_deref()) {
-        start_again(HUGE_PAGES);
+        start_again(if covers { HUGE_HEAPS } else { HUGE_PAGES });
     }
 }
 

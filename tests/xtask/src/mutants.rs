@@ -7,6 +7,7 @@
 //! 3. The check must find a violation of one of the properties that the patch names. It runs with
 //!    all properties, and again with the end-to-end properties only.
 //! 4. Each counterexample must also violate the twin of its property in the subset of TLA+.
+//! 5. In `quorate ci`, the recorded check must be the first to catch the mutation.
 //!
 //! Tests find the mutations of the runtime, and simulations those of whole servers. The search is
 //! breadth-first with one thread, so its counterexample is always the same and has minimal length.
@@ -16,6 +17,7 @@
 
 pub(crate) mod compile;
 mod harness;
+mod in_ci;
 mod matrix;
 mod patch;
 pub(crate) mod tree;
@@ -283,6 +285,7 @@ impl Runner {
                 CheckResult::NotKilled(pass.states)
             }
         };
+        in_ci::compare(&patch.name, &self.program(), self.tree.path())?;
         let Some(end_to_end) = &patch.end_to_end else {
             return Ok(MutationResult { all, end_to_end: None });
         };
@@ -350,8 +353,12 @@ impl Runner {
         }
     }
 
+    fn program(&self) -> PathBuf {
+        self.build.join(self.profile).join("quorate")
+    }
+
     fn check(&self, arguments: &[String], options: &[&str]) -> Result<Verdict, String> {
-        let program = self.build.join(self.profile).join("quorate");
+        let program = self.program();
         let mut command = Command::new(&program);
         command.args(arguments).args(OPTIONS).args(options).current_dir(self.tree.path());
         let Output { status, stdout, stderr } =

@@ -63,7 +63,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let (html, save) = (arguments.html.as_deref(), arguments.save.as_deref());
     arguments.export.check_with_save(&arguments.invariants.files(), html, save)?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
-    request_huge_pages();
+    request_huge_pages(arguments.covers(model));
     let formulas = arguments.formulas.then(formulas::prepared);
     let run = Run { arguments, line, model, custom, begun, formulas };
     if !arguments.is_on_disk() {

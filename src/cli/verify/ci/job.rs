@@ -33,6 +33,30 @@ enum Work {
     Liveness(&'static str),
 }
 
+/// The checks that run before all others, in this order. Each is the first to catch some mutation,
+/// as `models/mutants/caught_in_ci.txt` records.
+const FIRST: &[&str] = &[
+    "small",
+    "pair",
+    "inductive",
+    "inductive-4",
+    "pre-vote-4",
+    "shipped-small",
+    "learners",
+    "live-small",
+    "reads",
+    "joint-reads",
+    "transfer-reads",
+    "live-pre-vote",
+    "snapshots",
+    "simulation",
+    "live-4",
+    "waiting-reads",
+    "learners-4",
+    "learner-reads",
+    "servers",
+];
+
 /// The checks besides the named models.
 const OTHERS: &[Job] = &[
     // An inductive check finds most bugs within its first states, so these run early.
@@ -65,7 +89,7 @@ const LIVENESS: [(&str, u64, &str); 5] = [
 ];
 
 impl Job {
-    /// Returns all checks, the cheapest first.
+    /// Returns all checks: those of [`FIRST`], and then the others by increasing cost.
     pub(crate) fn all() -> Vec<Job> {
         let models = NAMED.iter().map(|named| Job {
             name: named.name,
@@ -75,7 +99,8 @@ impl Job {
         let liveness =
             LIVENESS.map(|(name, cost, words)| Job { name, cost, work: Work::Liveness(words) });
         let mut jobs: Vec<Job> = OTHERS.iter().cloned().chain(models).chain(liveness).collect();
-        cold_sort(&mut jobs, |job| job.cost);
+        let rank = |job: &Job| FIRST.iter().take_while(|name| **name != job.name).count();
+        cold_sort(&mut jobs, |job| (rank(job), job.cost));
         jobs
     }
 

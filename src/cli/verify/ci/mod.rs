@@ -1,7 +1,7 @@
 //! `quorate ci`: runs all checks for a pull request within a time budget.
 //!
-//! The cheapest checks run first. A check that runs out of budget is INCOMPLETE, and later ones are
-//! NOT RUN. Neither counts as passed, and a run in which no check has ended fails.
+//! The checks that catch known bugs run first. A check that runs out of budget is INCOMPLETE, and
+//! later ones are NOT RUN. Neither counts as passed, and a run in which no check has ended fails.
 
 mod context;
 mod end_to_end;
@@ -14,6 +14,7 @@ mod page;
 #[cfg(feature = "servers")]
 mod servers;
 
+use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::{must_be_writable, write};
@@ -48,6 +49,7 @@ pub(crate) struct CiArguments {
 }
 
 pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
+    request_huge_pages(true);
     must_be_writable("--junit", arguments.junit.as_deref())?;
     must_be_writable("--html", Some(&arguments.html))?;
     let (custom, option) = (arguments.invariants.load()?, arguments.invariants.option());
