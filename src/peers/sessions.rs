@@ -15,6 +15,7 @@
 
 mod eviction;
 mod ids;
+mod replies;
 
 use crate::replicated::Replicated;
 use eviction::EvictionQueue;
@@ -23,6 +24,7 @@ use imbl::OrdMap;
 use postcard::ser_flavors::Size;
 use quorate_core::Index;
 use quorate_runtime::{Frozen, StateMachine};
+use replies::Replies;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
@@ -147,10 +149,8 @@ struct Table<R> {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(bound(deserialize = "R: Clone + Deserialize<'de>"))]
 struct Session<R> {
-    /// The replies that the client may not have, with their sizes, by the numbers of their
-    /// commands.
-    #[serde(deserialize_with = "read_map")]
-    replies: OrdMap<u64, (u64, R)>,
+    /// The replies that the client may not have.
+    replies: Replies<R>,
     /// The client has the replies to all commands up to this number.
     received: u64,
     last_use: u64,
@@ -174,11 +174,11 @@ impl<R: Clone> Table<R> {
         if self.sessions.len() >= self.limit {
             let unused = self.queue.pop(|id| Some(self.sessions.get(&id)?.last_use));
             let removed = unused.and_then(|id| self.sessions.remove(&id));
-            self.size -= removed.map_or(0, |session| session.size());
+            self.size -= removed.map_or(0, |session| session.replies.size());
         }
         let id = self.next_id(is_client);
         self.uses += 1;
-        let session = Session { replies: OrdMap::new(), received: 0, last_use: self.uses };
+        let session = Session { replies: Replies::new(), received: 0, last_use: self.uses };
         self.sessions.insert(id, session);
         self.queue.push(id, self.uses);
         id
@@ -201,7 +201,7 @@ impl<R: Clone> Table<R> {
     fn is_new(&self, id: &RequestId) -> bool {
         self.sessions.get(&id.session).is_some_and(|session| {
             id.number > session.received.max(id.received)
-                && !session.replies.contains_key(&id.number)
+                && session.replies.get(id.number).is_none()
         })
     }
 
@@ -216,24 +216,24 @@ impl<R: Clone> Table<R> {
         if id.number <= session.received {
             return Some(SessionReply::Outdated);
         }
-        session.replies.get(&id.number).map(|(_, reply)| SessionReply::Reply(reply.clone()))
+        session.replies.get(id.number).map(|reply| SessionReply::Reply(reply.clone()))
     }
 
     /// Keeps the reply to a command, which has this size in bytes.
     fn keep(&mut self, id: &RequestId, reply: R, size: u64, limits: ReplyLimits) {
         let Some(session) = self.sessions.get_mut(&id.session) else { return };
-        session.replies.insert(id.number, (size, reply));
+        session.replies.insert(id.number, size, reply);
         self.size += size;
-        if session.replies.len() > limits.count
-            && let Some(oldest) = session.replies.get_min().map(|(number, _)| *number)
+        if session.replies.count() > limits.count
+            && let Some(oldest) = session.replies.first_number()
         {
             self.size -= session.forget(oldest);
         }
         while self.size > limits.bytes {
-            let full = self.sessions.iter().filter(|(_, session)| !session.replies.is_empty());
+            let full = self.sessions.iter().filter(|(_, session)| session.replies.count() > 0);
             let unused = full.min_by_key(|(_, session)| session.last_use).map(|(id, _)| *id);
             let Some(session) = unused.and_then(|id| self.sessions.get_mut(&id)) else { return };
-            let last = session.replies.get_max().map_or(0, |(number, _)| *number);
+            let last = session.replies.last_number().unwrap_or(0);
             self.size -= session.forget(last);
         }
     }
@@ -243,19 +243,7 @@ impl<R: Clone> Session<R> {
     /// Forgets the replies to all commands up to this number. Returns their size.
     fn forget(&mut self, received: u64) -> u64 {
         self.received = self.received.max(received);
-        let mut size = 0;
-        while let Some((number, (freed, _))) = self.replies.get_min()
-            && *number <= self.received
-        {
-            let number = *number;
-            size += freed;
-            self.replies.remove(&number);
-        }
-        size
-    }
-
-    fn size(&self) -> u64 {
-        self.replies.values().map(|(size, _)| size).sum()
+        self.replies.remove_until(self.received)
     }
 }
 
