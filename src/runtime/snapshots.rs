@@ -262,7 +262,11 @@ impl<M: StateMachine> Snapshots<M> {
     ) {
         self.last_attempt = attempt;
         self.start(None, state, attempt.time, move |Access { store, .. }, reporter| {
-            store.save(&snapshot, 0, &mut |out| frozen(&mut Counted(out, reporter.clone())))?;
+            store.save(&snapshot, 0, &mut |out| {
+                // Counting takes a lock, and a state machine writes a few bytes at a time.
+                let mut out = io::BufWriter::new(Counted(out, reporter.clone()));
+                frozen(&mut out).and_then(|()| io::Write::flush(&mut out))
+            })?;
             Ok(Finished::Saved(snapshot))
         });
     }

@@ -11,8 +11,11 @@ use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_peers::forwarding::{PacketOf, PeerLinks};
 use quorate_peers::network::{Connect, Event, PeerStatus};
+use quorate_replica::startup::Connected;
 use quorate_replica::{Parts, Replica, random_id};
-use quorate_runtime::{Client, Clock, Config, Error, Limits, Recorder, Recovered, Storage};
+use quorate_runtime::{
+    Client, Clock, Config, Error, Limits, Recorder, Recovered, Storage, SystemClock,
+};
 use std::fmt;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -114,6 +117,29 @@ impl KvServer {
         let watchdog = Watchdog::start(replica.client().clone(), router, findings, heartbeat)
             .map_err(StartError::Clients)?;
         Ok(KvServer { replica: Some(replica), registry, threads, watchdog, limits })
+    }
+
+    /// Starts a server with a real log, network and clock.
+    ///
+    /// A generic function is compiled with its caller, and the command has a lower optimisation
+    /// level than this crate. So this one is not generic.
+    ///
+    /// # Errors
+    /// As for [`KvServer::start`].
+    #[doc(hidden)]
+    pub fn start_connected(
+        config: Config,
+        settings: ClientSettings,
+        listener: TcpListener,
+        connected: Connected<LogCommand>,
+        recorder: Option<Box<dyn Recorder<LogCommand>>>,
+        observer: Box<dyn Fn(&Event) + Send + Sync>,
+    ) -> Result<KvServer, StartError> {
+        let Connected { wal: storage, recovered, mesh, founders, incarnation, .. } = connected;
+        let (recovered, clock) = (recovered.into(), SystemClock::new());
+        let connect = quorate_replica::connect::<Machine>(mesh);
+        let environment = Environment { storage, recovered, clock, connect, incarnation, recorder };
+        KvServer::start(Config { founders, ..config }, settings, listener, environment, observer)
     }
 
     /// Limits the memory for the buffered pipelines, open transactions and unread replies of all

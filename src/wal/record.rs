@@ -107,7 +107,8 @@ pub(crate) fn put_write<C: Serialize>(
 fn put(mut batch: Vec<u8>, kind: u8, content: &impl Serialize) -> Result<Vec<u8>, String> {
     let begin = batch.len();
     batch.extend([kind, 0, 0, 0, 0]);
-    let mut batch = postcard::to_extend(content, batch).map_err(|error| error.to_string())?;
+    // `to_extend` would copy each value byte by byte.
+    let mut batch = postcard::to_io(content, batch).map_err(|error| error.to_string())?;
     let (_, record) = batch.split_at_mut(begin);
     let length = u32::try_from(record.len() - HEAD).map_err(|_| "longer than 4 GiB")?;
     record[1..HEAD].copy_from_slice(&length.to_le_bytes());

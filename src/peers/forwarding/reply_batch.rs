@@ -38,8 +38,11 @@ impl<R> ReplyBatch<R> {
     /// Takes the results out, in the order of the requests, if the batch is complete.
     pub(crate) fn take(&self) -> Option<Vec<RequestResult<R>>> {
         let mut results = self.lock();
-        (results.missing == 0)
-            .then(|| mem::take(&mut results.slots).into_iter().flatten().collect())
+        if results.missing > 0 {
+            return None;
+        }
+        // This reuses the memory of the slots.
+        mem::take(&mut results.slots).into_iter().collect()
     }
 
     /// Adds results, beginning with that of the request at `first`. Returns whether the batch is

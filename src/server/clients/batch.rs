@@ -70,6 +70,8 @@ impl BatchBuilder {
             command.prepare_to_forward();
         }
         self.size += size;
+        // Most batches have one write, and `push` would reserve room for four.
+        self.writes.reserve_exact(usize::from(self.writes.is_empty()));
         self.writes.push(command);
     }
 

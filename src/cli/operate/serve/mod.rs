@@ -29,10 +29,9 @@ use lost_log::LostLog;
 use quorate_core::{Addresses, ServerId};
 use quorate_peers::network::Event;
 use quorate_replica::Config;
-use quorate_replica::startup::{Connected, Progress, Startup};
-use quorate_runtime::SystemClock;
+use quorate_replica::startup::{Progress, Startup};
 use quorate_server::http::Http;
-use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
+use quorate_server::{ClientSettings, KvServer, LogCommand};
 use quorate_wal::Recovered;
 use settings::{Identity, MaxMemory, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
@@ -183,12 +182,11 @@ fn serve(
         stop.try_recv().is_ok()
     };
     let log = progress_log(&config, &clients);
-    let Connected { wal, recovered, mesh, founders, incarnation, .. } =
+    let connected =
         match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
             Ok(connected) => connected,
             Err(error) => return failures::not_connected(error),
         };
-    runtime.founders = founders;
     let client_port = client_port.map_or_else(|| listen("client-listen", &clients_at), Ok)?;
     tracing::info!(
         "quorate {} serves clients on {clients_at}, servers on {} and http on {}, with its log in {}",
@@ -197,13 +195,10 @@ fn serve(
         http.as_ref().map_or_else(|| "no port".into(), |http| http.address().to_string()),
         identity.data.display()
     );
-    let connect = quorate_replica::connect::<Machine>(mesh);
-    let clock = SystemClock::new();
-    let lost_log = LostLog::new(identity.id, recovered.log.last_index());
-    let (storage, recovered) = (wal, recovered.into());
-    let environment = Environment { storage, recovered, clock, connect, incarnation, recorder };
-    let observer = connection_observer(&clients, lost_log.clone(), sender);
-    let node = KvServer::start(runtime, clients, client_port, environment, observer);
+    let lost_log = LostLog::new(identity.id, connected.recovered.log.last_index());
+    let observer = Box::new(connection_observer(&clients, lost_log.clone(), sender));
+    let node =
+        KvServer::start_connected(runtime, clients, client_port, connected, recorder, observer);
     let node = node.map_err(failures::not_started)?;
     node.set_max_input(settings.max_input_bytes);
     if let Some(http) = &http {
