@@ -152,8 +152,8 @@ impl<'a> Reader<'a> {
         let mut typed = Reader { keeps_types: true, ..*self };
         let items = self.items(open, '}', depth)?;
         let mut keys = BTreeSet::new();
-        let are_distinct = items.iter().step_by(width).all(|key| keys.insert(key));
-        if are_distinct || self.keeps_types || self.is_json {
+        let is_final = self.keeps_types || self.is_json;
+        if is_final || items.iter().step_by(width).all(|key| keys.insert(key)) {
             return Ok(items);
         }
         typed.items(open, '}', depth)

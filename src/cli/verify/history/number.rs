@@ -32,13 +32,15 @@ pub(super) fn canonical(word: &str) -> Option<String> {
 
 /// Like [`canonical`], but an integer, a double and an exact decimal differ, as they do in EDN.
 pub(super) fn typed(word: &str) -> Option<String> {
-    let suffix = match () {
-        () if word.contains(['x', 'X', 'r', 'R']) => "",
-        () if word.ends_with('M') => "M",
-        () if word.contains(['.', 'e', 'E']) => "e0",
-        () => "",
-    };
-    Some(canonical(word)? + suffix)
+    let number = canonical(word)?;
+    Some(match () {
+        () if word.contains(['x', 'X', 'r', 'R']) => number,
+        () if word.ends_with('M') => number + "M",
+        () if !word.contains(['.', 'e', 'E']) => number,
+        // A huge integer is spelled with a small e.
+        () if number.contains('e') => number.replace('e', "E"),
+        () => number + "e0",
+    })
 }
 
 /// Removes needless zeros from a number without a sign, and a small exponent.
@@ -59,4 +61,10 @@ fn decimal(word: &str) -> Option<String> {
         }
         _ => format!("{digits}e{exponent}"),
     })
+}
+
+#[test]
+fn huge_numbers_of_different_types_differ_and_stay_numbers() {
+    let spelled = [&format!("1{:050}", 0), "1e50", "1e50M"].map(|word| typed(word).unwrap());
+    assert_eq!(spelled, ["1e50", "1E50", "1e50M"]);
 }
