@@ -22,8 +22,8 @@ pub(crate) struct LogMemory {
     limit: AtomicU64,
     /// Only the driver changes it.
     used: AtomicU64,
-    /// The number of those entries. Only the driver changes it.
-    entries: AtomicU64,
+    /// The part of `used` that is neither key nor value.
+    overhead: AtomicU64,
     /// Each snapshot in progress holds a clone.
     snapshots: Arc<()>,
     /// Whether the process is near a limit of the system.
@@ -46,16 +46,17 @@ impl LogMemory {
             Command::Delete(keys) => keys.len(),
             _ => 0,
         };
-        let bytes = (ENTRY + ITEM * items + command.size()) as u64;
+        let overhead = (ENTRY + ITEM * items) as u64;
+        let bytes = overhead + command.size() as u64;
         self.used.store(self.used.load(Ordering::Relaxed) + bytes, Ordering::Relaxed);
-        self.entries.store(self.entries.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
+        self.overhead.store(self.overhead.load(Ordering::Relaxed) + overhead, Ordering::Relaxed);
     }
 
     /// Returns whether a snapshot of this size is due. Even without a limit, one is due when it
     /// frees more overhead than it writes bytes. The store counts only the data of commands, so
     /// small ones would otherwise take several times its memory.
     pub(crate) fn wants_snapshot(&self, size: u64) -> bool {
-        let overhead = self.entries.load(Ordering::Relaxed) * ENTRY as u64;
+        let overhead = self.overhead.load(Ordering::Relaxed);
         (self.is_full() || overhead >= size.max(MIN_OVERHEAD)) && !self.is_saving()
     }
 
@@ -69,7 +70,7 @@ impl LogMemory {
         // The driver discards a second snapshot at the same time.
         if !self.is_saving() {
             self.used.store(0, Ordering::Relaxed);
-            self.entries.store(0, Ordering::Relaxed);
+            self.overhead.store(0, Ordering::Relaxed);
         }
         Arc::clone(&self.snapshots)
     }
