@@ -67,8 +67,9 @@ pub struct Wal<C, F: Files = RealFiles> {
     commands: PhantomData<fn(C)>,
 }
 
-/// The smallest step in which the next segment is created, in bytes.
-const PIECE: u64 = 256 << 10;
+/// The smallest step in which the next segment is created, in bytes. Each step delays the next batch
+/// by a sync that also writes the metadata of the file.
+const PIECE: u64 = 1 << 20;
 
 /// The log position that a restored backup occupies in a new cluster.
 const RESTORED: LogPosition = LogPosition { term: Term(1), index: Index(1) };
