@@ -109,7 +109,8 @@ fn servers_share_memory_between_threads() {
         let variables = std::fs::read(format!("/proc/{}/environ", server.id())).expect("it runs");
         let has =
             |expected: &str| variables.split(|byte| *byte == 0).any(|v| v == expected.as_bytes());
-        (has("GLIBC_TUNABLES=glibc.malloc.arena_max=1"), has("QUORATE_SECOND_START=1"))
+        let tunables = "GLIBC_TUNABLES=glibc.malloc.arena_max=1:glibc.malloc.tcache_count=512:glibc.malloc.tcache_max=256";
+        (has(tunables), has("QUORATE_SECOND_START=1"))
     };
     assert_eq!(start(quorate()), (true, true));
     let mut second = quorate();

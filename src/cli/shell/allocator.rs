@@ -17,8 +17,11 @@ const SECOND_START: &str = "QUORATE_SECOND_START";
 const HUGE_PAGES: &str = "glibc.malloc.hugetlb=1";
 /// The same, with heaps that grow by 64 MiB at once, which is the whole heap of a thread.
 const HUGE_HEAPS: &str = "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864";
-/// The value that makes all threads share one malloc arena.
-const ONE_ARENA: &str = "glibc.malloc.arena_max=1";
+/// The value that makes all threads share one malloc arena. Each thread caches the small blocks of a
+/// whole batch instead of seven, so it seldom needs the lock of the arena. A cache holds at most
+/// 1.2 MiB.
+const ONE_ARENA: &str =
+    "glibc.malloc.arena_max=1:glibc.malloc.tcache_count=512:glibc.malloc.tcache_max=256";
 /// The file that holds Linux's policy for transparent huge pages.
 const POLICY: &str = "/sys/kernel/mm/transparent_hugepage/enabled";
 
@@ -40,6 +43,8 @@ pub(crate) fn request_huge_pages(covers: bool) {
 ///
 /// Otherwise, memory freed by one thread cannot be reused by the others. A leader that steps down
 /// receives its data on a different thread, and would need twice the memory.
+///
+/// A server does not request huge pages: to provide one, Linux may stop it to compact memory.
 pub(crate) fn share_memory() {
     if env::var_os(TUNABLES).is_none() {
         start_again(ONE_ARENA);
