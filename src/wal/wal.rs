@@ -67,9 +67,8 @@ pub struct Wal<C, F: Files = RealFiles> {
     commands: PhantomData<fn(C)>,
 }
 
-/// The smallest step in which the next segment is created, in bytes. Each step delays the next batch
-/// by a sync that also writes the metadata of the file.
-const PIECE: u64 = 1 << 20;
+/// The smallest step in which the next segment is created, in bytes.
+const PIECE: u64 = 256 << 10;
 
 /// The log position that a restored backup occupies in a new cluster.
 const RESTORED: LogPosition = LogPosition { term: Term(1), index: Index(1) };
@@ -179,7 +178,7 @@ impl<C, F: Files> Wal<C, F> {
         let room = self.current.length - self.current.end;
         let begun = if extent + SECTOR > room { self.begin_segment(extent) } else { Ok(()) };
         let written = begun.and_then(|()| self.add(BatchKind::Records, &mut batch));
-        let written = written.and_then(|()| self.preallocate());
+        let written = written.and_then(|()| self.preallocate(extent));
         self.buffer = batch;
         self.keep_failure(written)
     }
@@ -246,7 +245,10 @@ impl<C, F: Files> Wal<C, F> {
     }
 
     /// Preallocates more of the next segment, if the current one is more than half full.
-    fn preallocate(&mut self) -> Result<(), WalError> {
+    ///
+    /// Each step costs a sync. So steps grow with the length of the last batch, and few batches wait
+    /// for one.
+    fn preallocate(&mut self, extent: u64) -> Result<(), WalError> {
         let Some(beyond) = self.current.end.checked_sub(self.current.length / 2) else {
             return Ok(());
         };
@@ -257,7 +259,8 @@ impl<C, F: Files> Wal<C, F> {
         };
         let wanted = beyond.saturating_mul(2).min(draft.length);
         if draft.filled() < wanted {
-            draft.fill(&self.directory, wanted.max(draft.filled() + PIECE))?;
+            let step = extent.saturating_mul(64).clamp(PIECE, 4 * PIECE);
+            draft.fill(&self.directory, wanted.max(draft.filled() + step))?;
             draft.sync(&self.directory)?;
         }
         self.draft = Some(draft);

@@ -105,6 +105,12 @@ fn reopening_seals_the_last_batch() {
 
 #[test]
 fn next_segment_is_created_in_small_steps() {
+    assert_step(2000, 1 << 18);
+    assert_step(40_000, 1 << 20);
+}
+
+/// Asserts the step in which the next segment grows with entries of this length.
+fn assert_step(length: usize, step: usize) {
     let options = Options { segment_bytes: 1 << 21 };
     let files = SimulatedFiles::new();
     init_started(files.clone(), &directory(), &owner(), LOG, options).expect("init");
@@ -115,12 +121,12 @@ fn next_segment_is_created_in_small_steps() {
     let (mut index, mut most) = (0, 0);
     while files.content(&segment(2)).is_none() {
         let before = made();
-        wal.append(&[write(index, vec![entry(1, &[1; 2000])], 1, None)]).expect("append");
+        wal.append(&[write(index, vec![entry(1, &vec![1; length])], 1, None)]).expect("append");
         index += 1;
         most = most.max(made().saturating_sub(before));
     }
     // No batch waits for a whole segment.
-    assert!((1 << 18..=(1 << 18) + 512).contains(&most), "{most} bytes with one batch");
+    assert!((step..=step + 512).contains(&most), "{most} bytes with one batch");
     let full = files.calls();
     let renamed = full.iter().rposition(|call| call.starts_with("rename")).expect("a rename");
     let before: Vec<&String> = full[..renamed].iter().rev().take(2).collect();
