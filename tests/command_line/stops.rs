@@ -107,10 +107,12 @@ fn servers_share_memory_between_threads() {
             BufReader::new(server.0.stderr.take().expect("the output is piped")).lines();
         assert!(lines.any(|line| line.is_ok_and(|line| line.contains("serves clients"))));
         let variables = std::fs::read(format!("/proc/{}/environ", server.id())).expect("it runs");
-        let has =
-            |expected: &str| variables.split(|byte| *byte == 0).any(|v| v == expected.as_bytes());
-        let tunables = "GLIBC_TUNABLES=glibc.malloc.arena_max=1:glibc.malloc.tcache_count=512:glibc.malloc.tcache_max=256";
-        (has(tunables), has("QUORATE_SECOND_START=1"))
+        // Some versions of glibc replace the colons by zeros.
+        let has = |expected: &str| {
+            variables.split(|byte| b"\0:".contains(byte)).any(|v| v == expected.as_bytes())
+        };
+        assert_eq!(has("glibc.malloc.tcache_count=512"), has("glibc.malloc.tcache_max=256"));
+        (has("GLIBC_TUNABLES=glibc.malloc.arena_max=1"), has("QUORATE_SECOND_START=1"))
     };
     assert_eq!(start(quorate()), (true, true));
     let mut second = quorate();
