@@ -95,3 +95,17 @@ fn many_small_entries_make_a_snapshot_due_unless_it_is_larger() {
     drop(memory.begin_snapshot());
     assert!(!memory.wants_snapshot(0));
 }
+
+#[test]
+fn the_items_of_a_long_list_make_a_snapshot_due() {
+    let item = quorate_kv::Bytes::from("x");
+    let pairs = Command::SetMany(vec![(item.clone(), item.clone()); 500]);
+    for command in [pairs, Command::Delete(vec![item; 1_000])] {
+        let memory = LogMemory::default();
+        for _ in 0..MIN_OVERHEAD.div_ceil((ENTRY + 1_000 * ITEM) as u64) {
+            assert!(!memory.wants_snapshot(0));
+            memory.record(&command);
+        }
+        assert!(memory.wants_snapshot(0));
+    }
+}

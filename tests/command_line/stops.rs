@@ -111,18 +111,22 @@ fn servers_share_memory_between_threads() {
         let has = |expected: &str| {
             variables.split(|byte| b"\0:".contains(byte)).any(|v| v == expected.as_bytes())
         };
-        assert_eq!(has("glibc.malloc.tcache_count=512"), has("glibc.malloc.tcache_max=256"));
-        (has("GLIBC_TUNABLES=glibc.malloc.arena_max=1"), has("QUORATE_SECOND_START=1"))
+        let tunables = [
+            "GLIBC_TUNABLES=glibc.malloc.arena_max=1",
+            "glibc.malloc.tcache_count=512",
+            "glibc.malloc.tcache_max=256",
+        ];
+        (tunables.map(has), has("QUORATE_SECOND_START=1"))
     };
-    assert_eq!(start(quorate()), (true, true));
+    assert_eq!(start(quorate()), ([true; 3], true));
     let mut second = quorate();
     second.env("QUORATE_SECOND_START", "1");
-    assert_eq!(start(second), (false, true));
+    assert_eq!(start(second), ([false; 3], true));
     let maps = std::fs::read_to_string("/proc/self/maps").expect("this is Linux");
     let loader = maps.split_whitespace().find(|path| path.contains("/ld-"));
     let mut loaded = Command::new(loader.expect("a dynamic loader"));
     loaded.arg(quorate().get_program());
-    assert_eq!(start(loaded), (false, false));
+    assert_eq!(start(loaded), ([false; 3], false));
 }
 
 #[test]
