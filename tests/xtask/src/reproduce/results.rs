@@ -55,7 +55,7 @@ pub(super) const RESULTS: &[Published] = &[
     Published {
         name: "models",
         document: "models/README.md",
-        minutes: 35.0,
+        minutes: 12.0,
         work: Work::Rows(&["cargo", "xtask", "models"]),
     },
     Published { name: "checks", document: "ASSURANCE.md", minutes: 60.0, work: Work::Listed },
