@@ -1,7 +1,6 @@
 //! Writes at full speed for a long time. Memory and disk must not grow.
 
-use super::load::{Latencies, retry};
-use super::servers::Servers;
+use super::load::Latencies;
 use super::snapshots::figure;
 use super::usage::Usage;
 use super::watch::{Scale, Watch, disk_limit, start};
@@ -16,7 +15,8 @@ const GROWTH: f64 = 1.1;
 
 /// Fills three servers, and writes for the given time.
 pub(super) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
-    let measured = start(directory, scale.data()).and_then(|servers| run(&servers, scale));
+    let measured = start(directory, scale.data())
+        .and_then(|servers| run(Watch::connect(&servers, scale.data())?, scale));
     let figures = measured.map(|(disk, growth)| {
         let limit = disk_limit(scale.data()).round();
         vec![
@@ -28,24 +28,15 @@ pub(super) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
 }
 
 /// Prints the peak usage of each server in each period. Returns the peak disk usage in
-/// MiB, and the growth of the memory. An election is printed, and does not end the run.
-fn run(servers: &Servers, scale: Scale) -> Result<(f64, f64), String> {
-    let connect = || retry(|| Ok((servers.leader()?, Watch::connect(servers, scale.data())?)));
-    let (mut leader, mut watch) = connect()?;
+/// MiB, and the growth of the memory.
+fn run(mut watch: Watch<'_>, scale: Scale) -> Result<(f64, f64), String> {
     let time = Duration::from_secs(60 * scale.minutes);
     let (start, mut periods) = (Instant::now(), Vec::new());
     println!("minutes    k/s  p99 ms  memory of each server, MiB  disk of each server, MiB");
     for period in 1..=LINES {
         let (mut writes, mut most) = (Vec::new(), Vec::new());
         while writes.is_empty() || start.elapsed() < time * period / LINES {
-            let moment = match watch.next() {
-                Err(error) if servers.leader()? != leader => {
-                    println!("an election interrupted the writes: {error}");
-                    (leader, watch) = connect()?;
-                    continue;
-                }
-                moment => moment?,
-            };
+            let moment = watch.next()?;
             writes.push(moment.writes);
             most = greatest(&most, &moment.usages);
         }
