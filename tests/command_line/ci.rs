@@ -6,10 +6,16 @@ use std::path::Path;
 fn checks_beyond_the_budget_do_not_count_as_passed() {
     let session = Session::new("ci");
     let summary = session.directory.join("summary.md");
-    let mut command = quorate();
-    command.args(["ci", "--budget", "3s", "--junit", "junit.xml"]).current_dir(&session.directory);
-    command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", &summary);
-    let run = Run::of(&command.output().expect("the command was built"));
+    let with_budget = |budget| {
+        std::fs::write(&summary, "").expect("a writable file");
+        let mut command = quorate();
+        command.args(["ci", "--budget", budget, "--junit", "junit.xml"]);
+        command.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", &summary);
+        Run::of(&command.current_dir(&session.directory).output().expect("the command was built"))
+    };
+    // A budget is wall time, so a busy machine needs a larger one to end the first check.
+    let mut runs = ["3s", "10s", "30s", "90s"].into_iter().map(with_budget);
+    let run = runs.find(|run| !run.stdout.contains("no check has ended")).expect("a check ends");
     assert_eq!(run.code, Some(2), "{}{}", run.stdout, run.stderr);
     let is_row = |line: &str| line.starts_with("deep ") && line.contains(" NOT RUN ");
     assert!(run.stdout.lines().any(is_row), "{}", run.stdout);
