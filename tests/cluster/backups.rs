@@ -124,7 +124,7 @@ fn backup_of_a_cluster_starts_a_new_one() {
     (0..3).for_each(|index| new.start_server(index, &[]));
     new.leader();
     let joined = new.join();
-    wait_until("n4 has joined", || new.lines(joined).contains("serves clients"));
+    new.wait_for_line(joined, "serves clients");
     complete(&new, &format!("MEMBER REPLACE 1 {}", new.server_at(joined)));
     new.kill(0);
     assert_eq!(request(&new, joined, &["GET", "key 0"]), Value::bulk("sent"));

@@ -185,7 +185,7 @@ fn clients_that_never_read_are_disconnected() {
     });
     clients.into_iter().for_each(|client| client.join().expect("ended"));
     assert!(most < before.resident + 32 * 1024, "{most} KiB, after {before:?}");
-    assert!(cluster.lines(0).contains("disconnected clients that read nothing for 2s"));
+    cluster.wait_for_line(0, "disconnected clients that read nothing for 2s");
     wait_until_nothing_is_left(&cluster, before, 16 * 1024);
 }
 

@@ -1,7 +1,8 @@
 //! The log messages of a server, as text and as JSON.
 
 use crate::harness::{HARNESS, ONE_LEADER, run};
-use quorate_support::{Cluster, wait_until};
+use quorate_runtime::NEWEST_VERSION;
+use quorate_support::wait_until;
 use serde_json::Value;
 
 #[test]
@@ -9,20 +10,20 @@ fn elections_and_connections_are_logged() {
     let mut cluster = HARNESS.concurrent().start_with("lines", 3, &ONE_LEADER);
     let (leader, term) = cluster.leader_after(0);
     let (name, follower) = (format!("n{}", leader + 1), (leader + 1) % 3);
-    let tells = |cluster: &Cluster, index: usize, line: &str| {
-        wait_until(line, || cluster.lines(index).lines().any(|found| found.contains(line)));
-    };
     let begins = format!(" INFO  {name} quorate {} serves clients on ", env!("CARGO_PKG_VERSION"));
-    tells(&cluster, leader, &begins);
-    tells(&cluster, leader, &format!("INFO  {name} starts an election for term {term}"));
-    tells(&cluster, leader, &format!("INFO  {name} leads in term {term}, elected by n"));
+    cluster.wait_for_line(leader, &begins);
+    cluster.wait_for_line(leader, &format!("INFO  {name} starts an election for term {term}"));
+    cluster.wait_for_line(leader, &format!("INFO  {name} leads in term {term}, elected by n"));
     let follows = format!("INFO  n{} follower term={term} leader={name}", follower + 1);
-    tells(&cluster, follower, &follows);
-    tells(&cluster, follower, &format!(" connected to {name}, "));
+    cluster.wait_for_line(follower, &follows);
+    cluster.wait_for_line(follower, &format!(" connected to {name}, "));
     cluster.kill(leader);
-    tells(&cluster, follower, &format!("WARN  n{} lost the connection to {name}: ", follower + 1));
+    cluster.wait_for_line(
+        follower,
+        &format!("WARN  n{} lost the connection to {name}: ", follower + 1),
+    );
     let (next, term) = cluster.leader_after(term);
-    tells(&cluster, next, &format!("n{} leads in term {term},", next + 1));
+    cluster.wait_for_line(next, &format!("n{} leads in term {term},", next + 1));
     cluster.stop(next);
     let lines = cluster.lines(next);
     let last = lines.lines().last().expect("a line");
@@ -32,8 +33,8 @@ fn elections_and_connections_are_logged() {
 #[test]
 fn every_server_logs_membership_changes() {
     let mut cluster = HARNESS.start("membership_lines", 3);
-    let has_version = |index| cluster.lines(index).contains("the cluster version is now");
-    wait_until("all have logged the version", || (0..3).all(has_version));
+    let version = format!("the cluster version is now {NEWEST_VERSION}");
+    (0..3).for_each(|index| cluster.wait_for_line(index, &version));
     let new = cluster.join();
     wait_until("n4 has joined", || cluster.info(new).is_some());
     let (server, at) = (cluster.server_at(new), cluster.ports[0].clients.to_string());
@@ -44,8 +45,13 @@ fn every_server_logs_membership_changes() {
     ] {
         let (code, _, stderr) = run(&["member", verb, argument, "--at", &at]);
         assert_eq!(code, Some(0), "{stderr}");
-        wait_until(line, || (0..3).all(|index| cluster.lines(index).contains(line)));
+        (0..3).for_each(|index| cluster.wait_for_line(index, line));
     }
+    // A server that starts later has not seen the version rise.
+    let before = cluster.lines(1).len();
+    cluster.kill(1);
+    cluster.start_server(1, &[]);
+    wait_until("n2 logs the version again", || cluster.lines(1)[before..].contains(&version));
 }
 
 #[test]
@@ -99,5 +105,5 @@ fn the_log_level_hides_less_serious_messages() {
     assert_eq!(cluster.lines(0), "");
     cluster.start_server(0, &["--log-level", "info", "--http-listen", "none"]);
     cluster.leader();
-    wait_until("the start is logged", || cluster.lines(0).contains(" and http on no port, "));
+    cluster.wait_for_line(0, " and http on no port, ");
 }

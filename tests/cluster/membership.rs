@@ -170,7 +170,7 @@ fn a_dead_server_is_replaced() {
     set(&cluster, 0, "order", "paid");
     cluster.kill(2);
     let new = cluster.join();
-    wait_until("n4 has joined", || cluster.lines(new).contains("serves clients"));
+    cluster.wait_for_line(new, "serves clients");
     let steps = complete(&cluster, &format!("MEMBER REPLACE 3 {}", cluster.server_at(new)));
     assert!(
         steps.len() == 2
@@ -193,7 +193,7 @@ fn a_dead_server_is_replaced() {
 
     // The replaced server learns of its removal, and cannot return.
     cluster.start_server(2, &[]);
-    wait_until("n3 knows", || cluster.lines(2).contains("its id is retired"));
+    cluster.wait_for_line(2, "its id is retired");
     let removed_at = || status(&cluster, 2)["cluster"]["removed_at"].clone();
     wait_until("its status says so", || removed_at().is_u64());
     let write = cluster.connect(2).request(&["SET", "order", "lost"]).expect("a reply");
@@ -222,7 +222,7 @@ fn servers_are_added_moved_and_removed() {
         assert!(reply.starts_with(expected), "{reply}");
     }
     let new = cluster.join();
-    wait_until("n2 has joined", || cluster.lines(new).contains("serves clients"));
+    cluster.wait_for_line(new, "serves clients");
     let wrong = format!("MEMBER ADD 3=127.0.0.1:{}", cluster.ports[new].peers);
     let wrong = operate(&cluster, &wrong);
     assert!(wrong.contains("n2 runs there; correct the id or the address"), "{wrong}");

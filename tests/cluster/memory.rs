@@ -18,24 +18,20 @@ fn fits(cluster: &Cluster, key: usize) -> bool {
     }
 }
 
-fn wait_for_line(cluster: &Cluster, text: &str) {
-    wait_until(text, || cluster.lines(0).contains(text));
-}
-
 #[test]
 fn an_old_version_only_warns_and_a_store_above_its_quota_opens() {
     let mut cluster = HARNESS.prepare("quota", 1, &LONG_REQUESTS);
     cluster.start_server(0, &["--init", "--max-memory", "1M", "--hold-version"]);
     cluster.leader();
     assert!((0..3).all(|key| fits(&cluster, key)));
-    wait_for_line(&cluster, "no write is refused before cluster version 3");
+    cluster.wait_for_line(0, "no write is refused before cluster version 3");
     cluster.stop(0);
     cluster.start_server(0, &["--max-memory", "0"]);
     cluster.leader();
     assert!(fits(&cluster, 3));
     cluster.stop(0);
     cluster.start_server(0, &["--max-memory", "1M"]);
-    wait_for_line(&cluster, "writes that grow it get OOM");
+    cluster.wait_for_line(0, "writes that grow it get OOM");
     assert!(fits(&cluster, 0) && !fits(&cluster, 4));
     let setting = cluster.connect(0).request(&["CONFIG", "GET", "maxmemory"]).expect("a reply");
     assert_eq!(setting, Value::Array(vec![Value::bulk("maxmemory"), Value::bulk("1048576")]));
@@ -80,7 +76,7 @@ fn by_default_a_limited_server_warns_and_then_refuses() {
     let keys = (metric("quorate_store_limit_bytes", "") / 500_000.0) as usize;
     assert!((40..110).contains(&keys), "{keys}");
     assert!((0..keys - 1).all(|key| fits(&cluster, key)));
-    wait_for_line(&cluster, "writes that grow it get OOM");
+    cluster.wait_for_line(0, "writes that grow it get OOM");
     assert!(!(keys - 1..=keys).all(|key| fits(&cluster, key)));
     assert!(metric("quorate_quota_refusals", "_total") > 0.0);
     cluster.connect(0).request_until_done(&["DEL", "0", "1"], &["TRYAGAIN", "INDOUBT"]);

@@ -2,7 +2,7 @@
 
 use crate::harness::{HARNESS, ONE_LEADER, run};
 use quorate_kv::resp::Value;
-use quorate_support::{Cluster, Process, Signal, signal, wait_until};
+use quorate_support::{Cluster, Process, Signal, signal};
 use std::io::{BufRead, BufReader, Read};
 use std::net::TcpStream;
 use std::process::Command;
@@ -61,7 +61,7 @@ fn spawn(arguments: &[&str]) -> Process {
 fn a_replacement_that_never_starts_does_not_stop_the_others() {
     let mut cluster = HARNESS.start("never_starts", 3);
     let new = cluster.join();
-    wait_until("n4 has joined", || cluster.lines(new).contains("serves clients"));
+    cluster.wait_for_line(new, "serves clients");
     let (at, n4) = (port(&cluster, 0), cluster.server_at(new));
     let added = must_succeed(&["member", "add", &n4, "--at", &at]);
     assert!(added.contains(&format!("\nn4 is a server at {}, index ", &n4[2..])), "{added}");

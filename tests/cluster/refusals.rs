@@ -91,6 +91,7 @@ fn servers_of_another_cluster_are_refused() {
     let mut cluster = HARNESS.start_with("other_cluster", 3, &LONG_REQUESTS);
     let leader = cluster.leader();
     let other = (leader + 1) % 3;
+    cluster.wait_for_line(other, "serves clients");
     cluster.kill(other);
     fs::remove_dir_all(cluster.data(other)).expect("removed");
     cluster.start_server(other, &["--init", "--cluster", "other"]);

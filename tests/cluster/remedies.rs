@@ -52,10 +52,6 @@ fn must_end(cluster: &mut Cluster, index: usize, remedy: &str) {
     assert!(lines.lines().last().is_some_and(|last| last.contains(remedy)), "{remedy}: {lines}");
 }
 
-fn wait_for_line(cluster: &Cluster, index: usize, part: &str) {
-    wait_until(part, || cluster.lines(index).contains(part));
-}
-
 /// The leader advertises the ports of another cluster, whose leader has the same name.
 #[test]
 fn a_leader_out_of_reach_is_advertised_or_named() {
@@ -177,11 +173,11 @@ fn a_bootstrap_with_wrong_settings_is_corrected() {
     let mut cluster = HARNESS.concurrent().prepare("wrong_settings", 2, &["--init-if-empty"]);
     cluster.start_server(0, &[]);
     cluster.start_server(1, &["--cluster", "typo"]);
-    wait_for_line(&cluster, 1, "same name, and each cluster its own; a new name needs an empty");
+    cluster.wait_for_line(1, "same name, and each cluster its own; a new name needs an empty");
     cluster.kill(1);
     fs::remove_dir_all(cluster.data(1)).expect("it exists");
     cluster.start_server(1, &[&format!("--peer=3=127.0.0.1:{}", Ports::free().peers)]);
-    wait_for_line(&cluster, 1, "name the same servers in the settings of each");
+    cluster.wait_for_line(1, "name the same servers in the settings of each");
     restart(&mut cluster, 1, &[]);
     set(&cluster, 1, "started");
 
@@ -205,7 +201,7 @@ fn a_full_log_takes_writes_with_a_larger_limit() {
         let reply = client.request(&["SET", "key", &value]).expect("a reply");
         matches!(reply, Value::Error(why) if why.starts_with("OOM"))
     });
-    wait_for_line(&cluster, 0, "start the servers again with a larger --max-log-bytes");
+    cluster.wait_for_line(0, "start the servers again with a larger --max-log-bytes");
     cluster.kill(0);
     fs::remove_dir(obstacle).expect("it exists");
     cluster.start_server(0, &["--max-log-bytes", "8M"]);
@@ -231,7 +227,7 @@ fn a_server_restarts_with_higher_limits_on_files() {
     must_end(&mut cluster, 0, "raise the limit on the size of files, then restart the server");
 
     start_after(&mut cluster, "ulimit -n 300");
-    wait_for_line(&cluster, 0, "accepts 44 clients; try ulimit -n 356");
+    cluster.wait_for_line(0, "accepts 44 clients; try ulimit -n 356");
     assert_eq!(get(&cluster, 0), Value::bulk("file_limits"));
     let (mut client, value) = (cluster.connect(0), "x".repeat(400_000));
     assert!(client.request(&["PING"]).is_ok());
@@ -259,7 +255,7 @@ fn a_server_whose_id_was_skipped_is_not_called_removed() {
         must_name(&member(words), 1, "n2 is not a server of the cluster");
     }
     wait_until("n2 knows", || list(&cluster, n2)[0].contains(" removed="));
-    wait_until("n2 logs it", || cluster.lines(n2).contains("its id is retired"));
+    cluster.wait_for_line(n2, "its id is retired");
     let write = cluster.connect(n2).request(&["SET", "key", "lost"]);
     let listed = quorate(&format!("member list --at {}", cluster.ports[n2].clients)).1;
     let page = readiness(&cluster, n2).1;

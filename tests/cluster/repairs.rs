@@ -62,7 +62,7 @@ fn output(command: &mut Command) -> String {
 /// Replaces a stopped server, and returns the index of the new one.
 fn replace(cluster: &mut Cluster, old: usize) -> usize {
     let new = cluster.join();
-    wait_until("the new server has joined", || cluster.lines(new).contains("serves clients"));
+    cluster.wait_for_line(new, "serves clients");
     complete(cluster, &format!("MEMBER REPLACE {} {}", old + 1, cluster.server_at(new)));
     new
 }
@@ -166,7 +166,7 @@ fn a_damaged_server_is_replaced_although_the_snapshot_of_the_leader_is_damaged_t
     damage(&cluster.data(leader), "snap", "value");
 
     let new = replace(&mut cluster, broken);
-    assert!(cluster.lines(leader).contains("a leader saves a new snapshot"));
+    cluster.wait_for_line(leader, "a leader saves a new snapshot");
     cluster.wait_until_caught_up(new);
     let mut client = cluster.connect(new);
     assert_eq!(client.request(&["READONLY"]).expect("a reply"), Value::OK);
@@ -192,7 +192,7 @@ fn a_follower_whose_disk_went_back_in_time_is_reported_and_replaced() {
     cluster.start_server(follower, &[]);
 
     let report = format!("the disk of {name} went back in time");
-    wait_until("the leader reports it", || cluster.lines(leader).contains(&report));
+    cluster.wait_for_line(leader, &report);
     let problem = status(&cluster, leader)["problems"][0].to_string();
     assert!(problem.contains(&report) && problem.contains("`quorate member replace`"), "{problem}");
     wait_until(
@@ -246,6 +246,7 @@ fn a_torn_write_is_trimmed() {
         assert_eq!(request(&cluster, 0, &["GET", "order"]), Value::bulk("paid"));
         assert_eq!(request(&cluster, 0, &["EXISTS", "torn"]), Value::Integer(0));
         set(&cluster, 0, "next", "1");
+        cluster.wait_for_line(0, "trimmed a torn write");
         cluster.kill(0);
     }
     assert_eq!(cluster.lines(0).matches("trimmed a torn write").count(), 1);

@@ -29,7 +29,7 @@ pub(crate) fn replace(
     }
     let new = cluster.join();
     load.add_server(cluster.ports[new].clients);
-    wait_until("the new server has joined", || cluster.lines(new).contains("serves clients"));
+    cluster.wait_for_line(new, "serves clients");
     if restarts {
         // The new server must catch up after its restart.
         cluster.kill(new);

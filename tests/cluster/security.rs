@@ -177,11 +177,11 @@ fn a_bootstrapping_server_reads_its_corrected_certificates() {
         let folder = folder.to_str().expect("valid UTF-8");
         cluster.start_server(index, &["--init", "--credentials", folder]);
     }
-    wait_until("n1 refuses n2", || cluster.lines(0).contains("invalid peer certificate"));
+    cluster.wait_for_line(0, "invalid peer certificate");
     for name in ["ca.crt", "tls.crt", "tls.key"] {
         fs::copy(right.join("n1").join(name), own.join("n1").join(name)).expect("it exists");
     }
-    wait_until("the cluster starts", || cluster.lines(0).contains("serves clients"));
+    cluster.wait_for_line(0, "serves clients");
 }
 
 #[test]
@@ -208,7 +208,7 @@ fn an_unprotected_port_is_announced() {
     let mut cluster = HARNESS.concurrent().prepare("insecure", 1, &[]);
     cluster.start_server(0, &["--init", "--insecure", "--http-listen=0.0.0.0:0"]);
     let warning = "--http-listen: --insecure lets unauthenticated clients use 0.0.0.0:";
-    wait_until("the server warns", || cluster.lines(0).contains(warning));
+    cluster.wait_for_line(0, warning);
 }
 
 /// Replaces the certificate of an authority by one that ends at this time.

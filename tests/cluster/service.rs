@@ -34,7 +34,7 @@ fn one_command_line_bootstraps_restarts_and_replaces_servers() {
     (0..3).for_each(|index| start(&mut cluster, index));
     assert_eq!(ask(&cluster, 0, &["SET", "order", "paid"]), Value::OK);
     cluster.leader();
-    (0..3).for_each(|index| wait_for_start(&cluster, index));
+    (0..3).for_each(|index| cluster.wait_for_line(index, "serves clients"));
     (0..3).for_each(|index| cluster.kill(index));
 
     // Two empty servers are a majority, but they wait for the third.

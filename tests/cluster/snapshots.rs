@@ -48,9 +48,14 @@ fn servers_live_longer_than_their_logs() {
     cluster.start_server(away, &[]);
     cluster.wait_until_caught_up(away);
     assert!(snapshot_index(&cluster, away) > 0, "it got all entries");
-    assert!(cluster.lines(away).contains("the log begins after a snapshot at "));
+    let line = "the log begins after a snapshot at ";
+    cluster.wait_for_line(away, line);
     (0..3).for_each(|index| cluster.kill(index));
-    (0..3).for_each(|index| cluster.start_server(index, &[]));
+    // Without a leader, the server takes no new snapshot. It logs the one that it starts with.
+    let before = cluster.lines(away).len();
+    cluster.start_server(away, &[]);
+    wait_until("the snapshot is logged", || cluster.lines(away)[before..].contains(line));
+    (0..3).filter(|index| *index != away).for_each(|index| cluster.start_server(index, &[]));
     let leader = cluster.leader();
     must_have_all_values(&mut cluster.connect(leader), WRITES);
     // The server that was away has the same data.

@@ -195,7 +195,7 @@ fn the_unit_does_not_restart_a_server_with_a_damaged_snapshot() {
     machines.back_up_and_stop();
     machines.follow("Restore the servers", 0, &ALONE);
     machines.must_have_the_order(0);
-    assert!(machines.0.lines(0).contains("begins a new cluster of one server"));
+    machines.0.wait_for_line(0, "begins a new cluster of one server");
     machines.0.kill(0);
 
     let files = fs::read_dir(machines.0.directory.join("disk-0/n1-restored")).expect("the data");

@@ -251,9 +251,17 @@ impl Cluster {
         self.directory.join(format!("n{}.log", index + 1))
     }
 
-    /// Returns the log messages of all starts of a server.
+    /// Returns the log messages of all starts of a server. Those of a running server lag behind its
+    /// replies, so a test that expects one calls [`Cluster::wait_for_line`].
     pub fn lines(&self, index: usize) -> String {
         fs::read_to_string(self.log_file(index)).unwrap_or_default()
+    }
+
+    /// Waits until a log message of a server contains this text.
+    #[track_caller]
+    pub fn wait_for_line(&self, index: usize, text: &str) {
+        let what = format!("n{} logs {text:?}", index + 1);
+        or_panic(self.try_wait(&what, || self.lines(index).contains(text).then_some(())));
     }
 
     /// Returns the state of a server, if it replies.

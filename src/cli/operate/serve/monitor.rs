@@ -134,7 +134,8 @@ pub(crate) fn watch(
     let mut memory = MemoryMonitor::start(node, max_memory);
     let (mut log_state, mut disk) = (LogState::Ok, Disk::new(Instant::now()));
     let (mut clock, watcher) = (Clock::default(), node.watcher());
-    let mut snapshots = Snapshots { before: node.client().status().snapshot, reported: None };
+    // The server runs already, so its present status may hold a snapshot that has just arrived.
+    let mut snapshots = Snapshots::default();
     let (mut problems, mut membership) = (Problems::default(), MembershipLog::default());
     membership.update(&node.client().status().cluster);
     while stop.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
@@ -196,7 +197,8 @@ impl Problems {
     }
 }
 
-/// Logs new snapshots, the progress of an incoming one, and failures to save or fetch one.
+/// Logs each snapshot, the progress of an incoming one, and failures to save or fetch one.
+#[derive(Default)]
 struct Snapshots {
     before: SnapshotStatus,
     /// The time of the last line about an incoming snapshot.
@@ -313,7 +315,7 @@ fn a_clock_that_is_behind_is_reported_once() {
 #[test]
 fn progress_of_a_snapshot_is_reported_every_ten_seconds() {
     let begun = Instant::now();
-    let mut snapshots = Snapshots { before: SnapshotStatus::default(), reported: None };
+    let mut snapshots = Snapshots::default();
     let mut update = |seconds, bytes: Option<u64>, length| {
         let from = ServerId::new(1);
         let progress = bytes.map(|bytes| SnapshotProgress { from, bytes, length });

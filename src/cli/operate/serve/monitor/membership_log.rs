@@ -16,7 +16,8 @@ impl MembershipLog {
             return;
         }
         let before = self.0.replace(membership.clone());
-        let mut parts = before.map(|before| changes(&before, membership)).unwrap_or_default();
+        let mut parts =
+            before.map_or_else(|| vec![version(membership)], |before| changes(&before, membership));
         let configuration = &membership.configuration;
         let groups = [
             ("voters", configuration.voters()),
@@ -53,7 +54,11 @@ fn changes(old: &Membership, new: &Membership) -> Vec<String> {
         changes.push(format!("{id} was removed"));
     }
     if old.version != new.version {
-        changes.push(format!("the cluster version is now {}", new.version));
+        changes.push(version(new));
     }
     changes
+}
+
+fn version(membership: &Membership) -> String {
+    format!("the cluster version is now {}", membership.version)
 }
