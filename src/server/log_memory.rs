@@ -3,6 +3,10 @@
 //! The entries since the last snapshot stay in memory, where a small one takes ten times its size.
 //! Without early snapshots, even the refusals of a full store could exhaust the memory. Clients
 //! can also write faster than snapshots are saved, so a leader that is short of memory delays them.
+//!
+//! The count restarts at each snapshot, so servers with the same one agree on the next, and a new
+//! leader can resume a transfer. But a server that is still saving postpones the next snapshot
+//! instead of skipping it, to bound its memory. It agrees again when the store itself wants one.
 
 use quorate_kv::Command;
 use std::sync::Arc;
@@ -69,10 +73,15 @@ impl LogMemory {
     pub(crate) fn begin_snapshot(&self) -> Arc<()> {
         // The driver discards a second snapshot at the same time.
         if !self.is_saving() {
-            self.used.store(0, Ordering::Relaxed);
-            self.overhead.store(0, Ordering::Relaxed);
+            self.clear();
         }
         Arc::clone(&self.snapshots)
+    }
+
+    /// Forgets all entries, because a snapshot covers them.
+    pub(crate) fn clear(&self) {
+        self.used.store(0, Ordering::Relaxed);
+        self.overhead.store(0, Ordering::Relaxed);
     }
 
     fn is_full(&self) -> bool {

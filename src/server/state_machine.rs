@@ -146,6 +146,7 @@ impl StateMachine for SharedStore {
     fn replace(&mut self, state: SharedStore) -> SharedStore {
         let mut old = state.copy().with_thresholds(self.copy().thresholds());
         mem::swap(&mut *self.store.write().unwrap_or_else(PoisonError::into_inner), &mut old);
+        self.log_memory.clear();
         SharedStore {
             last_index: self.last_index.take(),
             execution: self.execution.take(),
@@ -161,6 +162,27 @@ fn the_last_index_is_unknown_after_a_snapshot() {
     assert_eq!(store.query(&Query::last_index()), Reply::Integer(7));
     store.replace(SharedStore::default());
     assert!(!matches!(store.query(&Query::last_index()), Reply::Integer(_)));
+}
+
+#[test]
+fn a_follower_that_installs_a_snapshot_takes_the_next_one_with_its_leader() {
+    let command = Command::Delete(vec!["k".into(); 1_000]);
+    let (mut leader, mut follower) = (SharedStore::default(), SharedStore::default());
+    for index in (1..=10).map(Index) {
+        leader.apply(index, &command);
+        follower.apply(index, &command);
+    }
+    leader.apply(Index(11), &command);
+    let mut data = Vec::new();
+    leader.freeze().expect("a snapshot")(&mut data).expect("memory does not fail");
+    follower.replace(SharedStore::read(&mut &data[..]).expect("a valid snapshot"));
+    let [first, second] = [leader, follower].map(|mut store| {
+        (12..2_000).find(|index| {
+            store.apply(Index(*index), &command);
+            store.wants_snapshot()
+        })
+    });
+    assert_eq!(Some(first.expect("an early snapshot")), second);
 }
 
 #[test]
