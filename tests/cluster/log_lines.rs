@@ -48,10 +48,9 @@ fn every_server_logs_membership_changes() {
         (0..3).for_each(|index| cluster.wait_for_line(index, line));
     }
     // A server that starts later has not seen the version rise.
-    let before = cluster.lines(1).len();
     cluster.kill(1);
     cluster.start_server(1, &[]);
-    wait_until("n2 logs the version again", || cluster.lines(1)[before..].contains(&version));
+    wait_until("n2 logs the version again", || cluster.lines_since_start(1).contains(&version));
 }
 
 #[test]

@@ -52,9 +52,8 @@ fn servers_live_longer_than_their_logs() {
     cluster.wait_for_line(away, line);
     (0..3).for_each(|index| cluster.kill(index));
     // Without a leader, the server takes no new snapshot. It logs the one that it starts with.
-    let before = cluster.lines(away).len();
     cluster.start_server(away, &[]);
-    wait_until("the snapshot is logged", || cluster.lines(away)[before..].contains(line));
+    wait_until("the snapshot is logged", || cluster.lines_since_start(away).contains(line));
     (0..3).filter(|index| *index != away).for_each(|index| cluster.start_server(index, &[]));
     let leader = cluster.leader();
     must_have_all_values(&mut cluster.connect(leader), WRITES);

@@ -257,6 +257,12 @@ impl Cluster {
         fs::read_to_string(self.log_file(index)).unwrap_or_default()
     }
 
+    /// Returns the log messages of the last start of a server.
+    pub fn lines_since_start(&self, index: usize) -> String {
+        let earlier = self.earlier_lines.get(&index).copied().unwrap_or(0);
+        self.lines(index).get(earlier..).unwrap_or_default().to_owned()
+    }
+
     /// Waits until a log message of a server contains this text.
     #[track_caller]
     pub fn wait_for_line(&self, index: usize, text: &str) {
@@ -350,8 +356,7 @@ impl Cluster {
     #[track_caller]
     pub fn http_port(&self, index: usize) -> u16 {
         or_panic(self.try_wait("the server logs its HTTP port", || {
-            let lines = self.lines(index);
-            let lines = lines.get(self.earlier_lines.get(&index).copied().unwrap_or(0)..)?;
+            let lines = self.lines_since_start(index);
             lines.rsplit_once("http on 127.0.0.1:")?.1.split_once(',')?.0.parse().ok()
         }))
     }
