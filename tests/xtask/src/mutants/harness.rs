@@ -50,7 +50,7 @@ pub(crate) fn check(
         command.output().map_err(|error| format!("cargo: {error}"))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (stdout, stderr) = (text(&stdout), text(&stderr));
-    match report(&stdout, tests.len()) {
+    match report(&stdout, tests) {
         Some((code, report)) => Ok(Verdict::new(Some(code), &report, "")),
         None => Ok(Verdict::new(status.code(), "", &format!("{stderr}\n{stdout}"))),
     }
@@ -58,32 +58,46 @@ pub(crate) fn check(
 
 /// Converts the output of the test harness to the exit code and the report of a check. Returns
 /// nothing if no test has failed and some tests did not run.
-fn report(stdout: &str, count: usize) -> Option<(i32, String)> {
+fn report(stdout: &str, tests: &[String]) -> Option<(i32, String)> {
     let test_name = |line: &str, end: &str| -> Option<String> {
         let name = line.strip_prefix("test ")?.strip_suffix(end)?;
         Some(name.trim_end_matches(" ... ").to_string())
     };
-    if let Some(name) = stdout.lines().find_map(|line| test_name(line, " ... FAILED")) {
+    let failed: Vec<_> = stdout.lines().filter_map(|line| test_name(line, " ... FAILED")).collect();
+    // Tests run in parallel and end in any order. The order of the header is the same in each run.
+    if let Some(name) = tests.iter().find(|test| failed.contains(test)) {
         let report =
             format!("{{\"verdict\": \"violated\", \"violation\": {{\"property\": \"{name}\"}}}}");
         return Some((1, report));
     }
     let passed = stdout.lines().filter(|line| test_name(line, " ... ok").is_some()).count();
-    (passed == count).then(|| (0, "{\"verdict\": \"holds\"}".to_string()))
+    (passed == tests.len()).then(|| (0, "{\"verdict\": \"holds\"}".to_string()))
 }
 
 #[test]
 fn output_of_the_harness_becomes_a_report() {
+    let tests = ["servers::a".to_string(), "servers::b".to_string()];
     let passed = "running 1 test\ntest servers::a ... ok\n\ntest result: ok. 1 passed\n";
-    let (code, text) = report(passed, 1).unwrap();
+    let (code, text) = report(passed, &tests[..1]).unwrap();
     assert!(Verdict::new(Some(code), &text, "").pass().is_ok());
     let failed = "test servers::a ... ok\ntest servers::b ... FAILED\n";
-    let (code, text) = report(failed, 2).unwrap();
+    let (code, text) = report(failed, &tests).unwrap();
     let kill = Verdict::new(Some(code), &text, "").kill(&["servers::b".into()]).unwrap();
     assert_eq!(kill.property, "servers::b");
     // An unknown test does not pass, and a crash of the harness is no kill.
-    assert_eq!(report("running 0 tests\n", 1), None);
-    assert_eq!(report("running 1 test\ntest servers::a ... ", 1), None);
+    assert_eq!(report("running 0 tests\n", &tests[..1]), None);
+    assert_eq!(report("running 1 test\ntest servers::a ... ", &tests[..1]), None);
+}
+
+#[test]
+fn order_in_which_tests_fail_does_not_change_the_report() {
+    let tests = ["faults::b".to_string(), "faults::a".to_string()];
+    let (a, b) = ("test faults::a ... FAILED\n", "test faults::b ... FAILED\n");
+    for output in [[a, b].concat(), [b, a].concat()] {
+        let (code, text) = report(&output, &tests).unwrap();
+        let kill = Verdict::new(Some(code), &text, "").kill(&tests).unwrap();
+        assert_eq!(kill.property, "faults::b", "{output}");
+    }
 }
 
 #[test]
