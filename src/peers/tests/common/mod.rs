@@ -48,7 +48,9 @@ impl<T: Clone + std::fmt::Debug> Seen<T> {
         let mut items = self.items.lock().expect("no panic");
         while !is_reached(&items) {
             let left = until.saturating_duration_since(Instant::now());
-            assert!(!left.is_zero(), "waited for {what}; seen: {items:#?}");
+            // A large packet prints as megabytes.
+            let seen = || items.iter().map(|item| format!("\n{:.500}", format!("{item:?}")));
+            assert!(!left.is_zero(), "waited for {what}; seen:{}", seen().collect::<String>());
             items = self.changed.wait_timeout(items, left).expect("no panic").0;
         }
     }
@@ -122,9 +124,15 @@ pub(crate) fn address_of(listener: &TcpListener) -> String {
 }
 
 /// Returns the configuration of server `me` with these peers.
+///
+/// An open connection outlasts each wait, because its end would lose packets. On a busy machine, a
+/// build without optimisation can encode a large packet for longer than the default limits allow.
+/// A test of such a limit sets it.
 pub(crate) fn config(me: u8, peers: &[(u8, &str)]) -> Config {
     let peers = peers.iter().map(|(peer, address)| (server(*peer), (*address).to_string()));
-    Config::new(identity(me), peers.collect())
+    let mut config = Config::new(identity(me), peers.collect());
+    (config.timings.silence, config.timings.stalled) = (2 * LIMIT, 2 * LIMIT);
+    config
 }
 
 /// Starts servers 1, 2, ... that know each other.
