@@ -41,8 +41,23 @@ fn create_directory(name: &str) -> PathBuf {
     directory
 }
 
-/// Starts a server on the log, and waits until it leads.
+/// Starts a server that takes writes. A leader steps down if a write is pending for a whole
+/// election timeout, so the timeout must outlast the delays of a busy machine.
 fn start<F: Files>(files: F, directory: &Path) -> (Server<Numbers>, Notes) {
+    start_with(files, directory, Duration::from_secs(1))
+}
+
+/// Starts a server that takes no writes. There are no other candidates, so it need not wait.
+fn start_for_reads<F: Files>(files: F, directory: &Path) -> (Server<Numbers>, Notes) {
+    start_with(files, directory, Duration::from_millis(5))
+}
+
+/// Starts a server on the log, and waits until it leads.
+fn start_with<F: Files>(
+    files: F,
+    directory: &Path,
+    election_min: Duration,
+) -> (Server<Numbers>, Notes) {
     let id = owner().server;
     let opened = Wal::<u64, F>::open(files, directory, &owner(), OPTIONS);
     let (storage, recovered) = opened.expect("the directory contains a log");
@@ -56,13 +71,12 @@ fn start<F: Files>(files: F, directory: &Path) -> (Server<Numbers>, Notes) {
         recorder: None,
     };
     let mut config = Config::new(id, Configuration::new(ServerSet::only(id)).expect("one voter"));
-    // There are no other candidates, so the server need not wait.
     config.timing.heartbeat = Duration::from_millis(2);
-    config.timing.election_min = Duration::from_millis(5);
-    config.timing.election_max = Duration::from_millis(10);
+    config.timing.election_min = election_min;
+    config.timing.election_max = election_min + Duration::from_millis(5);
     let server = Server::start(config, parts).expect("valid settings");
     while matches!(server.read(()), Err(Error::NotLeader { .. })) {
-        thread::yield_now();
+        thread::sleep(Duration::from_millis(1));
     }
     (server, notes)
 }
@@ -80,7 +94,7 @@ fn concurrent_writes_share_a_sync_and_survive_a_restart() {
     }
     assert_eq!(server.shutdown(), Ok(()));
 
-    let (server, notes) = start(RealFiles, &directory);
+    let (server, notes) = start_for_reads(RealFiles, &directory);
     assert!(notes.batches < WRITES / 2, "{} batches for {WRITES} writes", notes.batches);
     assert_eq!(notes.trimmed, None);
     assert_eq!(server.read(()), Ok((0..WRITES).collect()));
@@ -104,11 +118,11 @@ fn single_write_is_one_batch() {
 #[test]
 fn running_server_keeps_its_log_locked() {
     let directory = create_directory("lock");
-    let (server, _) = start(RealFiles, &directory);
+    let (server, _) = start_for_reads(RealFiles, &directory);
     let second = Wal::<u64, _>::open(RealFiles, &directory, &owner(), OPTIONS);
     assert!(matches!(second, Err(WalError::Locked { .. })));
     assert_eq!(server.shutdown(), Ok(()));
-    assert_eq!(start(RealFiles, &directory).0.shutdown(), Ok(()));
+    assert_eq!(start_for_reads(RealFiles, &directory).0.shutdown(), Ok(()));
 }
 
 /// A simulated disk with an empty log.
@@ -130,7 +144,7 @@ fn acknowledged_writes_survive_a_power_failure() {
         let copy = files.fork();
         let mode = number % 3;
         copy.crash(&mut || mode == 1 || (mode == 2 && random.bool()));
-        let (restarted, _) = start(copy, directory);
+        let (restarted, _) = start_for_reads(copy, directory);
         let numbers = restarted.read(()).expect("the server leads");
         assert!((1..=number).all(|earlier| numbers.contains(&earlier)), "{number}: {numbers:?}");
         assert_eq!(restarted.shutdown(), Ok(()));
