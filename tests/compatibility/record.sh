@@ -100,6 +100,7 @@ cluster = "test"
 peer-listen = "127.0.0.1:0"
 client-listen = "127.0.0.1:0"
 segment-bytes = "64K"
+max-memory = 0
 heartbeat = "200ms"
 election-min = "1s"
 election-max = "1500ms"
@@ -158,6 +159,12 @@ send() {
     printf '%s\r\n' "${2//; /$'\r\n'}" | exchange "$1"
 }
 
+# request WORD...: prints a command in RESP, which permits longer words than an inline command.
+request() {
+    printf '*%d\r\n' $#
+    for word in "$@"; do printf '$%d\r\n%s\r\n' "${#word}" "$word"; done
+}
+
 # replies NAME: sends each line of standard input, and prints the exact replies.
 replies() {
     while read -r request; do
@@ -198,8 +205,18 @@ report() {
 # values ARGUMENT...: prints the values in a JSON report, without its duration and its sentences.
 values() {
     run "$@" --format json
-    jq 'del(.seconds, .limits, .missing, .violation.why, .violation.place)' "$work/output" |
-        json_values
+    jq 'del(.seconds, .limits, .missing, .violation.why, .violation.place, .violation.hints,
+        .invariant.remarks, .invariant.unchecked)' "$work/output" | json_values
+}
+
+# verdicts ARGUMENT...: prints the verdicts in the JSON report of a search, without its counts.
+verdicts() {
+    run "$@" --threads 1 --format json
+    jq '{
+        verdict,
+        invariant: (.invariant | del(.remarks, .unchecked)),
+        violation: {property: .violation.property}
+    }' "$work/output" | json_values | grep -v ' = null$'
 }
 
 # [accept=TYPE] fetch PORT METHOD PATH [FILE]: sends an HTTP request. Leaves the body in
@@ -215,8 +232,13 @@ fetch() {
 # flush NAME PREFIX: sends the writes that affect the whole store, before all others.
 flush() {
     send "$1" "SET $2-flushed 1; MULTI; SET $2-atomic 7; FLUSHDB; EXEC" >/dev/null
-    send "$1" "SET $2-flushed 2; FLUSHDB" >/dev/null
+    send "$1" "SET $2-flushed 2; FLUSHDB; SET $2-flushed 3; FLUSHALL" >/dev/null
     "$quorate" reset-time "${client[$1]}" >&2
+    # A flush of over 1,000 keys aborts the watcher of a missing key, and pins it for the retry.
+    local flood
+    flood="WATCH $2-missing; MSET$(printf ' %s ""' {0..1000}); FLUSHDB"
+    send "$1" "$flood; MULTI; SET $2-pinned no; EXEC" | grep -x $'\*-1\r' >/dev/null
+    send "$1" "$flood; MULTI; SET $2-pinned yes; EXEC" >/dev/null
 }
 
 # transact NAME PREFIX SESSION: sends transactions with every kind of step and of outcome.
@@ -227,6 +249,8 @@ transact() {
     send "$1" "MULTI; SET $p-discarded no; DISCARD"
     send "$1" "MULTI; INCR $p-atomic; GET $p-atomic; TYPE $p-atomic; PING; ONCE $3 7 0 EXEC"
     send "$1" "WATCH $p-atomic; APPEND $p-atomic 0; MULTI; SET $p-aborted no; ONCE $3 8 0 EXEC"
+    send "$1" "WATCH $p-brief; SET $p-brief 1; DEL $p-brief; MULTI; SET $p-aborted no; EXEC"
+    send "$1" "MULTI; SET $p-timed h EX 3000000000; TIME; EXEC"
 }
 
 # write NAME PREFIX: sends every other kind of write. Deadlines lie after the year 2100.
@@ -272,7 +296,7 @@ END
     transact "$1" "$p" "$first" >/dev/null
     for key in text empty '\x00\xff\r\n' deleted unlocked greatest counter absolute relative \
         expired persistent moved once unlinked taken flushed atomic leased watched aborted \
-        discarded; do
+        discarded pinned timed refused; do
         printf 'GET "%s"; PEXPIRETIME "%s"\n' "$p-$key" "$p-$key"
     done >"$work/$p.keys"
     printf 'ONCE %s 0 INCR repeated\n' "$first "{1..6} "$second 2" >"$work/$p.remembered"
@@ -308,8 +332,7 @@ state() {
 
 # ballast LENGTH: a write without an effect, which counts towards the next snapshot.
 ballast() {
-    printf "*4\r\n\$3\r\nSET\r\n\$6\r\na-text\r\n\$%d\r\n%*s\r\n\$2\r\nNX\r\n" "$1" "$1" '' |
-        exchange n1 >/dev/null
+    request SET a-text "$(printf '%*s' "$1" '')" NX | exchange n1 >/dev/null
 }
 
 # replace DIRECTORY OLD NEW OPTION...
@@ -334,9 +357,15 @@ restart_as_leader() {
 }
 
 record_single_server() {
-    serve_alone single --init --data single
+    serve_alone single --init --data single --max-memory 1M
     flush single s
     write single s
+    # The log gets the leader's refusal in place of a write beyond the quota.
+    local session
+    session=$(send single SESSION | tr -dc 0-9)
+    request ONCE "$session" 1 0 SET s-refused "$(printf '%*s' $((1 << 20)) '')" |
+        exchange single | grep '^-OOM' >/dev/null
+    echo "ONCE $session 1 0 INCR repeated" >>"$work/s.remembered"
     store single s >"$content/single.txt"
     state single single >>"$content/logs.txt"
     stop single
@@ -352,7 +381,7 @@ record_cluster() {
     replace cluster 3 4
     # A snapshot is due after 64 MiB of writes. Short ones come last, because their segment stays.
     for _ in {1..63}; do ballast $((1 << 20)); done
-    ballast $(((1 << 20) - 12000))
+    ballast $(((1 << 20) - 26000))
     until status n1 -e '.snapshot.last_index > 0' >/dev/null; do
         ballast 500
         sleep 0.1
@@ -398,6 +427,22 @@ record_survivors() {
     stop survivors
 }
 
+# A copy of a server has a new port and a new `join`, so its address history overrides its log.
+record_copied_server() {
+    serve_alone other --init --data "$work/other" --cluster other
+    cp -r cluster/n5 "$work/copied"
+    cat >joining.toml <<END
+# The key that settings.toml cannot have, because its server bootstraps a cluster.
+join = "127.0.0.1:${peer[other]}"
+END
+    launch copied serve --config joining.toml --id 5 --cluster test --data "$work/copied" \
+        --peer-listen 127.0.0.1:0 --client-listen 127.0.0.1:0
+    wait_until grep '^seed ' "$work/copied/peers"
+    stop copied other
+    mkdir copied
+    cp "$work/copied/peers" copied
+}
+
 record_cluster_command() {
     launch local cluster --servers 1 --data local
     wait_until grep 'http://' "$work/local.log"
@@ -434,7 +479,7 @@ record_settings() {
     printf '# The password is "secret".\n\nreader read %s\n' \
         "$(printf secret | sha256sum | cut -d' ' -f1)" >>credentials/n1/users
     cat >settings.toml <<'END'
-# Every key.
+# Every key except join.
 id = 1
 data = "configured"
 cluster = "test"
@@ -456,6 +501,7 @@ max-log-bytes = "1G"
 segment-bytes = 65536
 record = "configured-recordings"
 record-bytes = "64M"
+max-memory = "3M"
 max-clients = 77
 max-pipeline = 55
 max-key-bytes = "1K"
@@ -464,8 +510,8 @@ max-input-bytes = "1.5 MiB"
 max-output-bytes = "3K"
 output-timeout = "7s"
 END
-    # Fails if the release has a key that the file lacks.
-    diff <(grep -oP '^[a-z-]+' settings.toml | sort) <(
+    # Fails if the release has a key that these files lack.
+    diff <(grep -ohP '^[a-z-]+' settings.toml joining.toml | sort) <(
         "$quorate" serve --help | sed '1,/^Settings/d' | grep -oP '^ {6}--\K[a-z-]+' | sort
     )
     launch configured serve --config settings.toml --init
@@ -491,6 +537,9 @@ END
 safe_check=(check small --servers 1 --refinement yes)
 unsafe_check=(check small --servers 2 --elections 2 --crashes 0 --commands 0 --wipes 1 --property VoteOnce)
 own_check=(check small --servers 2 --crashes 0 --commands 0 --invariant properties/false.tla)
+tiny_check=(check small --servers 1 --crashes 0 --commands 0)
+live_check=(check small --servers 2 --crashes 0 --commands 0 --invariant liveness/false.tla)
+mapped=(--invariant specification/Spec.cfg --mapping specification/mapping.tla)
 unsafe_simulation=(simulate --seed 3 --faults 'loss,wipes' --steps 50000)
 short_seeds=(simulate-servers --servers 3 --clients 2 --rate 10 --duration 1s --audit no)
 
@@ -508,6 +557,103 @@ END
 (* False on purpose. *)
 NoCommit == \A i \in Server : commitIndex[i] = 0
 END
+}
+
+write_liveness() {
+    mkdir -p liveness scenarios
+    cat >liveness/true.tla <<'END'
+\* Each temporal form.
+Led == \E i \in Server : state[i] = Leader
+StaysLed == <>[]Led
+OftenLed == []<>Led
+CandidateWins == (\E i \in Server : state[i] = Candidate) ~> Led
+END
+    cat >liveness/false.tla <<'END'
+\* False on purpose.
+AllLead == []<>(\A i \in Server : state[i] = Leader)
+END
+    cat >scenarios/calm.txt <<'END'
+# The lasting faults of a calm network.
+scenario version=3
+setting servers=5 network=faulty
+calm down={n4} hung={n5}
+end
+END
+    # The search of all orders takes seconds with five servers.
+    printf '%s\n' 'scenario version=3' 'setting servers=2 network=faulty' 'calm order=any' end \
+        >scenarios/any_order.txt
+}
+
+write_specification() {
+    mkdir specification
+    cat >specification/Base.tla <<'END'
+---- MODULE Base ----
+EXTENDS Naturals
+CONSTANTS Servers, Primary, Observer, MaxTerm
+VARIABLES state, currentTerm, inbox
+Init == inbox = {}
+Next == inbox' = inbox
+====
+END
+    cat >specification/Spec.tla <<'END'
+---- MODULE Spec ----
+EXTENDS Base
+Bounded == \A s \in Servers : currentTerm[s] <= MaxTerm /\ state[s] # Observer
+TermGrows == [][\A s \in Servers : currentTerm'[s] >= currentTerm[s]]_currentTerm
+Vacuous == \A s \in Servers : currentTerm[s] > MaxTerm => state[s] = "Follower"
+NoPrimary == \A s \in Servers : state[s] # Primary
+NoMail == inbox = {}
+====
+END
+    printf '%s\n' 'Servers == Server' 'Primary == Leader' 'Observer == OtherRole(1)' \
+        >specification/mapping.tla
+    local name properties
+    while read -r name properties; do
+        printf '%s\n' 'INIT Init' 'NEXT Next' 'CONSTANT MaxTerm = 9' "$properties" \
+            >"specification/$name.cfg"
+        [[ $name == Spec ]] || printf '%s\n' "---- MODULE $name ----" 'EXTENDS Spec' '====' \
+            >"specification/$name.tla"
+    done <<'END'
+Spec INVARIANTS Bounded Vacuous PROPERTY TermGrows
+Violated INVARIANT NoPrimary
+Unchecked INVARIANTS Bounded NoMail
+END
+}
+
+# Version 2, with both kinds of membership changes. In each, b replaces a by joint consensus.
+write_traces_with_changes() {
+    cat >traces/append.ndjson <<'END'
+{"format":"raft-trace","version":2,"changes":"append","voters":["a"]}
+{"server":"a","event":"state","term":1,"vote":"a","role":"candidate","commit":0}
+{"server":"a","event":"sync"}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":0,"keep":0,"entries":[{"term":1}]}
+{"server":"a","event":"sync"}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":1}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":1,"keep":1,"entries":[{"term":1,"configuration":{"voters":["b"],"outgoing":["a"],"learners":["c"]}}]}
+{"server":"a","event":"sync"}
+{"server":"b","event":"state","term":1,"vote":null,"role":"follower","commit":1,"keep":0,"entries":[{"term":1},{"term":1,"configuration":{"voters":["b"],"outgoing":["a"],"learners":["c"]}}]}
+{"server":"b","event":"sync"}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":2}
+{"event":"end"}
+END
+    cat >traces/apply.ndjson <<'END'
+{"format":"raft-trace","version":2,"changes":"apply","voters":["a"]}
+{"server":"a","event":"state","term":1,"vote":"a","role":"candidate","commit":0}
+{"server":"a","event":"sync"}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":0,"keep":0,"entries":[{"term":1}]}
+{"server":"a","event":"sync"}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":1}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":1,"configuration":{"voters":["b"],"outgoing":["a"],"learners":["c"]}}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":1,"keep":1,"entries":[{"term":1,"value":"x=1"}]}
+{"server":"b","event":"state","term":1,"vote":null,"role":"follower","commit":1,"keep":0,"entries":[{"term":1},{"term":1,"value":"x=1"}],"configuration":{"voters":[]}}
+{"server":"b","event":"sync"}
+{"server":"a","event":"sync"}
+{"server":"a","event":"state","term":1,"vote":"a","role":"leader","commit":2}
+{"event":"end"}
+END
+    # These commit before the new voter has synced, and before the outgoing one has.
+    sed 10d traces/append.ndjson >traces/append_early.ndjson
+    sed 11d traces/apply.ndjson >traces/apply_early.ndjson
 }
 
 write_traces() {
@@ -576,6 +722,9 @@ record_checker_files() {
         run "${unsafe_check[@]}" --threads 1 --save scenarios/counterexample.txt
         run "${unsafe_simulation[@]}" --threads 1 --save scenarios/failure.txt
         run "${own_check[@]}" --threads 1 --save scenarios/property.txt
+        run "${live_check[@]}" --convergence down --threads 1 --save scenarios/loop.txt
+        run "${tiny_check[@]}" "${mapped[@]/Spec.cfg/Violated.cfg}" --threads 1 \
+            --save scenarios/specification.txt
         run show snapshot_installed --save scenarios/goal.txt
         run check pair --coverage check.json
         run simulate --steps 5000 --coverage simulate.json
@@ -598,7 +747,9 @@ record_reports_of_files() (
         values audit "$directory"
     done >"$content/recordings.txt"
     {
-        for name in whole early_ack; do values audit --trace "traces/$name.ndjson"; done
+        for name in whole early_ack append append_early apply apply_early; do
+            values audit --trace "traces/$name.ndjson"
+        done
         values audit --trace traces/{a,b,3}.ndjson
     } >"$content/traces.txt"
     {
@@ -608,10 +759,14 @@ record_reports_of_files() (
     for file in properties/*; do
         values audit --trace traces/whole.ndjson --invariant "$file"
         run replay scenarios/property.txt --invariant "$file"
-        run "${safe_check[@]}" --threads 1 --invariant "$file" --format json
-        jq '{verdict, invariant, violation: {property: .violation.property}}' "$work/output" |
-            json_values | grep -v ' = null$'
+        verdicts "${safe_check[@]}" --invariant "$file"
     done >"$content/properties.txt"
+    {
+        verdicts "${tiny_check[@]}" --invariant liveness/true.tla
+        for name in Spec Violated Unchecked; do
+            verdicts "${tiny_check[@]}" "${mapped[@]/Spec.cfg/$name.cfg}"
+        done
+    } >>"$content/properties.txt"
     for names in check.json simulate.json 'check.json simulate.json'; do
         read -ra names_of_files <<<"$names"
         run coverage "${names_of_files[@]}" --format json
@@ -646,11 +801,13 @@ expected_values() {
 options() {
     local short long value values
     "$quorate" "$@" --help |
-        sed -En 's/^  ((-\w), |    )(--[a-z-]+)( (<[^>]*>)\.*)?( .*)?$/\2:\3:\5/p' |
+        sed -En 's/^  ((-\w), |    )(--[a-z-]+)( (\[?<[^>]*>)[].]*)?( .*)?$/\2:\3:\5/p' |
         while IFS=: read -r short long value; do
             [[ $long == --help ]] && continue
             [[ -z $short ]] || echo "$short"
             [[ -n $value ]] || { echo "$long" && continue; }
+            # A value in brackets is optional.
+            [[ $value != \[* ]] || echo "$long"
             values=$(expected_values "$@" "$long=?")
             if [[ -n $values ]]; then
                 for value in $values; do echo "$long=$value"; done
@@ -658,8 +815,9 @@ options() {
             fi
             case $value in
             '<TIME>') values=5s ;;
-            '<SIZE>') values=1M ;;
+            '<SIZE>') values='1M auto' ;;
             '<ADDRESS>' | '<HOST'*) values=127.0.0.1:1 ;;
+            '[<FAULTS>') values='none down hung two-way one-way down,hung' ;;
             '<TIME|no>') values='5s no' ;;
             '<ID='*) values=2=127.0.0.1:1,127.0.0.1:2 ;;
             '<N|'*) values="1 ${value:3:-1}" ;;
@@ -749,8 +907,11 @@ record_reports() (
         report check small --servers 1 --wipes 1 --threads 1
         report check pair --state-limit 1 --threads 1 | grep -vF '[]'
         report "${unsafe_check[@]}" --threads 1
+        report "${tiny_check[@]}" --convergence --message-order any --threads 1
+        report "${tiny_check[@]}" "${mapped[@]}" --threads 1
+        report "${tiny_check[@]}" --invariant properties/false.tla --continue --threads 1
         report simulate --steps 200 --episode 100 --formulas --threads 1 --coverage new.json \
-            --invariant properties/true.tla
+            --voters 3 --invariant properties/true.tla
         report "${unsafe_simulation[@]}" --threads 1
         report inductive --states 5 --threads 1
         report inductive --without ack_seen --states 2000 --threads 1
@@ -774,6 +935,7 @@ record_reports() (
 
 record_redis_commands() {
     serve_alone redis --init --data "$work/redis"
+    wait_until curl -sf "http://127.0.0.1:${http[redis]}/readyz"
     {
         replies redis <<'END'
 PING; PING text; ECHO text; SELECT 0; READONLY; READWRITE; RESET
@@ -799,6 +961,8 @@ WATCH k a; MULTI; INCR k; EXEC
 WATCH k; INCR k; MULTI; INCR k; EXEC
 WATCH k; INCR k; UNWATCH; MULTI; INCR k; EXEC
 MULTI; FLUSHDB; DBSIZE; EXEC; FLUSHDB; FLUSHDB ASYNC; FLUSHDB SYNC
+SET k 1; FLUSHALL; DBSIZE; FLUSHALL ASYNC; FLUSHALL SYNC
+WATCH k; SET k 1; DEL k; MULTI; INCR k; EXEC
 COMMAND GETKEYS MSET a 1 b 2
 MEMBER ADD; MEMBER PROMOTE; MEMBER REPLACE; MEMBER REMOVE; MEMBER MOVE
 END
@@ -832,6 +996,8 @@ COMMAND COUNT
 CONFIG GET maxclients
 INFO
 INFO quorate
+INFO health
+TIME
 ROLE
 MEMBER LIST
 MEMBER PROMOTE 1
@@ -841,6 +1007,12 @@ END
         echo '$ MULTI; NO-SUCH-COMMAND; EXEC'
         send redis 'MULTI; NO-SUCH-COMMAND; EXEC' | sed -En 's/^(-[A-Z]+) .*/word \1/p'
     } >"$surface/redis.txt"
+    # One server survives no failure, so `--check` fails.
+    for command in status 'status --all' 'status --check' 'member list' 'transfer 1' \
+        'member remove 1 --if-learner' reset-time "backup $work/new_backup"; do
+        read -ra words <<<"$command"
+        run "${words[@]}" --at "${client[redis]}" | sed "s/ --at .*//; s|$work/||"
+    done >"$surface/operator.txt"
     stop redis
 }
 
@@ -920,13 +1092,17 @@ record_cluster
 record_recordings
 record_restored_server
 record_survivors
+record_copied_server
 record_cluster_command
 record_wiped_server
 record_entries
 record_settings
 record_http
 write_properties
+write_liveness
+write_specification
 write_traces
+write_traces_with_changes
 write_histories
 record_checker_files
 record_reports_of_files
