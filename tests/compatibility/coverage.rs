@@ -9,10 +9,14 @@ use std::path::{Path, PathBuf};
 
 /// The numbers of actions, abstract actions, guards and goals that each release requires, as its
 /// own report of a complete file prints them.
-const REQUIRED: [(&str, [usize; 4]); 3] =
-    [("833d06f", [11, 8, 29, 53]), ("59e9f2e", [14, 9, 35, 73]), ("3afe2dd0", [14, 9, 35, 76])];
+const REQUIRED: [(&str, [usize; 4]); 4] = [
+    ("833d06f", [11, 8, 29, 53]),
+    ("59e9f2e", [14, 9, 35, 73]),
+    ("3afe2dd0", [14, 9, 35, 76]),
+    ("8757f04a", [14, 9, 35, 76]),
+];
 
-/// A goal that only the last of these releases knows.
+/// A goal that the first two of these releases do not know.
 const LATER_GOAL: &str = "elected_while_joint";
 
 /// Returns the exit code and the report of `quorate coverage`.
@@ -66,6 +70,7 @@ fn a_file_that_misses_a_goal_of_its_release_fails() {
         ("833d06f", "witnesses", "entries_truncated"),
         ("59e9f2e", "goals", "snapshot_installed"),
         ("3afe2dd0", "goals", LATER_GOAL),
+        ("8757f04a", "goals", LATER_GOAL),
     ] {
         let (directory, mut file) = complete(name, "coverage-missed");
         file["happened"][list].as_array_mut().expect("a list").retain(|other| other != goal);

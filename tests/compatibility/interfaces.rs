@@ -1,4 +1,5 @@
-//! The interfaces of running servers: Redis commands, HTTP routes, metrics and log lines.
+//! The interfaces of running servers: Redis commands, operator commands, HTTP routes, metrics and
+//! log lines.
 
 use crate::HARNESS;
 use crate::facts;
@@ -15,6 +16,17 @@ fn redis_commands_keep_their_replies() {
         release
             .list("surface/redis.txt")
             .must_hold(|section| observe::redis(port, &section.request));
+    }
+}
+
+#[test]
+fn operator_commands_keep_their_exit_codes() {
+    for release in Release::with("surface/operator.txt") {
+        let cluster = HARNESS.start(&release.scratch("operator"), 1);
+        let port = cluster.ports[0].clients;
+        release.list("surface/operator.txt").must_hold(|section| {
+            observe::command(&cluster.directory, &format!("{} --at {port}", section.request))
+        });
     }
 }
 

@@ -1,13 +1,18 @@
-//! The write-ahead logs of a release: their records, and the state that they restore.
+//! The write-ahead logs of a release: their records, the state that they restore, and the
+//! address histories beside them.
 
 use crate::HARNESS;
 use crate::facts;
 use crate::observe::Run;
 use crate::release::Release;
 use quorate_core::{Index, Member, ServerId, ServerSet};
+use quorate_replica::address_history::AddressHistory;
 use quorate_server::LogCommand;
 use quorate_wal::{Options, Owner, RealFiles, Recovered, Wal};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
 
 /// The indentation of records in the output of `quorate log`.
 const RECORD: &str = "             ";
@@ -36,15 +41,40 @@ fn logs_restore_term_vote_entries_and_membership() {
         let files = release.unpack(HARNESS.directory(&release.scratch("recovery")));
         release.list("content/logs.txt").must_hold(|section| {
             let (server, data) = section.request.split_once(' ').expect("an id and a directory");
-            let server = server.parse().ok().and_then(ServerId::new).expect("an id");
-            let owner = Owner { cluster: "test".into(), server };
-            let opened = Wal::open(RealFiles, &files.join(data), &owner, Options::default());
-            let (_, recovered) = opened.unwrap_or_else(|error| panic!("{error}"));
+            let recovered = recover(&files.join(data), server.parse().expect("an id"));
             assert!(recovered.is_started, "{data}");
             assert_eq!(recovered.notes.trimmed, None, "{data}");
             facts::of_json(&state(&recovered))
         });
     }
+}
+
+/// The copied server has the lines `replaced` and `seed`, which only changed settings cause.
+#[test]
+fn address_histories_keep_every_line() {
+    for release in Release::with("files/copied/peers") {
+        let files = release.unpack(HARNESS.directory(&release.scratch("addresses")));
+        let mut kinds = BTreeSet::new();
+        for data in ["cluster/n1", "cluster/n4", "copied"] {
+            let directory = files.join(data);
+            let history = AddressHistory::read(&RealFiles, &directory).expect(data);
+            history.write(&RealFiles, &directory).expect(data);
+            let today = fs::read_to_string(directory.join("peers")).expect(data);
+            // The first line has the version, which may rise.
+            for line in release.text(&format!("files/{data}/peers")).lines().skip(1) {
+                assert!(today.lines().any(|kept| kept == line), "{data}: {line}");
+                kinds.extend(line.split(' ').next().map(String::from));
+            }
+        }
+        assert!(["peer", "join", "replaced", "seed"].iter().all(|kind| kinds.contains(*kind)));
+    }
+}
+
+/// Opens the log in the data directory of a server.
+pub(crate) fn recover(data: &Path, server: u32) -> Recovered<LogCommand> {
+    let owner = Owner { cluster: "test".into(), server: ServerId::new(server).expect("not zero") };
+    let opened = Wal::open(RealFiles, data, &owner, Options::default());
+    opened.unwrap_or_else(|error| panic!("{error}")).1
 }
 
 /// Returns the state in a log, with the field names of `/status`.

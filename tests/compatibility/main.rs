@@ -14,6 +14,7 @@ mod old_names;
 mod peer_protocol;
 mod release;
 mod stores;
+mod versions;
 
 use quorate_support::Harness;
 

@@ -157,6 +157,29 @@ fn settings_users_and_the_certificate_authority_are_accepted() {
     }
 }
 
+#[test]
+fn a_server_joins_at_the_address_in_its_settings() {
+    for release in Release::with("files/joining.toml") {
+        let mut cluster = prepare(&release, "joining", 2);
+        // The recorded port belongs to no server any more.
+        let settings = release.text("files/joining.toml");
+        let (before_port, _) = settings.rsplit_once(':').expect("an address");
+        let settings = format!("{before_port}:{}\"\n", cluster.ports[0].peers);
+        fs::write(cluster.directory.join("joining.toml"), settings).expect("a writable directory");
+        for (index, options) in ["--init", "--config=joining.toml"].into_iter().enumerate() {
+            let ports = &cluster.ports[index];
+            let mut serve = HARNESS.command();
+            serve.args(["serve", "--stop-on-eof", "--cluster=test", options]);
+            serve.arg(format!("--id={}", index + 1)).arg("--data").arg(cluster.data(index));
+            serve.arg(format!("--peer-listen=127.0.0.1:{}", ports.peers));
+            serve.arg(format!("--client-listen=127.0.0.1:{}", ports.clients));
+            serve.current_dir(&cluster.directory);
+            cluster.try_start(index, &mut serve).expect("the server starts");
+        }
+        cluster.wait_for_line(1, "serves clients");
+    }
+}
+
 /// Logs in as the user `reader`, and returns whether the server leads.
 fn leads(port: u16) -> io::Result<bool> {
     let mut client = Client::connect(port, TIMEOUT)?;

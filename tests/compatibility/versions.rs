@@ -1,0 +1,147 @@
+//! Checks that the folder of each release has the newest formats of that release.
+//!
+//! The other tests pass on any files that today's code reads. So they would not notice a folder
+//! whose cluster never raised its version, or whose inputs all have an older format.
+
+use crate::HARNESS;
+use crate::logs;
+use crate::release::Release;
+use quorate_core::Payload;
+use quorate_kv::{Command, Extension};
+use quorate_peers::sessions::SessionCommand;
+use quorate_wal::{RealFiles, SnapshotReader};
+use serde_json::Value;
+use std::fs;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+/// The newest version of each format among the files of a folder, or 0 if it has no such file.
+#[derive(PartialEq, Eq, Debug)]
+struct Versions {
+    /// The version of the cluster, and also of its entries and of the data in its snapshots.
+    cluster: u64,
+    scenario: u64,
+    trace: u64,
+    coverage: u64,
+    recording: u64,
+    peers: u64,
+}
+
+/// The newest versions that each release writes, or reads in the case of traces.
+const VERSIONS: [(&str, Versions); 3] = [
+    (
+        "59e9f2e",
+        Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
+    ),
+    (
+        "3afe2dd0",
+        Versions { cluster: 2, scenario: 2, trace: 1, coverage: 1, recording: 1, peers: 0 },
+    ),
+    (
+        "8757f04a",
+        Versions { cluster: 3, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
+];
+
+#[test]
+fn the_previous_release_is_recorded() {
+    let commit = include_str!("../previous_release");
+    assert!(VERSIONS.iter().any(|(name, _)| commit.starts_with(name)), "{commit}");
+    assert_eq!(Release::all().len(), VERSIONS.len(), "a folder is missing in VERSIONS");
+}
+
+#[test]
+fn each_folder_has_the_newest_formats_of_its_release() {
+    for (name, expected) in VERSIONS {
+        let release = Release::named(name);
+        let files = release.unpack(HARNESS.directory(&release.scratch("versions")));
+        let log = logs::recover(&files.join("cluster/n4"), 4).log;
+        let (_, membership) = log.memberships().next_back().expect("a replaced server");
+        let found = Versions {
+            cluster: membership.version.into(),
+            scenario: newest(&files.join("scenarios"), "scenario version="),
+            trace: newest(&files.join("traces"), r#""format":"raft-trace","version":"#),
+            coverage: coverage_version(&files.join("simulate.json")),
+            recording: newest(&files.join("recordings"), "QUORREC"),
+            peers: newest(&files.join("cluster/n4"), "quorate peers "),
+        };
+        assert_eq!(found, expected, "{name}");
+
+        let entries = commands(&files.join("cluster/n4"), 4).iter().map(Command::version).max();
+        assert_eq!(entries.map(u64::from), Some(expected.cluster), "the entries of {name}");
+        let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "snap");
+        let snapshot = paths(&files.join("cluster/n5")).find(is_snapshot).expect("a snapshot");
+        assert_eq!(data_version(snapshot), expected.cluster, "the snapshot of {name}");
+        // A backup has no table of changes, so that every release can restore it.
+        assert_eq!(data_version(files.join("backup")), 1, "the backup of {name}");
+    }
+}
+
+#[test]
+fn a_log_has_each_command_of_cluster_version_3() {
+    let release = Release::named("8757f04a");
+    let files = release.unpack(HARNESS.directory(&release.scratch("commands")));
+    let commands = commands(&files.join("single"), 1);
+    let extensions: Vec<Extension> = commands.iter().filter_map(Command::extension).collect();
+    assert!(extensions.contains(&Extension::TrackKeys));
+    assert!(extensions.iter().any(|extension| matches!(extension, Extension::Guarded(..))));
+    assert!(extensions.iter().any(|extension| matches!(extension, Extension::Refusal(_))));
+}
+
+/// Returns the paths in a directory, which may be missing.
+fn paths(directory: &Path) -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().map(|entry| entry.expect("an entry").path())
+}
+
+/// Returns the greatest digit that follows a prefix in the files of a directory, or 0.
+fn newest(directory: &Path, prefix: &str) -> u64 {
+    let version = |path: PathBuf| {
+        let bytes = fs::read(path).expect("a readable file");
+        String::from_utf8_lossy(&bytes).split_once(prefix)?.1.chars().next()?.to_digit(10)
+    };
+    paths(directory).filter_map(version).max().unwrap_or(0).into()
+}
+
+fn coverage_version(file: &Path) -> u64 {
+    let text = fs::read_to_string(file).expect("a readable file");
+    serde_json::from_str::<Value>(&text).expect("JSON")["version"].as_u64().expect("a version")
+}
+
+/// Returns the commands of the store in the log of a server.
+fn commands(data: &Path, server: u32) -> Vec<Command> {
+    let log = logs::recover(data, server).log;
+    let commands = log.indexed_entries().filter_map(|(_, entry)| match &entry.payload {
+        Payload::Command(command) => match &**command {
+            SessionCommand::Once(_, command) | SessionCommand::Always(command) => Some(command),
+            _ => None,
+        },
+        _ => None,
+    });
+    commands.cloned().collect()
+}
+
+/// Returns the version of the data in a snapshot: the byte after the keys, or 1 without one.
+/// `src/guide/reference_formats.md` has the layout.
+fn data_version(file: PathBuf) -> u64 {
+    fn take_number(rest: &mut &[u8]) -> usize {
+        let mut bytes = [0; 8];
+        rest.read_exact(&mut bytes).expect("a number");
+        u64::from_le_bytes(bytes).try_into().expect("a small number")
+    }
+    fn skip_field(rest: &mut &[u8]) {
+        let length = take_number(rest);
+        *rest = &rest[length..];
+    }
+    let mut data = Vec::new();
+    let mut reader = SnapshotReader::open(RealFiles, file).expect("a snapshot");
+    reader.read_to_end(&mut data).expect("an intact file");
+    let rest = &mut data.as_slice();
+    skip_field(rest);
+    let [_changed, _last_size, _time, keys] = [(); 4].map(|()| take_number(rest));
+    for _ in 0..keys {
+        skip_field(rest);
+        skip_field(rest);
+        let _deadline = take_number(rest);
+    }
+    rest.first().map_or(1, |version| u64::from(*version))
+}
