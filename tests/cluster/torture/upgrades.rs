@@ -29,7 +29,7 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     torture.end();
     commands_check_who_answers("who_answered", Some(Path::new(&previous)));
     a_held_version_rises_only_at_the_end(Path::new(&previous));
-    version_2_keeps_the_way_back(Path::new(&previous));
+    a_held_version_keeps_the_way_back(Path::new(&previous));
 }
 
 /// Upgrades and downgrades a cluster that the previous release holds at version 1.
@@ -69,13 +69,14 @@ fn a_held_version_rises_only_at_the_end(previous: &Path) {
     wait_for_version(&cluster, NEWEST_VERSION);
 }
 
-/// Upgrades and downgrades a cluster of version 2 with watched keys and deadlines. Each release
-/// starts from snapshots of the other, and fetches them. Then the version rises.
-fn version_2_keeps_the_way_back(previous: &Path) {
+/// Upgrades and downgrades a cluster with watched keys and deadlines, at the newest version of the
+/// previous release. Each release starts from snapshots of the other, and fetches them. Then the
+/// version rises, if this release has a newer one.
+fn a_held_version_keeps_the_way_back(previous: &Path) {
     let mut cluster = HARNESS.prepare("way_back", 3, &["--max-log-bytes", "4M"]);
     cluster.programs.extend((0..3).map(|index| (index, previous.to_owned())));
     cluster.start_all();
-    wait_for_version(&cluster, 2);
+    let before = version(&cluster, 0);
     assert_eq!(ask(&mut cluster.connect(0), "SET lock mine EX 3600"), Value::OK);
     check_watch_and_deadlines(&cluster);
     for index in (0..3).chain(0..3) {
@@ -89,7 +90,7 @@ fn version_2_keeps_the_way_back(previous: &Path) {
         assert!(status(&cluster, index)["snapshot"]["fetched"].as_u64() > Some(0));
         complete(&cluster, &format!("TRANSFER {}", index + 1));
         check_watch_and_deadlines(&cluster);
-        assert_eq!([0, 1, 2].map(|index| version(&cluster, index)), [2; 3]);
+        assert_eq!([0, 1, 2].map(|index| version(&cluster, index)), [before; 3]);
     }
     cluster.programs.clear();
     let restart = |cluster: &mut Cluster, index| {
@@ -99,10 +100,10 @@ fn version_2_keeps_the_way_back(previous: &Path) {
         check_watch_and_deadlines(cluster);
     };
     (0..2).for_each(|index| restart(&mut cluster, index));
-    // This WATCH straddles the rise of the version.
+    // This WATCH straddles the last restart, and any rise of the version.
     let mut watcher = cluster.connect(0);
     wait_until("the key is watched", || watch(&mut watcher, "straddled"));
-    assert_eq!(version(&cluster, 0), 2);
+    assert_eq!(version(&cluster, 0), before);
     restart(&mut cluster, 2);
     wait_for_version(&cluster, NEWEST_VERSION);
     check_watch_and_deadlines(&cluster);
