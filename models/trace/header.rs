@@ -14,6 +14,10 @@ const EXAMPLE: &str = r#"{"format":"raft-trace","version":1,"voters":["a","b","c
 /// The maximum number of servers that may pass through a cluster.
 const MAX_SERVERS: usize = 1000;
 
+/// The names of the old voters in a joint configuration: ours, that of etcd and raft-rs, and its
+/// form in the JSON of protobuf.
+const OUTGOING: [&str; 3] = ["outgoing", "voters_outgoing", "votersOutgoing"];
+
 /// The moment at which a membership change takes effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Changes {
@@ -40,6 +44,8 @@ pub(crate) struct Header {
     pub(crate) configuration: Configuration,
     /// The committed entries that these have at the start.
     pub(crate) entries: Vec<Entry>,
+    /// The fields of configurations that have been ignored so far.
+    pub(crate) unknown_fields: BTreeSet<String>,
 }
 
 /// Returns the place of a server in lists of all servers.
@@ -92,7 +98,8 @@ impl Header {
         let configuration = Configuration::try_from(sets)
             .map_err(|_| fields.voters.refused("voters", "a list with at least one name"))?;
         let voters = ids(voters).collect();
-        let mut header = Header { changes, names, voters, configuration, entries: Vec::new() };
+        let (entries, unknown_fields) = Default::default();
+        let mut header = Header { changes, names, voters, configuration, entries, unknown_fields };
         header.entries = header.entries(&fields)?;
         if !header.entries.is_sorted_by_key(|entry| entry.term) {
             return Err(Refusal::Malformed("entries: a term decreases; expected a log".into()));
@@ -160,6 +167,8 @@ impl Header {
         if field.get("voters") == Field::Absent {
             return Err(field.refused("configuration", r#"an object like {"voters":["a","b"]}"#));
         }
+        let is_known = |key: &str| matches!(key, "voters" | "learners") || OUTGOING.contains(&key);
+        self.unknown_fields.extend(field.keys().filter(|key| !is_known(key)).cloned());
         let mut set = |what| {
             let (list, mut set) = (field.get(what), ServerSet::EMPTY);
             for name in list.names().ok_or_else(|| list.refused(what, "a list of names"))? {
@@ -173,7 +182,16 @@ impl Header {
             }
             Ok(set)
         };
-        let (voters, outgoing, learners) = (set("voters")?, set("outgoing")?, set("learners")?);
+        let (voters, mut outgoing) = (set("voters")?, ServerSet::EMPTY);
+        for name in OUTGOING {
+            let named = set(name)?;
+            if outgoing.is_empty() {
+                outgoing = named;
+            } else if !named.is_empty() && named != outgoing {
+                return Err(field.refused("configuration", "one list of outgoing voters"));
+            }
+        }
+        let learners = set("learners")?;
         self.voters.extend(voters.iter().chain(outgoing.iter()));
         let sets = (!voters.is_empty()).then_some((voters, outgoing, learners));
         sets.map(Configuration::try_from).transpose().map_err(|_| too_large())

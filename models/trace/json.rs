@@ -147,6 +147,12 @@ impl Field<'_> {
         object.get(name).and_then(|value| Field::deserialize(value).ok()).unwrap_or_default()
     }
 
+    /// Returns the names of the fields of this object.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &String> {
+        let object = if let Field::Other(value) = self { value.as_object() } else { None };
+        object.into_iter().flat_map(|object| object.keys())
+    }
+
     /// Returns a list of names, which may be absent.
     pub(crate) fn names(&self) -> Option<Vec<String>> {
         let name = |item: &Value| Some(Field::deserialize(item).ok()?.name()?.into_owned());

@@ -18,7 +18,7 @@ use crate::step::Step;
 use quorate_cluster::cold_sort;
 use quorate_core::{Index, ServerId, Term};
 use quorate_specification::custom::Properties;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// The number of events between two reports of progress.
 const PROGRESS: u64 = 1 << 12;
@@ -50,8 +50,12 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
     }
     let mut lanes: Vec<Lane<'_>> = sources.into_iter().map(Lane::new).collect();
     let mut first: Option<(Header, String)> = None;
+    let mut unknown_fields = BTreeSet::new();
     for lane in &mut lanes {
-        match (lane.read(Header::parse)?, &first) {
+        let mut header = lane.read(Header::parse)?;
+        // Headers may differ in the fields that are ignored.
+        header.iter_mut().for_each(|header| unknown_fields.append(&mut header.unknown_fields));
+        match (header, &first) {
             (Some(header), None) => first = Some((header, lane.source.name.clone())),
             (Some(header), Some((known, name))) if header != *known => {
                 let what = if header.changes == known.changes {
@@ -70,7 +74,7 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
         missing.extend(lanes.is_empty().then(|| "there is no file".to_owned()));
         return Ok(Report { missing, is_merged: lanes.len() > 1, ..Report::default() });
     };
-    Merge::new(header, lanes, options).run()
+    Merge::new(Header { unknown_fields, ..header }, lanes, options).run()
 }
 
 /// The reason why a file has no further lines.
@@ -400,6 +404,7 @@ impl<'a, 'b> Merge<'a, 'b> {
             committed: self.committed().0,
             servers: self.servers.iter().map(summary).collect(),
             frames: frames.unwrap_or_default(),
+            unknown_fields: self.header.unknown_fields.iter().cloned().collect(),
             ..self.report
         }
     }

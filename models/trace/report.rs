@@ -14,6 +14,8 @@ pub struct Report {
     pub waiting: Vec<Finding>,
     /// The reasons why a trace without a violation proves less than it should.
     pub missing: Vec<String>,
+    /// The names of the fields inside a `configuration` that the check has ignored.
+    pub unknown_fields: Vec<String>,
     /// Whether there are several files, so that the check chose the order of their lines.
     pub is_merged: bool,
     /// Whether the proof does not cover the membership changes, so that safety was checked directly.

@@ -26,5 +26,6 @@ mod snapshots;
 mod specifications;
 mod stops;
 mod texts;
+mod traces;
 mod verdicts;
 mod without_proc;

@@ -3,7 +3,7 @@
 use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::{self, must_be_writable, must_differ};
-use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print};
+use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::invariants;
@@ -43,6 +43,12 @@ pub(crate) fn run(
         false => Failure::new(Exit::BadData, format_args!("{message}; see {FORMAT}")),
     })?;
     let elapsed = begun.elapsed();
+    for field in &report.unknown_fields {
+        note(&format!(
+            "warning: configuration: the field {field:?} is ignored; expected voters, outgoing or \
+             learners"
+        ));
+    }
     // A trace without a header has nothing to show.
     let html = html.filter(|_| !report.frames.is_empty());
     if let Some(file) = html {
