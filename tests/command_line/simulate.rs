@@ -26,6 +26,17 @@ fn violations_are_minimised_saved_and_replayed() {
 }
 
 #[test]
+fn the_reason_is_that_of_the_minimised_run() {
+    let mut session = Session::new("simulate_reason");
+    let line = "simulate --seed 2 --faults crashes,loss,wipes --threads 1 --save run.txt";
+    let (text, json) = (session.run(line), session.run(&format!("{line} --format json")));
+    let replayed = session.run("replay run.txt").stdout;
+    let reason = replayed.lines().find(|line| line.starts_with("VIOLATED")).expect("a violation");
+    assert!(text.stdout.contains(reason), "{reason}: {}", text.stdout);
+    assert!(json.stdout.contains(reason.split_once(": ").expect("a reason").1), "{}", json.stdout);
+}
+
+#[test]
 fn suggested_command_finds_the_violation_again() {
     Session::new("simulate_again").must_find_again("simulate --faults wipes --steps 50000");
 }

@@ -10,10 +10,10 @@ use quorate_cluster::{ActionKind, CollectMap};
 use quorate_core::AbstractAction;
 use quorate_models::Coverage;
 use quorate_models::simulation::minimise::Minimised;
-use quorate_models::simulation::{Checks, Failure, Faults, SimulationResult};
+use quorate_models::simulation::{Checks, Faults, SimulationResult};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::custom::Properties;
-use quorate_specification::reachability;
+use quorate_specification::{Violation, reachability};
 use serde_json::{Map, Value, json};
 use std::fmt::Write;
 use std::path::Path;
@@ -69,7 +69,7 @@ impl Finished<'_> {
             if minimal.is_minimal || few <= MAX_DIAGRAM {
                 let _ = writeln!(out, "{}", diagram::of_script(&script));
             }
-            let (property, why) = (failure.violation.property, self.why(failure, minimal));
+            let Violation { property, why } = &minimal.failure.violation;
             let text = invariants::explained(self.custom, property, why, &script);
             out.push_str(&(coloured(&text, Colour::Red) + &invariants::left_out(self.custom)));
             let stopped = if minimal.is_minimal { "" } else { " before it was stopped" };
@@ -132,13 +132,6 @@ impl Finished<'_> {
             (Some(names), None) => format!("{names} at the start; {random}"),
             (Some(names), Some(_)) => format!("{names} at the start"),
         }
-    }
-
-    /// Returns the reason of a violation. The values of a formula's variables are those of the
-    /// minimised run, which the report shows.
-    fn why<'f>(&self, failure: &'f Failure, minimal: &'f Minimised) -> &'f str {
-        let is_custom = self.custom.contains(failure.violation.property);
-        if is_custom { &minimal.failure.violation.why } else { &failure.violation.why }
     }
 
     /// Describes the events of a simulation without a failure.
@@ -221,7 +214,7 @@ impl Finished<'_> {
             let script = minimal.failure.script_with(self.custom);
             json!({
                 "property": failure.violation.property,
-                "why": self.why(failure, minimal),
+                "why": minimal.failure.violation.why,
                 "episode": failure.episode,
                 "actions": failure.actions.len(),
                 "needed": minimal.failure.actions.len(),
