@@ -38,6 +38,7 @@ pub(crate) struct AuditArguments {
 
 pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     let (directories, custom) = (&arguments.directories, &arguments.invariants.load_safety()?);
+    invariants::warn_of_unchecked(custom.unchecked());
     if !arguments.trace.is_empty() {
         let html = arguments.html.as_deref();
         return audit_trace::run(&arguments.trace, custom, html, arguments.format);

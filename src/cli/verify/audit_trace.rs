@@ -91,11 +91,13 @@ fn headline(report: &Report, custom: &Properties) -> (String, Colour) {
         Some(Finding { rule, why, .. }) => {
             (format!("VIOLATED {rule}: {}", escape::line(why)), Colour::Red)
         }
-        None if report.holds() && report.is_direct => invariants::holds(
+        None if report.holds() && report.is_direct => invariants::holds_in(
+            "this trace",
             custom,
             &format!("HOLDS: {events} of {servers} pass the direct checks of safety"),
         ),
-        None if report.holds() => invariants::holds(
+        None if report.holds() => invariants::holds_in(
+            "this trace",
             custom,
             &format!("HOLDS: {events} of {servers} follow the proved protocol"),
         ),

@@ -3,7 +3,7 @@
 pub(crate) use super::invariant_files::Invariants;
 
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::terminal::Colour;
+use crate::cli::shell::terminal::{Colour, note};
 use crate::cli::shell::text::{count, labelled, wrapped};
 use crate::cli::verify::properties;
 use quorate_cluster::CollectMap;
@@ -14,6 +14,9 @@ use std::fmt::Display;
 
 /// The width of labels.
 const WIDTH: usize = 10;
+
+/// The subject of every check but that of a trace.
+const PROTOCOL: &str = "quorate's protocol";
 
 /// Fails if a violation is an error of evaluation, which is no verdict.
 pub(crate) fn must_be_verdict(
@@ -72,16 +75,44 @@ pub(crate) fn exit(custom: &Properties) -> Exit {
     if custom.unchecked().is_empty() { Exit::Holds } else { Exit::Incomplete }
 }
 
-/// Returns a verdict that everything holds, and its colour. It warns of vacuous implications,
-/// and becomes INCOMPLETE if a property is unchecked.
+/// Warns of each unchecked property, so that the user need not wait for the report.
+pub(crate) fn warn_of_unchecked(unchecked: &[(String, String)]) {
+    for (name, why) in unchecked {
+        note(&format!("warning: {name} is not checked: {why}"));
+    }
+}
+
+/// Returns the words that keep a verdict from reading as one about a whole specification, whose
+/// actions never run. They are empty for other properties.
+pub(crate) fn checked_protocol(custom: &Properties) -> String {
+    checked(custom, PROTOCOL)
+}
+
+fn checked(custom: &Properties, subject: &str) -> String {
+    if custom.is_specification() {
+        format!(" (for {subject}, not your Next)")
+    } else {
+        String::new()
+    }
+}
+
+/// Returns a verdict that everything holds in quorate's protocol, and its colour.
 pub(crate) fn holds(custom: &Properties, verdict: &str) -> (String, Colour) {
+    holds_in(PROTOCOL, custom, verdict)
+}
+
+/// Returns a verdict that everything holds in a subject, and its colour. It warns of vacuous
+/// implications, and becomes INCOMPLETE if a property is unchecked.
+pub(crate) fn holds_in(subject: &str, custom: &Properties, verdict: &str) -> (String, Colour) {
+    let checked = checked(custom, subject);
     if let unchecked @ 1.. = custom.unchecked().len() {
         let text =
             format!("INCOMPLETE: no violation, but {unchecked} of your properties went unchecked");
-        return (text, Colour::Yellow);
+        return (text + &checked, Colour::Yellow);
     }
+    let verdict = verdict.to_owned() + &checked;
     match custom.vacuous().len() {
-        0 => (verdict.to_owned(), Colour::Green),
+        0 => (verdict, Colour::Green),
         some => (format!("{verdict}, with {}", count(some, "vacuous implication")), Colour::Yellow),
     }
 }

@@ -111,6 +111,7 @@ fn report(run: &Replay, custom: &Properties, script: &str) -> String {
             return coloured(&text, Colour::Red) + &invariants::left_out(custom);
         }
         (None, Some(expected)) if custom.unchecked().is_empty() => {
+            let holds = holds + &invariants::checked_protocol(custom);
             (format!("{holds}; the scenario expects that {expected} is violated"), Colour::Yellow)
         }
         (None, _) => invariants::holds(custom, &holds),

@@ -221,6 +221,7 @@ impl Run<'_> {
             let subject = render::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
         }
+        invariants::warn_of_unchecked(self.custom.unchecked());
         if self.custom.temporal().next().is_some() {
             // Neither the record nor the hint applies to all searches that such a formula needs.
             return ProgressPrinter::new(None);

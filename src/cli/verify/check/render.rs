@@ -72,7 +72,10 @@ impl Finished<'_> {
             return self.violation(counterexample);
         }
         let (verdict, colour) = self.verdict();
-        let mut out = coloured(&wrapped(&verdict, 2), colour);
+        // Wrapping could push the protocol that was checked out of the first line.
+        let verdict =
+            if self.custom.is_specification() { verdict + "\n" } else { wrapped(&verdict, 2) };
+        let mut out = coloured(&verdict, colour);
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
@@ -97,6 +100,7 @@ impl Finished<'_> {
 
     fn verdict(&self) -> (String, Colour) {
         let states = grouped(self.outcome.report.counts.distinct);
+        let protocol = invariants::checked_protocol(self.custom);
         match &self.outcome.report.verdict {
             Verdict::Exhausted => {
                 let holds = match self.arguments.property {
@@ -113,16 +117,19 @@ impl Finished<'_> {
             }
             Verdict::Vacuous => {
                 let missing = self.outcome.report.missing.join(", ");
-                let text = format!("VACUOUS: no violation, but the model never reached {missing}");
+                let text = format!(
+                    "VACUOUS: no violation{protocol}, but the model never reached {missing}"
+                );
                 (text, Colour::Red)
             }
             Verdict::CountChanged(recorded) => {
                 let change = changed_count(&self.outcome, *recorded);
-                (format!("COUNT CHANGED: no violation, but {change}"), Colour::Red)
+                (format!("COUNT CHANGED: no violation{protocol}, but {change}"), Colour::Red)
             }
             Verdict::Incomplete(reason) => {
-                let text =
-                    format!("INCOMPLETE: stopped by {reason}; no violation in {states} states");
+                let text = format!(
+                    "INCOMPLETE: stopped by {reason}; no violation in {states} states{protocol}"
+                );
                 (text + self.outcome.calm.map_or("", |_| "; liveness is undecided"), Colour::Yellow)
             }
             Verdict::Violated(found) => (format!("VIOLATED {}", found.property), Colour::Red),
@@ -326,7 +333,8 @@ impl Finished<'_> {
         let length = count(found.steps.len(), "step");
         let kind =
             if found.is_shortest { "; no run is shorter" } else { "; shorter runs may exist" };
-        let verdict = format!("VIOLATED {} after {length}{kind}", found.property);
+        let protocol = invariants::checked_protocol(self.custom);
+        let verdict = format!("VIOLATED {} after {length}{protocol}{kind}", found.property);
         let mut out = format!("{}\n\n", coloured(&verdict, Colour::Red));
         let (shape, is_verbose) = (liveness::shape(found), self.arguments.verbose);
         let steps = diagram::of_counterexample(found, is_verbose);

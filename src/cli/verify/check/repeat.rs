@@ -7,6 +7,7 @@ use super::Run;
 use super::progress::ProgressPrinter;
 use super::verdicts::PropertyVerdict;
 use crate::cli::verify::end_to_end::Resources;
+use crate::cli::verify::invariants;
 use quorate_models::{CheckError, CheckOutcome, Verdict, property_names};
 use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::custom::{EVALUATION, Properties};
@@ -34,6 +35,7 @@ impl Run<'_> {
             if let Some((name, why)) = undecided(&last).filter(|(name, _)| open.contains(name)) {
                 custom.give_up(&name, &why);
                 open.give_up(&name, &why);
+                invariants::warn_of_unchecked(&[(name, why)]);
             } else if !arguments.continues {
                 return (last, verdicts);
             } else if let Some(name) = violated(&last) {

@@ -53,6 +53,7 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     must_be_writable("--junit", arguments.junit.as_deref())?;
     must_be_writable("--html", Some(&arguments.html))?;
     let (custom, option) = (arguments.invariants.load()?, arguments.invariants.option());
+    invariants::warn_of_unchecked(custom.unchecked());
     let request = Request { threads: arguments.threads, custom, option };
     let (begun, stopper) = (Instant::now(), interrupt::stopper()?);
     let jobs = Job::all();
@@ -88,7 +89,7 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     for outcome in outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed) {
         print(&format!("\n{}:\n{}", outcome.name, outcome.details))?;
     }
-    let summary = summary(&outcomes);
+    let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);
     print(&format!("\n{summary} in {}\n", seconds(begun.elapsed())))?;
     match outcomes.iter().any(Outcome::is_violated) {
         true => print(&invariants::left_out(&request.custom))?,

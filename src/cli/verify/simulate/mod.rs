@@ -26,6 +26,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     must_be_writable("--html", arguments.html.as_deref())?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     let custom = &arguments.invariants.load_safety()?;
+    invariants::warn_of_unchecked(custom.unchecked());
     let stopper = interrupt::stopper()?;
     let formulas = arguments.formulas.then(formulas::prepared);
     let extra_check = formulas.as_deref().map(|formulas| -> &dyn ExtraCheck { formulas });

@@ -85,7 +85,10 @@ impl Finished<'_> {
                 }
                 false => {
                     let verdict = "INCOMPLETE: stopped by an interrupt; no violation so far";
-                    (verdict.to_owned(), Colour::Yellow)
+                    (
+                        verdict.to_owned() + &invariants::checked_protocol(self.custom),
+                        Colour::Yellow,
+                    )
                 }
             };
             out.push_str(&coloured(&wrapped(&verdict, 2), colour));
