@@ -28,8 +28,8 @@ pub use check::{
 };
 #[doc(hidden)]
 pub use check::{
-    Coverage, CoveringProgress, CoveringReport, EXPLAINED, Item, Kind, Options, SAME_PROPERTIES,
-    Search, control_group_limit, kibibytes_in, memory_available, memory_peak,
+    Coverage, CoveringProgress, CoveringReport, EXPLAINED, Item, Kind, Options, ProcessLimit,
+    SAME_PROPERTIES, Search, control_group_limit, kibibytes_in, memory_available, memory_peak,
 };
 #[doc(hidden)]
 pub use compat::{names::*, *};

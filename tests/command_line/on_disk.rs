@@ -1,6 +1,5 @@
-use crate::session::{Run, Session, quorate};
+use crate::session::Session;
 use serde_json::Value;
-use std::process::Command;
 
 /// Checks that a search with some options has the same results as an in-memory search.
 pub(crate) fn must_equal_memory(session: &mut Session, options: &str) {
@@ -72,12 +71,7 @@ fn a_checkpoint_in_memory_is_not_given_up_for_the_disk() {
 #[test]
 fn many_threads_raise_the_limit_of_open_files() {
     let session = Session::new("open_files");
-    let with_limit = |limit: &str| {
-        let script = format!("ulimit {limit} && exec \"$0\" check pair --search disk --threads 32");
-        let mut shell = Command::new("sh");
-        shell.args(["-c", &script]).arg(quorate().get_program()).current_dir(&session.directory);
-        Run::of(&shell.output().expect("the system has a shell"))
-    };
+    let with_limit = |limit| session.run_under(limit, "check pair --search disk --threads 32");
     let soft = with_limit("-S -n 64");
     assert!(soft.stdout.starts_with("EXHAUSTED"), "{}{}", soft.stdout, soft.stderr);
     let hard = with_limit("-n 64");

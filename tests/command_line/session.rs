@@ -92,6 +92,14 @@ impl Session {
         run
     }
 
+    /// Runs a line under a limit of the shell, such as `-d 65536`. It is no part of the golden file.
+    pub(crate) fn run_under(&self, limit: &str, line: &str) -> Run {
+        let script = format!("ulimit -c 0 && ulimit {limit} && exec \"$0\" {line}");
+        let mut shell = Command::new("sh");
+        shell.args(["-c", &script]).arg(quorate().get_program()).current_dir(&self.directory);
+        Run::of(&shell.env_remove("GLIBC_TUNABLES").output().expect("the system has a shell"))
+    }
+
     /// Runs invalid command lines. Each must be rejected with a suggestion that can be pasted.
     pub(crate) fn must_refuse(&mut self, lines: &[&str]) {
         for line in lines {

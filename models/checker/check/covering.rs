@@ -321,7 +321,7 @@ impl Run<'_> {
         let limited =
             Progress { counts: Counts { distinct: counts.greatest, ..states }, ..progress };
         let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
-        if let Some(reason) = interrupt.or(search::exceeded_limit(options, &limited)) {
+        if let Some(reason) = interrupt.or(search::exceeded_limit(options, &limited, 0)) {
             options.stopper.stop(reason);
         }
     }

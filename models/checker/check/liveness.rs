@@ -208,6 +208,8 @@ impl Liveness<'_> {
         (self.watch)(&CheckProgress { calm_states, ..CheckProgress::of(search) });
         let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
         let reason = options.stopper.reason().or(interrupt);
-        reason.or(search::exceeded_limit(options, &search)).map_or(Ok(()), Err)
+        // This phase has a few large tables, each of which doubles when it is full.
+        let growth = search.memory.unwrap_or(0) / 2;
+        reason.or(search::exceeded_limit(options, &search, growth)).map_or(Ok(()), Err)
     }
 }

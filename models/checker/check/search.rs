@@ -8,8 +8,8 @@ use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
 use crate::model::start_hook::{Hook, StartHook};
 use crate::{
-    Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, Progress, Report, Search,
-    SearchStatus, StopReason, Stopper, Verdict,
+    Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, ProcessLimit, Progress,
+    Report, Search, SearchStatus, StopReason, Stopper, Verdict,
 };
 use quorate_cluster::ActionKind;
 use quorate_search::Exploration;
@@ -320,9 +320,9 @@ impl<'a> Watcher<'a> {
                 break;
             }
             let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
-            let needed = progress.memory.map(|used| used + checker.impending_growth());
-            let reason =
-                interrupt.or(exceeded_limit(options, &Progress { memory: needed, ..progress }));
+            let growth = checker.impending_growth();
+            let needed = Progress { memory: progress.memory.map(|used| used + growth), ..progress };
+            let reason = interrupt.or(exceeded_limit(options, &needed, growth));
             let stop = || reason.into_iter().for_each(|reason| options.stopper.stop(reason));
             // A stopped search skips states, which a later checkpoint would lose.
             if !options.stopper.is_stopped() && (reason.is_some() || self.saver.is_due()) {
@@ -373,7 +373,7 @@ impl<'a> Watcher<'a> {
             let progress = progress(totals, memory_used());
             memory = memory.max(progress.memory);
             (self.watch)(&progress);
-            exceeded_limit(options, &progress).into_iter().for_each(|limit| stopper.stop(limit));
+            exceeded_limit(options, &progress, 0).into_iter().for_each(|limit| stopper.stop(limit));
             if stopper.is_stopped() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
         let result = SearchResult::of(model, progress(&outcome.totals, memory));
@@ -397,12 +397,19 @@ fn first_violation<M: ProtocolModel>(
     found.min_by_key(|(name, actions)| (actions.len(), rank(name)))
 }
 
-/// Returns the limit that a search has reached, if any.
-pub(super) fn exceeded_limit(options: &Options, progress: &Progress) -> Option<StopReason> {
+/// Returns the limit that a search has reached, if any. A [`ProcessLimit`] applies whatever the
+/// options say, and must have room for the `growth` in bytes that the search may allocate at once.
+pub(super) fn exceeded_limit(
+    options: &Options,
+    progress: &Progress,
+    growth: u64,
+) -> Option<StopReason> {
     let Options { limits, begun, .. } = options;
     let time = limits.time.filter(|limit| begun.elapsed() >= *limit).map(StopReason::Time);
     let states = limits.states.filter(|limit| progress.counts.distinct >= *limit);
     let memory =
         limits.memory.filter(|limit| progress.memory.is_some_and(|used| reaches(used, *limit)));
+    let near = ProcessLimit::all().find(|limit| limit.is_near(options.threads, growth));
+    let memory = memory.or(near.map(|limit| limit.bytes));
     time.or(states.map(StopReason::States)).or(memory.map(StopReason::Memory))
 }

@@ -4,6 +4,7 @@
 //! benefits from a setting therefore re-executes itself with that variable. If the user has set
 //! `GLIBC_TUNABLES`, that value is left alone.
 
+use quorate_models::ProcessLimit;
 use std::env;
 use std::ffi::OsStr;
 
@@ -22,6 +23,11 @@ const HUGE_HEAPS: &str = "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864";
 /// 1.2 MiB.
 const ONE_ARENA: &str =
     "glibc.malloc.arena_max=1:glibc.malloc.tcache_count=512:glibc.malloc.tcache_max=256";
+/// The value that limits the malloc arenas to the number after it.
+const MAX_ARENAS: &str = "glibc.malloc.arena_max=";
+/// The limit of the process in bytes that allows one more malloc arena. Each reserves 64 MiB of
+/// addresses, which `ulimit -v` counts.
+const LIMIT_PER_ARENA: u64 = 512 << 20;
 /// The file that holds Linux's policy for transparent huge pages.
 const POLICY: &str = "/sys/kernel/mm/transparent_hugepage/enabled";
 
@@ -32,10 +38,20 @@ const POLICY: &str = "/sys/kernel/mm/transparent_hugepage/enabled";
 ///
 /// A search that `covers` keeps its states in small blocks instead. By default, the heap of a thread
 /// grows by one small page at a time, with a system call for each, and never gets a huge page.
+///
+/// A [`ProcessLimit`] also counts reserved memory. Under one, heaps grow only as needed, and threads
+/// may share them.
 pub(crate) fn request_huge_pages(covers: bool) {
     let policy = std::fs::read_to_string(POLICY).unwrap_or_default();
-    if is_useful(&policy, env::var_os(TUNABLES).as_deref()) {
-        start_again(if covers { HUGE_HEAPS } else { HUGE_PAGES });
+    let tunables = env::var_os(TUNABLES);
+    let is_useful = is_useful(&policy, tunables.as_deref());
+    match ProcessLimit::all().map(|limit| limit.bytes).min() {
+        Some(limit) if tunables.is_none() => {
+            let arenas = format!("{MAX_ARENAS}{}", 1 + limit / LIMIT_PER_ARENA);
+            start_again(&if is_useful { format!("{HUGE_PAGES}:{arenas}") } else { arenas });
+        }
+        _ if is_useful => start_again(if covers { HUGE_HEAPS } else { HUGE_PAGES }),
+        _ => {}
     }
 }
 

@@ -1,8 +1,16 @@
-//! The default memory limit of a search.
+//! The memory that the system lets a search use.
 
+use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::note;
-use quorate_models::memory_available;
+use crate::cli::shell::text::{count, memory};
+use quorate_models::{ProcessLimit, memory_available};
 use std::sync::Once;
+
+/// The bytes that a search allocates for its tables before it can be stopped.
+const AT_START: u64 = 28 << 20;
+
+/// The same for each of its threads, including the stack.
+const AT_START_PER_THREAD: u64 = 3 << 20;
 
 /// Returns 90 % of the available memory in bytes. Warns once if the system does not report it.
 pub(crate) fn default_limit() -> Option<u64> {
@@ -17,4 +25,29 @@ pub(crate) fn default_limit() -> Option<u64> {
         });
     }
     available.map(|bytes| bytes / 10 * 9)
+}
+
+/// Fails if a limit of the process would abort a search at its start.
+pub(crate) fn must_suffice(threads: usize) -> Result<(), Failure> {
+    let needed = AT_START + AT_START_PER_THREAD * threads as u64;
+    let Some(limit) = ProcessLimit::all().find(|limit| limit.left() < needed) else {
+        return Ok(());
+    };
+    // The suggested threads leave most of the memory to the states.
+    let fewer = match limit.left().saturating_sub(AT_START) / AT_START_PER_THREAD / 4 {
+        0 => String::new(),
+        fitting => format!("--threads {fitting}, or "),
+    };
+    let (threads, needed, left) = (count(threads, "thread"), memory(needed), memory(limit.left()));
+    let message = format!(
+        "INCOMPLETE: a search with {threads} needs {needed} to begin, and `{}` leaves {left}; try \
+         {fewer}a shell with a higher limit",
+        limit.command
+    );
+    Err(Failure::new(Exit::Incomplete, message))
+}
+
+/// Returns the limit of the process that has this size, if that is what has stopped a search.
+pub(crate) fn process_limit(bytes: u64) -> Option<ProcessLimit> {
+    ProcessLimit::all().find(|limit| limit.bytes == bytes)
 }

@@ -71,6 +71,7 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
     let file = arguments.save.clone().unwrap_or_else(default);
     must_be_writable("--save", Some(&file))?;
     arguments.export.check_with_save(&[], None, Some(&file))?;
+    memory::must_suffice(1)?;
     let memory = memory::default_limit();
     // A single-threaded breadth-first search reaches the nearest states first.
     let check = ModelCheck::new(model.bounds)

@@ -25,7 +25,7 @@ use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
-use crate::cli::verify::{coverage, explore, formulas, inductive, invariants};
+use crate::cli::verify::{coverage, explore, formulas, inductive, invariants, memory};
 use arguments::CheckArguments;
 use checkpoint::Subject;
 use finished::Finished;
@@ -64,6 +64,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     arguments.export.check_with_save(&arguments.invariants.files(), html, save)?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
     request_huge_pages(arguments.covers(model));
+    memory::must_suffice(arguments.threads())?;
     let formulas = arguments.formulas.then(formulas::prepared);
     let run = Run { arguments, line, model, custom, begun, formulas };
     if !arguments.is_on_disk() {

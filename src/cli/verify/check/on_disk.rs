@@ -11,6 +11,7 @@ use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::memory;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::checkpoint::Subject;
+use quorate_models::ProcessLimit;
 use quorate_models::on_disk::{Error, ErrorKind, Storage};
 use std::fmt::Display;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -60,10 +61,12 @@ pub(super) fn storage(arguments: &CheckArguments, subject: &Subject, processes: 
     let hasher = BuildHasherDefault::<DefaultHasher>::default();
     let hash = hasher.hash_one((&subject, processes, arguments.threads())) as u32;
     let default = || format!("target/checkpoint-{hash:08x}").into();
+    let limit =
+        ProcessLimit::all().map(|limit| limit.left()).chain(arguments.limits().memory).min();
     Storage {
         folder: arguments.checkpoint.clone().unwrap_or_else(default),
         subject,
-        memory: arguments.limits().memory.map_or(DEFAULT_MEMORY, |limit| limit / BATCH_SHARE),
+        memory: limit.map_or(DEFAULT_MEMORY, |limit| limit / BATCH_SHARE),
         checkpoint_interval: CHECKPOINT_INTERVAL,
     }
 }

@@ -7,11 +7,12 @@ use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::end_to_end::{self, EndToEnd};
+use crate::cli::verify::memory::process_limit;
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, SyncGranularity};
 use quorate_models::{
     Bounds, CheckOutcome, Counterexample, Counts, Engine, FINGERPRINT_BITS, Mode, NAMED,
-    StopReason, Verdict,
+    ProcessLimit, StopReason, Verdict,
 };
 use quorate_specification::properties::END_TO_END;
 use std::fmt::Write;
@@ -87,6 +88,7 @@ impl Finished<'_> {
         out.push_str(&line("actions", &self.actions()));
         out.push_str(&line("goals", &self.goals()));
         out.push_str(&self.took());
+        out.push_str(&self.process_limit());
         out.push_str(&self.extra());
         if self.arguments.verbose {
             out.push_str(&self.details());
@@ -235,6 +237,16 @@ impl Finished<'_> {
             .map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
         let (elapsed, rate) = (seconds(self.outcome.report.elapsed), grouped(rate as u64));
         line("took", &format!("{elapsed}, {rate} states a second{memory}; {}", self.search()))
+    }
+
+    /// Names the limit of the process, if it has stopped the search.
+    fn process_limit(&self) -> String {
+        let Verdict::Incomplete(StopReason::Memory(bytes)) = self.outcome.report.verdict else {
+            return String::new();
+        };
+        let advice = "sets it, and counts reserved memory too; use a shell with a higher limit";
+        let row = |limit: ProcessLimit| line("limit", &format!("`{}` {advice}", limit.command));
+        process_limit(bytes).map_or_else(String::new, row)
     }
 
     /// Returns the additional lines requested by options.
@@ -424,7 +436,10 @@ impl Finished<'_> {
 
     /// Suggests commands for a search that has reached this memory limit, in bytes.
     fn with_more_room(&self, limit: u64) -> Vec<String> {
-        let more = self.line.with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2));
+        let more = match process_limit(limit) {
+            Some(_) => self.line.clone(),
+            None => self.line.with("--memory-limit", &format!("{}M", (limit >> 20).max(1) * 2)),
+        };
         // An on-disk search needs its own directory, and has a default one.
         let on_disk = self.line.without("--checkpoint").with("--search", "disk");
         match (self.outcome.report.on_disk, &self.folder) {

@@ -22,6 +22,7 @@ use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::{grouped, seconds, shown};
 use crate::cli::shell::values;
 use crate::cli::verify::invariants::{self, Invariants};
+use crate::cli::verify::memory;
 use context::Request;
 use job::Job;
 use outcome::{Kind, Outcome};
@@ -50,6 +51,7 @@ pub(crate) struct CiArguments {
 
 pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
     request_huge_pages(true);
+    memory::must_suffice(arguments.threads)?;
     must_be_writable("--junit", arguments.junit.as_deref())?;
     must_be_writable("--html", Some(&arguments.html))?;
     let (custom, option) = (arguments.invariants.load()?, arguments.invariants.option());
