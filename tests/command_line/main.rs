@@ -13,6 +13,7 @@ mod inductive;
 mod invariants;
 mod liveness;
 mod on_disk;
+mod process_limits;
 #[cfg(feature = "distributed")]
 mod processes;
 mod prove;

@@ -34,6 +34,7 @@ mod world;
 #[doc(hidden)]
 pub use lasso::{Failure, Lasso};
 pub use network::{Calm, Cuts};
+pub(crate) use search::UNFINISHED;
 #[doc(hidden)]
 pub use search::{CalmLine, CalmSearch};
 #[doc(hidden)]

@@ -16,6 +16,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
+/// The greatest number of unfinished orders of messages that a replay holds. They take about 200 MiB
+/// with five servers.
+const MAX_ORDERS: usize = 1 << 18;
+
+/// The reason why a replay has no verdict if its search reaches a limit.
+pub(crate) const UNFINISHED: &str = "INCOMPLETE: too many calm schedules for a replay; remove \
+    `order=any`, add a server to `down`, or use `quorate check`";
+
 /// A search of all calm schedules.
 pub struct CalmSearch<'a> {
     /// The size and the parameters of the cluster.
@@ -36,21 +44,27 @@ impl CalmSearch<'_> {
     /// # Errors
     /// Returns the violation in the first network that has one, or the reason for having no verdict.
     pub fn run(&self, starts: &Starts) -> Result<Convergence, Failure> {
-        self.run_in(starts, &mut self.calm.networks(self.setup.servers))
+        self.run_in(starts, &mut self.calm.networks(self.setup.servers), usize::MAX)
     }
 
     fn run_in(
         &self,
         starts: &Starts,
         networks: &mut (dyn Iterator<Item = Network> + Send),
+        max_orders: usize,
     ) -> Result<Convergence, Failure> {
         let (sorted, networks) = (starts.sorted(), Mutex::new(networks.enumerate()));
         let (states, has_ended) = (AtomicU64::new(0), AtomicBool::new(false));
         let report = |new| (self.must_stop)(states.fetch_add(new, Relaxed) + new);
         let next = || networks.lock().unwrap_or_else(PoisonError::into_inner).next();
         let work = || {
-            let player =
-                Player::new(self.setup.parameters, self.claim, self.calm.any_order, &report);
+            let player = Player::new(
+                self.setup.parameters,
+                self.claim,
+                self.calm.any_order,
+                max_orders,
+                &report,
+            );
             let (mut worker, mut failures) = (Worker::new(player, starts), Vec::new());
             while !has_ended.load(Relaxed)
                 && let Some((position, network)) = next()
@@ -115,13 +129,13 @@ impl CalmLine {
         let calls = AtomicU64::new(0);
         let must_stop = &|_| calls.fetch_add(1, Relaxed) > 4_000;
         let search = CalmSearch { setup: *setup, calm, claim, threads: 1, must_stop };
-        match search.run_in(&starts, &mut [network].into_iter()) {
+        match search.run_in(&starts, &mut [network].into_iter(), MAX_ORDERS) {
             Ok(Convergence { networks: 0, .. }) => {
                 Err("no healthy quorum is connected at `calm`; remove a fault or a cut".into())
             }
             Ok(_) => Ok(None),
             Err(Failure::Violated(lasso)) => Ok(Some(lasso.violation)),
-            Err(_) => Err("too many calm schedules for a replay; use `quorate check`".into()),
+            Err(_) => Err(UNFINISHED.into()),
         }
     }
 }

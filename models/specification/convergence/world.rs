@@ -97,6 +97,8 @@ pub(super) struct Player<'a> {
     pub(super) claim: Claim<'a>,
     pub(super) network: Network,
     pub(super) any_order: bool,
+    /// The number of exchanges in one level of all orders at which the search stops.
+    pub(super) max_orders: usize,
     pub(super) is_recording: bool,
     pub(super) steps: Steps,
     /// Remembered results of [`Temporal::is_pending`].
@@ -112,11 +114,22 @@ impl<'a> Player<'a> {
         parameters: Parameters,
         claim: Claim<'a>,
         any_order: bool,
+        max_orders: usize,
         report: &'a dyn Fn(u64) -> bool,
     ) -> Player<'a> {
         let steps = Steps::new(parameters, matches!(claim, Claim::Formula(_)));
         let (network, is_recording, evaluations, expanded) = Default::default();
-        Player { claim, network, any_order, is_recording, steps, evaluations, expanded, report }
+        Player {
+            claim,
+            network,
+            any_order,
+            max_orders,
+            is_recording,
+            steps,
+            evaluations,
+            expanded,
+            report,
+        }
     }
 
     /// Begins the calm: servers go down, healthy disks finish their writes, and messages are lost.
@@ -231,7 +244,7 @@ impl<'a> Player<'a> {
         while !level.is_empty() {
             let mut seen = FxHashSet::default();
             for (count, exchange) in (1_u64..).zip(core::mem::take(&mut level)) {
-                if count % 1024 == 0 && (self.report)(0) {
+                if level.len() >= self.max_orders || (count % 1024 == 0 && (self.report)(0)) {
                     return Err(Abort::Stopped);
                 }
                 for (position, step) in exchange.queue.iter().enumerate() {

@@ -1,7 +1,9 @@
 //! Reads scenario files.
 
-use crate::cli::shell::exit::Failure;
+use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::text_file::TextFile;
+use quorate_specification::ScenarioError;
+use std::fmt::Display;
 use std::path::Path;
 
 const SCENARIO: TextFile =
@@ -10,4 +12,10 @@ const SCENARIO: TextFile =
 /// Reads the text of a scenario.
 pub(crate) fn read(file: &Path) -> Result<String, Failure> {
     SCENARIO.read(file)
+}
+
+/// Returns the failure of a scenario that has no verdict.
+pub(crate) fn failure(name: impl Display, error: &ScenarioError) -> Failure {
+    let exit = if error.is_incomplete() { Exit::Incomplete } else { Exit::BadData };
+    Failure::new(exit, format_args!("{name}: {error}"))
 }
