@@ -29,7 +29,7 @@
 //! | `forall(f)`, `exists(f)`, `map(f)`, `list(len, base, f)` | a formula, map or list from a closure. The base of a list only shapes quantifiers |
 //! | `know("tags", f)`, `reveal("tags")` | adds a hypothesis; gives hypotheses the tag `facts` |
 //! | `goal_from("name", f, ["tags", ..])` | a goal, and the hypotheses for each attempt. `tag:ground` omits those with quantifiers. Afterwards `f` has the tag `name` |
-//! | `stop()`, `refuse("why")`, `show(x)` | ends the path; fails the proof; prints a value |
+//! | `stop()`, `refuse("what", "remedy")`, `show(x)` | ends the path; fails the proof; prints a value |
 //! | `forget(&mut x, "a.*.b", new)`, `only(places, f)` | copies this part from `new`, and returns its place; proves that `f` changes nothing else |
 //! | `body("name", ..)`, `read("name*")`, `is_read("name")` | runs the source of a replaced function; switches replacements off |
 //! | `claim`, `initial`, `parameters`, `guards`, `successor`, `updates` | the formulas of `replication.epr`, about values of the type `Abstract` |

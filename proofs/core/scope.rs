@@ -72,10 +72,10 @@ struct Scope<'a> {
 }
 
 impl Scope<'_> {
-    fn require(&mut self, holds: bool, node: &impl Spanned, what: &str) {
+    fn require(&mut self, holds: bool, node: &impl Spanned, what: &str, remedy: &str) {
         if !holds {
             let (file, line, item) = (self.file, node.span().start().line, self.owners.join("::"));
-            self.complaints.push(format!("{file}:{line}: `{item}` {what}."));
+            self.complaints.push(format!("{file}:{line}: `{item}` {what}. {remedy}."));
         }
     }
 
@@ -116,13 +116,13 @@ impl Scope<'_> {
         let has_step =
             self.owners.concat() == owner && self.program.steps.iter().any(|x| x.name == step);
         let remedy = match steps {
-            "" => "a step to the harness, and the name to proofs/core/scope.rs".into(),
-            _ => format!("the step `{step}` to proofs/core/harness/trusted"),
+            "" => "Add a step to the harness, and the name to proofs/core/scope.rs".into(),
+            _ => format!("Add the step `{step}` to proofs/core/harness/trusted"),
         };
         self.within(item, |scope| {
             let is_listed = [PROVED, EXCLUDED].iter().any(|x| lists(x, &scope.owners.join("::")));
-            let what = format!("makes or changes a value that the proof relies on. Add {remedy}");
-            scope.require(has_step || is_listed, item, &what);
+            let what = "makes or changes a value that the proof relies on";
+            scope.require(has_step || is_listed, item, what, &remedy);
         });
     }
 }
@@ -171,15 +171,20 @@ impl<'ast> Visit<'ast> for Scope<'_> {
                 |file| file == self.file && matches!(field.vis, syn::Visibility::Inherited);
             let exposed = GUARDED.iter().find(|[ty, file, _]| *ty == owner && !is_private(*file));
             self.within(own, |scope| {
-                let what = "is an output that no step checks. Give it a meaning in the harness, \
-                    and list it in proofs/core/scope.rs";
-                scope.require(is_known, &field.ty, what);
+                let remedy = "Give it a meaning in the harness, and add it to proofs/core/scope.rs";
+                scope.require(is_known, &field.ty, "is an output that no step checks", remedy);
                 if let Some([_, file, _]) = exposed {
-                    scope.require(false, &field.ty, &format!("must be private to {file}"));
+                    let what = format!("must be private to {file}");
+                    scope.require(false, &field.ty, &what, "Add a method that reads it");
                 }
                 let types = names(&field.ty);
                 let has_size = !types.contains(&"LogParts") || types.ends_with(&["PART"]);
-                scope.require(has_size, &field.ty, "must have parts of the size `PART`");
+                scope.require(
+                    has_size,
+                    &field.ty,
+                    "must have parts of the size `PART`",
+                    "Use that",
+                );
                 scope.visit_field(field);
             });
         }
@@ -189,9 +194,8 @@ impl<'ast> Visit<'ast> for Scope<'_> {
         if attribute.path().is_ident("serde") {
             let (owner, text) = (self.owners.join("::"), attribute.span().source_text());
             let is_known = ENCODINGS.contains(&(&owner, &text.unwrap_or_default()));
-            let what = "has a new encoding. Show that it keeps each value, \
-                and list it in proofs/core/scope.rs";
-            self.require(is_known, attribute, what);
+            let remedy = "Show that it keeps each value, and add it to proofs/core/scope.rs";
+            self.require(is_known, attribute, "has a new encoding", remedy);
         }
     }
 

@@ -2,10 +2,11 @@
 
 use super::machine::{Machine, Rule, describe};
 use super::program::split;
+use super::refusal::Remedy;
 use super::syntax::Type;
 use super::term::{Name, Operator, TRUE, Term, ZERO, and, forall, intern, node, scope, scoped};
 use super::value::Value::{Closure, Data, Items, List, Ref, Scalar, Text};
-use super::value::{Lambda, Part, Place, Run, Stop, Value, refuse};
+use super::value::{Lambda, Part, Place, Run, Stop, UNDECLARED, Value, refuse, refuse_at};
 
 impl Machine<'_> {
     /// Calls a built-in that has an effect on the path.
@@ -34,7 +35,9 @@ impl Machine<'_> {
             ("read" | "unread", _) if self.merging.is_some() => return Err(Stop::Impure("`read`")),
             ("read" | "unread", [Text(pattern)]) => self.switches.push((pattern, name == "read")),
             ("stop", []) => return Err(Stop::End),
-            ("refuse", [Text(why)]) => return refuse(*why),
+            ("refuse", [Text(what), Text(remedy)]) => {
+                return refuse(*what, Remedy::of_harness(remedy));
+            }
             ("show", _) => eprintln!("{}: {arguments:?}", self.at),
             ("forget", [Ref(place), Text(part), new]) => {
                 let place = place.clone().through()?;
@@ -56,7 +59,8 @@ impl Machine<'_> {
             }
             ("body", [Text(name), rest @ ..]) => {
                 let Some(function) = self.program.core.get(&split(name)) else {
-                    return self.unknown(format!("the core has no function `{name}`"));
+                    return self
+                        .unknown(&[split(name).0], format!("the core has no function `{name}`"));
                 };
                 return self.body(function, rest.to_vec());
             }
@@ -131,7 +135,10 @@ impl Machine<'_> {
                 Some(value) => value,
                 None => {
                     let types: Vec<Name> = arguments.iter().map(Value::type_name).collect();
-                    return self.unknown(format!("`{name}({})` is not known", types.join(", ")));
+                    return self.unknown(
+                        &[UNDECLARED],
+                        format!("`{name}({})` is not known", types.join(", ")),
+                    );
                 }
             },
         })
@@ -140,14 +147,17 @@ impl Machine<'_> {
     /// Returns a `&mut` to a variable around the loop that begins, or `None` if it is not in scope.
     fn local_variable(&mut self, wanted: Name) -> Run<Value> {
         let Some((function, locals)) = &self.locals else {
-            return refuse("`local` without a loop");
+            return refuse("`local` without a loop", Remedy::HARNESS);
         };
         match locals.iter().rfind(|(name, _)| *name == wanted).cloned() {
             Some((_, variable)) => {
                 self.call("Some", vec![Ref(Place { variable, path: Vec::new() }.through()?)])
             }
             None if function.variables.contains(&wanted) => self.call("None", Vec::new()),
-            None => self.unknown(format!("`{}` has no variable `{wanted}`", function.name)),
+            None => {
+                let what = format!("`{}` has no variable `{wanted}`", function.name);
+                refuse(what, Remedy::rename(self.at))
+            }
         }
     }
 }
@@ -165,6 +175,7 @@ fn compute(name: Name, arguments: &[Value]) -> Run<Option<Value>> {
             Term::Int(a) => Scalar(Term::Int(a.div_euclid(*divisor)), *wide),
             _ => Scalar(node(Operator::Smt("div"), vec![*a, *b], "Int"), *wide),
         },
+        ("quotient", [Scalar(..), Scalar(..)]) => return refuse("this divisor", Remedy::DIVISOR),
         ("product", [Scalar(a, wide), Scalar(b, too)]) => match (a, b) {
             (Term::Int(a), Term::Int(b)) if let Some(product) = a.checked_mul(*b) => {
                 Scalar(Term::Int(product), *wide || *too)
@@ -194,6 +205,7 @@ fn compute(name: Name, arguments: &[Value]) -> Run<Option<Value>> {
         ("pending", [Text(name), argument]) if !argument.borrows() => {
             Value::Pending(name, [argument.clone()].into())
         }
+        ("pending", _) => return refuse("a conversion of a `&mut` or closure", Remedy::LOOP),
         ("text", parts) => Text(intern(&parts.iter().map(text).collect::<Run<String>>()?)),
         ("variant", [Data(shape, Term::Int(tag), _)]) => Text(shape.variants[*tag as usize]),
         ("with_variant", [Data(shape, _, fields), Text(wanted)])
@@ -206,7 +218,7 @@ fn compute(name: Name, arguments: &[Value]) -> Run<Option<Value>> {
 }
 
 fn text(value: &Value) -> Run<Name> {
-    if let Text(text) = value { Ok(text) } else { refuse("expected a string") }
+    if let Text(text) = value { Ok(text) } else { refuse("expected a string", Remedy::HARNESS) }
 }
 
 /// Returns `old` with a part of `new`.
@@ -226,7 +238,12 @@ fn graft(old: &Value, new: &Value, path: &[&str]) -> Run<Value> {
     };
     let field = if let Data(shape, ..) = old { shape.field(variant, name) } else { None };
     let Some(part) = field.map(Part::Field) else {
-        return refuse(format!("{} has no field `{name}`", old.type_name()));
+        let at = if let Data(shape, ..) = old { shape.at } else { None };
+        return refuse_at(
+            at,
+            format!("{} has no field `{name}`", old.type_name()),
+            Remedy::HARNESS,
+        );
     };
     old.updated(&[part], TRUE, &graft(&old.part(part)?, &new.part(part)?, rest)?)
 }
@@ -234,7 +251,9 @@ fn graft(old: &Value, new: &Value, path: &[&str]) -> Run<Value> {
 impl Rule {
     /// Returns the rule for a list of results of `forget`.
     pub(super) fn only(parts: &Value) -> Run<Rule> {
-        let Items(parts) = parts else { return refuse("expected a list of places") };
+        let Items(parts) = parts else {
+            return refuse("expected a list of places", Remedy::HARNESS);
+        };
         let part = |part: &Value| match part {
             Data(_, _, pair)
                 if let [Ref(place), Text(rest)] = &pair[..]
@@ -242,7 +261,10 @@ impl Rule {
             {
                 Ok((place.variable.clone(), describe(&place.path, rest)))
             }
-            _ => refuse("expected a result of `forget` or `place`, outside of lists"),
+            _ => refuse(
+                "expected a result of `forget` or `place`, outside of lists",
+                Remedy::HARNESS,
+            ),
         };
         parts.iter().map(part).collect::<Run<_>>().map(Rule::Only)
     }

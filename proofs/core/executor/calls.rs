@@ -1,10 +1,15 @@
 //! Names, calls and types: which function a call means, and what a declared type does to a value.
 
+use super::lower::lists;
 use super::machine::Machine;
-use super::program::{Step, split};
+use super::program::{Step, joined, split};
+use super::refusal::Remedy;
+use super::survey::RESERVED;
 use super::syntax::{Code, Function, Key, Kind, Pattern, Shape, Type};
 use super::term::{FALSE, Name, Operator, Term, ZERO, intern, node, scope};
-use super::value::{Lambda, Place, Run, Stop, Value, Variable, now, refuse};
+use super::value::{
+    Lambda, Place, Run, Stop, UNDECLARED, Value, Variable, due_to, now, refuse, refuse_at,
+};
 use std::mem;
 use std::rc::Rc;
 use std::sync::LazyLock;
@@ -33,7 +38,7 @@ impl Machine<'_> {
 
     pub(super) fn library(&mut self, name: Name, arguments: Vec<Value>) -> Run<Value> {
         let Some(function) = self.program.harness.get(&("", name)) else {
-            return refuse(format!("`{name}` is missing"));
+            return refuse(format!("`{name}` is missing"), Remedy::HARNESS);
         };
         self.invoke(function, arguments)
     }
@@ -79,7 +84,7 @@ impl Machine<'_> {
         let value = self.invoke(global, Vec::new());
         self.local = local;
         if self.count != count {
-            return refuse("a static that begins with a fresh value");
+            return refuse("a static that begins with a fresh value", Remedy::HARNESS);
         }
         let variable = Variable::new(value?, 0, false);
         self.statics.push((key.1, variable.clone()));
@@ -117,7 +122,8 @@ impl Machine<'_> {
     ) -> Run<Value> {
         let mut fields = vec![Value::Absent; shape.fields.len()];
         if values.len() != shape.fields_of(variant).count() {
-            return refuse(format!("a {} with {} fields", shape.name, values.len()));
+            return self
+                .unknown(&[shape.name], format!("a {} with {} fields", shape.name, values.len()));
         }
         for (field, value) in shape.fields_of(variant).zip(values) {
             fields[field.index] = self.conform(value, &field.ty)?;
@@ -178,10 +184,10 @@ impl Machine<'_> {
                 if closure.function.is_core
                     && closure.variables.iter().any(|(_, x)| x.written.get() > closure.used.get())
                 {
-                    return refuse("a variable changes while a closure has it");
+                    return refuse("a variable changes while a closure has it", Remedy::CLOSURE);
                 } else if closure.function.is_core && arguments.iter().any(Value::has_closure) {
                     // It could make such a change during the call.
-                    return refuse("a closure as the argument of a closure");
+                    return refuse("a closure as the argument of a closure", Remedy::CLOSURE);
                 }
                 let code = closure.code;
                 let result = self.enter(
@@ -206,12 +212,12 @@ impl Machine<'_> {
                     }
                     None if key.1 == "default" => self.default(&Type::named(key.0)),
                     None if key.0.is_empty() && !user.is_core => self.builtin(key.1, &arguments),
-                    None => self.unknown(format!("`{}::{}` is not known", key.0, key.1)),
+                    None => self.unknown(&[key.0], format!("`{}` is not known", joined(*key))),
                 };
                 self.function = outer;
                 result
             }
-            other => refuse(format!("a call of {}", other.type_name())),
+            other => refuse(format!("a call of {}", other.type_name()), Remedy::CLOSURE),
         }
     }
 
@@ -234,7 +240,7 @@ impl Machine<'_> {
             self.arrive(code);
             let field = self.field(value, "", name).ok().filter(|_| !is_core);
             let Some(field) = field else {
-                return self.unknown(format!("`{}::{name}` is not known", owners[0]));
+                return self.unknown(&owners, format!("`{}::{name}` is not known", owners[0]));
             };
             let arguments = self.all(arguments)?;
             return self.apply(&field, arguments);
@@ -249,7 +255,7 @@ impl Machine<'_> {
                     && function.public
                     && !function.is_core =>
             {
-                return refuse(format!("`{name}` of a `&mut`"));
+                return refuse(format!("`{name}` of a `&mut`"), Remedy::BORROW);
             }
             _ => value,
         };
@@ -274,12 +280,19 @@ impl Machine<'_> {
         self.invoke(function, arguments)
     }
 
-    /// Refuses a name. If the harness uses it, the core may have renamed it.
-    pub(super) fn unknown<T>(&self, what: String) -> Run<T> {
-        if self.current().is_core || self.at.file == "harness/library.rs" {
-            return refuse(what);
+    /// Refuses a name of one of these types. If the harness uses it, the core may have renamed it.
+    pub(super) fn unknown<T>(&self, owners: &[Name], what: String) -> Run<T> {
+        if !self.current().is_core && self.at.file != "harness/library.rs" {
+            let at = self.program.shapes.get(owners[0]).and_then(|shape| shape.at);
+            return refuse_at(at, what, Remedy::rename(self.at));
+        } else if owners[0] == UNDECLARED {
+            return refuse(what, Remedy::DECLARE);
         }
-        refuse(format!("{what}. If you have renamed it, rename it in {} too", self.at.file))
+        let is_offered = |(key, x): &(&Key, &&Function)| {
+            owners.contains(&key.0) && x.public && x.keyword == "fn"
+        };
+        let known = self.program.harness.iter().filter(is_offered);
+        refuse(what, Remedy::one_of(known.map(|(key, _)| key.1).collect()))
     }
 
     /// Calls a function, and merges its paths unless it has a `&mut` parameter.
@@ -300,7 +313,8 @@ impl Machine<'_> {
         function: &'static Function,
         mut arguments: Vec<Value>,
     ) -> Run<Value> {
-        let body = function.body.clone().unwrap_or(Err(String::new())).map_err(Stop::Refused)?;
+        let Some(body) = function.body.clone() else { return refuse("no body", Remedy::HARNESS) };
+        let body = body.map_err(|refusal| Stop::Refused(refusal.into()))?;
         if function.parameters.is_empty() && function.is_replacement {
             arguments.clear();
         } else if function.is_core
@@ -315,7 +329,7 @@ impl Machine<'_> {
             let may_convert =
                 name == "try_from" && self.program.core.contains_key(&(owner, "from"));
             if !fits || may_convert || declared == Some(owner) {
-                return refuse(format!("`{}` with another type", function.name));
+                return refuse(format!("`{}` with another type", function.name), Remedy::DECLARE);
             }
         }
         if self.trace && (function.is_core || function.public) {
@@ -334,11 +348,9 @@ impl Machine<'_> {
         body: Code,
     ) -> Run<Value> {
         if parameters.len() != arguments.len() {
-            return refuse(format!(
-                "`{}` or its closure with {} arguments",
-                function.name,
-                arguments.len()
-            ));
+            let what =
+                format!("`{}` or its closure with {} arguments", function.name, arguments.len());
+            return refuse_at(function.is_core.then_some(function.at), what, Remedy::CONTRACT);
         }
         let (frame, at) = (mem::replace(&mut self.frame, self.variables.len()), self.at);
         let caller = self.function.replace(function);
@@ -348,7 +360,7 @@ impl Machine<'_> {
             let argument = self.conform(argument, ty)?;
             let matches = self.bind(pattern, self.receive(argument, ty)?)?;
             self.declare(pattern, ty);
-            if matches { Ok(()) } else { refuse("this pattern") }
+            if matches { Ok(()) } else { refuse("this pattern", Remedy::PATTERN) }
         });
         let result = bound.and_then(|()| self.evaluate(body));
         self.variables.truncate(mem::replace(&mut self.frame, frame));
@@ -378,7 +390,7 @@ impl Machine<'_> {
                 match self.find((declared, name), true) {
                     Some(function) => self.invoke(function, arguments.to_vec()),
                     None if name == "default" => self.default(ty),
-                    None => refuse(format!("`{declared}::{name}` is not known")),
+                    None => refuse(format!("`{declared}::{name}` is not known"), Remedy::CONVERT),
                 }
             }
             (value, _) => Ok(value),
@@ -394,11 +406,14 @@ impl Machine<'_> {
             ("bool", _) => Ok(FALSE.into()),
             ("[;]", _) => self.array(ty, &mut |m, _| m.default(&ty.arguments[0])),
             (_, Some((shape, 0))) => {
-                let fields =
-                    shape.fields.iter().map(|field| self.default(&field.ty)).collect::<Run<_>>()?;
+                let fields = shape
+                    .fields
+                    .iter()
+                    .map(|field| due_to(field.at, self.default(&field.ty)))
+                    .collect::<Run<_>>()?;
                 self.construct(shape, 0, fields)
             }
-            _ => refuse(format!("the default of `{}`", ty.name)),
+            _ => refuse(format!("the default of `{}`", ty.name), Remedy::DEFAULT),
         }
     }
 
@@ -410,7 +425,7 @@ impl Machine<'_> {
         let length =
             ty.length.map(|length| self.enter(self.current(), &[], &[], Vec::new(), length));
         let Some(Value::Scalar(Term::Int(length), _)) = length.transpose()? else {
-            return refuse("the length of this array");
+            return refuse("the length of this array", Remedy::DATA);
         };
         (0..length).map(|k| element(self, k)).collect::<Run<_>>().map(Value::items)
     }
@@ -429,6 +444,12 @@ impl Machine<'_> {
 
     pub(super) fn sort(&mut self, ty: &Type) -> Run<Name> {
         if ty.name.is_empty() { Ok("Int") } else { Ok(self.any(ty, "", &[])?.term("")?.sort()) }
+    }
+
+    /// Returns whether a name without a declaration is not that of a library type or a parameter.
+    fn is_missing(&self, ty: Name) -> bool {
+        let is_parameter = self.program.shapes.values().any(|shape| shape.generics.contains(&ty));
+        ty.starts_with(char::is_uppercase) && !lists(RESERVED, ty) && !is_parameter
     }
 
     /// Returns any value of a type. It consists of uninterpreted functions of `keys`.
@@ -453,7 +474,7 @@ impl Machine<'_> {
             ("bool", _) => symbol("", "Bool", None).into(),
             (sort, _) if self.program.sorts.contains(&sort) => symbol("", sort, None).into(),
             ("Box", [inner]) if self.resolved(inner).name == "Option" => {
-                return refuse("a boxed `Option`");
+                return refuse("a boxed `Option`", Remedy::DATA);
             }
             ("Box" | "&", [inner]) => self.any(inner, name, keys)?,
             ("[;]", [element]) => {
@@ -486,11 +507,15 @@ impl Machine<'_> {
                 let fields = shape.fields.iter().map(|field| {
                     let name =
                         format!("{name}.{}.{}", field.variant, field.name).replace("..", ".");
-                    self.any(&instance(&field.ty, &shape.generics, arguments), &name, keys)
+                    let ty = instance(&field.ty, &shape.generics, arguments);
+                    due_to(field.at, self.any(&ty, &name, keys))
                 });
                 Value::Data(shape, tag, fields.collect::<Run<_>>()?)
             }
-            _ => return refuse(format!("any value of the type `{}`", ty.name)),
+            (name, _) if self.is_missing(name) => {
+                return self.unknown(&[name], format!("there is no type `{name}`"));
+            }
+            _ => return refuse(format!("a field of the type `{}`", ty.name), Remedy::DATA),
         })
     }
 }

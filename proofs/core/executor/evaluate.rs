@@ -2,9 +2,10 @@
 
 use super::calls::is_plain;
 use super::machine::{Machine, Rule};
+use super::refusal::Remedy;
 use super::syntax::{Closure, Code, Key, Kind, Pattern, Shape, Type};
 use super::term::{FALSE, Name, Term, ZERO, and};
-use super::value::{Captured, Part, Place, Run, Stop, Value, Variable, now, refuse};
+use super::value::{Captured, Part, Place, Run, Stop, Value, Variable, now, refuse, refuse_at};
 
 /// The number of rounds with symbolic decisions after which a loop without an invariant must end.
 const ROUNDS: usize = 16;
@@ -97,9 +98,9 @@ impl Machine<'_> {
                 Ok(Term::Bool(matches).into())
             }
             Kind::Require(binding, _) if self.holds(&[binding], size)? => Ok(Value::unit()),
-            Kind::Require(_, otherwise) => {
-                self.evaluate(otherwise).and(refuse("a pattern that does not match"))
-            }
+            Kind::Require(_, otherwise) => self
+                .evaluate(otherwise)
+                .and(refuse("a pattern that does not match", Remedy::PATTERN)),
             Kind::If(conditions, then, otherwise) => {
                 let branch = if self.holds(conditions, size)? { then } else { otherwise };
                 self.within(size, branch)
@@ -123,7 +124,7 @@ impl Machine<'_> {
             Kind::Return(value) => Err(Stop::Return(self.evaluate(value)?)),
             Kind::Continue => Err(Stop::Continue),
             Kind::Break => Err(Stop::Break),
-            _ => refuse("this expression"),
+            _ => refuse("this expression", Remedy::CONTROL),
         }
     }
 
@@ -172,7 +173,11 @@ impl Machine<'_> {
             Ok((value.clone().load()?, value))
         };
         let (before, holds) = (read(self)?, self.holds(guard, size)?);
-        if before == read(self)? { Ok(holds) } else { refuse("a guard changes the matched value") }
+        if before == read(self)? {
+            Ok(holds)
+        } else {
+            refuse("a guard changes the matched value", Remedy::GUARD)
+        }
     }
 
     /// Returns the storage for a variable or temporary of the current function.
@@ -200,7 +205,10 @@ impl Machine<'_> {
             Value::Data(shape, _, fields) if let Some(field) = shape.field(variant, name) => {
                 Ok(fields[field.index].clone())
             }
-            other => self.unknown(format!("{} has no field `{name}`", other.type_name())),
+            other => self.unknown(
+                &[other.type_name()],
+                format!("{} has no field `{name}`", other.type_name()),
+            ),
         }
     }
 
@@ -250,22 +258,27 @@ impl Machine<'_> {
                 };
                 self.store(&place, &value)
             }
-            _ => refuse("an assignment to this expression"),
+            _ => refuse("an assignment to this expression", Remedy::STATEMENT),
         }
     }
 
     fn literal(&mut self, key: Key, written: &[(Name, Code)], rest: Option<Code>) -> Run<Value> {
         let Some((shape, variant)) = self.constructor(key) else {
-            return refuse(format!("the type `{}`", key.1));
+            return self.unknown(&[key.0], format!("the type `{}` is not known", key.1));
         };
         let written = written.iter().map(|(name, code)| Ok((*name, self.evaluate(code)?)));
         let written: Vec<(Name, Value)> = written.collect::<Run<_>>()?;
+        let has_rest = rest.is_some();
         let rest = rest.map_or(Ok(Value::unit()), |rest| self.evaluate(rest))?;
         let rest = self.conform(rest, &Type::named(shape.name))?.load()?;
         let fields = shape.fields_of(variant).map(|field| {
             match written.iter().find(|(name, _)| *name == field.name) {
                 Some((_, value)) => Ok(value.clone()),
-                None => self.field(rest.clone(), "", field.name),
+                None if has_rest => self.field(rest.clone(), "", field.name),
+                None => {
+                    let what = format!("{} gives `{}` no value", self.at, field.name);
+                    refuse_at(field.at, what, Remedy::HARNESS)
+                }
             }
         });
         let fields = fields.collect::<Run<_>>()?;
@@ -310,7 +323,12 @@ impl Machine<'_> {
                     }
                     (Value::Data(shape, ..), None) if shape.name == key.1 => (*shape, ZERO, 0),
                     _ => {
-                        return refuse(format!("the pattern `{}` for {}", key.1, data.type_name()));
+                        let what = format!("the pattern `{}` for {}", key.1, data.type_name());
+                        return if self.is_for_core() {
+                            refuse(what, Remedy::PATTERN)
+                        } else {
+                            self.unknown(&[key.0], what)
+                        };
                     }
                 };
                 if !self.is_variant(tag, variant, shape.variants.len())? {
@@ -358,7 +376,11 @@ impl Machine<'_> {
                 _ if has_slots => return Ok(Value::unit()),
                 item => item,
             };
-            if m.bind(pattern, item)? { m.within(size, body) } else { refuse("this pattern") }
+            if m.bind(pattern, item)? {
+                m.within(size, body)
+            } else {
+                refuse("this pattern", Remedy::PATTERN)
+            }
         };
         let is_uncertain =
             |item: &Value| has_slots && matches!(item, Value::Data(_, Term::Node(_), _));
@@ -472,6 +494,9 @@ fn part_of(place: Place, variant: &str, name: &str) -> Run<Place> {
         Value::Data(shape, ..) if let Some(field) = shape.field(variant, name) => {
             Ok(place.to(Part::Field(field)))
         }
-        other => refuse(format!("{} has no field `{name}` that can be changed", other.type_name())),
+        other => {
+            let what = format!("{} has no field `{name}` that can be changed", other.type_name());
+            refuse(what, Remedy::BORROW)
+        }
     }
 }

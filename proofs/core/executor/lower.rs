@@ -1,5 +1,6 @@
 //! The closed list of Rust expressions, patterns and types. Everything else is refused.
 
+use super::refusal::{Refusal, Remedy};
 use super::syntax::{At, Closure, Code, Key, Kind, Pattern, Type};
 use super::term::{Name, Term, intern};
 use syn::parse::ParseStream;
@@ -7,8 +8,8 @@ use syn::punctuated::Punctuated;
 use syn::spanned::Spanned;
 use syn::{BinOp, Expr, Lit, Pat, Stmt, Token, UnOp};
 
-/// A result whose error begins with a file and line.
-pub type Lowered<T> = Result<T, String>;
+/// A result whose error has a file and line.
+pub type Lowered<T> = Result<T, Refusal>;
 
 /// The items of other crates that the core may import, or name by their full path.
 pub const IMPORTS: &str = "alloc::vec alloc::vec::Vec alloc::boxed::Box alloc::borrow::Cow \
@@ -47,9 +48,10 @@ impl Lowering {
         At { file: self.file, line: start.line, column: start.column }
     }
 
-    pub fn refuse<T>(&self, node: &impl Spanned, what: &str) -> Lowered<T> {
+    pub fn refuse<T>(&self, node: &impl Spanned, what: &str, remedy: Remedy) -> Lowered<T> {
         let text = node.span().source_text().unwrap_or_default();
-        Err(format!("{}: {what}: `{}`", self.at(node), text.lines().next().unwrap_or_default()))
+        let what = format!("{what}: `{}`", text.lines().next().unwrap_or_default());
+        Err(Refusal::new(Some(self.at(node)), what, remedy))
     }
 
     /// Returns the item that a path names. This is right because no two items have one name.
@@ -67,11 +69,11 @@ impl Lowering {
         match *local {
             // A variable could hide the function.
             [item] if names.len() > 1 && item.starts_with(|x: char| !x.is_uppercase()) => {
-                self.refuse(path, "the full path of a function")
+                self.refuse(path, "the full path of a function", Remedy::PATH)
             }
             [item] if self.is_trusted || !lists(TRUSTED, item) => Ok(("", own(item))),
             [owner, item] => Ok((own(owner), item)),
-            _ => self.refuse(path, "this path"),
+            _ => self.refuse(path, "this path", Remedy::PATH),
         }
     }
 
@@ -158,7 +160,7 @@ impl Lowering {
                 let fields = fields.collect::<Lowered<_>>()?;
                 Pattern::Data(self.key(path)?, fields)
             }
-            _ => return self.refuse(pattern, "this pattern"),
+            _ => return self.refuse(pattern, "this pattern", Remedy::PATTERN),
         })
     }
 
@@ -190,7 +192,7 @@ impl Lowering {
                     let otherwise = self.optional(at, init.diverge.as_ref().map(|(_, x)| &**x))?;
                     code(at, Kind::Require(code(at, Kind::Let(pattern, value)), otherwise))
                 }
-                _ => return self.refuse(statement, "this statement"),
+                _ => return self.refuse(statement, "this statement", Remedy::STATEMENT),
             };
             list.push(self.statement(lowered));
         }
@@ -238,7 +240,7 @@ impl Lowering {
                 {
                     Kind::Scalar(Term::Int(value.into()), lists("u64 usize", number.suffix()))
                 }
-                _ => return self.refuse(literal, "this literal"),
+                _ => return self.refuse(literal, "this literal", Remedy::DATA),
             },
             Expr::Path(syn::ExprPath { qself: None, path, .. }) => {
                 self.names.push(self.key(path)?.1);
@@ -256,7 +258,7 @@ impl Lowering {
                 UnOp::Deref(_) => Kind::Deref(self.expression(&unary.expr)?),
                 UnOp::Not(_) => Kind::Not(self.expression(&unary.expr)?),
                 UnOp::Neg(_) if !self.is_core => Kind::Library("negate", self.all([&*unary.expr])?),
-                _ => return self.refuse(unary, "this operator"),
+                _ => return self.refuse(unary, "this operator", Remedy::OPERATOR),
             },
             Expr::Binary(binary) => self.binary(binary)?,
             Expr::Assign(x) => Kind::Assign(self.expression(&x.left)?, self.expression(&x.right)?),
@@ -274,7 +276,7 @@ impl Lowering {
                         Kind::Library("range_to", ends)
                     }
                     (None, _, None) => Kind::Library("range_full", ends),
-                    _ => return self.refuse(range, "this range"),
+                    _ => return self.refuse(range, "this range", Remedy::RANGE),
                 }
             }
             Expr::Struct(syn::ExprStruct { qself: None, path, fields, rest, .. }) => {
@@ -336,7 +338,7 @@ impl Lowering {
                 let (is_move, names) = (closure.capture.is_some(), self.names[first..].to_vec());
                 Kind::Closure(Closure { parameters, body: self.statement(body), is_move, names })
             }
-            _ => return self.refuse(expression, "this expression"),
+            _ => return self.refuse(expression, "this expression", Remedy::of(expression)),
         })
     }
 
@@ -351,7 +353,7 @@ impl Lowering {
             && self.is_core
             && pattern.span().source_text().is_none_or(|text| text.contains('|'))
         {
-            return self.refuse(pattern, "a guard after alternatives");
+            return self.refuse(pattern, "a guard after alternatives", Remedy::GUARD);
         }
         Ok((
             self.pattern(pattern)?,
@@ -375,7 +377,7 @@ impl Lowering {
             BinOp::Div(_) => Kind::Library("divide", vec![a, b]),
             BinOp::Add(_) if !self.is_core => Kind::Library("add", vec![a, b]),
             BinOp::Sub(_) if !self.is_core => Kind::Library("subtract", vec![a, b]),
-            _ => return self.refuse(binary, "this operator"),
+            _ => return self.refuse(binary, "this operator", Remedy::OPERATOR),
         })
     }
 
@@ -392,7 +394,7 @@ impl Lowering {
             Some(Some(syn::GenericArgument::Type(ty))) if method == "collect" => {
                 Ok(code(at, Kind::Typed(result, self.ty(ty))))
             }
-            Some(_) => self.refuse(call, "these type arguments"),
+            Some(_) => self.refuse(call, "these type arguments", Remedy::DECLARE),
         }
     }
 
@@ -417,7 +419,7 @@ impl Lowering {
             return Ok(Kind::Match(self.expression(&value)?, arms));
         }
         let Ok(list) = call.parse_body_with(Punctuated::<Expr, Token![,]>::parse_terminated) else {
-            return self.refuse(call, "this macro");
+            return self.refuse(call, "this macro", Remedy::MACRO);
         };
         let (list, is_debug) = (self.all(&list)?, Kind::Scalar(Term::Bool(false), false));
         // An assertion is proved, so its message is never evaluated.
@@ -426,7 +428,7 @@ impl Lowering {
             ("cfg", [(_, Kind::Path(("", "debug_assertions"), _))]) => return Ok(is_debug),
             ("assert" | "debug_assert", [condition, ..]) => *condition,
             ("assert_eq" | "debug_assert_eq", [a, b, ..]) => code(at, Kind::Compare("==", a, b)),
-            _ => return self.refuse(call, "this macro"),
+            _ => return self.refuse(call, "this macro", Remedy::MACRO),
         };
         let is_enabled =
             if name.starts_with("debug") { code(at, is_debug) } else { constant(true) };

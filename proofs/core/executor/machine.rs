@@ -3,6 +3,7 @@
 //! Each path runs from the start. A trail holds the decisions that it repeats.
 
 use super::program::Program;
+use super::refusal::{Refusal, Remedy};
 use super::solver::{Answer, Script, Solver};
 use super::syntax::{At, Function, Kind};
 use super::term::{FALSE, Name, TRUE, Term, and, forall, scope};
@@ -131,14 +132,11 @@ pub fn explore(
         let why = match run(&mut m) {
             Ok(value) => m.path.result.replace(value).and(None),
             Err(Stop::End) => None,
-            Err(Stop::Refused(why)) => Some(why),
-            Err(other) => Some(format!("{other:?}")),
+            Err(Stop::Refused(why)) => Some(*why),
+            Err(other) => Some(Refusal::new(None, format!("{other:?}"), Remedy::CONTROL)),
         };
         match why {
-            Some(why) if m.at_in_core == m.at || m.at_in_core == at => {
-                return Err(format!("{}: {why}", m.at));
-            }
-            Some(why) => return Err(format!("{}: {why} (in {})", m.at_in_core, m.at)),
+            Some(why) => return Err(m.locate(why).into()),
             None => trails = m.choices.others,
         }
         if !visit(m.path, solver) {
@@ -149,6 +147,16 @@ pub fn explore(
 }
 
 impl Machine<'_> {
+    /// Gives a refusal without a cause the line of the core that runs, or else that of the harness.
+    fn locate(&self, mut refusal: Refusal) -> Refusal {
+        let at = if self.at_in_core == At::default() { self.at } else { self.at_in_core };
+        if refusal.at.is_none() && at.file != self.at.file {
+            refusal.what += &format!(" (in {})", self.at);
+        }
+        refusal.at.get_or_insert(at);
+        refusal
+    }
+
     /// Returns the claim that a formula holds here, for all values of the open variables.
     fn closed(&self, formula: Term) -> Term {
         forall(&scope(), and(self.local.iter().copied()).implies(formula))
@@ -193,7 +201,7 @@ impl Machine<'_> {
     pub(super) fn is_possible(&mut self, formula: Term) -> Run<bool> {
         let formulas = [self.select("facts:ground"), self.local.clone(), vec![formula]].concat();
         let answer = self.solver.decide(&Script::new(&formulas, true), 0);
-        Ok(answer.map_err(Stop::Refused)? != Answer::Unsat)
+        Ok(answer.or_else(|why| refuse(why, Remedy::SOLVER))? != Answer::Unsat)
     }
 
     /// Returns the value of a condition that is constant, or literally a hypothesis. Hypotheses
@@ -282,9 +290,9 @@ impl Machine<'_> {
         {
             for (variable, new) in changes {
                 let merged = new.merge(condition, &variable.value.borrow());
-                variable
-                    .value
-                    .replace(merged.or_else(|_| refuse("changes that cannot be merged"))?);
+                variable.value.replace(
+                    merged.or_else(|_| refuse("changes that cannot be merged", Remedy::DECLARE))?,
+                );
             }
         }
         Ok(result)
@@ -316,7 +324,7 @@ impl Machine<'_> {
         let result = self.merged(false, run);
         self.local.pop();
         let Err(Stop::Impure(why)) = result else { return result };
-        refuse(format!("{why} in an iterator, a formula or a list"))
+        refuse(format!("{why} in an iterator, a formula or a list"), Remedy::LOOP)
     }
 
     /// Checks that the part `rest` of a place may be changed.
@@ -341,7 +349,11 @@ impl Machine<'_> {
         }
         forbidden.inspect(|name| self.goal(name, FALSE, &["facts"]));
         variable.written.set(now());
-        if variable.is_read_only { refuse("a `move` closure changes its copy") } else { Ok(()) }
+        if variable.is_read_only {
+            refuse("a `move` closure changes its copy", Remedy::CLOSURE)
+        } else {
+            Ok(())
+        }
     }
 
     pub(super) fn store(&mut self, place: &Place, new: &Value) -> Run<Value> {
@@ -349,9 +361,12 @@ impl Machine<'_> {
         if self.is_for_core() {
             let old = place.get()?;
             if self.overwrites_reference(place, &old) || !old.yields_to(new) {
-                return refuse("an assignment that replaces a reference, or a list of effects");
+                return refuse(
+                    "an assignment that replaces a reference, or a list of effects",
+                    Remedy::BORROW,
+                );
             } else if matches!(old, Value::Pending(..)) && new.type_name() == "Option" {
-                return refuse("an `Option` that may be boxed; declare its type");
+                return refuse("an `Option` that may be boxed", Remedy::DECLARE);
             } else if place.variable.created == 0 {
                 self.path.changes.push((self.at_in_core, describe(&place.path, "")));
             }

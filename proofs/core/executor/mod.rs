@@ -15,6 +15,7 @@ pub mod machine;
 pub mod program;
 mod protocol;
 mod references;
+pub mod refusal;
 pub mod solver;
 pub mod survey;
 pub mod syntax;

@@ -4,6 +4,7 @@
 //! second meaning, or give an operator another meaning than the derived one.
 
 use super::lower::{Lowered, Lowering, lists, name};
+use super::refusal::{Refusal, Remedy};
 use super::survey::{RESERVED, survey};
 use super::syntax::{Field, Function, Key, Pattern, Shape, Type};
 use super::term::{Name, intern};
@@ -52,7 +53,7 @@ pub struct Program {
     pub protocol: Description,
 }
 
-fn parse(file: &str, text: &str) -> Lowered<syn::File> {
+fn parse(file: &str, text: &str) -> Result<syn::File, String> {
     syn::parse_file(text).map_err(|error| format!("{file}:{}: {error}", error.span().start().line))
 }
 
@@ -67,22 +68,29 @@ pub fn split(name: Name) -> Key {
     name.split_once("::").unwrap_or(("", name))
 }
 
+pub fn joined((owner, name): Key) -> Name {
+    intern(format!("{owner}::{name}").trim_start_matches("::"))
+}
+
 impl Program {
     /// Loads the crate in the folder `core`, and the files of the harness.
-    pub fn load(core: &Path, harness: &[PathBuf]) -> Lowered<&'static Program> {
+    pub fn load(core: &Path, harness: &[PathBuf]) -> Result<&'static Program, String> {
         let read = |file: &Path| {
             quorate_text::read(file, 1 << 20)
                 .map_err(|error| format!("{}: {error}", file.display()))
         };
         let harness = harness.iter().map(|file| Ok((file.display().to_string(), read(file)?)));
-        Program::parse(&|file| read(&core.join(file)), &harness.collect::<Lowered<Vec<_>>>()?)
+        Program::parse(
+            &|file| read(&core.join(file)),
+            &harness.collect::<Result<Vec<_>, String>>()?,
+        )
     }
 
     /// Loads `lib.rs` and its modules, whose texts `core` returns, and the named texts of `harness`.
     pub fn parse(
-        core: &dyn Fn(&str) -> Lowered<String>,
+        core: &dyn Fn(&str) -> Result<String, String>,
         harness: &[(String, String)],
-    ) -> Lowered<&'static Program> {
+    ) -> Result<&'static Program, String> {
         let protocol = quorate_proofs::parse(quorate_proofs::WITH_CLIENTS)
             .map_err(|error| error.to_string())?;
         let (core_functions, functions, replacements, loops, shapes, aliases, models, sorts, steps) =
@@ -117,7 +125,7 @@ impl Program {
             let short = file.rsplit_once("harness/").map_or(&file[..], |(_, short)| short);
             Ok((intern(&format!("harness/{short}")), parse(file, text)?))
         });
-        let harness: Vec<(Name, syn::File)> = harness.collect::<Lowered<_>>()?;
+        let harness: Vec<(Name, syn::File)> = harness.collect::<Result<_, String>>()?;
         let added = harness.iter().flat_map(|(_, syntax)| attribute(&syntax.attrs, "reads"));
         for file in lowering.modules.iter().map(|x| intern(&format!("{x}.rs"))).chain(added) {
             files.push((file, parse(file, &core(file)?)?));
@@ -169,7 +177,7 @@ impl Program {
                 || self.aliases.contains_key(name(ident))
                 || lowering.is_core && is_odd
             {
-                return lowering.refuse(ident, "a second type with this name");
+                return lowering.refuse(ident, "a second type with this name", Remedy::NAME);
             }
         }
         match item {
@@ -178,16 +186,19 @@ impl Program {
             Item::Struct(x) if !lowering.is_core && attribute(&x.attrs, "sort") == [""] => {
                 self.sorts.push(name(&x.ident))
             }
-            Item::Struct(x) => self.shape(&x.generics, vec![("", &x.fields)], lowering),
+            Item::Struct(x) => {
+                self.shape(&x.ident, &x.generics, vec![("", &x.fields)], lowering)?
+            }
             Item::Enum(x)
                 if !x.variants.is_empty()
                     && x.variants.iter().all(|x| x.discriminant.is_none()) =>
             {
                 self.shape(
+                    &x.ident,
                     &x.generics,
                     x.variants.iter().map(|x| (name(&x.ident), &x.fields)).collect(),
                     lowering,
-                );
+                )?;
             }
             Item::Type(alias) if alias.generics.params.is_empty() => {
                 match attribute(&alias.attrs, "replaces")[..] {
@@ -202,32 +213,40 @@ impl Program {
             }
             Item::Fn(x) => self.function(&x.attrs, &x.vis, &x.sig, &x.block, lowering)?,
             Item::Impl(block) => return self.implementation(block, lowering),
-            _ => return lowering.refuse(item, "this item"),
+            _ => return lowering.refuse(item, "this item", Remedy::ITEM),
         }
         Ok(())
     }
 
     fn shape(
         &mut self,
+        identifier: &syn::Ident,
         generics: &syn::Generics,
         variants: Vec<(Name, &syn::Fields)>,
         lowering: &mut Lowering,
-    ) {
+    ) -> Lowered<()> {
         let generics = generics.type_params().map(|parameter| name(&parameter.ident)).collect();
-        let mut shape = Shape { name: lowering.owner, generics, ..Shape::default() };
+        let at = lowering.is_core.then(|| lowering.at(identifier));
+        let mut shape = Shape { name: lowering.owner, at, generics, ..Shape::default() };
         for (variant, fields) in variants {
             shape.variants.push(variant);
             for (k, field) in fields.iter().enumerate() {
                 let name = field.ident.as_ref().map_or(intern(&k.to_string()), name);
+                let ty = lowering.ty(&field.ty);
+                if ty.mentions("?") {
+                    return lowering.refuse(&field.ty, "a field of this type", Remedy::DATA);
+                }
                 shape.fields.push(Field {
                     index: shape.fields.len(),
                     variant,
                     name,
-                    ty: lowering.ty(&field.ty),
+                    ty,
+                    at: at.map(|_| lowering.at(&field.ty)),
                 });
             }
         }
         self.shapes.insert(shape.name, Box::leak(Box::new(shape)));
+        Ok(())
     }
 
     fn implementation(&mut self, block: &syn::ItemImpl, lowering: &mut Lowering) -> Lowered<()> {
@@ -238,10 +257,7 @@ impl Program {
             && (lowering.owner == "Vec" || !lists(RESERVED, lowering.owner));
         if lowering.is_core && !is_own || implemented.is_some_and(|(_, name)| !lists(TRAITS, name))
         {
-            return lowering.refuse(
-                &block.self_ty,
-                "this implementation; comparisons and clones must be derived",
-            );
+            return lowering.refuse(&block.self_ty, "this implementation", Remedy::DERIVE);
         }
         block.items.iter().try_for_each(|item| match item {
             ImplItem::Fn(x)
@@ -249,14 +265,14 @@ impl Program {
                     && implemented.is_none()
                     && lists(TRAIT_METHODS, name(&x.sig.ident)) =>
             {
-                lowering.refuse(&x.sig, "a method with the name of a trait's")
+                lowering.refuse(&x.sig, "a method with the name of a trait's", Remedy::NAME)
             }
             ImplItem::Fn(x) => self.function(&x.attrs, &x.vis, &x.sig, &x.block, lowering),
             ImplItem::Const(x) => {
                 self.constant("const", &x.ident, &x.ty, &x.expr, &x.vis, lowering)
             }
             ImplItem::Type(_) => Ok(()),
-            _ => lowering.refuse(item, "this item"),
+            _ => lowering.refuse(item, "this item", Remedy::ITEM),
         })
     }
 
@@ -298,7 +314,7 @@ impl Program {
         let is_odd = signature.asyncness.is_some()
             || signature.receiver().is_some_and(|x| x.colon_token.is_some());
         if is_odd || !lowering.is_trusted && step.len() + looping.len() + replaces.len() > 0 {
-            return lowering.refuse(signature, "this kind of function");
+            return lowering.refuse(signature, "this kind of function", Remedy::ITEM);
         }
         let result = if let syn::ReturnType::Type(_, ty) = &signature.output {
             lowering.ty(ty)
@@ -327,7 +343,11 @@ impl Program {
             .into_iter()
             .find_map(|name| Some(self.replacements.insert(split(name), (name, function))?.1)))
         {
-            Some(other) => Err(format!("{}: {} has the same attribute", function.at, other.at)),
+            Some(other) => lowering.refuse(
+                signature,
+                &format!("the same attribute as {}", other.at),
+                Remedy::HARNESS,
+            ),
             None => Ok(()),
         }
     }
@@ -340,7 +360,7 @@ impl Program {
         lowering: &mut Lowering,
     ) -> Lowered<&'static Function> {
         let key = (lowering.owner, name(identifier));
-        function.name = intern(format!("{}::{}", key.0, key.1).trim_start_matches("::"));
+        function.name = joined(key);
         (function.at, function.is_core) = (lowering.at(identifier), lowering.is_core);
         function.public = matches!(visibility, syn::Visibility::Public(_));
         function.statements = std::mem::take(&mut lowering.statements);
@@ -349,9 +369,10 @@ impl Program {
         let is_odd = key.1.starts_with(char::is_uppercase) == (function.keyword == "fn");
         let is_taken = lists(BUILTINS, key.1) || function.is_core && lists(RESERVED, key.1);
         if function.is_core && is_odd || is_taken && key.0.is_empty() {
-            return lowering.refuse(identifier, "this name");
+            return lowering.refuse(identifier, "this name", Remedy::NAME);
         } else if let Some(other) = table.get(&key) {
-            let why = format!("{}: {} has the same name", function.at, other.at);
+            let why = format!("{} has the same name", other.at);
+            let why = Refusal::new(Some(function.at), why, Remedy::NAME);
             (function.keyword, function.body) = ("duplicate", Some(Err(why.clone())));
             // The core may have several, such as `Vec::from`, as long as no step calls them.
             function.is_core.then_some(()).ok_or(why)?;
@@ -393,17 +414,14 @@ impl Program {
                     || original.keyword == "duplicate"
                     || lists("open seal", key.1)
             })) {
-                return Err(format!(
-                    "{}: `{}` conflicts with {}",
-                    original.at, original.name, other.at
-                ));
+                let what = format!("`{}` conflicts with {}", original.name, other.at);
+                return Err(Refusal::new(Some(original.at), what, Remedy::CONTRACT));
             } else if self.aliases.contains_key(key.0) && key.1 != "from"
                 || key.0.is_empty() && self.shapes.contains_key(key.1)
             {
-                return Err(format!(
-                    "{}: an item of an alias, or with the name of a type",
-                    original.at
-                ));
+                let what = "an item of an alias, or with the name of a type";
+                let remedy = if key.0.is_empty() { Remedy::NAME } else { Remedy::DERIVE };
+                return Err(Refusal::new(Some(original.at), what, remedy));
             }
         }
         for Step { name: cases, function, .. } in std::mem::take(&mut self.steps) {
@@ -413,7 +431,10 @@ impl Program {
                     self.protocol.actions.iter().map(|x| Some(intern(&x.name))).collect()
                 }
                 None if cases.is_empty() => vec![None],
-                None => return Err(format!("{}: there is no enum {cases}", function.at)),
+                None => {
+                    let what = format!("there is no enum {cases}");
+                    return Err(Refusal::new(Some(function.at), what, Remedy::rename(function.at)));
+                }
             };
             let name = |argument: Option<Name>| {
                 argument.map_or(function.name.into(), |x| format!("{}.{x}", function.name))

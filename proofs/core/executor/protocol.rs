@@ -3,6 +3,7 @@
 
 use super::machine::Machine;
 use super::program::Program;
+use super::refusal::Remedy;
 use super::syntax::{Field, Shape, Type};
 use super::term::{Name, TRUE, Term, ZERO, and, forall, intern, or, scoped};
 use super::value::Value::{Items, Text};
@@ -46,9 +47,11 @@ impl Program {
                 variant: "",
                 name: intern(&symbol.name),
                 ty: Type { name: "Map", arguments, length: None },
+                at: None,
             }
         });
         let shape = Shape {
+            at: None,
             name: "Abstract",
             generics: vec![],
             variants: vec![""],
@@ -77,7 +80,7 @@ impl<'a> Meaning<'a> {
     fn symbol(&self, state: &Value, name: &str) -> Run<(Part, std::rc::Rc<Lambda>)> {
         match self.shape.field("", name).map(Part::Field) {
             Some(part) if let Value::Map(map) = state.part(part)? => Ok((part, map)),
-            _ => refuse(format!("`{name}` is not a map")),
+            _ => refuse(format!("`{name}` is not a map"), Remedy::HARNESS),
         }
     }
 
@@ -130,7 +133,7 @@ impl<'a> Meaning<'a> {
                 sign(forall(&values, are_natural(variables, &values).implies(sign(body?))))
             }
             Expression::Variable(name) | Expression::Call { definition: name, .. } => {
-                return refuse(format!("`{name}` is not known"));
+                return refuse(format!("`{name}` is not known"), Remedy::HARNESS);
             }
         })
     }
@@ -223,7 +226,9 @@ impl Machine<'_> {
             == action.parameters.len()
         {
             true => Ok(meaning(now, after).with(&action.parameters, &terms(values)?)),
-            false => refuse(format!("{} with {} arguments", action.name, values.len())),
+            false => {
+                refuse(format!("{} with {} arguments", action.name, values.len()), Remedy::HARNESS)
+            }
         };
         match (name, &arguments[..], action) {
             ("claim", [a, Text(name)], _) => {
@@ -234,7 +239,7 @@ impl Machine<'_> {
                     .map(|axiom| &axiom.formula);
                 let Some(formula) = axiom.or(protocol.claim(name).map(|claim| &claim.formula))
                 else {
-                    return refuse(format!("no claim `{name}`"));
+                    return refuse(format!("no claim `{name}`"), Remedy::HARNESS);
                 };
                 Ok(meaning(a, a).term(formula)?.into())
             }
@@ -265,7 +270,7 @@ impl Machine<'_> {
             ("updates", [a, b, _, Items(values)], Some(action)) => {
                 performing(a, b, action, values)?.updates(action).map(pairs)
             }
-            _ => refuse(format!("`{name}` with these arguments")),
+            _ => refuse(format!("`{name}` with these arguments"), Remedy::HARNESS),
         }
     }
 }

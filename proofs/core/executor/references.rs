@@ -7,6 +7,7 @@
 
 use super::lower::lists;
 use super::machine::Machine;
+use super::refusal::Remedy;
 use super::syntax::{Code, Key, Kind, Pattern, Type};
 use super::value::{Part, Place, Run, Value, refuse};
 
@@ -67,7 +68,7 @@ impl Machine<'_> {
     pub(super) fn lend(&self, place: Place) -> Run<Value> {
         let may_share = place.variable.may_share.get();
         if self.is_for_core() && self.declared(&place).map_or(may_share, |ty| self.may_share(ty)) {
-            return refuse("a `&mut` to a place that may hold a `&`; declare a type without one");
+            return refuse("a `&mut` to a place that may hold a `&`", Remedy::BORROW);
         }
         Ok(Value::Ref(place))
     }
@@ -111,9 +112,10 @@ impl Machine<'_> {
                 ty.name == "impl" && matches!(&ty.arguments[..], [x] if x.name == "Fn");
             if !only_reads && !lists("& &mut", ty.name) && argument.borrows() {
                 let name = original.name;
-                return refuse(format!(
-                    "`{name}` has a contract that does not cover this `&mut` or closure"
-                ));
+                return refuse(
+                    format!("`{name}` has a contract that does not cover this `&mut` or closure"),
+                    Remedy::CONTRACT,
+                );
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! Refuses what could change the meaning of the core from a distance, even in code that never runs.
 
 use super::lower::{IMPORTS, Lowered, Lowering, lists, name};
+use super::refusal::Remedy;
 use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 use syn::{Item, UseTree};
@@ -36,9 +37,15 @@ pub fn survey(
 }
 
 impl Survey<'_> {
-    fn require(&mut self, holds: bool, node: &impl syn::spanned::Spanned, what: &str) {
+    fn require(
+        &mut self,
+        holds: bool,
+        node: &impl syn::spanned::Spanned,
+        what: &str,
+        remedy: Remedy,
+    ) {
         if !holds && self.result.is_ok() {
-            self.result = self.lowering.refuse(node, what);
+            self.result = self.lowering.refuse(node, what, remedy);
         }
     }
 
@@ -64,14 +71,14 @@ impl Survey<'_> {
 
 impl<'ast> Visit<'ast> for Survey<'_> {
     fn visit_item(&mut self, item: &'ast Item) {
-        self.require(!self.is_in_item, item, "an item inside of another");
+        self.require(!self.is_in_item, item, "an item inside of another", Remedy::ITEM);
         self.is_in_item = true;
         visit::visit_item(self, item);
         self.is_in_item = false;
     }
 
     fn visit_item_use(&mut self, import: &'ast syn::ItemUse) {
-        self.require(self.is_plain(&import.tree, ""), import, "this import");
+        self.require(self.is_plain(&import.tree, ""), import, "this import", Remedy::PATH);
         visit::visit_item_use(self, import);
     }
 
@@ -88,7 +95,7 @@ impl<'ast> Visit<'ast> for Survey<'_> {
                         .is_ok_and(|x| x.tokens.to_string().contains("overflowing"))
             }
         };
-        self.require(is_known, attribute, "this attribute");
+        self.require(is_known, attribute, "this attribute", Remedy::ATTRIBUTE);
     }
 
     fn visit_generics(&mut self, generics: &'ast syn::Generics) {
@@ -105,12 +112,13 @@ impl<'ast> Visit<'ast> for Survey<'_> {
             are_free && are_plain && generics.where_clause.is_none(),
             generics,
             "these generics",
+            Remedy::GENERICS,
         );
         visit::visit_generics(self, generics);
     }
 
     fn visit_expr_unsafe(&mut self, block: &'ast syn::ExprUnsafe) {
-        self.require(false, block, "unsafe code");
+        self.require(false, block, "unsafe code", Remedy::ITEM);
     }
 
     fn visit_macro(&mut self, call: &'ast syn::Macro) {
@@ -121,15 +129,21 @@ impl<'ast> Visit<'ast> for Survey<'_> {
                 lists("impl unsafe include", word) || self.is_outside && word == "crate"
             });
         let is_known = lists(MACROS, call.path.get_ident().map_or("?", name));
-        self.require(is_known && !hides && text.is_ascii(), call, "this macro");
+        self.require(is_known && !hides && text.is_ascii(), call, "this macro", Remedy::MACRO);
     }
 
     fn visit_ident(&mut self, identifier: &'ast syn::Ident) {
-        self.require(name(identifier).is_ascii(), identifier, "a name that Rust normalizes");
+        self.require(
+            name(identifier).is_ascii(),
+            identifier,
+            "a name that Rust normalizes",
+            Remedy::NAME,
+        );
         self.require(
             !self.is_outside || identifier != "crate",
             identifier,
             "a path into another crate than the core",
+            Remedy::PATH,
         );
     }
 
@@ -138,7 +152,7 @@ impl<'ast> Visit<'ast> for Survey<'_> {
 
     fn visit_type_reference(&mut self, to: &'ast syn::TypeReference) {
         let holds_shared = to.mutability.is_some() && self.lowering.ty(&to.elem).is_shared();
-        self.require(!holds_shared, to, "a `&mut` to a `&`");
+        self.require(!holds_shared, to, "a `&mut` to a `&`", Remedy::BORROW);
         visit::visit_type_reference(self, to);
     }
 }

@@ -1,5 +1,6 @@
 //! The language that the executor evaluates. `lower` translates Rust into it.
 
+use super::refusal::Refusal;
 use super::term::{Name, intern};
 use std::sync::LazyLock;
 
@@ -36,7 +37,11 @@ impl Type {
 
     /// Returns whether the type mentions a `&`.
     pub fn is_shared(&self) -> bool {
-        self.name == "&" || self.arguments.iter().any(Type::is_shared)
+        self.mentions("&")
+    }
+
+    pub fn mentions(&self, name: Name) -> bool {
+        self.name == name || self.arguments.iter().any(|argument| argument.mentions(name))
     }
 }
 
@@ -44,6 +49,8 @@ impl Type {
 #[derive(Debug, Default)]
 pub struct Shape {
     pub name: Name,
+    /// The declaration, if it is in the core.
+    pub at: Option<At>,
     pub generics: Vec<Name>,
     pub variants: Vec<Name>,
     pub fields: Vec<Field>,
@@ -56,6 +63,8 @@ pub struct Field {
     pub variant: Name,
     pub name: Name,
     pub ty: Type,
+    /// The declaration, if it is in the core.
+    pub at: Option<At>,
 }
 
 impl Shape {
@@ -66,9 +75,11 @@ impl Shape {
                 variant: "",
                 name: intern(&index.to_string()),
                 ty: Type::default(),
+                at: None,
             };
             std::array::from_fn(|size| Shape {
                 name: "()",
+                at: None,
                 generics: vec![],
                 variants: vec![""],
                 fields: (0..size).map(field).collect(),
@@ -98,7 +109,7 @@ pub struct Function {
     pub parameters: Vec<(Pattern, Type)>,
     pub result: Type,
     /// The body, or why it is refused.
-    pub body: Option<Result<Code, String>>,
+    pub body: Option<Result<Code, Refusal>>,
     /// "fn", "const" or "static".
     pub keyword: Name,
     pub is_core: bool,

@@ -3,17 +3,21 @@
 //! Values are immutable. `&T` and `Box<T>` are the value itself, and `&mut T` is a path to a place.
 //! This is right for code that the borrow checker accepts, and that has neither `unsafe` nor cells.
 
-use super::syntax::{Closure, Field, Function, Shape};
+use super::refusal::{Refusal, Remedy};
+use super::syntax::{At, Closure, Field, Function, Shape};
 use super::term::{self, Name, Operator, TRUE, Term, ZERO, and, forall, or, scoped};
 use rustc_hash::FxHashMap;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
+/// The name of the type of a [`Value::Pending`].
+pub const UNDECLARED: Name = "a value of an undeclared type";
+
 /// Why an evaluation has no value.
 #[derive(Debug)]
 pub enum Stop {
     /// The executor does not know the meaning of the code. The proof fails.
-    Refused(String),
+    Refused(Box<Refusal>),
     /// The paths of the computation cannot be merged into one value.
     Impure(&'static str),
     /// The path has no more goals.
@@ -25,8 +29,22 @@ pub enum Stop {
 
 pub type Run<T> = Result<T, Stop>;
 
-pub fn refuse<T>(why: impl Into<String>) -> Run<T> {
-    Err(Stop::Refused(why.into()))
+/// Refuses the code that runs.
+pub fn refuse<T>(what: impl Into<String>, remedy: Remedy) -> Run<T> {
+    refuse_at(None, what, remedy)
+}
+
+/// Refuses a declaration, or else the code that runs.
+pub fn refuse_at<T>(at: Option<At>, what: impl Into<String>, remedy: Remedy) -> Run<T> {
+    Err(Stop::Refused(Refusal::new(at, what, remedy).into()))
+}
+
+/// Attributes a refusal to a declaration, unless it already has a cause.
+pub fn due_to(at: Option<At>, mut result: Run<Value>) -> Run<Value> {
+    if let Err(Stop::Refused(refusal)) = &mut result {
+        refusal.at = refusal.at.or(at);
+    }
+    result
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -126,7 +144,11 @@ impl Place {
     /// Returns the value for `*`. Rust may have dereferenced a `&mut &mut T` without a sign.
     pub fn target(&self) -> Run<Value> {
         let value = self.get()?;
-        if matches!(value, Value::Ref(_)) { refuse("a `&mut` to a `&mut`") } else { Ok(value) }
+        if matches!(value, Value::Ref(_)) {
+            refuse("a `&mut` to a `&mut`", Remedy::BORROW)
+        } else {
+            Ok(value)
+        }
     }
 
     /// Returns the place behind all references in this one.
@@ -151,7 +173,10 @@ impl Lambda {
 
     pub fn apply(&self, arguments: &[Term]) -> Run<Value> {
         if !arguments.iter().map(|argument| argument.sort()).eq(self.sorts()) {
-            return refuse(format!("the arguments of this map have the sorts {:?}", self.sorts()));
+            return refuse(
+                format!("the arguments of this map have the sorts {:?}", self.sorts()),
+                Remedy::HARNESS,
+            );
         }
         self.body.substitute(&mut self.parameters.iter().copied().zip(arguments.to_vec()).collect())
     }
@@ -194,7 +219,7 @@ impl Value {
         match self {
             Value::Items(items) => Ok((Term::Int(items.len() as i128), ZERO)),
             Value::List(list) => Ok((list.0, list.1)),
-            _ => refuse(format!("expected a list, found {}", self.type_name())),
+            _ => refuse(format!("expected a list, found {}", self.type_name()), Remedy::DECLARE),
         }
     }
 
@@ -208,7 +233,11 @@ impl Value {
         match self {
             Value::Scalar(term, _) if sort.is_empty() || term.sort() == sort => Ok(*term),
             Value::Ref(place) => place.get()?.term(sort),
-            _ => refuse(format!("expected a scalar {sort}, found {}", self.type_name())),
+            Value::Scalar(..) if sort == "Bool" => refuse("this operator", Remedy::OPERATOR),
+            _ => refuse(
+                format!("expected a scalar {sort}, found {}", self.type_name()),
+                Remedy::DECLARE,
+            ),
         }
     }
 
@@ -218,7 +247,7 @@ impl Value {
             Value::Data(shape, ..) => shape.name,
             Value::Items(_) | Value::List(_) => "List",
             Value::Absent => "an absent value",
-            Value::Pending(..) => "a value of an undeclared type",
+            Value::Pending(..) => UNDECLARED,
             Value::Text(_) => "a string",
             Value::Ref(_) => "a reference",
             Value::Map(_) | Value::Closure(_) | Value::Item(..) => "a function",
@@ -241,7 +270,7 @@ impl Value {
                     item.merge(k.equals(Term::Int(at as i128)), &later)
                 })
             }
-            _ => refuse(format!("{} has no such part", self.type_name())),
+            _ => refuse(format!("{} has no such part", self.type_name()), Remedy::DECLARE),
         }
     }
 
@@ -265,7 +294,7 @@ impl Value {
                     self.at(k)?.updated(rest, and([guard, k.equals(*at)]), new)
                 })
             }
-            _ => refuse(format!("{} has no such part", self.type_name())),
+            _ => refuse(format!("{} has no such part", self.type_name()), Remedy::DECLARE),
         }
     }
 
@@ -365,7 +394,7 @@ impl Value {
                 });
                 Value::Ref(Place { variable: place.variable.clone(), path: path.collect() })
             }
-            _ => return refuse(format!("{} in a list or map", self.type_name())),
+            _ => return refuse(format!("{} in a list or map", self.type_name()), Remedy::LOOP),
         })
     }
 
@@ -386,7 +415,7 @@ impl Value {
                 a.equals(other.term(a.sort())?)
             }
             (Value::Data(shape, ..), _) if shape.name == "Iter" => {
-                return refuse("a comparison of ranges");
+                return refuse("a comparison of ranges", Remedy::COMPARE);
             }
             (Value::Data(shape, a, ours), Value::Data(same, b, theirs)) if shape == same => {
                 let mut cases = Vec::new();
@@ -405,7 +434,9 @@ impl Value {
                 }
                 or([if less { a.below(*b) } else { !TRUE }, and([a.equals(*b), and(cases)])])
             }
-            _ if less => return refuse(format!("the order of {}", self.type_name())),
+            _ if less => {
+                return refuse(format!("the order of {}", self.type_name()), Remedy::COMPARE);
+            }
             (Value::Text(a), Value::Text(b)) => Term::Bool(a == b),
             (Value::Items(a), Value::Items(b)) => {
                 let pairs = a.iter().zip(b.iter()).map(|(a, b)| equal(a, b));
@@ -425,7 +456,12 @@ impl Value {
                 let (x, same) = scoped(&a.sorts(), |x| equal(&a.apply(x)?, &b.apply(x)?));
                 forall(&x, same?)
             }
-            _ => return refuse(format!("{} == {}", self.type_name(), other.type_name())),
+            _ => {
+                return refuse(
+                    format!("{} == {}", self.type_name(), other.type_name()),
+                    Remedy::DECLARE,
+                );
+            }
         })
     }
 }

@@ -100,13 +100,17 @@ impl mem {
 impl Box {
     /// A box is its content here, so `Box::as_mut` would be mistaken for `Option::as_mut`.
     pub fn new(value: _) -> _ {
-        if is_option(value) { refuse("a boxed `Option`") } else { unborrowed(value) }
+        if is_option(value) {
+            refuse("a boxed `Option`", "Use the `Option` without the box")
+        } else {
+            unborrowed(value)
+        }
     }
 }
 
 /// Refuses a `&mut` where the library would treat it as the value behind it.
 fn unborrowed(value: _) -> _ {
-    if borrows(value) { refuse("a copy of a `&mut` or closure") } else { value }
+    if borrows(value) { refuse("a copy of a `&mut` or closure", "Use the original") } else { value }
 }
 
 impl Bool {
@@ -130,7 +134,11 @@ fn narrow(number: _) -> u32 {
 }
 /// Returns a number if its type is known to have 64 bits. A literal alone does not tell that.
 fn of_64_bits(number: _) -> u64 {
-    if is_wide(number) { number } else { refuse("an integer that may not have 64 bits") }
+    if is_wide(number) {
+        number
+    } else {
+        refuse("an integer that may not have 64 bits", "Use `u64`, as in `1u64` or `x: u64`")
+    }
 }
 
 impl u64 {
@@ -411,7 +419,7 @@ impl List {
     pub fn sort_unstable_by(&mut self, compare: _) {
         let (a, b) = (named::<Index>("sorted.a"), named::<Index>("sorted.b"));
         if !is_constant(self.len()) || !same(list(1, 0, |_| compare(a, b)), [b.cmp(a)]) {
-            refuse("this order");
+            refuse("this order", "Use `sort_unstable_by(|a, b| b.cmp(a))` on an array of `Index`");
         }
         // Element k is the greatest index that more than k elements reach.
         let ranked = mapped(*self, |x| (x, self.iter().filter(|y| y >= x).count()));
@@ -505,7 +513,7 @@ impl Iter {
     /// Supports only the iterator of an `Option`.
     pub fn flat_map(self, f: _) -> Iter {
         if !same(length(self.slots) == 1, true) {
-            refuse("`flat_map` of this iterator");
+            refuse("`flat_map` of this iterator", "Write a `for` loop");
         }
         Iter { slots: list(1, 0, |_| self.slots[0].map_or([], |item| slots_of(f(item))))[0] }
     }

@@ -7,6 +7,11 @@ struct Loop {
     holds: _,
 }
 
+/// Refuses a loop whose rule needs a variable that is not in scope.
+fn out_of_scope(name: _) -> _ {
+    refuse(text("a loop without the variable `", name, "`"), "Write its `let` before the loop")
+}
+
 fn assume(formula: bool) {
     know("facts, path", formula);
 }

@@ -12,14 +12,16 @@ fn run(arguments: &[&str]) -> (i32, String) {
 }
 
 /// Runs one step on a copy of the core in which a text of a file is replaced.
-fn run_edited(step: &str, file: &str, old: &str, new: &str) -> (i32, String) {
+pub(crate) fn run_edited(step: &str, file: &str, old: &str, new: &str) -> (i32, String) {
     let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src/core");
-    let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("edited-{file}"));
+    let folder = format!("edited-{step}-{file}");
+    let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(folder);
     std::fs::create_dir_all(&copy).unwrap();
     for entry in core.read_dir().unwrap().flatten().filter(|entry| entry.path().is_file()) {
         std::fs::copy(entry.path(), copy.join(entry.file_name())).unwrap();
     }
     let text = quorate_text::read(&core.join(file), 1 << 20).unwrap();
+    assert!(text.contains(old), "{file} has no `{old}`");
     std::fs::write(copy.join(file), text.replace(old, new)).unwrap();
     run(&["--first", "--core", copy.to_str().unwrap(), step])
 }

@@ -7,6 +7,7 @@ mod command;
 mod generated;
 mod makers;
 mod programs;
+mod remedies;
 mod rules;
 mod samples;
 mod seeding;

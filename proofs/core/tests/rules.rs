@@ -23,7 +23,7 @@ fn unknown_and_misleading_forms_are_refused_with_their_line() {
     assert_eq!(run(samples, "s.a = 1;", ""), Ok(()));
     let problems = rows(&table).filter_map(|row| {
         let result = run(samples, row[1], row.get(2).unwrap_or(&""));
-        let is_refused = result.as_ref().is_err_and(|x| x.contains(&at) && x.contains(row[0]));
+        let is_refused = result.as_ref().is_err_and(|x| x.starts_with(&at) && x.contains(row[0]));
         (!is_refused).then(|| format!("{row:?}\n    {result:?}\n"))
     });
     let problems: String = problems.collect();

@@ -306,6 +306,19 @@ pub(crate) fn changing_elements(s: &mut Sample) -> [Index; 3] {
     indices
 }
 
+impl Default for Figure {
+    fn default() -> Figure {
+        Figure::Dot
+    }
+}
+
+/// The forms that remedies quote, and that no other program has.
+pub(crate) fn remedies(&mut Sample { mut a, b, mut flag, .. }: &mut Sample) -> (bool, Figure) {
+    a = a.saturating_add(1);
+    flag = flag || a != b;
+    (flag, Figure::default())
+}
+
 pub(crate) fn conversions(s: &mut Sample) -> (Index, Pair, Option<u64>) {
     let index: Index = s.pair.into();
     s.pair = s.list.iter().cloned().collect();

@@ -123,7 +123,7 @@ fn begin_with(log: &mut Log, snapshot: Snapshot) -> _ {
 
 #[looping("Log::replace_after")]
 fn pushing() -> Loop {
-    let (old, Some(entries)) = (WORLD.state.log, local("entries")) else { refuse("entries") };
+    let (old, Some(entries)) = (WORLD.state.log, local("entries")) else { out_of_scope("entries") };
     generalize("last_membership_is_the_last", |i| is_passed_over(old, i));
     let holds = move |k| has_pushed(old, *entries, k, WORLD.state.log);
     Loop { changes: |_| forget_entries(&mut WORLD.state.log), holds }
@@ -131,7 +131,7 @@ fn pushing() -> Loop {
 
 #[looping("Log::from_iter")]
 fn collecting_entries() -> Loop {
-    let Some(log) = local("log") else { refuse("the loop of from_iter has no variable `log`") };
+    let Some(log) = local("log") else { out_of_scope("log") };
     let holds = move |k| last_of(*log) == k && is_indexed(*log);
     Loop { changes: move |_| forget_entries(log), holds }
 }

@@ -64,7 +64,9 @@ fn answering() -> Loop {
 
 #[looping("Step::apply_committed")]
 fn applying_entries() -> Loop {
-    let (first, Some(ready)) = (WORLD.state.last_applied, local("ready")) else { refuse("ready") };
+    let (first, Some(ready)) = (WORLD.state.last_applied, local("ready")) else {
+        out_of_scope("ready")
+    };
     reveal("old.writes_wait_for_their_entries");
     replying("written", ["last_applied", "role.Leader.0.writes"], move |w| {
         let applied = w.state.last_applied;

@@ -53,7 +53,7 @@ fn collect_by_contract(servers: _) -> ServerSet {
 
 #[looping("ServerSet::from_iter")]
 fn collecting(slots: _) -> Loop {
-    let Some(set) = local("set") else { refuse("the loop of from_iter has no variable `set`") };
+    let Some(set) = local("set") else { out_of_scope("set") };
     let (bound, end) = (named::<Map<int, int>>("bound"), named::<nat>("end"));
     let holds = |k| has_collected(slots, bound, end, k, *set);
     Loop { changes: |_| [forget(set, "", any::<ServerSet>())], holds }
