@@ -177,14 +177,6 @@ impl<'ast> Visit<'ast> for Scope<'_> {
                     let what = format!("must be private to {file}");
                     scope.require(false, &field.ty, &what, "Add a method that reads it");
                 }
-                let types = names(&field.ty);
-                let has_size = !types.contains(&"LogParts") || types.ends_with(&["PART"]);
-                scope.require(
-                    has_size,
-                    &field.ty,
-                    "must have parts of the size `PART`",
-                    "Use that",
-                );
                 scope.visit_field(field);
             });
         }

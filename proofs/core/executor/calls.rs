@@ -2,9 +2,9 @@
 
 use super::lower::lists;
 use super::machine::Machine;
+use super::names::{COMMAND, RESERVED};
 use super::program::{Step, joined, split};
 use super::refusal::Remedy;
-use super::survey::RESERVED;
 use super::syntax::{Code, Function, Key, Kind, Pattern, Shape, Type};
 use super::term::{FALSE, Name, Operator, Term, ZERO, intern, node, scope};
 use super::value::{
@@ -470,7 +470,7 @@ impl Machine<'_> {
             ("NonZeroU32", _) => narrow(1, u32::MAX.into()),
             ("u16", _) => narrow(0, u16::MAX.into()),
             // The core can only copy and compare these.
-            ("C" | "u128" | "String", _) => Value::Scalar(symbol("", "Int", None), false),
+            (COMMAND | "u128" | "String", _) => Value::Scalar(symbol("", "Int", None), false),
             ("bool", _) => symbol("", "Bool", None).into(),
             (sort, _) if self.program.sorts.contains(&sort) => symbol("", sort, None).into(),
             ("Box", [inner]) if self.resolved(inner).name == "Option" => {

@@ -3,7 +3,7 @@
 use super::calls::is_plain;
 use super::machine::{Machine, Rule};
 use super::refusal::Remedy;
-use super::syntax::{Closure, Code, Key, Kind, Pattern, Shape, Type};
+use super::syntax::{Closure, Code, Field, Key, Kind, Pattern, Shape, Type};
 use super::term::{FALSE, Name, Term, ZERO, and};
 use super::value::{Captured, Part, Place, Run, Stop, Value, Variable, now, refuse, refuse_at};
 
@@ -202,7 +202,9 @@ impl Machine<'_> {
     pub(super) fn field(&mut self, value: Value, variant: &str, name: &str) -> Run<Value> {
         match self.opened(value)? {
             Value::Absent => Ok(Value::Absent),
-            Value::Data(shape, _, fields) if let Some(field) = shape.field(variant, name) => {
+            Value::Data(shape, _, fields)
+                if let Some(field) = self.visible(shape, variant, name) =>
+            {
                 Ok(fields[field.index].clone())
             }
             other => self.unknown(
@@ -210,6 +212,25 @@ impl Machine<'_> {
                 format!("{} has no field `{name}`", other.type_name()),
             ),
         }
+    }
+
+    fn part_of(&self, place: Place, variant: &str, name: &str) -> Run<Place> {
+        match place.get()? {
+            Value::Data(shape, ..) if let Some(field) = self.visible(shape, variant, name) => {
+                Ok(place.to(Part::Field(field)))
+            }
+            other => {
+                let what =
+                    format!("{} has no field `{name}` that can be changed", other.type_name());
+                refuse(what, Remedy::BORROW)
+            }
+        }
+    }
+
+    /// Finds a field. Those of a model are not those of the type that it stands for.
+    fn visible(&self, shape: &'static Shape, variant: &str, name: &str) -> Option<&'static Field> {
+        let is_model = || self.program.models.iter().any(|(_, model)| model.name == shape.name);
+        shape.field(variant, name).filter(|_| !self.current().is_core || !is_model())
     }
 
     /// Returns the place of an expression. That of a temporary value is new.
@@ -220,7 +241,7 @@ impl Machine<'_> {
             }
             Kind::Field(base, name) => {
                 let base = self.place(base)?.through()?;
-                part_of(base, "", name)
+                self.part_of(base, "", name)
             }
             Kind::Index(list, k) => {
                 Ok(self.place(list)?.through()?.to(Part::Element(self.evaluate(k)?.term("Int")?)))
@@ -321,7 +342,9 @@ impl Machine<'_> {
                     (Value::Data(shape, tag, _), Some((named, variant))) if *shape == named => {
                         (*shape, *tag, variant)
                     }
-                    (Value::Data(shape, ..), None) if shape.name == key.1 => (*shape, ZERO, 0),
+                    (Value::Data(shape, ..), None) if (shape.name, key.1) == ("()", "()") => {
+                        (*shape, ZERO, 0)
+                    }
                     _ => {
                         let what = format!("the pattern `{}` for {}", key.1, data.type_name());
                         return if self.is_for_core() {
@@ -336,9 +359,11 @@ impl Machine<'_> {
                 }
                 for (name, pattern) in parts {
                     let part = match &place {
-                        Some(place) => {
-                            self.lend(part_of(place.clone(), shape.variants[variant], name)?)?
-                        }
+                        Some(place) => self.lend(self.part_of(
+                            place.clone(),
+                            shape.variants[variant],
+                            name,
+                        )?)?,
                         None => self.field(data.clone(), shape.variants[variant], name)?,
                     };
                     if !self.bind(pattern, part)? {
@@ -486,17 +511,5 @@ impl Machine<'_> {
         let after = holds(self, k + Term::Int(1))?;
         self.goal(&format!("the loop in {name} keeps its invariant"), after, &["facts"]);
         Err(Stop::End)
-    }
-}
-
-fn part_of(place: Place, variant: &str, name: &str) -> Run<Place> {
-    match place.get()? {
-        Value::Data(shape, ..) if let Some(field) = shape.field(variant, name) => {
-            Ok(place.to(Part::Field(field)))
-        }
-        other => {
-            let what = format!("{} has no field `{name}` that can be changed", other.type_name());
-            refuse(what, Remedy::BORROW)
-        }
     }
 }

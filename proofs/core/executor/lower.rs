@@ -43,15 +43,23 @@ pub struct Lowering {
 }
 
 impl Lowering {
+    pub fn of(file: Name) -> Lowering {
+        Lowering { file, ..Lowering::default() }
+    }
+
     pub fn at(&self, node: &impl Spanned) -> At {
         let start = node.span().start();
         At { file: self.file, line: start.line, column: start.column }
     }
 
-    pub fn refuse<T>(&self, node: &impl Spanned, what: &str, remedy: Remedy) -> Lowered<T> {
+    pub fn refusal(&self, node: &impl Spanned, what: &str, remedy: Remedy) -> Refusal {
         let text = node.span().source_text().unwrap_or_default();
         let what = format!("{what}: `{}`", text.lines().next().unwrap_or_default());
-        Err(Refusal::new(Some(self.at(node)), what, remedy))
+        Refusal::new(Some(self.at(node)), what, remedy)
+    }
+
+    pub fn refuse<T>(&self, node: &impl Spanned, what: &str, remedy: Remedy) -> Lowered<T> {
+        Err(self.refusal(node, what, remedy))
     }
 
     /// Returns the item that a path names. This is right because no two items have one name.

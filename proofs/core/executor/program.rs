@@ -1,11 +1,12 @@
 //! Loads the core and the harness: the closed list of items and attributes.
 //!
-//! The executor finds an item by its name alone. So this file refuses whatever could give a name a
-//! second meaning, or give an operator another meaning than the derived one.
+//! The executor finds an item by its name alone. So this file and `names` refuse whatever could give
+//! a name a second meaning, or give an operator another meaning than the derived one.
 
 use super::lower::{Lowered, Lowering, lists, name};
+use super::names::{self, BUILTINS, RESERVED};
 use super::refusal::{Refusal, Remedy};
-use super::survey::{RESERVED, survey};
+use super::survey::survey;
 use super::syntax::{Field, Function, Key, Pattern, Shape, Type};
 use super::term::{Name, intern};
 use quorate_proofs::ast::Description;
@@ -15,17 +16,6 @@ use syn::{ImplItem, Item};
 
 /// The traits that the core may implement by hand. None is called implicitly.
 const TRAITS: &str = "Display Debug Error Default From TryFrom FromIterator";
-/// The methods of traits. Rust can prefer them to an inherent method of the same name.
-const TRAIT_METHODS: &str = "clone clone_from eq ne lt le gt ge cmp partial_cmp min max clamp into \
-    try_into into_iter for_each to_owned to_string as_ref as_mut hash fmt serialize default from \
-    try_from from_iter";
-
-/// The built-ins, which no function may hide.
-const BUILTINS: &str = "any named know goal_from reveal read unread stop refuse show forget \
-    only merging body is_read entails local default_like forall exists map list field claim \
-    initial parameters guards successor updates ite sum negative quotient product length base \
-    window joined same is_constant is_absent borrows is_wide pending text variant with_variant \
-    is_option";
 
 /// One case of the induction.
 #[derive(Debug)]
@@ -58,7 +48,7 @@ fn parse(file: &str, text: &str) -> Result<syn::File, String> {
 }
 
 /// Returns the argument of each attribute with this name, or "" for one that has none.
-fn attribute(attributes: &[syn::Attribute], wanted: &str) -> Vec<Name> {
+pub(super) fn attribute(attributes: &[syn::Attribute], wanted: &str) -> Vec<Name> {
     let found = attributes.iter().filter(|attribute| attribute.path().is_ident(wanted));
     let tokens = found.map(|found| found.meta.require_list().map(|list| list.tokens.to_string()));
     tokens.map(|tokens| intern(tokens.unwrap_or_default().trim_matches('"'))).collect()
@@ -73,6 +63,24 @@ pub fn joined((owner, name): Key) -> Name {
 }
 
 impl Program {
+    fn new(protocol: Description) -> Program {
+        let (files, core, harness, replacements, loops, shapes, aliases, models, sorts, steps) =
+            Default::default();
+        Program {
+            files,
+            core,
+            harness,
+            replacements,
+            loops,
+            shapes,
+            aliases,
+            models,
+            sorts,
+            steps,
+            protocol,
+        }
+    }
+
     /// Loads the crate in the folder `core`, and the files of the harness.
     pub fn load(core: &Path, harness: &[PathBuf]) -> Result<&'static Program, String> {
         let read = |file: &Path| {
@@ -93,21 +101,7 @@ impl Program {
     ) -> Result<&'static Program, String> {
         let protocol = quorate_proofs::parse(quorate_proofs::WITH_CLIENTS)
             .map_err(|error| error.to_string())?;
-        let (core_functions, functions, replacements, loops, shapes, aliases, models, sorts, steps) =
-            Default::default();
-        let mut program = Program {
-            files: Vec::new(),
-            core: core_functions,
-            harness: functions,
-            replacements,
-            loops,
-            shapes,
-            aliases,
-            models,
-            sorts,
-            steps,
-            protocol,
-        };
+        let mut program = Program::new(protocol);
         program.declare_protocol();
         let mut files = vec![("lib.rs", parse("lib.rs", &core("lib.rs")?)?)];
         let mut lowering = Lowering::default();
@@ -133,22 +127,23 @@ impl Program {
         program.files = files.iter().map(|(file, _)| *file).collect();
         let count = files.len();
         files.extend(harness);
-        for (k, (file, syntax)) in files.iter_mut().enumerate() {
+        for (_, syntax) in &mut files {
             syntax.items.retain(
                 |item| !matches!(item, Item::Mod(x) if attribute(&x.attrs, "cfg") == ["test"]),
             );
+        }
+        let refusals = names::check(&files[..count], &files[count..]);
+        if !refusals.is_empty() {
+            return Err(refusals.into_iter().map(String::from).collect::<Vec<_>>().join("\n"));
+        }
+        for (k, (file, syntax)) in files.iter().enumerate() {
             (lowering.file, lowering.is_core) = (*file, k < count);
             lowering.is_trusted = !file.starts_with("harness/checked/");
             syntax.items.iter().try_for_each(|item| program.item(item, &mut lowering))?;
         }
         for (file, syntax) in &files[..count] {
             (lowering.file, lowering.is_core) = (file, true);
-            let is_item = |name: &str| {
-                program.shapes.contains_key(name)
-                    || program.aliases.contains_key(name)
-                    || program.core.contains_key(&("", intern(name)))
-            };
-            survey(syntax, Program::is_outside(file), &is_item, &mut lowering)?;
+            survey(syntax, Program::is_outside(file), &mut lowering)?;
         }
         program.link()?;
         Ok(Box::leak(Box::new(program)))
@@ -171,8 +166,7 @@ impl Program {
         | Item::Type(syn::ItemType { ident, .. }) = item
         {
             lowering.owner = name(ident);
-            let is_odd =
-                lists(RESERVED, name(ident)) || !name(ident).starts_with(char::is_uppercase);
+            let is_odd = !name(ident).starts_with(char::is_uppercase);
             if self.shapes.contains_key(name(ident))
                 || self.aliases.contains_key(name(ident))
                 || lowering.is_core && is_odd
@@ -260,13 +254,6 @@ impl Program {
             return lowering.refuse(&block.self_ty, "this implementation", Remedy::DERIVE);
         }
         block.items.iter().try_for_each(|item| match item {
-            ImplItem::Fn(x)
-                if lowering.is_core
-                    && implemented.is_none()
-                    && lists(TRAIT_METHODS, name(&x.sig.ident)) =>
-            {
-                lowering.refuse(&x.sig, "a method with the name of a trait's", Remedy::NAME)
-            }
             ImplItem::Fn(x) => self.function(&x.attrs, &x.vis, &x.sig, &x.block, lowering),
             ImplItem::Const(x) => {
                 self.constant("const", &x.ident, &x.ty, &x.expr, &x.vis, lowering)
@@ -367,8 +354,7 @@ impl Program {
         function.variables = std::mem::take(&mut lowering.variables);
         let table = if function.is_core { &mut self.core } else { &mut self.harness };
         let is_odd = key.1.starts_with(char::is_uppercase) == (function.keyword == "fn");
-        let is_taken = lists(BUILTINS, key.1) || function.is_core && lists(RESERVED, key.1);
-        if function.is_core && is_odd || is_taken && key.0.is_empty() {
+        if function.is_core && is_odd || lists(BUILTINS, key.1) && key.0.is_empty() {
             return lowering.refuse(identifier, "this name", Remedy::NAME);
         } else if let Some(other) = table.get(&key) {
             let why = format!("{} has the same name", other.at);

@@ -74,7 +74,8 @@ remedies! {
         lib.rs, without discriminants or unsafe code"
     DERIVE "Use `#[derive(` for comparisons and clones, and else a method of your own type"
     ATTRIBUTE "Write the code without it. For the default of an enum, write `impl Default for`"
-    GENERICS "Use no bounds but Clone and `IntoIterator`, and `f: impl Fn(u64) -> u64` for a closure"
+    GENERICS "Use capitals, no defaults, and no bounds but `Clone` and `IntoIterator`. For a \
+        closure, write `f: impl Fn(u64) -> u64`"
     NAME "Use another name, in ASCII and in Rust's usual case"
     LOOP "Write a loop, as in `for item in &mut s.array`"
     CLOSURE "Use a function that takes the variables as parameters, in place of the closure"
@@ -108,6 +109,13 @@ impl Remedy {
         let list = if known.is_empty() { "" } else { ", or one of these: " };
         let list = list.to_owned() + &known.join(", ");
         Remedy(intern(&format!("Use a loop, a `match` or a function of your own{list}")))
+    }
+
+    /// Returns the remedy for a type whose const parameter must have one value.
+    pub(super) fn argument(ty: Name, parameter: Name, value: Name) -> Remedy {
+        Remedy(intern(&format!(
+            "Write `{ty}<_, {value}>` outside of macros, and `{parameter}` in no other type"
+        )))
     }
 
     /// Returns the remedy for a name that this line of the harness misses.

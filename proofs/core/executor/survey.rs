@@ -10,14 +10,8 @@ const ATTRIBUTES: &str = "doc must_use inline non_exhaustive deprecated allow ex
 const MACROS: &str = "assert assert_eq debug_assert debug_assert_eq cfg matches vec write";
 const DERIVED: &str =
     "Clone Copy PartialEq Eq PartialOrd Ord Hash Debug Default Serialize Deserialize";
-/// The names that have a meaning without the core, which must not give them another.
-pub const RESERVED: &str = "Option Some None Result Ok Err Vec VecDeque Box String NonZeroU32 Cow \
-    BTreeMap BTreeSet Default From TryFrom FromIterator Iterator IntoIterator Extend Clone Display \
-    Debug Error Fn Int Bool Any Map List core alloc serde mem fmt u64 usize drop size_of_val";
 
 struct Survey<'a> {
-    /// Returns whether a type or constant has this name.
-    is_item: &'a dyn Fn(&str) -> bool,
     lowering: &'a mut Lowering,
     /// Whether the file belongs to a crate that uses the core.
     is_outside: bool,
@@ -25,13 +19,8 @@ struct Survey<'a> {
     result: Lowered<()>,
 }
 
-pub fn survey(
-    file: &syn::File,
-    is_outside: bool,
-    is_item: &dyn Fn(&str) -> bool,
-    lowering: &mut Lowering,
-) -> Lowered<()> {
-    let mut survey = Survey { is_item, lowering, is_outside, is_in_item: false, result: Ok(()) };
+pub fn survey(file: &syn::File, is_outside: bool, lowering: &mut Lowering) -> Lowered<()> {
+    let mut survey = Survey { lowering, is_outside, is_in_item: false, result: Ok(()) };
     survey.visit_file(file);
     survey.result
 }
@@ -99,12 +88,12 @@ impl<'ast> Visit<'ast> for Survey<'_> {
     }
 
     fn visit_generics(&mut self, generics: &'ast syn::Generics) {
-        let is_free = |name: &'static str| {
-            name.starts_with(char::is_uppercase) && !(self.is_item)(name) && !lists(RESERVED, name)
-        };
-        let constants = generics.const_params().map(|x| &x.ident);
-        let are_free =
-            generics.type_params().map(|x| &x.ident).chain(constants).map(name).all(is_free);
+        // Only a capital tells a parameter from a variable or a primitive type.
+        let types = generics.type_params().map(|x| (&x.ident, x.default.is_some()));
+        let constants = generics.const_params().map(|x| (&x.ident, x.default.is_some()));
+        let are_free = types
+            .chain(constants)
+            .all(|(x, has_default)| name(x).starts_with(char::is_uppercase) && !has_default);
         let mut bounds = generics.type_params().flat_map(|x| self.lowering.bounds(&x.bounds));
         let are_plain = bounds.all(|bound| lists("Clone IntoIterator", bound.name));
         drop(bounds);

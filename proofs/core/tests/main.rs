@@ -6,6 +6,7 @@ mod blame;
 mod command;
 mod generated;
 mod makers;
+mod names;
 mod programs;
 mod remedies;
 mod rules;

@@ -1,6 +1,7 @@
 //! Proves that `LogParts` behaves like the list in `parts.rs`, which the other steps use instead.
 
-/// The parameter of `LogParts`. `scope.rs` checks that the core gives it this value.
+/// The parameter of `LogParts`. The executor checks that the core gives it no other value.
+#[parameter_of("LogParts")]
 pub const SIZE: usize = PART;
 
 static mut STORED: _ = named::<LogParts<int>>("stored");

@@ -15,3 +15,18 @@ fn any_answer() -> bool {
 fn any_value() -> value {
     any::<value>()
 }
+
+struct Model {
+    items: u64,
+}
+
+#[replaces("Modelled")]
+type ModelOfIt = Model;
+
+#[replaces("modelled")]
+fn any_model() -> Model {
+    Model { items: 0 }
+}
+
+#[parameter_of("Chunks")]
+pub const SIZE: u64 = LIMIT;
