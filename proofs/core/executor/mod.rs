@@ -1,8 +1,9 @@
 //! A symbolic executor for the Rust of `src/core`. It knows nothing of Raft.
 //!
 //! All of it is trusted. It assumes that rustc accepts the code, and refuses what it does not know.
-//! To audit it, read `names`, `program`, `survey` and `lower` (what is accepted), `value` and `machine`
-//! (states and paths), `evaluate` and `calls` (the meaning of the code), and then the rest.
+//! To audit it, read `names`, `program`, `survey` and `lower` (what is accepted), `value` and
+//! `machine` (states and paths), `evaluate` and `calls` (the meaning of the code), and then the
+//! rest.
 
 #![allow(missing_docs, reason = "the interface is public only for the command and the tests")]
 #![allow(clippy::disallowed_types, reason = "variables are cells, and no order depends on a hash")]

@@ -15,15 +15,15 @@ use syn::visit::{self, Visit};
 use syn::{Ident, Item};
 
 /// The names that Rust's prelude or the executor defines.
-pub(super) const RESERVED: &str = "Option Some None Result Ok Err Vec VecDeque Box String NonZeroU32 Cow \
-    BTreeMap BTreeSet Default From TryFrom FromIterator Iterator IntoIterator Extend Clone Display \
-    Debug Error Fn FnMut FnOnce Into TryInto AsRef AsMut PartialEq PartialOrd Ord Drop \
-    DoubleEndedIterator ExactSizeIterator Abstract Int Bool Any Map List core alloc serde mem fmt \
-    bool u32 u64 usize drop size_of size_of_val align_of align_of_val";
+pub(super) const RESERVED: &str = "Option Some None Result Ok Err Vec VecDeque Box String \
+    NonZeroU32 Cow BTreeMap BTreeSet Default From TryFrom FromIterator Iterator IntoIterator \
+    Extend Clone Display Debug Error Fn FnMut FnOnce Into TryInto AsRef AsMut PartialEq PartialOrd \
+    Ord Drop DoubleEndedIterator ExactSizeIterator Abstract Int Bool Any Map List core alloc serde \
+    mem fmt bool u32 u64 usize drop size_of size_of_val align_of align_of_val";
 
 /// The built-ins, which no function may hide.
-pub(super) const BUILTINS: &str = "any named know goal_from reveal read unread stop refuse show forget \
-    only merging body is_read entails local default_like forall exists map list field claim \
+pub(super) const BUILTINS: &str = "any named know goal_from reveal read unread stop refuse show \
+    forget only merging body is_read entails local default_like forall exists map list field claim \
     initial parameters guards successor updates ite sum negative quotient product length base \
     window joined same is_constant is_absent borrows is_wide pending text variant with_variant \
     is_option";

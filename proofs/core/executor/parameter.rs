@@ -1,9 +1,9 @@
 //! The one name that the core may share with the harness: a const parameter with a single value.
 //!
 //! The executor knows no types, so it cannot tell the value of a const parameter. The harness can
-//! state it with `#[parameter_of("Type")] pub const SIZE: usize = VALUE;`. That is right if the last
-//! argument of the type is always `VALUE` or `SIZE`, and no other type mentions `SIZE`. Then rustc
-//! has nothing from which it could infer another value.
+//! state it with `#[parameter_of("Type")] pub const SIZE: usize = VALUE;`. That is right if the
+//! last argument of the type is always `VALUE` or `SIZE`, and no other type mentions `SIZE`. Then
+//! rustc has nothing from which it could infer another value.
 
 use super::lower::{Lowering, name};
 use super::program::attribute;

@@ -1,7 +1,7 @@
 //! Loads the core and the harness: the closed list of items and attributes.
 //!
-//! The executor finds an item by its name alone. So this file and `names` refuse whatever could give
-//! a name a second meaning, or give an operator another meaning than the derived one.
+//! The executor finds an item by its name alone. So this file and `names` refuse whatever could
+//! give a name a second meaning, or give an operator another meaning than the derived one.
 
 use super::lower::{Lowered, Lowering, lists, name};
 use super::names::{self, BUILTINS, RESERVED};

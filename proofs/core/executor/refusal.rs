@@ -56,12 +56,14 @@ remedies! {
     CONVERT "Use `collect::<Vec<u64>>()`, `u64::try_from(count)`, a loop, or a function of your own"
     INDEX "Write `list.get(k)` or `queue.get_mut(k)`"
     RANGE "Write a range with both ends, or `.skip(1)` on an iterator"
-    CONTROL "Use `if`, `match`, `while` and `for` without labels, and `return` to leave a nested loop"
+    CONTROL "Use `if`, `match`, `while` and `for` without labels, and `return` to leave a nested \
+        loop"
     STATEMENT "Write one place and its value in each statement, as in `let a = 1;` or `s.a = item;`"
     PATTERN "Use plain variables, as in `Figure::Line(size) if size < limit`. Match on a `&mut` to \
         change a part, and use `==` for a constant and `match` for an error"
     GUARD "Use `if` and `else` in place of the guard"
-    MACRO "Use `assert!`, `assert_eq!`, `matches!`, `vec![a]` or `[None; 4]`, with plain expressions"
+    MACRO "Use `assert!`, `assert_eq!`, `matches!`, `vec![a]` or `[None; 4]`, with plain \
+        expressions"
     PATH "Use a method, such as `a.min(b)`, or import the item under its own name, as in \
         `use core::mem;`. IMPORTS in proofs/core/executor/lower.rs lists those of other crates"
     DECLARE "Write the type, as in `let index: Index =`, and convert with a function of your \
