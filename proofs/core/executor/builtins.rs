@@ -115,19 +115,7 @@ impl Machine<'_> {
                     })
                 })?
             }
-            ("field", [value, Text(path)]) => {
-                let mut words = path.split('.');
-                let mut value = value.clone().load()?;
-                while let Some(word) = words.next() {
-                    let (variant, name) = if word.starts_with(char::is_uppercase) {
-                        (word, words.next().unwrap_or(""))
-                    } else {
-                        ("", word)
-                    };
-                    value = self.field(value, variant, name)?;
-                }
-                value
-            }
+            ("field", [value, Text(path)]) => self.field_at(value, path)?,
             ("claim" | "initial" | "parameters" | "guards" | "successor" | "updates", _) => {
                 self.protocol(name, arguments)?
             }
@@ -142,6 +130,21 @@ impl Machine<'_> {
                 }
             },
         })
+    }
+
+    /// Returns the part of a value at a path such as `role.Leader.0`.
+    fn field_at(&mut self, value: &Value, path: Name) -> Run<Value> {
+        let mut words = path.split('.');
+        let mut value = value.clone().load()?;
+        while let Some(word) = words.next() {
+            let (variant, name) = if word.starts_with(char::is_uppercase) {
+                (word, words.next().unwrap_or(""))
+            } else {
+                ("", word)
+            };
+            value = self.field(value, variant, name)?;
+        }
+        Ok(value)
     }
 
     /// Returns a `&mut` to a variable around the loop that begins, or `None` if it is not in scope.
