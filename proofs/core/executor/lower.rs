@@ -24,6 +24,13 @@ pub fn lists(words: &str, word: &str) -> bool {
     words.split(' ').any(|listed| listed == word)
 }
 
+/// Returns the argument of each attribute with this name, or "" for one that has none.
+pub(super) fn attribute(attributes: &[syn::Attribute], wanted: &str) -> Vec<Name> {
+    let found = attributes.iter().filter(|attribute| attribute.path().is_ident(wanted));
+    let tokens = found.map(|found| found.meta.require_list().map(|list| list.tokens.to_string()));
+    tokens.map(|tokens| intern(tokens.unwrap_or_default().trim_matches('"'))).collect()
+}
+
 pub fn name(identifier: &syn::Ident) -> Name {
     intern(identifier.to_string().trim_start_matches("r#"))
 }

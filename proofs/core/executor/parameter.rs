@@ -5,8 +5,7 @@
 //! last argument of the type is always `VALUE` or `SIZE`, and no other type mentions `SIZE`. Then
 //! rustc has nothing from which it could infer another value.
 
-use super::lower::{Lowering, name};
-use super::program::attribute;
+use super::lower::{Lowering, attribute, name};
 use super::refusal::{Refusal, Remedy};
 use super::term::Name;
 use syn::visit::{self, Visit};

@@ -3,7 +3,7 @@
 //! The executor finds an item by its name alone. So this file and `names` refuse whatever could
 //! give a name a second meaning, or give an operator another meaning than the derived one.
 
-use super::lower::{Lowered, Lowering, lists, name};
+use super::lower::{Lowered, Lowering, attribute, lists, name};
 use super::names::{self, BUILTINS, RESERVED};
 use super::refusal::{Refusal, Remedy};
 use super::survey::survey;
@@ -45,13 +45,6 @@ pub struct Program {
 
 fn parse(file: &str, text: &str) -> Result<syn::File, String> {
     syn::parse_file(text).map_err(|error| format!("{file}:{}: {error}", error.span().start().line))
-}
-
-/// Returns the argument of each attribute with this name, or "" for one that has none.
-pub(super) fn attribute(attributes: &[syn::Attribute], wanted: &str) -> Vec<Name> {
-    let found = attributes.iter().filter(|attribute| attribute.path().is_ident(wanted));
-    let tokens = found.map(|found| found.meta.require_list().map(|list| list.tokens.to_string()));
-    tokens.map(|tokens| intern(tokens.unwrap_or_default().trim_matches('"'))).collect()
 }
 
 pub fn split(name: Name) -> Key {

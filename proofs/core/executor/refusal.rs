@@ -3,9 +3,22 @@
 //! A refusal cannot be built without a remedy. Each form that a remedy quotes occurs in
 //! `tests/samples.rs`, so the executor reads it, and agrees with rustc on it.
 
-use super::syntax::At;
 use super::term::{Name, intern};
 use std::fmt;
+
+/// A position in a file.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct At {
+    pub file: Name,
+    pub line: usize,
+    pub column: usize,
+}
+
+impl std::fmt::Display for At {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
 
 /// Why the executor stops at some code.
 #[derive(Clone, Debug)]

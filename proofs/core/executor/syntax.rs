@@ -1,22 +1,9 @@
 //! The language that the executor evaluates. `lower` translates Rust into it.
 
+pub use super::refusal::At;
 use super::refusal::Refusal;
 use super::term::{Name, intern};
 use std::sync::LazyLock;
-
-/// A position in a file.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub struct At {
-    pub file: Name,
-    pub line: usize,
-    pub column: usize,
-}
-
-impl std::fmt::Display for At {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}:{}", self.file, self.line)
-    }
-}
 
 /// The type that owns an item, or "", and the name of the item.
 pub type Key = (Name, Name);
