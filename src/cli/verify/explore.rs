@@ -7,7 +7,6 @@ use crate::cli::shell::text::shell_word;
 use crate::cli::shell::values::{self, destination, expanded, find_name};
 use crate::cli::verify::explore_models::search_models;
 use crate::cli::verify::invariants::Invariants;
-use crate::cli::verify::scenario_file;
 use crate::cli::verify::stories::read;
 use quorate_explorer::{Explorer, NEW_RUN, Steps, saved};
 use quorate_models::{NAMED, find};
@@ -139,14 +138,14 @@ pub(crate) fn command(file: &Path) -> String {
 
 /// Refuses the temporal formulas that `quorate replay` refuses.
 fn must_be_decidable(name: &str, text: &str) -> Result<(), Failure> {
-    let fail = |error| scenario_file::failure(name, &error);
+    let fail = |error| Failure::new(Exit::BadData, format_args!("{name}: {error}"));
     let scenario = Scenario::parse(text).map_err(fail)?;
     scenario.properties().must_be_safety().or_else(|_| replay(&scenario).map(drop).map_err(fail))
 }
 
 /// Runs a scenario.
 fn run_of(name: &str, text: &str) -> Result<Steps, Failure> {
-    let fail = |error| scenario_file::failure(name, &error);
+    let fail = |error| Failure::new(Exit::BadData, format_args!("{name}: {error}"));
     Steps::of(text).map_err(fail)
 }
 

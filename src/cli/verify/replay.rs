@@ -9,7 +9,6 @@ use crate::cli::verify::diagram::diagram;
 use crate::cli::verify::explore;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::{self, Invariants};
-use crate::cli::verify::scenario_file;
 use crate::cli::verify::stories::read;
 use quorate_specification::custom::Properties;
 use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
@@ -39,7 +38,7 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     must_be_writable("--html", html)?;
     arguments.export.check(&[vec![file.clone()], arguments.invariants.files()].concat(), html)?;
     let text = arguments.invariants.put_into(read(file, "replay")?)?;
-    let fail = |error| scenario_file::failure(file.display(), &error);
+    let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
     let scenario = Scenario::parse(&text).map_err(fail)?;
     let run = replay(&scenario).map_err(fail)?;
     let (custom, option) = (scenario.properties(), arguments.invariants.option());

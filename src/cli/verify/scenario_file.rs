@@ -1,9 +1,7 @@
 //! Reads scenario files.
 
-use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::exit::Failure;
 use crate::cli::shell::text_file::TextFile;
-use quorate_specification::ScenarioError;
-use std::fmt::Display;
 use std::path::Path;
 
 const SCENARIO: TextFile =
@@ -12,10 +10,4 @@ const SCENARIO: TextFile =
 /// Reads the text of a scenario.
 pub(crate) fn read(file: &Path) -> Result<String, Failure> {
     SCENARIO.read(file)
-}
-
-/// Returns the failure of a scenario that has no verdict.
-pub(crate) fn failure(name: impl Display, error: &ScenarioError) -> Failure {
-    let exit = if error.is_incomplete() { Exit::Incomplete } else { Exit::BadData };
-    Failure::new(exit, format_args!("{name}: {error}"))
 }
