@@ -33,7 +33,7 @@ pub use check::{
 };
 #[doc(hidden)]
 pub use compat::{names::*, *};
-pub use model::{ANY, Bounds, Counts, Mode, StopReason, Stopper};
+pub use model::{ANY, Assumption, Bounds, Contradiction, Counts, Mode, StopReason, Stopper};
 #[doc(hidden)]
 pub use model::{
     BOUNDS, Bound, BudgetUse, Domain, OutOfDomain, PlainModel, PlainState, SELECTION_IS_CHECKED,

@@ -1,7 +1,7 @@
 //! The actions that change a cluster.
 
-use crate::Envelope;
-use quorate_core::{Configuration, Index, RequestId, ServerId, Successor};
+use crate::{Command, Envelope};
+use quorate_core::{Configuration, Index, Input, Proposal, RequestId, ServerId, Successor};
 
 /// An action. A [`Cluster`](crate::Cluster) changes only by actions.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -151,6 +151,33 @@ impl ActionKind {
 }
 
 impl Action {
+    /// Returns the input that this action gives to the core. A fault gives none.
+    #[doc(hidden)]
+    pub fn input(&self) -> Option<Input<Command>> {
+        let proposal =
+            |request: &RequestId| Proposal { request: *request, command: Command(request.0) };
+        Some(match self {
+            Action::ElectionTimeout(_) => Input::ElectionTimeout,
+            Action::HeartbeatTimeout(_) => Input::HeartbeatTimeout,
+            Action::Deliver(envelope) | Action::Duplicate(envelope) => {
+                Input::Receive(envelope.clone())
+            }
+            Action::Sync { count, .. } => Input::Persisted(*count),
+            Action::Propose { requests, .. } => {
+                Input::Propose(requests.iter().map(proposal).collect())
+            }
+            Action::Read { request, .. } => Input::Read(*request),
+            Action::Change { next, .. } => Input::Change((*next).into()),
+            Action::Transfer { successor, .. } => Input::Transfer(*successor),
+            Action::Compact { index, .. } => Input::Compact(*index),
+            Action::Drop(_)
+            | Action::Crash { .. }
+            | Action::Cut { .. }
+            | Action::Heal
+            | Action::Wipe(_) => return None,
+        })
+    }
+
     /// Returns the kind of this action.
     pub const fn kind(&self) -> ActionKind {
         match self {

@@ -55,6 +55,10 @@ impl History {
         {
             self.note_vote(state.current_term, state.id, state.id);
         }
+        // An edited core may lead without reporting it.
+        if state.role.is_leader() {
+            self.leaders.entry(state.current_term).or_default().insert(state.id);
+        }
         for event in &step.effects.events {
             let Event::Performed(action) = event else { continue };
             match action {

@@ -13,6 +13,8 @@
 
 mod abstract_protocol;
 mod assertions;
+#[doc(hidden)]
+pub mod assumptions;
 mod client_history;
 pub mod convergence;
 pub mod custom;

@@ -32,6 +32,41 @@ fn other_bounds_require_no_goals() {
 }
 
 #[test]
+fn the_verdict_names_ordered_timers() {
+    let mut session = Session::new("check_ordered");
+    let line =
+        "check pair --max-log 1 --elections 1 --crashes 0 --commands 0 --reads 1 --threads 1";
+    let mut run = |options: &str| session.run(&format!("{line} --leader-timeouts {options}"));
+    let is_named = |run: Run| {
+        run.stdout.lines().next().is_some_and(|first| first.ends_with("ASSUMING ordered timers"))
+    };
+    assert!(is_named(run("ordered")) && is_named(run("ordered --plain")) && !is_named(run("yes")));
+    let [ordered, any] =
+        ["ordered", "yes"].map(|word| json(&run(&format!("{word} --format json"))));
+    assert_eq!([&ordered["ordered_timers"], &any["ordered_timers"]], [true, false]);
+    assert_eq!(ordered["bounds"], any["bounds"]);
+    assert_ne!(ordered["distinct"], any["distinct"]);
+}
+
+#[test]
+fn each_reduction_can_be_switched_off() {
+    let mut session = Session::new("check_without");
+    let mut states = |options: &str| {
+        let line = "check small --crashes 0 --commands 0 --sync at-once --threads 1 --format json";
+        let report = json(&session.run(&format!("{line}{options}")));
+        assert_eq!(
+            (&report["verdict"], &report["contradictions"]),
+            (&"exhausted".into(), &Value::Array(Vec::new()))
+        );
+        report["distinct"].as_u64()
+    };
+    for assumption in ["symmetry", "dead-fields", "dead-messages"] {
+        assert!(states(&format!(" --without {assumption}")) > states(""), "{assumption}");
+    }
+    assert_eq!(states(" --without symmetry,dead-fields,dead-messages"), states(" --plain"));
+}
+
+#[test]
 fn default_check_begins_with_random_states() {
     let mut session = Session::new("check_default");
     let limited = session.run("check --threads 1 --time-limit 0.2s");

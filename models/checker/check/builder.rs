@@ -2,11 +2,12 @@
 
 use crate::check::liveness::Liveness;
 use crate::check::{covering, search};
+use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::start_hook::{Hook, StartHook};
 use crate::{
-    Bounds, CheckError, CheckOutcome, CheckProgress, CoveringError, CoveringPhase,
-    CoveringProgress, Engine, Limits, LivenessError, Mode, Named, Options, Progress, Search,
-    Stopper,
+    Assumption, Bounds, CheckError, CheckOutcome, CheckProgress, Contradiction, CoveringError,
+    CoveringPhase, CoveringProgress, Engine, Limits, LivenessError, Mode, Named, Options, Progress,
+    Search, Stopper, Verdict,
 };
 use quorate_cluster::Snapshots;
 use quorate_search::Checkpoint;
@@ -35,6 +36,9 @@ pub struct ModelCheck {
     properties: Properties,
     convergence: Option<Calm>,
     checks_temporal: bool,
+    has_ordered_timers: bool,
+    /// The assumptions that the search does not make.
+    dropped: Vec<Assumption>,
     engine: Engine,
     disk: Option<(Storage, Workers)>,
     begun: Option<Instant>,
@@ -60,6 +64,8 @@ impl ModelCheck {
             properties: Properties::default(),
             convergence: None,
             checks_temporal: true,
+            has_ordered_timers: false,
+            dropped: Vec::new(),
             engine: Engine::Default,
             disk: None,
             begun: None,
@@ -93,6 +99,20 @@ impl ModelCheck {
     #[doc(hidden)]
     pub fn without_temporal(self) -> ModelCheck {
         ModelCheck { checks_temporal: false, ..self }
+    }
+
+    /// Sets whether the check assumes ordered timers, as a protocol with leases needs: a leader gets no
+    /// read once an election timer that a follower started after its own has expired. The election
+    /// timers of leaders then expire, whatever the bounds say.
+    pub fn ordered_timers(self, has_ordered_timers: bool) -> ModelCheck {
+        ModelCheck { has_ordered_timers, ..self }
+    }
+
+    /// Switches off the reduction that rests on an assumption. A search in memory does that by itself
+    /// if the core contradicts the assumption.
+    pub fn without(mut self, assumption: Assumption) -> ModelCheck {
+        self.dropped.push(assumption);
+        self
     }
 
     /// Sets the engine.
@@ -221,7 +241,7 @@ impl ModelCheck {
     /// Returns the number of states that the search must find.
     pub fn recorded_states(&self) -> Option<u64> {
         let Some(model) = self.counted_model() else {
-            return self.options.recorded.filter(|_| !self.keeps_recently_heard());
+            return self.options.recorded.filter(|_| !self.has_other_states());
         };
         match self.chosen_engine() {
             Engine::Covering => model.recorded_covering(),
@@ -243,15 +263,18 @@ impl ModelCheck {
         // These properties switch off a reduction.
         let adds_states =
             !custom.is_symmetric() || checks.any(|check| matches!(check, Action(_) | Votes(_)));
-        let adds_states = adds_states || self.keeps_recently_heard();
+        let adds_states = adds_states || self.has_other_states();
         let applies = self.compares_counts && goal.is_none() && !adds_states;
         let bounds = Bounds { refinement: self.bounds.compares(property), ..self.bounds };
         self.model.as_ref().filter(|model| applies && model.bounds == bounds)
     }
 
-    /// Returns whether liveness needs a field of leaders that the search would otherwise forget.
-    fn keeps_recently_heard(&self) -> bool {
-        self.is_fast() && !self.bounds.leader_timeouts && self.calm().is_some()
+    /// Returns whether the assumptions differ from the usual ones, or liveness needs a field of leaders
+    /// that the search would otherwise forget.
+    fn has_other_states(&self) -> bool {
+        let keeps_recently_heard = !self.bounds.leader_timeouts && self.calm().is_some();
+        self.has_ordered_timers
+            || (self.is_fast() && (keeps_recently_heard || !self.dropped.is_empty()))
     }
 
     fn is_fast(&self) -> bool {
@@ -261,9 +284,54 @@ impl ModelCheck {
     /// Runs the check. Calls `watch` with the progress at short intervals.
     ///
     /// # Errors
-    /// The covering search, a search on disk or the check of liveness reaches no verdict.
-    pub fn run(self, watch: &mut dyn FnMut(&CheckProgress)) -> Result<CheckOutcome, CheckError> {
-        let (engine, bounds, custom) = (self.chosen_engine(), self.bounds, &self.selected());
+    /// The covering search, a search on disk or the check of liveness reaches no verdict. Or the core
+    /// contradicts an assumption of a search that is saved.
+    pub fn run(
+        mut self,
+        watch: &mut dyn FnMut(&CheckProgress),
+    ) -> Result<CheckOutcome, CheckError> {
+        self.until_consistent(&mut |check, scope| check.run_in(scope, watch))
+    }
+
+    /// Repeats `run` with fewer assumptions, until the core contradicts none of them.
+    pub(crate) fn until_consistent(
+        &mut self,
+        run: &mut dyn FnMut(&mut ModelCheck, &Scope) -> Result<CheckOutcome, CheckError>,
+    ) -> Result<CheckOutcome, CheckError> {
+        self.begun.get_or_insert_with(Instant::now);
+        self.bounds.leader_timeouts |= self.has_ordered_timers;
+        let is_saved = self.disk.is_some() || self.options.checkpoint.is_some();
+        let given = Vec::from_iter(self.dropped.iter().map(|one| Contradiction::new(*one, "")));
+        let mut contradictions = Vec::new();
+        loop {
+            let mut scope =
+                given.iter().chain(&contradictions).fold(Scope::new(self.bounds), Scope::without);
+            scope.has_ordered_timers = self.has_ordered_timers;
+            let mut result = run(self, &scope);
+            if let Some(contradiction) = scope.contradiction() {
+                match result.as_mut().map(|outcome| &mut outcome.report.verdict) {
+                    // A counterexample is a run of whole clusters, so it needs no assumption.
+                    Ok(Verdict::Violated(found)) if found.property != CONTRADICTED => {
+                        found.is_shortest = false
+                    }
+                    _ if is_saved => return Err(CheckError::Contradicted(contradiction)),
+                    _ => {
+                        contradictions.push(contradiction);
+                        continue;
+                    }
+                }
+            }
+            return result.map(|outcome| CheckOutcome { contradictions, ..outcome });
+        }
+    }
+
+    /// Runs both phases of the check under some assumptions.
+    pub(crate) fn run_in(
+        &mut self,
+        scope: &Scope,
+        watch: &mut dyn FnMut(&CheckProgress),
+    ) -> Result<CheckOutcome, CheckError> {
+        let (engine, custom) = (self.chosen_engine(), &self.selected());
         let mut options = Options {
             search: if engine == Engine::BreadthFirst { Search::Bfs } else { Search::Dfs },
             begun: self.begun.unwrap_or_else(Instant::now),
@@ -271,7 +339,7 @@ impl ModelCheck {
             recorded: self.recorded_states(),
             ..self.options.clone()
         };
-        let Some(calm) = self.calm() else { return self.search(&options, None, watch) };
+        let Some(calm) = self.calm() else { return self.search(scope, &options, None, watch) };
         let claims = self.claims(custom);
         if engine == Engine::OnDisk || options.checkpoint.is_some() {
             return Err(CheckError::Liveness(claims[0].name(), LivenessError::Saved));
@@ -283,21 +351,25 @@ impl ModelCheck {
         if is_named && options.goal.is_none() {
             options.property = Some(ASSERTIONS);
         }
-        let (hook, begun) = (StartHook::collecting(), Instant::now());
-        let outcome = self.search(&options, Some(&hook), watch)?;
-        Liveness { bounds: &bounds, options: &options, custom, calm, begun, outcome, watch }
+        let (hook, begun) = (StartHook::new(scope, None), Instant::now());
+        let outcome = self.search(scope, &options, Some(&hook), watch)?;
+        if scope.contradiction().is_some() {
+            return Ok(outcome);
+        }
+        Liveness { scope, options: &options, custom, calm, begun, outcome, watch }
             .run(&claims, &hook.take())
     }
 
     /// Runs the search of the states within the bounds.
     fn search(
-        mut self,
+        &mut self,
+        scope: &Scope,
         options: &Options,
         hook: Hook<'_>,
         watch: &mut dyn FnMut(&CheckProgress),
     ) -> Result<CheckOutcome, CheckError> {
         let (engine, recorded_sets) = (self.chosen_engine(), self.recorded_sets());
-        let (bounds, custom, mut counts_sets) = (&self.bounds, &self.properties, self.is_fast());
+        let (custom, mut counts_sets) = (&self.properties, self.is_fast());
         let (report, phase, covering) = match engine {
             Engine::Covering => {
                 let watch = &mut |now: &CoveringProgress| {
@@ -305,7 +377,7 @@ impl ModelCheck {
                     let phase = Some(now.phase);
                     watch(&CheckProgress { phase, covering, ..CheckProgress::of(now.progress) });
                 };
-                let end = covering::run(bounds, options, custom, hook, watch)
+                let end = covering::run(scope, options, custom, hook, watch)
                     .map_err(CheckError::Covering)?;
                 let counts = (end.phase != CoveringPhase::Shallow).then_some(end.counts);
                 (end.report, Some(end.phase), counts)
@@ -314,12 +386,12 @@ impl ModelCheck {
                 let (storage, workers) = self.disk.take().ok_or(CheckError::NoStorage)?;
                 counts_sets &= workers.processes == 1;
                 let watch = &mut |now: &Progress| watch(&CheckProgress::of(*now));
-                let report = search::on_disk(bounds, options, custom, &storage, workers, watch);
+                let report = search::on_disk(scope, options, custom, &storage, workers, watch);
                 (report.map_err(CheckError::OnDisk)?, None, None)
             }
             _ => {
                 let watch = &mut |now: &Progress| watch(&CheckProgress::of(*now));
-                (search::in_memory(bounds, options, custom, hook, watch), None, None)
+                (search::in_memory(scope, options, custom, hook, watch), None, None)
             }
         };
         let mut outcome = CheckOutcome {
@@ -332,6 +404,7 @@ impl ModelCheck {
             changed_sets: None,
             calm: self.calm(),
             liveness: Vec::new(),
+            contradictions: Vec::new(),
         };
         if counts_sets {
             outcome.count_sets(recorded_sets);

@@ -6,6 +6,7 @@ use crate::check::limits::memory_used;
 use crate::check::search::{self, POLL_INTERVAL, SearchResult};
 use crate::fast::FastModel;
 use crate::fast::covering::{Covering, MAX_UNITS, Outcome, units};
+use crate::model::assumptions::Scope;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::start_hook::Hook;
 use crate::{Bounds, Counts, Mode, Options, Progress, Report, Search, SearchStatus, StopReason};
@@ -169,28 +170,20 @@ fn why_not_judged(property: &PropertyInfo) -> Option<CoveringError> {
 /// It ignores the order of the options. Their recorded number and their limit of states count
 /// kept states.
 pub(super) fn run(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     hook: Hook<'_>,
     watch: &mut dyn FnMut(&CoveringProgress),
 ) -> Result<CoveringReport, CoveringError> {
     let (options, custom) = &options.adapted_to(custom);
-    run_phases(
-        bounds,
-        options,
-        custom,
-        hook,
-        SHALLOW_STATES,
-        FastModel::forgetting_old_votes,
-        watch,
-    )
+    run_phases(scope, options, custom, hook, SHALLOW_STATES, FastModel::forgetting_old_votes, watch)
 }
 
 /// Runs a covering search after a breadth-first search of `shallow` states. `reduce` is applied to
 /// the first model, and not to that with all votes.
 fn run_phases(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     hook: Hook<'_>,
@@ -199,17 +192,17 @@ fn run_phases(
     watch: &mut dyn FnMut(&CoveringProgress),
 ) -> Result<CoveringReport, CoveringError> {
     let (counts, phase) = (CoveringCounts::default(), CoveringPhase::Shallow);
-    if let Some(error) = refusal(bounds, options, custom) {
+    if let Some(error) = refusal(&scope.bounds, options, custom) {
         return Err(error);
     }
-    if let Some(report) = options.refusal(bounds, custom) {
+    if let Some(report) = options.refusal(&scope.bounds, custom) {
         return Ok(CoveringReport { report, counts, phase });
     }
     let (begun, memory) = (Instant::now(), None);
     let states = Counts { distinct: 0, generated: 0 };
     let mut run = Run { options, begun, phase, counts, states, memory, watch };
     let status = || SearchStatus::new(options.stopper.clone());
-    let model = || search::fast_model(bounds, options, custom, hook, status());
+    let model = || search::fast_model(scope, options, custom, hook, status());
     let first = run.search(reduce(model()), shallow, CoveringPhase::Covering)?;
     let result = match first {
         Some(result) => result,
@@ -219,13 +212,16 @@ fn run_phases(
         }
     };
     let Run { phase, counts, watch, .. } = run;
-    if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
+    if options.can_miss_goal(&scope.bounds)
+        && result.violation.is_none()
+        && result.stopped_by.is_none()
+    {
         let options = &search::without_reductions(options);
-        return run_phases(bounds, options, custom, hook, shallow, reduce, watch);
+        return run_phases(scope, options, custom, hook, shallow, reduce, watch);
     }
     let is_shortest = phase == CoveringPhase::Shallow;
     let shortest = match result.needs_shortening(hook) && !is_shortest {
-        true => search::shorten(bounds, options, custom, None, begun, &mut |progress| {
+        true => search::shorten(scope, options, custom, None, begun, &mut |progress| {
             watch(&CoveringProgress {
                 progress: *progress,
                 counts,
@@ -236,7 +232,7 @@ fn run_phases(
     };
     let search = if is_shortest { Search::Bfs } else { Search::Dfs };
     let options = &Options { search, ..options.clone() };
-    let report = search::report(bounds, options, custom, begun, result, shortest);
+    let report = search::report(scope, options, custom, begun, result, shortest);
     Ok(CoveringReport { report, counts, phase })
 }
 
@@ -336,9 +332,8 @@ impl Run<'_> {
         violation: Option<ViolatingPath>,
         stopped_by: Option<StopReason>,
     ) -> SearchResult {
-        let mut result = SearchResult::of(model, self.progress(self.memory));
-        (result.violation, result.stopped_by) = (violation, stopped_by);
-        result
+        SearchResult::of(model, self.progress(self.memory))
+            .ended(model, violation, stopped_by, false)
     }
 }
 

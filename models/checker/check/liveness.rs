@@ -7,9 +7,10 @@ use crate::check::covering;
 use crate::check::leads_to::{self, Prefix};
 use crate::check::limits::memory_used;
 use crate::check::search::{self, POLL_INTERVAL};
+use crate::model::assumptions::Scope;
 use crate::model::start_hook::StartHook;
 use crate::{
-    ASSERTIONS, Bounds, CheckError, CheckOutcome, CheckProgress, Counterexample, Counts, Engine,
+    ASSERTIONS, CheckError, CheckOutcome, CheckProgress, Counterexample, Counts, Engine,
     LivenessError, Mode, Options, Progress, SearchStatus, Step, StopReason, Stopper, Verdict,
 };
 use quorate_cluster::{Action, Cluster};
@@ -38,7 +39,7 @@ impl From<StopReason> for End {
 
 /// A running second phase.
 pub(super) struct Liveness<'a> {
-    pub(super) bounds: &'a Bounds,
+    pub(super) scope: &'a Scope,
     /// The options of the first phase.
     pub(super) options: &'a Options,
     pub(super) custom: &'a Properties,
@@ -76,20 +77,32 @@ impl Liveness<'_> {
     }
 
     fn check(&mut self, claim: Claim<'_>, starts: &Starts) -> Result<(), End> {
-        let Liveness { bounds, options, custom, .. } = *self;
+        let Liveness { scope, options, custom, .. } = *self;
         let violated = |found| End::Verdict(Verdict::Violated(Box::new(found)));
         let result = match claim {
             Claim::Formula(formula) if formula.is_leads_to() => {
-                let hook = StartHook::collecting();
+                let hook = StartHook::new(scope, None);
                 if let Some((run, Some(error))) = self.search_bits(formula, &hook, options)? {
-                    let found =
-                        Counterexample::of_path(bounds, error.property, &run, false, None, custom);
+                    let found = Counterexample::of_path(
+                        &scope.bounds,
+                        error.property,
+                        &run,
+                        false,
+                        None,
+                        custom,
+                    );
                     return Err(violated(Counterexample { why: error.why, ..found }));
                 }
                 self.search_calm(claim, &hook.take())?
             }
             _ => self.search_calm(claim, starts)?,
         };
+        if result.is_ok() && !starts.keep_their_timers(&scope.bounds.setup().parameters) {
+            return Err(End::Error(CheckError::Liveness(
+                claim.name(),
+                LivenessError::StoppedTimer,
+            )));
+        }
         let Err(failure) = result.map(|holds| self.outcome.liveness.push((claim.name(), holds)))
         else {
             return Ok(());
@@ -101,7 +114,7 @@ impl Liveness<'_> {
             }
             Failure::Violated(lasso) => {
                 let prefix = self.prefix(claim, lasso.start.clone())?;
-                let script = lasso.scenario(&bounds.setup(), &prefix, custom);
+                let script = lasso.scenario(&scope.bounds.setup(), &prefix, custom);
                 // If the script does not run, the violation still stands, and a replay says why.
                 let steps = steps_of(&script).unwrap_or_default().into_iter();
                 let steps = steps.map(|(action, did)| Step { action, did }).collect();
@@ -117,18 +130,20 @@ impl Liveness<'_> {
         claim: Claim<'_>,
         starts: &Starts,
     ) -> Result<Result<Convergence, Failure>, StopReason> {
-        let Liveness { bounds, options, calm, .. } = *self;
-        let (setup, threads, states) = (bounds.setup(), options.threads.max(1), AtomicU64::new(0));
+        let Liveness { scope, options, calm, .. } = *self;
+        let (setup, threads, states) =
+            (scope.bounds.setup(), options.threads.max(1), AtomicU64::new(0));
         let must_stop = &|so_far: u64| {
             states.fetch_max(so_far, Ordering::Relaxed);
-            options.stopper.is_stopped()
+            options.stopper.is_stopped() || scope.contradiction().is_some()
         };
         self.observe(options, 0, true)?;
         let (running, ended) = mpsc::channel::<()>();
-        thread::scope(|scope| {
-            let search = scope.spawn(move || {
+        let symmetry = scope.symmetry.as_ref().map(|test| test.fork());
+        thread::scope(|spawner| {
+            let search = spawner.spawn(move || {
                 let _running = running;
-                CalmSearch { setup, calm, claim, threads, must_stop }.run(starts)
+                CalmSearch { setup, calm, claim, symmetry, threads, must_stop }.run(starts)
             });
             while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
                 if let Err(reason) = self.observe(options, states.load(Ordering::Relaxed), true) {
@@ -146,23 +161,23 @@ impl Liveness<'_> {
         hook: &Arc<StartHook>,
         options: &Options,
     ) -> Result<Option<Prefix>, StopReason> {
-        let (bounds, bare, none) = (self.bounds, &self.without_checks(), &Properties::default());
-        let initial = &Cluster::new(&bounds.setup()).servers;
+        let (scope, bare, none) = (self.scope, &self.without_checks(), &Properties::default());
+        let initial = &Cluster::new(&scope.bounds.setup()).servers;
         // Only `watch` stops this search. A model that stopped by itself would lose states.
         let status = SearchStatus::new(Stopper::default());
         let watch = &mut |states| self.observe(options, states, false);
-        if bounds.mode(bare.mode) == Mode::Plain {
-            let model = search::plain_model(bounds, bare, none, Some(hook), status);
+        if scope.bounds.mode(bare.mode) == Mode::Plain {
+            let model = search::plain_model(scope, bare, none, Some(hook), status);
             return leads_to::search(&model, initial, formula, hook, watch);
         }
-        let model = search::fast_model(bounds, bare, none, Some(hook), status);
+        let model = search::fast_model(scope, bare, none, Some(hook), status);
         leads_to::search(&model.forgetting_old_votes(), initial, formula, hook, watch)
     }
 
     /// Returns a run to a start. The search has no limits, because an earlier one has come as far.
     fn prefix(&mut self, claim: Claim<'_>, start: Start) -> Result<Vec<Action>, End> {
-        let Liveness { bounds, options, begun, .. } = *self;
-        let (hook, none) = (&Arc::new(StartHook::Find(start)), &Properties::default());
+        let Liveness { scope, options, begun, .. } = *self;
+        let (hook, none) = (&StartHook::new(scope, Some(start)), &Properties::default());
         let unlimited = &self.without_checks();
         let lost = End::Error(CheckError::Liveness(claim.name(), LivenessError::Unrepeatable));
         if let Claim::Formula(formula) = claim
@@ -176,10 +191,10 @@ impl Liveness<'_> {
             (self.watch)(&CheckProgress::of(search));
         };
         let report = if engine == Engine::Covering {
-            let end = covering::run(bounds, unlimited, none, hook, &mut |now| watch(&now.progress));
+            let end = covering::run(scope, unlimited, none, hook, &mut |now| watch(&now.progress));
             end.map_err(|error| End::Error(CheckError::Covering(error)))?.report
         } else {
-            search::in_memory(bounds, unlimited, none, hook, watch)
+            search::in_memory(scope, unlimited, none, hook, watch)
         };
         let found = match report.verdict {
             Verdict::Violated(found) => found,
@@ -187,7 +202,7 @@ impl Liveness<'_> {
             _ => return Err(lost),
         };
         let limited = &Options { limits: options.limits, ..unlimited.clone() };
-        let shortest = search::shorten(bounds, limited, none, hook, begun, watch);
+        let shortest = search::shorten(scope, limited, none, hook, begun, watch);
         let first = found.steps.iter().map(|step| step.action.parse::<Action>().ok()).collect();
         shortest.map(|(_, run)| run).or(first).ok_or(lost)
     }

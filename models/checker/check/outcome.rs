@@ -1,6 +1,8 @@
 //! What a [`ModelCheck`](crate::ModelCheck) tells its caller, whichever engine runs.
 
-use crate::{CoveringCounts, CoveringError, CoveringPhase, Engine, Progress, Report, Verdict};
+use crate::{
+    Contradiction, CoveringCounts, CoveringError, CoveringPhase, Engine, Progress, Report, Verdict,
+};
 use core::fmt;
 use quorate_search::on_disk;
 use quorate_specification::convergence::{Calm, Convergence};
@@ -48,6 +50,8 @@ pub struct CheckOutcome {
     pub calm: Option<Calm>,
     /// The liveness properties that were found to hold, each with the result of its calm search.
     pub liveness: Vec<(&'static str, Convergence)>,
+    /// The assumptions that the core has contradicted. The verdict rests on none of them.
+    pub contradictions: Vec<Contradiction>,
 }
 
 impl CheckOutcome {
@@ -77,6 +81,9 @@ pub enum CheckError {
     NoStorage,
     /// This liveness property has no verdict.
     Liveness(&'static str, LivenessError),
+    /// The core contradicts an assumption of a search that cannot begin again, because it is on disk
+    /// or has a checkpoint. [`ModelCheck::without`](crate::ModelCheck::without) avoids that.
+    Contradicted(Contradiction),
 }
 
 /// The reason why a liveness property has no verdict.
@@ -91,6 +98,8 @@ pub enum LivenessError {
     Endless,
     /// The property is violated from servers that no second search reaches.
     Unrepeatable,
+    /// A server does not restart an expired timer, so the calm could begin without it.
+    StoppedTimer,
 }
 
 impl LivenessError {
@@ -101,6 +110,9 @@ impl LivenessError {
             Self::Snapshots => "a temporal formula cannot read snapshots; use --snapshots never",
             Self::Endless => "the calm states grow without end; name fewer faults in --convergence",
             Self::Unrepeatable => "no run leads to the violation that was found; add --validate",
+            Self::StoppedTimer => {
+                "a server does not restart an expired timer; set `effects.timers` in that step"
+            }
         }
     }
 }
@@ -111,6 +123,7 @@ impl fmt::Display for CheckError {
             CheckError::Covering(error) => write!(f, "{error}"),
             CheckError::OnDisk(error) => write!(f, "{error}"),
             CheckError::Liveness(name, error) => write!(f, "{name}: {}", error.text()),
+            CheckError::Contradicted(contradiction) => write!(f, "{contradiction}"),
             CheckError::NoStorage => {
                 write!(f, "the search has no folder; call ModelCheck::on_disk")
             }

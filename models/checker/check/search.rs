@@ -4,12 +4,14 @@ use crate::check::limits::{memory_used, reaches, time_to_shorten};
 use crate::check::saving::Saver;
 use crate::fast::{FastModel, Reductions};
 use crate::hashing::hash64;
+use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
-use crate::model::start_hook::{Hook, StartHook};
+use crate::model::start_hook::Hook;
+use crate::model::timed::TimedModel;
 use crate::{
-    Bounds, Counterexample, Counts, Limits, Mode, Options, PlainModel, ProcessLimit, Progress,
-    Report, Search, SearchStatus, StopReason, Stopper, Verdict,
+    Counterexample, Counts, Limits, Mode, Options, PlainModel, ProcessLimit, Progress, Report,
+    Search, SearchStatus, StopReason, Stopper, Verdict,
 };
 use quorate_cluster::ActionKind;
 use quorate_search::Exploration;
@@ -27,26 +29,29 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Explores every state within the bounds in memory, in the order that the options name.
 pub(super) fn in_memory(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     hook: Hook<'_>,
     watch: &mut dyn FnMut(&Progress),
 ) -> Report {
     let (options, custom) = &options.adapted_to(custom);
-    if let Some(refusal) = options.refusal(bounds, custom) {
+    if let Some(refusal) = options.refusal(&scope.bounds, custom) {
         return refusal;
     }
     let begun = Instant::now();
-    let result = Watcher::new(options, begun, false, watch).explore(bounds, custom, hook);
-    if options.can_miss_goal(bounds) && result.violation.is_none() && result.stopped_by.is_none() {
-        return in_memory(bounds, &without_reductions(options), custom, hook, watch);
+    let result = Watcher::new(options, begun, false, watch).explore(scope, custom, hook);
+    if options.can_miss_goal(&scope.bounds)
+        && result.violation.is_none()
+        && result.stopped_by.is_none()
+    {
+        return in_memory(scope, &without_reductions(options), custom, hook, watch);
     }
     let shortest = match options.finds_shortest() || !result.needs_shortening(hook) {
         true => None,
-        false => shorten(bounds, options, custom, None, begun, watch),
+        false => shorten(scope, options, custom, None, begun, watch),
     };
-    report(bounds, options, custom, begun, result, shortest)
+    report(scope, options, custom, begun, result, shortest)
 }
 
 /// Explores every state within the bounds breadth first, with the states on disk. This process may
@@ -54,7 +59,7 @@ pub(super) fn in_memory(
 ///
 /// `storage` and `workers` replace the order, the threads and the checkpoint of the options.
 pub(super) fn on_disk(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     storage: &Storage,
@@ -62,7 +67,7 @@ pub(super) fn on_disk(
     watch: &mut dyn FnMut(&Progress),
 ) -> Result<Report, on_disk::Error> {
     let (options, custom) = &Options { checkpoint: None, ..options.clone() }.adapted_to(custom);
-    if let Some(refusal) = options.refusal(bounds, custom) {
+    if let Some(refusal) = options.refusal(&scope.bounds, custom) {
         return Ok(refusal);
     }
     let storage = &mut storage.clone();
@@ -71,27 +76,27 @@ pub(super) fn on_disk(
     }
     let (begun, is_first) = (Instant::now(), workers.process == 0);
     // The workers can search only once.
-    let unreduced = options.can_miss_goal(bounds).then(|| without_reductions(options));
+    let unreduced = options.can_miss_goal(&scope.bounds).then(|| without_reductions(options));
     let options = &Options { search: Search::Bfs, ..unreduced.unwrap_or_else(|| options.clone()) };
     let mut watcher = Watcher::new(options, begun, false, watch);
     // The workers stop together. A model that stopped by itself would lose states.
     let status = SearchStatus::new(Stopper::default());
-    let result = match bounds.mode(options.mode) {
+    let result = match scope.bounds.mode(options.mode) {
         Mode::Plain => {
-            watcher.on_disk(&plain_model(bounds, options, custom, None, status), storage, workers)
+            watcher.on_disk(&plain_model(scope, options, custom, None, status), storage, workers)
         }
         Mode::Fast => {
-            let model = fast_model(bounds, options, custom, None, status).skipping_steps();
+            let model = fast_model(scope, options, custom, None, status).skipping_steps();
             watcher.on_disk(&model, storage, workers)
         }
     }?;
     // No run is shorter than this one, but the second search always finds the same one. It gets
     // the least time, because it cannot repeat a large search in memory.
-    let shortest = match is_first && result.violation.is_some() {
-        true => shorten(bounds, options, custom, None, Instant::now(), watch),
+    let shortest = match is_first && result.needs_shortening(None) {
+        true => shorten(scope, options, custom, None, Instant::now(), watch),
         false => None,
     };
-    Ok(report(bounds, options, custom, begun, result, shortest))
+    Ok(report(scope, options, custom, begun, result, shortest))
 }
 
 /// Returns the options of a search without reductions, which has other states.
@@ -100,39 +105,41 @@ pub(super) fn without_reductions(options: &Options) -> Options {
 }
 
 pub(super) fn plain_model(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     hook: Hook<'_>,
     status: SearchStatus,
-) -> PlainModel {
+) -> TimedModel {
     let model = match options.goal {
-        Some(goal) => PlainModel::with_goal(*bounds, goal, status),
-        None => PlainModel::new(*bounds, options.property, status),
+        Some(goal) => PlainModel::with_goal(scope.bounds, goal, status),
+        None => PlainModel::new(scope.bounds, options.property, status),
     };
     let model = model.with_custom(custom).with_extra_check(options.extra_check.clone());
-    model.with_possibilities(&options.possibilities(), hook)
+    let plain = model.with_possibilities(&options.possibilities(), scope, hook);
+    TimedModel { plain, is_ordered: scope.has_ordered_timers }
 }
 
 pub(super) fn fast_model(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     hook: Hook<'_>,
     status: SearchStatus,
 ) -> FastModel {
     let model = match options.goal {
-        Some(goal) => FastModel::with_goal(*bounds, options.reductions, goal, status),
-        None => FastModel::new(*bounds, options.reductions, options.property, status),
+        Some(goal) => FastModel::with_goal(scope.bounds, options.reductions, goal, status),
+        None => FastModel::new(scope.bounds, options.reductions, options.property, status),
     };
-    let model = model.with_custom(custom).with_extra_check(options.extra_check.clone());
+    let model =
+        model.within(scope).with_custom(custom).with_extra_check(options.extra_check.clone());
     let model = model.with_possibilities(&options.possibilities(), hook);
     if options.validate { model.validating() } else { model }
 }
 
 /// Computes the verdict. `shortest` is the violation that a second search has found.
 pub(super) fn report(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     begun: Instant,
@@ -144,7 +151,7 @@ pub(super) fn report(
         let (property, actions) = shortest.unwrap_or(found);
         let extra_check = options.extra_check.as_deref();
         Box::new(Counterexample::of_path(
-            bounds,
+            &scope.bounds,
             property,
             &actions,
             is_shortest,
@@ -173,7 +180,7 @@ pub(super) fn report(
         fired: result.action_counts,
         validated: result.validated,
         recoveries: result.recoveries.filter(|_| !options.possibilities().is_empty()),
-        exercised: bounds.compares(options.property).then_some(result.exercised),
+        exercised: scope.bounds.compares(options.property).then_some(result.exercised),
         reached,
         missing,
         elapsed: begun.elapsed(),
@@ -201,7 +208,26 @@ pub(super) struct SearchResult {
 impl SearchResult {
     /// Returns whether there is a violation to shorten. The caller shortens the run to a start.
     pub(super) fn needs_shortening(&self, hook: Hook<'_>) -> bool {
-        self.violation.is_some() && !hook.is_some_and(|hook| matches!(**hook, StartHook::Find(_)))
+        self.violation.as_ref().is_some_and(|(property, _)| *property != CONTRADICTED)
+            && hook.is_none_or(|hook| hook.wanted.is_none())
+    }
+
+    /// Adds the end of the search. A complete one without a violation gets its last tests. So does a
+    /// saved one, because the process that resumes it knows nothing of its steps.
+    pub(super) fn ended(
+        self,
+        model: &impl ProtocolModel,
+        violation: Option<ViolatingPath>,
+        stopped_by: Option<StopReason>,
+        is_saved: bool,
+    ) -> SearchResult {
+        if violation.is_none()
+            && (stopped_by.is_none() || is_saved)
+            && stopped_by != Some(StopReason::Panicked)
+        {
+            model.test_after_search();
+        }
+        SearchResult { violation, stopped_by, ..self }
     }
 
     /// Returns the result of a complete search without a violation.
@@ -223,7 +249,7 @@ impl SearchResult {
 /// Searches for the shortest path to any violation, if time and limits permit. The result does not
 /// depend on the violation that the first search found.
 pub(super) fn shorten(
-    bounds: &Bounds,
+    scope: &Scope,
     options: &Options,
     custom: &Properties,
     hook: Hook<'_>,
@@ -240,7 +266,10 @@ pub(super) fn shorten(
         checkpoint: None,
         ..options.clone()
     };
-    Watcher::new(options, Instant::now(), true, watch).explore(bounds, custom, hook).violation
+    Watcher::new(options, Instant::now(), true, watch)
+        .explore(scope, custom, hook)
+        .violation
+        .filter(|(property, _)| *property != CONTRADICTED)
 }
 
 /// Runs a search and watches it.
@@ -265,13 +294,13 @@ impl<'a> Watcher<'a> {
     }
 
     /// Searches the model for these bounds and options.
-    fn explore(&mut self, bounds: &Bounds, custom: &Properties, hook: Hook<'_>) -> SearchResult {
+    fn explore(&mut self, scope: &Scope, custom: &Properties, hook: Hook<'_>) -> SearchResult {
         let options = self.options;
         let status = SearchStatus::new(options.stopper.clone());
-        if bounds.mode(options.mode) == Mode::Plain {
-            return self.search(plain_model(bounds, options, custom, hook, status));
+        if scope.bounds.mode(options.mode) == Mode::Plain {
+            return self.search(plain_model(scope, options, custom, hook, status));
         }
-        let model = fast_model(bounds, options, custom, hook, status);
+        let model = fast_model(scope, options, custom, hook, status);
         self.search(if options.skips_steps() { model.skipping_steps() } else { model })
     }
 
@@ -343,11 +372,9 @@ impl<'a> Watcher<'a> {
             // A checkpoint that cannot be deleted only costs space.
             let _ = checker.delete_checkpoint();
         }
-        SearchResult {
-            violation: first_violation(checker.model(), checker.discoveries()),
-            stopped_by: if panicked > 0 { Some(StopReason::Panicked) } else { cut_by },
-            ..result
-        }
+        let violation = first_violation(checker.model(), checker.discoveries());
+        let stopped_by = if panicked > 0 { Some(StopReason::Panicked) } else { cut_by };
+        result.ended(checker.model(), violation, stopped_by, options.checkpoint.is_some())
     }
 
     /// Runs a search on disk, and stops it at a limit.
@@ -378,11 +405,8 @@ impl<'a> Watcher<'a> {
         })?;
         let result = SearchResult::of(model, progress(&outcome.totals, memory));
         let reason = |process| stopper.reason().unwrap_or(StopReason::Process(process));
-        Ok(SearchResult {
-            violation: first_violation(model, outcome.violations),
-            stopped_by: outcome.stopped_by.map(reason),
-            ..result
-        })
+        let violation = first_violation(model, outcome.violations);
+        Ok(result.ended(model, violation, outcome.stopped_by.map(reason), true))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The functions of earlier releases. Each is a call of [`ModelCheck`]. A liveness property without
-//! a verdict is reported as missing, because their errors cannot express it.
+//! a verdict, or a contradicted assumption, is reported as missing, because their errors cannot
+//! express it.
 
 pub(crate) mod names;
 
@@ -15,8 +16,11 @@ fn prepare(bounds: &Bounds, options: &Options, custom: &Properties) -> ModelChec
 }
 
 fn unchecked(error: CheckError) -> Report {
-    let CheckError::Liveness(name, _) = error else { unreachable!("of another engine: {error}") };
-    Report::unchecked(vec![name])
+    Report::unchecked(vec![match error {
+        CheckError::Liveness(name, _) => name,
+        CheckError::Contradicted(found) => found.assumption.name(),
+        _ => unreachable!("of another engine: {error}"),
+    }])
 }
 
 /// Runs a [`ModelCheck`] in memory.

@@ -12,12 +12,12 @@
 use super::model::FastModel;
 use super::reductions::Reductions;
 use crate::hashing::hash128;
-use crate::model::symmetry::permutations;
 use crate::{BudgetUse, PlainModel, PlainState, SearchStatus, Stopper};
 use quorate_cluster::{Cluster, Permute};
 use quorate_core::ServerId;
 use quorate_search::Fingerprint;
 use quorate_specification::Refinement;
+use quorate_specification::assumptions::permutations;
 use stateright::Model;
 use std::collections::BTreeSet;
 use std::collections::btree_map::{BTreeMap, Entry};

@@ -16,7 +16,8 @@
 //! its durable term and vote, because a crash can undo everything else.
 //!
 //! The argument is about the protocol, but the checked core may violate it. The search therefore
-//! drops a message only if its arrival at that core would change nothing now.
+//! drops a message only if its arrival at that core would change nothing now. `dropped_messages`
+//! tests that this stays so.
 //!
 //! One dropped arrival can add to the ghost state. A crash can keep a vote that was never sent. A
 //! repeated request of the same candidate would send it, and `history.votes` would record it. The
@@ -53,6 +54,8 @@ pub(super) fn is_dead(
     let (term, can_crash) = (message.term, future.can_crash);
     let lasting_term = if can_crash { receiver.durable_term } else { receiver.term };
     match message.kind {
+        // The receiver may yet enter the term.
+        _ if term > lasting_term => false,
         // Only the candidate that requested a vote counts it, once. Its term was durable when it
         // sent the request, so if it is not that candidate now, it never will be.
         MessageKind::VoteGranted => {
@@ -62,10 +65,11 @@ pub(super) fn is_dead(
         // If it is not that leader now, it never will be. Other servers ignore them in any term.
         MessageKind::ToLeader => {
             let is_repeated = is_known(message, receiver) && !future.every_reply_counts;
-            !receiver.is(RoleKind::Leader, term) || is_repeated
+            let may_lead = receiver.term == term && receiver.role != RoleKind::Follower;
+            !may_lead || (receiver.role == RoleKind::Leader && is_repeated)
         }
-        // A receiver always ignores a vote request of an older term. It enters a newer term.
-        MessageKind::RequestVote if term != lasting_term => term < lasting_term,
+        // A receiver always ignores a vote request of an older term.
+        MessageKind::RequestVote if term < lasting_term => true,
         MessageKind::RequestVote => {
             let vote = if can_crash { receiver.durable_vote } else { receiver.vote };
             is_always_refused(message, receiver, can_crash) || gains_no_vote(message, vote, sender)
@@ -73,8 +77,8 @@ pub(super) fn is_dead(
         // AppendEntries of an older term is answered with the newer term. Only the leader of the
         // older term reacts to that answer.
         MessageKind::AppendEntries => term < lasting_term && !sender.is(RoleKind::Leader, term),
-        // A server answers in any term, as soon as it knows no leader.
-        MessageKind::RequestPreVote => false,
+        // A server answers a request for a pre-vote in any term, as soon as it knows no leader.
+        MessageKind::Other => false,
         // A server ignores the pre-votes for its requests of older terms, and the successor of a
         // leader ignores it in later terms.
         MessageKind::PreVoteGranted | MessageKind::TimeoutNow => term < lasting_term,

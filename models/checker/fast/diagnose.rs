@@ -5,6 +5,7 @@ use super::model::FastModel;
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use crate::hashing::fingerprint;
+use crate::model::assumptions::{Assumption, CONTRADICTED, Contradiction};
 use crate::model::atomic_step::{AtomicStep, PerformedAction};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
@@ -73,6 +74,10 @@ impl ProtocolModel for FastModel {
         fingerprint(&(state.servers(), action.place, action.kind as u8, action.argument))
     }
 
+    fn test_after_search(&self) {
+        self.test_dropped_messages();
+    }
+
     /// Repeats the path on whole clusters, up to the first property that fails.
     fn explain(&self, _: &'static str, path: Path<FastState, FastAction>) -> ViolatingPath {
         let (parts, checks) = (&self.steps.parts, &self.steps.checks);
@@ -112,13 +117,22 @@ impl ProtocolModel for FastModel {
                 return (ASSERTIONS, actions);
             }
         }
-        // No check of a step shows the last two violations.
+        // No check of a step shows the remaining violations.
+        if self.steps.scope.contradiction().is_some() {
+            return (CONTRADICTED, actions);
+        }
         if is_marked && checks.rename.is_some() {
             return (SYMMETRY, actions);
         }
         let recovery = self.states.recovery.as_ref();
         if let Some(property) = recovery.and_then(|recovery| recovery.check.violated(&cluster)) {
             return (property, actions);
+        }
+        cluster.servers.iter_mut().for_each(|server| parts.forget_dead_fields(&mut server.state));
+        if recovery.is_some_and(|recovery| recovery.check.violated(&cluster).is_some()) {
+            let why = "the recovery of the cluster depends on `recently_heard`";
+            self.steps.scope.contradict(Contradiction::new(Assumption::DeadFields, why));
+            return (CONTRADICTED, actions);
         }
         unreachable!("whole clusters do not show the violation that the fast model reports")
     }

@@ -46,6 +46,12 @@ impl<T> Store<T> {
         number
     }
 
+    /// Returns the values so far, in the order of their numbers.
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = &T> {
+        let length = *self.length.lock().unwrap_or_else(PoisonError::into_inner);
+        (0..length).map(|number| self.get(number))
+    }
+
     /// Returns the value with a number that [`Store::add`] returned.
     pub(super) fn get(&self, number: u32) -> &T {
         let (chunk, place) = locate(number);
@@ -73,6 +79,11 @@ impl<T> Interner<T> {
     pub(super) fn number(&self, hash: u128, make: impl FnOnce() -> T) -> u32 {
         let mut numbers = self.numbers.lock().unwrap_or_else(PoisonError::into_inner);
         *numbers.entry(hash).or_insert_with(|| self.store.add(make()))
+    }
+
+    /// Returns the values so far, in the order of their numbers.
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = &T> {
+        self.store.iter()
     }
 
     /// Returns the value with a number.

@@ -19,8 +19,8 @@
 //!
 //! # Trust
 //! Each reduction could hide a violation. A test therefore compares the set of states with that of
-//! the plain model, for small bounds of every named model (`compare`). A validating run repeats
-//! every step under all names of the servers before the model remembers it.
+//! the plain model, for small bounds of every named model (`compare`). An edit of the core can make a
+//! reduction unsound, so each search also tests its assumptions (`step_tests`, `dropped_messages`).
 
 mod action_names;
 mod checks;
@@ -30,6 +30,7 @@ mod compare;
 pub(crate) mod covering;
 mod dead_messages;
 mod diagnose;
+mod dropped_messages;
 mod interner;
 mod invariants;
 mod lossy_cache;
@@ -43,6 +44,7 @@ mod reductions;
 mod remembered_steps;
 mod state;
 mod state_checks;
+mod step_tests;
 mod steps;
 mod summary;
 mod symmetry;

@@ -5,7 +5,7 @@ use super::invariants;
 use super::old_votes::{self, OldVotes};
 use super::part_tables::PartTables;
 use super::partial_order::StepFilter;
-use super::parts::Ghost;
+use super::parts::{Ghost, server_at};
 use super::reductions::{MessageFilter, Reductions};
 use super::remembered_steps::{Step, StepResult};
 use super::state::{FastAction, FastState, LastStep, PackedBudgetUse};
@@ -14,6 +14,7 @@ use super::steps::Steps;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use super::symmetry::Symmetry;
 use crate::model::additions::Additions;
+use crate::model::assumptions::Scope;
 use crate::model::start_hook::Hook;
 use crate::{ANY, Bounds, BudgetUse, SearchStatus};
 use quorate_cluster::{ActionKind, Cluster, NetworkKind, Permute, Snapshots};
@@ -102,7 +103,7 @@ impl FastModel {
     ) -> FastModel {
         let checks = Checks::new(properties, refinement);
         let reductions = if checks.reads_messages() { Reductions::NONE } else { reductions };
-        FastModel::with_checks(bounds, reductions, checks, status)
+        FastModel::with_checks(Scope::new(bounds), reductions, checks, status)
     }
 
     /// Creates a model in which a run that reaches a goal is a violation. Goals read no messages in
@@ -114,7 +115,12 @@ impl FastModel {
         goal: &'static Goal,
         status: SearchStatus,
     ) -> FastModel {
-        FastModel::with_checks(bounds, reductions, Checks::new(vec![&goal.never], false), status)
+        FastModel::with_checks(
+            Scope::new(bounds),
+            reductions,
+            Checks::new(vec![&goal.never], false),
+            status,
+        )
     }
 
     /// Adds properties to a new model, and switches off the reductions that could hide their
@@ -124,37 +130,47 @@ impl FastModel {
         if custom.is_empty() {
             return self;
         }
-        let Steps { bounds, mut checks, status, .. } = self.steps;
+        let Steps { scope, mut checks, status, .. } = self.steps;
         checks.properties.extend(custom.types());
         checks.custom = custom.clone();
         let mut reductions =
             custom.reading_messages().map_or(self.reductions, |_| Reductions::NONE);
         reductions.drop_dead_fields &= custom.is_symmetric();
         let selected = self.selected.filter(|name| !custom.contains(name));
-        FastModel { selected, ..FastModel::with_checks(bounds, reductions, checks, status) }
+        FastModel { selected, ..FastModel::with_checks(scope, reductions, checks, status) }
+    }
+
+    /// Gives a new model the assumptions of a check with the same bounds.
+    #[must_use]
+    pub(crate) fn within(self, scope: &Scope) -> FastModel {
+        let FastModel { steps: Steps { checks, status, .. }, reductions, selected, .. } = self;
+        FastModel { selected, ..FastModel::with_checks(scope.clone(), reductions, checks, status) }
     }
 
     fn with_checks(
-        bounds: Bounds,
+        scope: Scope,
         mut reductions: Reductions,
         checks: Checks,
         status: SearchStatus,
     ) -> FastModel {
+        let bounds = scope.bounds;
         assert_eq!(bounds.why_plain(), None, "the fast mode supports these bounds");
         // The rules for dead messages rest on durable terms and votes. A server that loses its disk
         // can repeat a term, and then old messages have an effect again.
         reductions.drop_dead_messages &= bounds.wipes == 0;
-        let forgets_recently_heard = reductions.drop_dead_fields && !bounds.leader_timeouts;
+        let forgets_recently_heard =
+            reductions.drop_dead_fields && scope.has_dead_fields && !bounds.leader_timeouts;
         let mut parts =
             PartTables::new(bounds.setup(), bounds.requested_changes, forgets_recently_heard);
         parts.reads = invariants::distinct_reads(&checks.custom);
-        if !checks.custom.is_symmetric() {
+        parts.kept_messages = scope.kept_messages;
+        if !checks.custom.is_symmetric() || scope.symmetry.is_none() {
             parts.symmetry = Symmetry::none(bounds.servers);
         }
         FastModel {
             checks_clusters: checks.reads_clusters(),
             states: StateChecks::new(&checks.properties, &parts),
-            steps: Steps::new(bounds, checks, status, parts),
+            steps: Steps::new(scope, checks, status, parts),
             messages: MessageFilter::new(&bounds, reductions.drop_dead_messages),
             reductions,
             skipped: None,
@@ -182,7 +198,7 @@ impl FastModel {
         possibilities: &[Possibility],
         hook: Hook<'_>,
     ) -> FastModel {
-        self.states.recovery = RecoveryTests::new(self.steps.parts.setup, possibilities, hook);
+        self.states.recovery = RecoveryTests::new(&self.steps.scope, possibilities, hook);
         // The calm search runs CheckQuorum. No other reduction alters servers.
         self.steps.parts.forgets_recently_heard &= hook.is_none();
         self
@@ -198,10 +214,11 @@ impl FastModel {
 
     /// Enables partial-order reduction, which skips steps to states that another step also reaches.
     /// Only a breadth-first search still reaches every state. Checks of whole clusters need every
-    /// step, so a model with one skips none.
+    /// step, so a model with one skips none. Neither does one with ordered timers.
     #[must_use]
     pub fn skipping_steps(mut self) -> FastModel {
-        self.skipped = (!self.checks_clusters).then(StepFilter::new);
+        self.skipped =
+            (!self.checks_clusters && !self.steps.scope.has_ordered_timers).then(StepFilter::new);
         self
     }
 
@@ -234,7 +251,7 @@ impl FastModel {
     pub(super) fn reduce(&self, cluster: &Cluster, budget_use: &BudgetUse) -> Cluster {
         let mut reduced = cluster.clone();
         for server in &mut reduced.servers {
-            self.steps.parts.forget_dead_fields(server);
+            self.steps.parts.forget_dead_fields(&mut server.state);
         }
         if let Some(rule) = self.messages.rule {
             let future = self.messages.future(budget_use.crashes);
@@ -248,6 +265,12 @@ impl FastModel {
             });
         }
         reduced
+    }
+
+    /// Returns whether the order of timers lets a read reach the server at a place.
+    fn admits_read(&self, state: &FastState, place: u8) -> bool {
+        !self.steps.scope.has_ordered_timers
+            || self.steps.parts.ghost(state.ghost).periods.admit_read(server_at(place.into()))
     }
 
     /// Returns the use of each budget after an action, unless it exceeds the bound on elections.
@@ -395,13 +418,16 @@ impl Model for FastModel {
         let (bounds, parts) = (&self.steps.bounds, &self.steps.parts);
         let budget_use = state.budget_use.unpack();
         for (place, server) in (0_u8..).zip(state.servers()) {
-            let summary = &parts.server(*server).summary;
+            let part = parts.server(*server);
+            let summary = &part.summary;
             let mut add = |kind, argument| actions.push(FastAction { kind, place, argument });
             let is_leader = summary.role == RoleKind::Leader;
             if !is_leader || bounds.leader_timeouts {
                 add(ActionKind::ElectionTimeout, 0);
             }
-            if is_leader && budget_use.heartbeats < bounds.heartbeats {
+            let refuses = || self.steps.refuses_all(&part.server.state);
+            let is_asked = is_leader || !part.refuses_all.get_or_init(refuses);
+            if is_asked && budget_use.heartbeats < bounds.heartbeats {
                 add(ActionKind::HeartbeatTimeout, 0);
             }
             let counts = bounds.sync.counts(summary.pending_writes);
@@ -417,20 +443,19 @@ impl Model for FastModel {
                 add(ActionKind::Wipe, 0);
             }
             let next_request = (budget_use.commands + budget_use.reads + 1) as u32;
-            if is_leader && budget_use.commands < bounds.commands {
+            if is_asked && budget_use.commands < bounds.commands {
                 add(ActionKind::Propose, next_request);
             }
-            if is_leader && budget_use.reads < bounds.reads {
+            if is_asked && budget_use.reads < bounds.reads && self.admits_read(state, place) {
                 add(ActionKind::Read, next_request);
             }
-            if is_leader && budget_use.changes < bounds.changes {
+            if is_asked && budget_use.changes < bounds.changes {
                 let count = parts.changes_of(*server).len() as u32;
                 (0..count).for_each(|change| add(ActionKind::Change, change));
             }
-            if is_leader && budget_use.transfers < bounds.transfers {
-                let others =
-                    (0..u32::from(state.server_count)).filter(|other| *other != u32::from(place));
-                others.for_each(|successor| add(ActionKind::Transfer, successor));
+            if is_asked && budget_use.transfers < bounds.transfers {
+                (0..state.server_count.into())
+                    .for_each(|successor| add(ActionKind::Transfer, successor));
             }
         }
         let can_duplicate =

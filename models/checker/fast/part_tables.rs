@@ -5,17 +5,18 @@ use super::parts::{Ghost, Part};
 use super::progress::progress;
 use super::remembered_steps::{MAX_MESSAGES, MAX_PENDING_WRITES, StepResult, StepSlots};
 use super::state::{FastAction, FastState, Keys, LastStep, MAX_SERVERS, PackedBudgetUse};
-use super::summary::{MessageSummary, ServerSummary, place_of};
+use super::summary::{MessageKind, MessageSummary, ServerSummary, place_of};
 use super::symmetry::{HashedPart, RenamedHashes, Renamings, Symmetry, nameless_hash};
 use crate::hashing::{hash128, mix};
 use quorate_cluster::{
-    Action, ActionKind, Changes, Cluster, Envelope, Network, Permute, Server, Setup,
+    Action, ActionKind, Changes, Cluster, Envelope, Network, Permute, Server, Setup, State,
 };
 use quorate_core::{Configuration, RequestId, Role, ServerId, ServerSet, Successor};
 use quorate_search::Fingerprint;
 use quorate_specification::custom::Reads;
 use quorate_specification::properties::Replica;
 use smallvec::SmallVec;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
 
 /// The numbers for messages that remain when the tables are nearly full. They let the threads of a
@@ -30,6 +31,8 @@ pub(super) struct ServerPart {
     pub(super) progress: u64,
     /// The number of its [`Replica`], which many servers share.
     pub(super) replica: u32,
+    /// Whether it refuses all inputs that are meant for a leader, once that is known.
+    pub(super) refuses_all: OnceLock<bool>,
     pub(super) summary: ServerSummary,
     /// The results of steps at this server.
     pub(super) steps: StepSlots,
@@ -71,6 +74,8 @@ pub(super) struct PartTables {
     /// Whether leaders forget which servers they have recently heard from, because no election
     /// timer of a leader expires. It is set before the first part is added.
     pub(super) forgets_recently_heard: bool,
+    /// The kinds of messages that are never dropped, as bits. It is set before the first part too.
+    pub(super) kept_messages: u8,
     /// These entries are large, and up to half of the slots of a table are empty.
     servers: Interner<Box<ServerPart>>,
     messages: Interner<MessagePart>,
@@ -99,6 +104,7 @@ impl PartTables {
             setup,
             requested_changes,
             forgets_recently_heard,
+            kept_messages: 0,
             servers: Interner::default(),
             messages: Interner::default(),
             endpoints: Endpoints::new(),
@@ -149,12 +155,13 @@ impl PartTables {
 
     /// Returns the number of a server, without its dead fields.
     pub(super) fn add_server(&self, mut server: Server) -> u32 {
-        self.forget_dead_fields(&mut server);
+        self.forget_dead_fields(&mut server.state);
         if server.disk.pending_writes.len() > MAX_PENDING_WRITES {
             self.is_nearly_full.store(true, Ordering::Relaxed);
         }
         self.servers.number(hash128(&server), || {
             Box::new(ServerPart {
+                refuses_all: OnceLock::new(),
                 summary: ServerSummary::of(&server),
                 progress: progress(&server),
                 replica: self.replicas.number(hash128(&Replica::of(&server)), || ()),
@@ -168,11 +175,27 @@ impl PartTables {
     }
 
     /// Clears the fields that nothing reads within the bounds.
-    pub(super) fn forget_dead_fields(&self, server: &mut Server) {
-        if let (true, Role::Leader(leader)) = (self.forgets_recently_heard, &mut server.state.role)
-        {
+    pub(super) fn forget_dead_fields(&self, state: &mut State) {
+        if let (true, Role::Leader(leader)) = (self.forgets_recently_heard, &mut state.role) {
             leader.recently_heard = ServerSet::EMPTY;
         }
+    }
+
+    /// Returns the number of distinct servers so far.
+    pub(super) fn server_count(&self) -> u32 {
+        self.servers.iter().len() as u32
+    }
+
+    /// Returns the distinct messages so far.
+    pub(super) fn all_messages(&self) -> impl Iterator<Item = &Envelope> {
+        self.messages.iter().map(|part| &part.envelope)
+    }
+
+    /// Returns what the rules for dead messages see of a message.
+    pub(super) fn summary_of(&self, envelope: &Envelope) -> MessageSummary {
+        let summary = MessageSummary::of(envelope);
+        let is_kept = self.kept_messages & summary.kind.bit() != 0;
+        MessageSummary { kind: if is_kept { MessageKind::Other } else { summary.kind }, ..summary }
     }
 
     /// Returns the number of a message.
@@ -180,7 +203,7 @@ impl PartTables {
         let hash = hash128(envelope);
         let number = self.messages.number(hash, || MessagePart {
             envelope: envelope.clone(),
-            summary: MessageSummary::of(envelope),
+            summary: self.summary_of(envelope),
             keys: self.symmetry.keys(envelope),
             hashes: RenamedHashes::default(),
         });
@@ -432,7 +455,8 @@ impl Endpoints {
     pub(super) fn of(&self, message: u32) -> [usize; 2] {
         let packed = self.0[message as usize].load(Ordering::Relaxed);
         let receiver = packed >> 8;
-        let sender = (packed & 0xFF & !(1 << receiver)).trailing_zeros();
+        let others = packed & 0xFF & !(1 << receiver);
+        let sender = if others == 0 { receiver.into() } else { others.trailing_zeros() };
         [sender as usize, usize::from(receiver)]
     }
 

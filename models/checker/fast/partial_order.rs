@@ -33,7 +33,8 @@
 //!
 //! # Which steps the filter can exchange
 //! - Both orders need the same actions. So *x* must not send the message that *a* delivers.
-//!   Requests of clients are numbered in their order, so two of them are not exchanged. At one
+//!   Requests of clients are numbered in their order, so two of them are not exchanged. Neither
+//!   are two of operators, because one may need a unit of a budget that the other spends. At one
 //!   server, only deliveries are exchanged, because other actions depend on its role and its disk.
 //! - If *x* duplicates a message, this message must still be in flight in *r*. A dead message
 //!   changes no server, but its duplicate uses a budget, and so *v* differs from *r*.
@@ -45,7 +46,8 @@
 //! - Checks of steps read the acting server, the input and the ghost state. The search takes the
 //!   first step with these parts, because *a* in *p* has the same parts or is compared in full.
 //! - Goals can depend on other servers. A step that may reach a new one is never skipped.
-//! - Checks that read whole clusters need every step, so they switch the filter off.
+//! - Checks that read whole clusters need every step, so they switch the filter off. So do
+//!   ordered timers, with which the timeout of one server can hold back a read at another.
 
 use super::lossy_cache::{Question, RecentAnswers};
 use super::remembered_steps::Step;
@@ -168,15 +170,11 @@ pub(super) fn can_exchange(last: &Step<'_>, next: &Step<'_>) -> bool {
         return false;
     }
     let message = next.action.argument as u16;
-    match last.action.place == next.action.place {
-        // A server sends no messages to itself.
-        true => both(is_delivery),
-        false => {
-            let is_answer = is_delivery(next.action.kind) && last.result.sends.contains(&message);
-            let are_requests = both(|kind| matches!(kind, ActionKind::Propose | ActionKind::Read));
-            !is_answer && !are_requests
-        }
-    }
+    let is_answer = is_delivery(next.action.kind) && last.result.sends.contains(&message);
+    let are_requests = both(|kind| matches!(kind, ActionKind::Propose | ActionKind::Read))
+        || both(|kind| matches!(kind, ActionKind::Change | ActionKind::Transfer));
+    let is_one_server = last.action.place == next.action.place;
+    !is_answer && if is_one_server { both(is_delivery) } else { !are_requests }
 }
 
 /// Returns whether the next step, if it came first, could take the message of the last one or make

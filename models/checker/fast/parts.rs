@@ -8,6 +8,7 @@
 use super::state::{Keys, MAX_SERVERS};
 use super::summary::place_of;
 use crate::hashing::hash64;
+use crate::model::periods::Periods;
 use quorate_cluster::{
     Clients, Cluster, Command, Entry, Envelope, History, Log, Server, WaitingKind,
 };
@@ -35,6 +36,8 @@ pub(super) struct Ghost {
     pub(super) clients: Clients,
     /// The abstract protocol, if steps are compared with it.
     pub(super) refinement: Option<Refinement>,
+    /// The periods of leaders, if timers are ordered.
+    pub(super) periods: Periods,
 }
 
 impl Ghost {
@@ -47,11 +50,12 @@ impl Ghost {
 
 impl Permute for Ghost {
     fn permute(&self, names: Permutation<'_>) -> Ghost {
-        let Ghost { history, clients, refinement } = self;
+        let Ghost { history, clients, refinement, periods } = self;
         Ghost {
             history: history.permute(names),
             clients: clients.permute(names),
             refinement: refinement.permute(names),
+            periods: periods.permute(names),
         }
     }
 }
@@ -140,7 +144,7 @@ impl Part for Envelope {
                 hash64(&(previous, nameless(entries).as_slice(), commit_index, round))
             }
             Message::InstallSnapshot(snapshot) => hash64(&snapshot.last),
-            // No other message names a server.
+            // If another message names a server, some symmetric states stay apart.
             message => hash64(message),
         };
         let nameless = hash64(&(self.term, message));

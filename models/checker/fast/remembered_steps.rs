@@ -29,6 +29,8 @@ pub(super) struct StepResult {
     /// Whether the rules for dead messages may decide differently after the step: first while a
     /// server can crash, then when none can.
     pub(super) affects_dead_messages: [bool; 2],
+    /// Whether the server restarted.
+    pub(super) restarts: bool,
     /// Whether the server started an election.
     pub(super) started_election: bool,
     /// The goals that depend on other servers or on a budget, and that the step may reach.
@@ -70,7 +72,7 @@ pub(super) struct StepSlots {
 /// The slot value of an input that has not been tried.
 const UNKNOWN: u32 = 0;
 
-/// The slot value of a step that leaves the bounds.
+/// The slot value of a step that leaves the bounds, or is a plain refusal.
 const OUT_OF_BOUNDS: u32 = 1;
 
 /// The slot value of the first result.

@@ -7,10 +7,11 @@ use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use super::steps::Steps;
+use crate::model::assumptions::Scope;
 use crate::model::recoveries::RecoveryCheck;
 use crate::model::start_hook::Hook;
 use dashmap::DashSet;
-use quorate_cluster::{ActionKind, Setup};
+use quorate_cluster::ActionKind;
 use quorate_search::Fingerprint;
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{PropertyInfo, coupled_server};
@@ -118,11 +119,11 @@ const INITIAL_GHOST: u32 = 0;
 impl RecoveryTests {
     /// Returns the tests of these properties, unless there is neither a property nor a hook.
     pub(super) fn new(
-        setup: Setup,
+        scope: &Scope,
         possibilities: &[Possibility],
         hook: Hook<'_>,
     ) -> Option<RecoveryTests> {
-        let check = RecoveryCheck::new(setup, possibilities, hook)?;
+        let check = RecoveryCheck::new(scope, possibilities, hook)?;
         Some(RecoveryTests {
             check,
             recent: RecentKeys::new(16),

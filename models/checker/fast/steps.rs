@@ -14,7 +14,9 @@ use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::remembered_steps::{Remembered, Step, StepResult};
 use super::state::{FastAction, FastState, LastStep};
+use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::atomic_step::{AtomicStep, PerformedAction, starts_election};
+use crate::model::periods::TimerEvent;
 use crate::{Bounds, SearchStatus};
 use dashmap::DashMap;
 use quorate_cluster::{
@@ -33,6 +35,7 @@ pub(super) type GhostStep = (u32, Option<&'static str>);
 #[derive(Debug)]
 pub(super) struct Steps {
     pub(super) bounds: Bounds,
+    pub(super) scope: Scope,
     pub(super) checks: Checks,
     pub(super) status: SearchStatus,
     pub(super) parts: PartTables,
@@ -49,13 +52,14 @@ pub(super) struct Steps {
 
 impl Steps {
     pub(super) fn new(
-        bounds: Bounds,
+        scope: Scope,
         checks: Checks,
         status: SearchStatus,
         parts: PartTables,
     ) -> Steps {
         Steps {
-            bounds,
+            bounds: scope.bounds,
+            scope,
             checks,
             status,
             parts,
@@ -96,6 +100,11 @@ impl Steps {
     #[inline(always)]
     pub(super) fn step(&self, state: &FastState, action: FastAction) -> Option<Step<'_>> {
         self.result(state, action).map(|(number, result)| Step { action, number, result })
+    }
+
+    /// Returns the results of all steps so far.
+    pub(super) fn all_results(&self) -> impl Iterator<Item = &StepResult> {
+        self.results.iter()
     }
 
     /// Returns whether an action removes its message from the network.
@@ -177,7 +186,6 @@ impl Steps {
         step: &AtomicStep,
     ) -> Option<StepResult> {
         let place = usize::from(action.place);
-        let asymmetry = self.asymmetry(state, step);
         let AtomicStep { performed, failed } = step;
         let before = state.servers[place];
         let mut result = StepResult {
@@ -188,10 +196,18 @@ impl Steps {
             reads_ghost: false,
             is_observable: false,
             affects_dead_messages: [false; 2],
+            restarts: matches!(action.kind, ActionKind::Crash | ActionKind::Wipe),
             started_election: false,
             possible_goals: 0,
-            violated: asymmetry.or(failed.as_ref().map(|_| ASSERTIONS)),
+            violated: self.asymmetry(state, step).or(failed.as_ref().map(|_| ASSERTIONS)),
         };
+        if !self.meets_assumptions(place, step) {
+            // Under other assumptions, the step may be within the bounds.
+            return Some(StepResult { violated: Some(CONTRADICTED), ..result });
+        }
+        if result.violated.is_none() && self.is_refusal(place, step) {
+            return None;
+        }
         let Bounds { max_term, max_log, .. } = self.bounds;
         for performed in performed {
             let server = &performed.after.servers[place].state;
@@ -234,6 +250,10 @@ impl Steps {
                 || (self.old_votes.is_some() && change.before.disk.term != change.after.disk.term);
         }
         result.reads_ghost |= self.checks.refinement && has_abstract_effect(&performed.result);
+        if let Some(event) = TimerEvent::of(&transition).filter(|_| self.scope.has_ordered_timers) {
+            result.reads_ghost = true;
+            result.is_observable |= event.begins_period();
+        }
         let sent = performed.result.step.iter().flat_map(|step| &step.effects.send);
         result.sends.extend(sent.map(|envelope| self.parts.add_message(envelope)));
     }
@@ -292,11 +312,14 @@ impl Steps {
         step: &mut AtomicStep,
     ) -> GhostStep {
         let old = self.parts.ghost(state.ghost);
-        let mut refinement = old.refinement.clone();
+        let (mut refinement, mut periods) = (old.refinement.clone(), old.periods.clone());
         let mut violated = self.asymmetry(state, step);
         for performed in &step.performed {
             let transition = performed.transition();
             self.status.note_goals(&transition);
+            if self.scope.has_ordered_timers {
+                periods.note(&transition);
+            }
             let broken = transition.server_change().and_then(|change| {
                 let PerformedAction { before, after, .. } = performed;
                 self.checks.first_violation(|check| check.server_and_facts(&change, before, after))
@@ -318,11 +341,13 @@ impl Steps {
             (old_votes.forget)(&mut last.after, place);
         }
         let Cluster { history, clients, .. } = &mut last.after;
-        if (&*history, &*clients, &refinement) == (&old.history, &old.clients, &old.refinement) {
+        if (&*history, &*clients, &refinement, &periods)
+            == (&old.history, &old.clients, &old.refinement, &old.periods)
+        {
             return (state.ghost, violated);
         }
         let (history, clients) = (mem::take(history), mem::take(clients));
-        (self.parts.add_ghost(Ghost { history, clients, refinement }), violated)
+        (self.parts.add_ghost(Ghost { history, clients, refinement, periods }), violated)
     }
 
     /// Returns whether the abstract protocol allows everything that the arrival of a message does.

@@ -33,9 +33,9 @@ use super::parts::Part;
 use super::state::{FastState, Keys, MAX_SERVERS};
 use super::summary::place_of;
 use crate::hashing::mix;
-use crate::model::symmetry::permutations;
 use quorate_core::ServerId;
 use quorate_search::Fingerprint;
+use quorate_specification::assumptions::permutations;
 use smallvec::SmallVec;
 use std::ops::RangeInclusive;
 use std::sync::OnceLock;
@@ -322,7 +322,7 @@ fn for_each_order(place: usize, order: &mut [u8], ends: &[usize], visit: &mut dy
 mod tests {
     use super::{for_each_order, rank};
     use crate::fast::parts::server_at;
-    use crate::model::symmetry::permutations;
+    use quorate_specification::assumptions::permutations;
     use std::collections::BTreeSet;
 
     #[test]

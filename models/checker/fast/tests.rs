@@ -1,5 +1,6 @@
 //! The fast model reaches the same set of states as the plain model.
 
+mod assumptions;
 mod clauses;
 mod goals;
 mod skipping;
@@ -326,7 +327,7 @@ fn renaming_permutes_views() {
     let model = model(bounds("small"), Reductions::NONE);
     let parts = &model.steps.parts;
     let permutations =
-        crate::model::symmetry::permutations(&[0, 1, 2].map(super::parts::server_at));
+        quorate_specification::assumptions::permutations(&[0, 1, 2].map(super::parts::server_at));
     let mut distinct = BTreeSet::new();
     for_each_state(&model, |state| {
         let ghost = parts.ghost(state.ghost);

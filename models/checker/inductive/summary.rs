@@ -3,9 +3,9 @@
 use super::case::{Case, Rejected};
 use super::signs::SIGNS;
 use super::step::{CheckedStep, STEPS, place};
-use crate::model::symmetry::permutations;
 use quorate_cluster::{Action, Permute};
 use quorate_core::{AbstractAction, Event, Role, ServerId};
+use quorate_specification::assumptions::permutations;
 use quorate_specification::{Exercised, place_of};
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};

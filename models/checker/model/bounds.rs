@@ -35,9 +35,10 @@ pub struct Bounds {
     /// **Unsafe**: the number of disks that lose everything. The protocol does not survive this.
     /// The bound exists to show that the check finds the violation.
     pub wipes: u64,
-    /// The number of commands that clients propose to leaders.
+    /// The number of commands that clients propose. A plain refusal by a server that does not lead is
+    /// free, here and in the budgets of reads and heartbeats.
     pub commands: u64,
-    /// The number of reads that clients issue to leaders.
+    /// The number of reads that clients issue.
     pub reads: u64,
     /// The number of messages that arrive twice.
     pub duplicates: u64,
@@ -190,8 +191,8 @@ pub const BOUNDS: &[Bound] = &[
     budget!("elections", elections, "elections that servers start"),
     budget!("crashes", crashes, "crashes, each keeping any prefix of the pending writes"),
     number!("wipes", wipes: u64, 0..=1_000, "UNSAFE: disks that lose everything; expect a violation"),
-    number!("commands", commands: u64, 0..=1_000, "commands proposed to leaders"),
-    number!("reads", reads: u64, 0..=1_000, "reads issued to leaders"),
+    number!("commands", commands: u64, 0..=1_000, "commands that clients propose"),
+    number!("reads", reads: u64, 0..=1_000, "reads that clients issue"),
     number!("duplicates", duplicates: u64, 0..=1_000, "messages that arrive twice"),
     budget!("heartbeats", heartbeats, "heartbeats"),
     number!("changes", changes: u64, 0..=1_000, "membership changes"),

@@ -1,13 +1,16 @@
 //! The plain model of a cluster, and what the fast model shares with it.
 //!
-//! Begin with `bounds`, `plain` and `atomic_step`. `recoveries` tests liveness, and `symmetry` tests
-//! that the names of servers do not matter.
+//! Begin with `bounds`, `plain` and `atomic_step`. `assumptions` says what the reductions rely on,
+//! and `symmetry` is the thorough test of one of them. `recoveries` tests liveness. `periods` and
+//! `timed` add the order of timers.
 
 pub(crate) mod additions;
+pub(crate) mod assumptions;
 pub(crate) mod atomic_step;
 mod bounds;
 mod bounds_in_words;
 pub(crate) mod counters;
+pub(crate) mod periods;
 mod plain;
 pub(crate) mod protocol_model;
 pub(crate) mod recoveries;
@@ -15,8 +18,10 @@ pub(crate) mod start_hook;
 mod status;
 mod stopper;
 pub(crate) mod symmetry;
+pub(crate) mod timed;
 
 pub use additions::SELECTION_IS_CHECKED;
+pub use assumptions::{Assumption, Contradiction};
 pub use bounds::{ANY, BOUNDS, Bound, Bounds, Domain, Mode, OutOfDomain};
 pub use plain::{BudgetUse, PlainModel, PlainState};
 pub use status::{Counts, SearchStatus};

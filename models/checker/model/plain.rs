@@ -5,6 +5,7 @@
 
 use crate::hashing::fingerprint;
 use crate::model::additions::Additions;
+use crate::model::assumptions::Scope;
 use crate::model::atomic_step::{AtomicStep, PerformedAction, starts_election};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::{RecoveryCheck, TestedServers};
@@ -12,6 +13,7 @@ use crate::model::start_hook::Hook;
 use crate::{ANY, Bounds, SearchStatus};
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Setup};
 use quorate_search::{Fingerprint, Resumable, Searchable};
+use quorate_specification::assumptions::add_unrefused;
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::{self, Check, PropertyInfo};
 use quorate_specification::recovery::{Possibility, RECOVERABILITY};
@@ -84,6 +86,30 @@ impl BudgetUse {
             | ActionKind::Compact => {}
         }
         self
+    }
+}
+
+impl Bounds {
+    /// Returns the actions that the remaining budgets allow.
+    pub(crate) fn choices(&self, budget_use: &BudgetUse) -> Choices {
+        let Bounds { crashes, wipes, commands, reads, duplicates, heartbeats, .. } = *self;
+        let Bounds { changes, transfers, .. } = *self;
+        let mut choices = Choices::all();
+        choices.sync = self.sync;
+        choices.snapshots = self.snapshots;
+        choices.leader_timeouts = self.leader_timeouts;
+        // The models add the requests that other servers do not just refuse.
+        choices.ask_anyone = false;
+        choices.changes = self.requested_changes;
+        choices.offer(ActionKind::Change, budget_use.changes < changes);
+        choices.offer(ActionKind::Transfer, budget_use.transfers < transfers);
+        choices.offer(ActionKind::Crash, budget_use.crashes < crashes);
+        choices.offer(ActionKind::Wipe, budget_use.wipes < wipes);
+        choices.offer(ActionKind::Propose, budget_use.commands < commands);
+        choices.offer(ActionKind::Read, budget_use.reads < reads);
+        choices.offer(ActionKind::Duplicate, budget_use.duplicates < duplicates);
+        choices.offer(ActionKind::HeartbeatTimeout, budget_use.heartbeats < heartbeats);
+        choices
     }
 }
 
@@ -162,7 +188,8 @@ impl PlainModel {
     /// Adds a recovery test for every set of servers, if `is_tested`.
     #[must_use]
     pub fn with_recovery(self, is_tested: bool) -> PlainModel {
-        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] }, None)
+        let scope = Scope::new(self.bounds);
+        self.with_possibilities(if is_tested { Possibility::ALL } else { &[] }, &scope, None)
     }
 
     /// Tests these properties for every set of servers, and shows it to the hook.
@@ -170,9 +197,10 @@ impl PlainModel {
     pub(crate) fn with_possibilities(
         self,
         possibilities: &[Possibility],
+        scope: &Scope,
         hook: Hook<'_>,
     ) -> PlainModel {
-        PlainModel { recoveries: RecoveryCheck::new(self.setup, possibilities, hook), ..self }
+        PlainModel { recoveries: RecoveryCheck::new(scope, possibilities, hook), ..self }
     }
 
     /// Returns the status of the search.
@@ -180,26 +208,11 @@ impl PlainModel {
         &self.status
     }
 
-    /// Returns the actions that the remaining budgets allow.
-    fn choices(&self, budget_use: &BudgetUse) -> Choices {
-        let Bounds { crashes, wipes, commands, reads, duplicates, heartbeats, .. } = self.bounds;
-        let Bounds { changes, transfers, .. } = self.bounds;
-        let mut choices = Choices::all();
-        choices.sync = self.bounds.sync;
-        choices.snapshots = self.bounds.snapshots;
-        choices.leader_timeouts = self.bounds.leader_timeouts;
-        // Servers other than leaders refuse a request and do not change.
-        choices.ask_anyone = false;
-        choices.changes = self.bounds.requested_changes;
-        choices.offer(ActionKind::Change, budget_use.changes < changes);
-        choices.offer(ActionKind::Transfer, budget_use.transfers < transfers);
-        choices.offer(ActionKind::Crash, budget_use.crashes < crashes);
-        choices.offer(ActionKind::Wipe, budget_use.wipes < wipes);
-        choices.offer(ActionKind::Propose, budget_use.commands < commands);
-        choices.offer(ActionKind::Read, budget_use.reads < reads);
-        choices.offer(ActionKind::Duplicate, budget_use.duplicates < duplicates);
-        choices.offer(ActionKind::HeartbeatTimeout, budget_use.heartbeats < heartbeats);
-        choices
+    /// Lists the actions that the remaining budgets allow.
+    pub(super) fn enabled_actions(&self, state: &PlainState, actions: &mut Vec<Action>) {
+        let choices = self.bounds.choices(&state.budget_use);
+        state.cluster.enabled_actions(&choices, actions);
+        add_unrefused(&self.setup, &choices, &state.cluster, actions);
     }
 
     /// Returns whether a cluster is within the bounds on elections, terms and logs.
@@ -212,8 +225,14 @@ impl PlainModel {
             })
     }
 
-    /// Returns the state after an action, unless it leaves the bounds.
-    fn step(&self, last: &PlainState, action: Action) -> Option<PlainState> {
+    /// Returns the state after an action, unless it leaves the bounds. Shows each transition of the
+    /// step to `observe`.
+    pub(super) fn step(
+        &self,
+        last: &PlainState,
+        action: Action,
+        observe: &mut dyn FnMut(&Transition<'_>),
+    ) -> Option<PlainState> {
         let parameters = &self.setup.parameters;
         let step = AtomicStep::perform(last.cluster.clone(), parameters, &self.bounds, action);
         let AtomicStep { performed, failed } = step.ok()?;
@@ -224,6 +243,7 @@ impl PlainModel {
             if !self.is_within_bounds(&performed.after, &next.budget_use) {
                 return None;
             }
+            observe(&transition);
             self.status.note_goals(&transition);
             let violated = self.step_violation(next.refinement.as_mut(), &transition);
             next.violated = next.violated.or(violated);
@@ -300,10 +320,26 @@ fn property_holds<P: properties::Property>(model: &PlainModel, state: &PlainStat
     model.report_once(P::NAME, holds)
 }
 
+/// A model whose states contain those of the plain model.
+pub(super) trait Whole: Model {
+    /// Returns the plain parts of this model and of a state.
+    fn plain<'a>(&'a self, state: &'a Self::State) -> (&'a PlainModel, &'a PlainState);
+}
+
+/// Creates a stateright property from a function of the plain model and its state.
+macro_rules! property {
+    ($name:expr, $holds:expr) => {
+        Property::always($name, |model: &M, state| {
+            let (model, state) = model.plain(state);
+            $holds(model, state)
+        })
+    };
+}
+
 /// Creates the stateright property for a property of steps.
 macro_rules! step_property {
     ($name:path) => {
-        Property::always($name, |model: &PlainModel, state: &PlainState| {
+        property!($name, |model: &PlainModel, state: &PlainState| {
             model.report_once($name, state.violated != Some($name))
         })
     };
@@ -312,11 +348,36 @@ macro_rules! step_property {
 /// Creates a stateright property for each property type.
 macro_rules! stateright_properties {
     ($($property:ty),* $(,)?) => {
-        vec![$(Property::always(
-            <$property as properties::Property>::NAME,
-            property_holds::<$property>,
-        )),*]
+        vec![$(property!(<$property as properties::Property>::NAME, property_holds::<$property>)),*]
     };
+}
+
+impl PlainModel {
+    /// Returns the properties of this model, for a model that contains it.
+    pub(super) fn properties_of<M: Whole>(&self) -> Vec<Property<M>> {
+        let mut all: Vec<Property<M>> =
+            quorate_specification::for_each_property!(stateright_properties);
+        all.retain(|property| self.checked.iter().any(|checked| checked.name == property.name));
+        if self.checks_refinement {
+            all.push(step_property!(quorate_specification::REFINEMENT));
+            all.push(step_property!(quorate_specification::COUPLED));
+        }
+        if self.checks_refinement && self.extra_check.is_some() {
+            all.push(step_property!(quorate_specification::FORMULAS));
+        }
+        all.extend(self.goal.map(|goal| property!(goal, misses_goal)));
+        all.push(step_property!(ASSERTIONS));
+        if !self.custom.is_empty() {
+            all.push(property!(CUSTOM, custom_holds));
+        }
+        if self.recoveries.is_some() {
+            all.push(property!(RECOVERABILITY, recovery_holds));
+        }
+        let (recovery, extra_check) = (self.recoveries.is_some(), self.extra_check.is_some());
+        let additions = Additions { recovery, validation: false, extra_check };
+        all.extend(additions.refusal(self.selected.as_deref(), &self.bounds));
+        all
+    }
 }
 
 impl Model for PlainModel {
@@ -332,38 +393,23 @@ impl Model for PlainModel {
     fn actions(&self, state: &PlainState, actions: &mut Vec<Action>) {
         // A search needs no state after a violation, and none after it was stopped.
         if state.violated.is_none() && self.status.may_continue() {
-            state.cluster.enabled_actions(&self.choices(&state.budget_use), actions);
+            self.enabled_actions(state, actions);
         }
     }
 
     fn next_state(&self, last: &PlainState, action: Action) -> Option<PlainState> {
         let kind = action.kind();
-        self.step(last, action).inspect(|_| self.status.count_action(kind))
+        self.step(last, action, &mut |_| {}).inspect(|_| self.status.count_action(kind))
     }
 
     fn properties(&self) -> Vec<Property<PlainModel>> {
-        let mut all: Vec<Property<PlainModel>> =
-            quorate_specification::for_each_property!(stateright_properties);
-        all.retain(|property| self.checked.iter().any(|checked| checked.name == property.name));
-        if self.checks_refinement {
-            all.push(step_property!(quorate_specification::REFINEMENT));
-            all.push(step_property!(quorate_specification::COUPLED));
-        }
-        if self.checks_refinement && self.extra_check.is_some() {
-            all.push(step_property!(quorate_specification::FORMULAS));
-        }
-        all.extend(self.goal.map(|goal| Property::always(goal, misses_goal)));
-        all.push(step_property!(ASSERTIONS));
-        if !self.custom.is_empty() {
-            all.push(Property::always(CUSTOM, custom_holds));
-        }
-        if self.recoveries.is_some() {
-            all.push(Property::always(RECOVERABILITY, recovery_holds));
-        }
-        let (recovery, extra_check) = (self.recoveries.is_some(), self.extra_check.is_some());
-        let additions = Additions { recovery, validation: false, extra_check };
-        all.extend(additions.refusal(self.selected.as_deref(), &self.bounds));
-        all
+        self.properties_of()
+    }
+}
+
+impl Whole for PlainModel {
+    fn plain<'a>(&'a self, state: &'a PlainState) -> (&'a PlainModel, &'a PlainState) {
+        (self, state)
     }
 }
 
@@ -376,9 +422,9 @@ impl Searchable for PlainModel {
 impl Resumable for PlainModel {
     fn follow(&self, state: &PlainState, name: u32) -> Option<(Action, PlainState)> {
         let mut actions = Vec::new();
-        state.cluster.enabled_actions(&self.choices(&state.budget_use), &mut actions);
+        self.enabled_actions(state, &mut actions);
         let action = actions.into_iter().nth(name as usize)?;
-        Some((action.clone(), self.step(state, action)?))
+        Some((action.clone(), self.step(state, action, &mut |_| {})?))
     }
 
     fn repeat_steps(&self, is_repeating: bool) {
@@ -426,6 +472,17 @@ impl ProtocolModel for PlainModel {
     }
 
     fn explain(&self, discovered: &'static str, path: Path<PlainState, Action>) -> ViolatingPath {
+        self.explain_actions(discovered, path.into_actions())
+    }
+}
+
+impl PlainModel {
+    /// Explains a violation at the end of these actions.
+    pub(super) fn explain_actions(
+        &self,
+        discovered: &'static str,
+        path: Vec<Action>,
+    ) -> ViolatingPath {
         let mut cluster = Cluster::new(&self.setup);
         let mut actions = Vec::new();
         let none = Properties::default();
@@ -433,7 +490,7 @@ impl ProtocolModel for PlainModel {
         if let Err(violation) = custom.check_state(&cluster) {
             return (violation.property, actions);
         }
-        for action in path.into_actions() {
+        for action in path {
             let parameters = &self.setup.parameters;
             let step = AtomicStep::perform(cluster.clone(), parameters, &self.bounds, action);
             let AtomicStep { performed, failed } = step.expect("the search performed this action");

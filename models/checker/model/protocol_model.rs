@@ -30,6 +30,9 @@ pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {
     /// Returns a fingerprint of an action and the servers before it, under their own names.
     fn step_key(&self, state: &Self::State, action: &Self::Action) -> Fingerprint;
 
+    /// Runs the tests of assumptions that follow the search.
+    fn test_after_search(&self) {}
+
     /// Explains a violation that the search reported under the name `discovered`.
     fn explain(
         &self,

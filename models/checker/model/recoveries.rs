@@ -6,13 +6,14 @@
 //! history. Its result depends only on the servers, and there are far fewer sets of servers than
 //! states.
 
+use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::counters::{Counters, SHARDS, own_shard};
 use crate::model::start_hook::{Hook, StartHook};
-use crate::model::symmetry::permutations;
 use dashmap::DashSet;
 use quorate_cluster::{Cluster, Permute, Setup, State};
 use quorate_core::ServerId;
 use quorate_search::Fingerprint;
+use quorate_specification::assumptions::{SymmetryTest, permutations};
 use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::recovery::{Possibility, RecoveryCache};
 use rustc_hash::{FxBuildHasher, FxHasher};
@@ -73,6 +74,8 @@ impl TestedServers {
 #[derive(Debug)]
 pub(crate) struct RecoveryCheck {
     setup: Setup,
+    /// The test of symmetry, if one naming of the servers stands for all.
+    symmetry: Option<Arc<SymmetryTest>>,
     possibilities: Vec<Possibility>,
     /// Sees each new set of servers.
     pub(crate) hook: Option<Arc<StartHook>>,
@@ -84,13 +87,20 @@ pub(crate) struct RecoveryCheck {
 impl RecoveryCheck {
     /// Returns the tests of these properties, unless there is neither a property nor a hook.
     pub(crate) fn new(
-        setup: Setup,
+        scope: &Scope,
         possibilities: &[Possibility],
         hook: Hook<'_>,
     ) -> Option<RecoveryCheck> {
-        let cache = |_| Mutex::new(RecoveryCache::new(setup.parameters, CACHED_STATES));
+        let (setup, symmetry) =
+            (scope.bounds.setup(), scope.symmetry.as_deref().map(SymmetryTest::fork));
+        let cache = |_| {
+            Mutex::new(
+                RecoveryCache::new(setup.parameters, CACHED_STATES).testing(symmetry.clone()),
+            )
+        };
         (!possibilities.is_empty() || hook.is_some()).then(|| RecoveryCheck {
             setup,
+            symmetry: symmetry.clone(),
             possibilities: possibilities.to_vec(),
             hook: hook.cloned(),
             tested: TestedServers::default(),
@@ -107,13 +117,25 @@ impl RecoveryCheck {
     /// [`RecoveryCheck::violated`] decides.
     pub(crate) fn passes<'a>(&self, servers: impl Iterator<Item = &'a State>) -> bool {
         let mut cache = self.caches[own_shard()].lock().unwrap_or_else(PoisonError::into_inner);
-        self.possibilities.is_empty() || cache.hold(&self.possibilities, servers)
+        self.possibilities.is_empty()
+            || (cache.hold(&self.possibilities, servers) && !self.is_asymmetric())
+    }
+
+    fn is_asymmetric(&self) -> bool {
+        self.symmetry.as_ref().is_some_and(|test| test.asymmetry().is_some())
     }
 
     /// Returns the first property that a cluster violates under all names of its servers. A
-    /// schedule breaks ties by name, but the fast model does not distinguish names.
+    /// schedule breaks ties by name, but the fast model does not distinguish names. Without symmetry,
+    /// only the cluster's own names count.
     pub(crate) fn violated(&self, cluster: &Cluster) -> Option<&'static str> {
-        let orders = permutations(&self.setup.ids().collect::<Vec<ServerId>>());
+        // Another process may have found the violation, so the steps are tested here too.
+        if !self.passes(cluster.servers.iter().map(|server| &server.state)) && self.is_asymmetric()
+        {
+            return Some(CONTRADICTED);
+        }
+        let mut orders = permutations(&self.setup.ids().collect::<Vec<ServerId>>());
+        orders.truncate(if self.symmetry.is_some() { usize::MAX } else { 1 });
         let renamed = |order: &Vec<ServerId>| {
             cluster.permute(&|server: ServerId| order[server.get() as usize - 1])
         };

@@ -8,6 +8,7 @@
 
 use quorate_cluster::{Action, ActionResult, Cluster, Permutation, Permute};
 use quorate_core::{Parameters, ServerId};
+use quorate_specification::assumptions::permutations;
 use quorate_specification::properties::PropertyInfo;
 use quorate_specification::{Refinement, Transition, guarded, refine};
 
@@ -29,23 +30,6 @@ pub(crate) struct SymmetryCheck<'a> {
     pub(crate) refinement: Option<&'a Refinement>,
     /// The properties whose verdicts are compared.
     pub(crate) checked: &'a [&'static PropertyInfo],
-}
-
-/// Returns all orders of some servers, the given one first.
-pub(crate) fn permutations(ids: &[ServerId]) -> Vec<Vec<ServerId>> {
-    if ids.len() <= 1 {
-        return vec![ids.to_vec()];
-    }
-    let mut all = Vec::new();
-    for place in 0..ids.len() {
-        let mut others = ids.to_vec();
-        let first = others.remove(place);
-        for mut rest in permutations(&others) {
-            rest.insert(0, first);
-            all.push(rest);
-        }
-    }
-    all
 }
 
 impl SymmetryCheck<'_> {

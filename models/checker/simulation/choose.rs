@@ -1,8 +1,9 @@
 //! Chooses the next action: first its kind by weight, then one of the enabled actions of that kind.
 
 use super::Plan;
-use quorate_cluster::{Action, ActionKind, Choices, Cluster, Envelope, Network};
+use quorate_cluster::{Action, ActionKind, Choices, Cluster, Envelope, Network, Setup};
 use quorate_core::{Index, Role, ServerId};
+use quorate_specification::assumptions::add_unrefused;
 
 /// The relative frequencies of the kinds of actions.
 ///
@@ -32,6 +33,7 @@ const HANG: u64 = 64;
 
 /// Chooses the actions of one episode.
 pub(super) struct Chooser {
+    setup: Setup,
     /// The kinds of actions, each with the sum of the weights up to it.
     sums: Vec<(ActionKind, u64)>,
     /// The server with a hanging disk, if there is one.
@@ -43,7 +45,7 @@ pub(super) struct Chooser {
 }
 
 impl Chooser {
-    pub(super) fn new(plan: &Plan, random: &mut fastrand::Rng) -> Chooser {
+    pub(super) fn new(plan: &Plan, setup: Setup, random: &mut fastrand::Rng) -> Chooser {
         // 0 is not a valid id. In that case no disk hangs.
         let hanging_disk = ServerId::new(random.u8(0..=plan.servers).into());
         let mut sum = 0;
@@ -61,7 +63,7 @@ impl Chooser {
             }
         }
         let hanging_disk = hanging_disk.filter(|_| plan.faults.hanging_disks);
-        Chooser { sums, hanging_disk, chosen: 0, enabled: Vec::new() }
+        Chooser { setup, sums, hanging_disk, chosen: 0, enabled: Vec::new() }
     }
 
     pub(super) fn choose(&mut self, cluster: &Cluster, random: &mut fastrand::Rng) -> Action {
@@ -105,6 +107,7 @@ impl Chooser {
             | ActionKind::Wipe => {
                 self.enabled.clear();
                 cluster.enabled_actions(&Choices::only(kind), &mut self.enabled);
+                add_unrefused(&self.setup, &Choices::only(kind), cluster, &mut self.enabled);
                 self.filter(kind, cluster, random);
                 let count = self.enabled.len();
                 (count > 0).then(|| self.enabled.swap_remove(random.usize(..count)))

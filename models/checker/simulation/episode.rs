@@ -57,7 +57,7 @@ pub(super) fn run_episode_while(
     let mut random = generator(plan, number);
     let mut setup = random_setup(plan.servers, &mut random);
     setup.voters = voters.unwrap_or(setup.voters);
-    let mut chooser = Chooser::new(plan, &mut random);
+    let mut chooser = Chooser::new(plan, setup, &mut random);
     let mut episode = Episode { known, ..Episode::begin(setup, plan.checks, extra_check, custom) };
     let mut run = || {
         custom.must_be_safety()?;

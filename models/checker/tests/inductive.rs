@@ -65,7 +65,7 @@ fn all_states_of_tiny_clusters_are_listed() {
     });
     // Recorded, so that a smaller check does not go unnoticed: states, distinct states up to
     // permutations, distinct states with a sign that they are unreachable, and steps.
-    assert_eq!(counts, [(43, 43, 24, 240), (5002, 5002, 4163, 28663), (2335, 1175, 977, 67866)]);
+    assert_eq!(counts, [(43, 43, 24, 254), (5002, 5002, 4163, 32219), (2335, 1175, 977, 72906)]);
 }
 
 #[test]

@@ -3,10 +3,10 @@
    the name of its version in models/specification/properties, after "Tla".
 
    The subset sees no messages, clients or effects. So it cannot state
-   ApplyInOrder, ReadNeverStale, OneOutcome, Integrity and NoRefusal, nor the
-   parts of VoteOnce, LeaderVotes and MatchMonotonic about votes that were
-   sent and about rounds. Logs include their snapshots, so it cannot state
-   SnapshotCommitted either. *)
+   ApplyInOrder, ReadNeverStale, OneOutcome, RequestsKept, Integrity and
+   NoRefusal, nor the parts of VoteOnce, LeaderVotes and MatchMonotonic about
+   votes that were sent and about rounds. Logs include their snapshots, so it
+   cannot state SnapshotCommitted either. *)
 EXTENDS Naturals, FiniteSets, Sequences
 
 Agree(a, b, n) == n <= Len(a) /\ n <= Len(b) /\ SubSeq(a, 1, n) = SubSeq(b, 1, n)

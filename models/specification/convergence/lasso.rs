@@ -54,7 +54,7 @@ impl Lasso {
         let property = self.violation.property;
         let carried = custom.text().filter(|_| custom.reports(property)).unwrap_or_default();
         script.lines.extend(carried.lines().map(|line| format!("> {line}").trim_end().to_owned()));
-        renamed(setup, prefix).iter().for_each(|action| script.perform(action));
+        renamed(setup, prefix, &self.start).iter().for_each(|action| script.perform(action));
         let mut ticks = 0;
         for part in &self.parts {
             match part {
@@ -75,14 +75,15 @@ impl Lasso {
     }
 }
 
-/// Translates the actions of a model to a faulty network, and to the canonical names of their end.
-fn renamed(setup: &Setup, actions: &[Action]) -> Vec<Action> {
+/// Translates the actions of a model to a faulty network, and to the names of the start at their end.
+fn renamed(setup: &Setup, actions: &[Action], start: &Start) -> Vec<Action> {
     let mut model = Script::new(setup);
     actions.iter().for_each(|action| model.perform(action));
     let (_, names) = canonical(&model.cluster.servers.iter().collect::<Vec<&Server>>());
+    let keeps_names = model.cluster.servers == start.servers;
     let translate = |(position, action): (usize, &Action)| {
         let stays = setup.network == NetworkKind::Facts && actions[position + 1..].contains(action);
-        match action.permute(&|id| names[place_of(id)]) {
+        match action.permute(&|id| if keeps_names { id } else { names[place_of(id)] }) {
             Action::Deliver(envelope) if stays => Action::Duplicate(envelope),
             other => other,
         }

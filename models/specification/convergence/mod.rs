@@ -34,7 +34,6 @@ mod world;
 #[doc(hidden)]
 pub use lasso::{Failure, Lasso};
 pub use network::{Calm, Cuts};
-pub(crate) use search::UNFINISHED;
 #[doc(hidden)]
 pub use search::{CalmLine, CalmSearch};
 #[doc(hidden)]

@@ -8,12 +8,13 @@ use super::network::{Calm, Network};
 use super::starts::{Start, Starts};
 use super::worker::{Convergence, Worker};
 use super::world::{Claim, Player};
+use crate::assumptions::SymmetryTest;
 use crate::places::{Places, place_of};
 use crate::transition::Violation;
 use quorate_cluster::{Cluster, Setup};
 use quorate_core::ServerSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 /// The greatest number of unfinished orders of messages that a replay holds. They take about 200 MiB
@@ -21,7 +22,7 @@ use std::thread;
 const MAX_ORDERS: usize = 1 << 18;
 
 /// The reason why a replay has no verdict if its search reaches a limit.
-pub(crate) const UNFINISHED: &str = "INCOMPLETE: too many calm schedules for a replay; remove \
+const UNFINISHED: &str = "INCOMPLETE: too many calm schedules for a replay; remove \
     `order=any`, add a server to `down`, or use `quorate check`";
 
 /// A search of all calm schedules.
@@ -32,6 +33,8 @@ pub struct CalmSearch<'a> {
     pub calm: Calm,
     /// The property.
     pub claim: Claim<'a>,
+    /// Sees each step of the core, if the starts have canonical names.
+    pub symmetry: Option<Arc<SymmetryTest>>,
     /// The number of threads.
     pub threads: usize,
     /// Takes the number of states so far. All threads call it at short intervals.
@@ -58,13 +61,14 @@ impl CalmSearch<'_> {
         let report = |new| (self.must_stop)(states.fetch_add(new, Relaxed) + new);
         let next = || networks.lock().unwrap_or_else(PoisonError::into_inner).next();
         let work = || {
-            let player = Player::new(
+            let mut player = Player::new(
                 self.setup.parameters,
                 self.claim,
                 self.calm.any_order,
                 max_orders,
                 &report,
             );
+            player.steps.symmetry.clone_from(&self.symmetry);
             let (mut worker, mut failures) = (Worker::new(player, starts), Vec::new());
             while !has_ended.load(Relaxed)
                 && let Some((position, network)) = next()
@@ -128,7 +132,8 @@ impl CalmLine {
         // A replay has no limits of its own. Each call stands for about a thousand states.
         let calls = AtomicU64::new(0);
         let must_stop = &|_| calls.fetch_add(1, Relaxed) > 4_000;
-        let search = CalmSearch { setup: *setup, calm, claim, threads: 1, must_stop };
+        let search =
+            CalmSearch { setup: *setup, calm, claim, symmetry: None, threads: 1, must_stop };
         match search.run_in(&starts, &mut [network].into_iter(), MAX_ORDERS) {
             Ok(Convergence { networks: 0, .. }) => {
                 Err("no healthy quorum is connected at `calm`; remove a fault or a cut".into())

@@ -1,13 +1,13 @@
 //! The states in which the network becomes calm.
 
 use super::{MAX_SERVERS, Numbered};
+use crate::assumptions::Stepped;
 use crate::places::{id_at, place_of};
 use core::cmp::Reverse;
 use quorate_cluster::{Permute, Server, cold_sort};
-use quorate_core::ServerId;
+use quorate_core::{Input, Parameters, ServerId};
 
-/// The servers of a state, under canonical names. So the result of a check does not depend on which
-/// of several symmetric states the first search has visited.
+/// The servers of a state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Start {
     pub(super) servers: Vec<Server>,
@@ -16,9 +16,15 @@ pub struct Start {
 }
 
 impl Start {
-    /// Returns the start with the servers n1, n2, and so on.
+    /// Returns the start with the servers n1, n2, and so on, under canonical names. So the result of
+    /// a check does not depend on which of several symmetric states the first search has visited.
     pub fn new(servers: &[&Server], is_pending: bool) -> Start {
         Start { servers: canonical(servers).0, is_pending }
+    }
+
+    /// Returns the same start without renaming, for a core that tells names apart.
+    pub fn with_own_names(servers: &[Server], is_pending: bool) -> Start {
+        Start { servers: servers.to_vec(), is_pending }
     }
 }
 
@@ -75,6 +81,20 @@ impl Starts {
             *number = self.servers.insert_full(server).0 as u32;
         }
         self.packed.insert(packed);
+    }
+
+    /// Returns whether each server restarts its timers when they expire. The calm search assumes that
+    /// all election timers and the heartbeat timers of leaders run when it begins.
+    pub fn keep_their_timers(&self, parameters: &Parameters) -> bool {
+        self.servers.iter().all(|Server { state, .. }| {
+            let restarts = |input, started: fn(&Stepped) -> bool| {
+                Stepped::of(parameters, state.clone(), input).is_none_or(|step| started(&step))
+            };
+            restarts(Input::ElectionTimeout, |step| step.effects.timers.election)
+                && restarts(Input::HeartbeatTimeout, |step| {
+                    step.effects.timers.heartbeat || !step.state.role.is_leader()
+                })
+        })
     }
 
     /// Returns the starts in a fixed order. Simple ones come first, for short counterexamples.

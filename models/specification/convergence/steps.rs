@@ -2,6 +2,7 @@
 
 use super::Numbered;
 use crate::assertions::guarded;
+use crate::assumptions::SymmetryTest;
 use crate::places::{Places, place_of};
 use core::ops::Range;
 use quorate_cluster::{Command, Disk, Effects, Envelope, Server, State, step_core};
@@ -9,6 +10,7 @@ use quorate_core::{
     Follower, Index, Input, Outcome, Parameters, Proposal, RequestId, Term, Timers,
 };
 use rustc_hash::FxHashMap;
+use std::sync::Arc;
 
 /// The new write and the new read that a leader must answer.
 pub(super) const REQUESTS: [Event; 2] = [Event::Write, Event::Read];
@@ -85,6 +87,8 @@ pub(super) struct Steps {
     parameters: Parameters,
     /// Only formulas read the content of disks.
     keeps_disks: bool,
+    /// Sees each step, if the starts have canonical names.
+    pub(super) symmetry: Option<Arc<SymmetryTest>>,
     servers: Numbered<Server>,
     pub(super) summaries: Vec<Summary>,
     messages: Numbered<Envelope>,
@@ -97,11 +101,23 @@ impl Steps {
     pub(super) fn new(parameters: Parameters, keeps_disks: bool) -> Steps {
         let (servers, summaries, messages, sent, results) = Default::default();
         let parameters = Parameters { pre_vote: true, ..parameters };
-        Steps { parameters, keeps_disks, servers, summaries, messages, sent, results }
+        Steps {
+            parameters,
+            keeps_disks,
+            symmetry: None,
+            servers,
+            summaries,
+            messages,
+            sent,
+            results,
+        }
     }
 
     pub(super) fn clear(&mut self) {
-        *self = Steps::new(self.parameters, self.keeps_disks);
+        *self = Steps {
+            symmetry: self.symmetry.take(),
+            ..Steps::new(self.parameters, self.keeps_disks)
+        };
     }
 
     pub(super) fn number(&mut self, mut server: Server) -> u32 {
@@ -180,6 +196,9 @@ impl Steps {
                 return effects;
             }
         };
+        if let Some(test) = &self.symmetry {
+            test.step(&self.parameters, &(state.clone(), input.clone()));
+        }
         step_core(&self.parameters, state, input, &mut effects);
         if let Some(write) = effects.write.take().filter(|_| self.keeps_disks) {
             disk.issue(write);

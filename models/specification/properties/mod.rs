@@ -26,6 +26,7 @@ mod monotonic;
 mod reads;
 mod requests;
 mod text;
+mod waiting;
 
 pub use application::{AppliedKept, ApplyInOrder, StateMachineSafety};
 pub use check::{Check, ClusterState, Facts, Past, Requests, ServerChange, Verdict, Votes};
@@ -41,6 +42,7 @@ pub use reads::ReadNeverStale;
 pub use requests::{Integrity, OneOutcome};
 #[doc(hidden)]
 pub use text::committed_prefix;
+pub use waiting::RequestsKept;
 
 use crate::transition::{Transition, Violation};
 use quorate_cluster::Cluster;
@@ -149,6 +151,7 @@ macro_rules! for_each_property {
             $crate::properties::StateMachineSafety,
             $crate::properties::ReadNeverStale,
             $crate::properties::OneOutcome,
+            $crate::properties::RequestsKept,
             $crate::properties::Integrity,
             $crate::properties::NoRefusal,
         }

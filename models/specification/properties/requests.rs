@@ -1,50 +1,36 @@
-//! Properties of client requests.
+//! End-to-end properties of client requests.
 
 use super::application::newly_committed;
 use super::text::entry;
-use super::{Check, Clause, Facts, Property, Requests, ServerChange, Verdict};
+use super::{Check, Facts, Property, Requests, ServerChange, Verdict};
 use crate::scenario::describe::outcome_in_words;
-use quorate_cluster::{Command, Entry, Server, Waiting, WaitingKind};
-use quorate_core::{Index, Outcome, Payload, Reply, RequestId, Role};
+use quorate_cluster::{Command, Entry, Waiting, WaitingKind};
+use quorate_core::{Index, Outcome, Payload, Reply, RequestId};
 
 const FILE: &str = "models/specification/properties/requests.rs";
 
-/// Every request gets exactly one answer, and it is correct, unless the server crashes.
+/// A request gets at most one answer, and it is correct.
 ///
 /// - The answer must fit the kind of request, and the request must be waiting at this server.
 /// - *Written* at an index means that the command is committed and applied there.
 /// - *Not leader* and *busy* mean that the command is not in the server's log.
-/// - A leader knows all requests that it has accepted and not answered.
+///
+/// It does not read where a server keeps its requests. [`RequestsKept`](super::RequestsKept) checks
+/// that none is lost.
 #[derive(Clone, Copy, Debug)]
 pub struct OneOutcome;
 
 impl Property for OneOutcome {
     const NAME: &'static str = "OneOutcome";
     const CITATION: &'static str = "[Ongaro14 §6.3]";
-    const READING: &'static str =
-        "Every request gets exactly one correct answer, unless its server crashes.";
+    const READING: &'static str = "A request gets at most one answer, and it is correct.";
     const BROKEN_BY: &'static str = "\
-        answering a write when another entry is committed in its place, by forgetting requests at \
-        the end of a leadership, and by denying an effect that is still possible";
+        answering a write when another entry is committed in its place, and by denying an effect \
+        that is still possible";
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
-    const CLAUSE: Option<Clause> = Some(Clause::Facts(waiting_requests_are_known));
     const CHECKS: &'static [Check] =
-        &[Check::clause::<Self>(), Check::ServerAndFacts { of: answers, holds: answers_are_true }];
-}
-
-fn waiting_requests_are_known(server: &Server, facts: &Facts<'_>) -> Verdict {
-    let (id, known, mut waiting) = (server.state.id, requests_known(server), 0);
-    for (request, wait) in facts.clients.waiting.iter().filter(|(_, wait)| wait.server == id) {
-        if !knows(server, *request, wait.kind) {
-            return Err(format!("{request} is waiting, but {id} does not know it"));
-        }
-        waiting += 1;
-    }
-    if known > waiting {
-        return Err(format!("{id} knows {known} requests, but {waiting} are waiting there"));
-    }
-    Ok(())
+        &[Check::ServerAndFacts { of: answers, holds: answers_are_true }];
 }
 
 /// Returns whether a server answered a client.
@@ -103,34 +89,8 @@ const fn issued(requests: Requests<'_>) -> usize {
     }
 }
 
-/// Returns the number of waiting requests that a server knows.
-fn requests_known(server: &Server) -> usize {
-    match &server.state.role {
-        Role::Leader(leader) => leader.writes.len() + leader.reads.len(),
-        Role::Follower(_) | Role::Candidate(_) => 0,
-    }
-}
-
-/// Returns whether a server knows a request. The requests are sorted by id.
-fn knows(server: &Server, request: RequestId, kind: WaitingKind) -> bool {
-    let Role::Leader(leader) = &server.state.role else { return false };
-    match kind {
-        WaitingKind::Write => {
-            let place = leader.writes.binary_search_by_key(&request, |write| write.request);
-            let write = place.ok().and_then(|place| leader.writes.get(place));
-            write.is_some_and(|write| {
-                is_command_of(server.state.log.get(write.index), request)
-                    && write.index > server.state.last_applied
-            })
-        }
-        WaitingKind::Read { .. } => {
-            leader.reads.binary_search_by_key(&request, |read| read.request).is_ok()
-        }
-    }
-}
-
 /// Returns whether an entry has the command of a request.
-fn is_command_of(entry: Option<&Entry>, request: RequestId) -> bool {
+pub(super) fn is_command_of(entry: Option<&Entry>, request: RequestId) -> bool {
     entry.is_some_and(|entry| entry.payload == Payload::Command(Command(request.0)))
 }
 

@@ -11,6 +11,7 @@ use super::schedule::Schedule;
 use super::status::{Places, Status};
 use super::steps::{CoreSteps, Steps, Stimulus};
 use crate::assertions::guarded;
+use crate::assumptions::SymmetryTest;
 use core::hash::{BuildHasher, Hash};
 use core::ops::Range;
 use quorate_cluster::{Envelope, State};
@@ -35,6 +36,14 @@ impl<H: BuildHasher + Default> RecoveryCache<H> {
         RecoveryCache { steps: RememberedSteps::new(parameters), capacity }
     }
 
+    /// Shows each new step to a test of symmetry, if there is one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn testing(mut self, symmetry: Option<Arc<SymmetryTest>>) -> RecoveryCache<H> {
+        self.steps.core.symmetry = symmetry;
+        self
+    }
+
     /// Returns whether a cluster has all of these properties. `servers` are n1, n2, and so on.
     pub fn hold<'a>(
         &mut self,
@@ -42,7 +51,8 @@ impl<H: BuildHasher + Default> RecoveryCache<H> {
         servers: impl Iterator<Item = &'a State>,
     ) -> bool {
         if self.steps.statuses.len() > self.capacity {
-            self.steps = RememberedSteps::new(*self.steps.parameters());
+            let symmetry = self.steps.core.symmetry.take();
+            *self = RecoveryCache::new(*self.steps.parameters(), self.capacity).testing(symmetry);
         }
         let play = || {
             let mut schedule = Schedule::begin(&mut self.steps, servers);

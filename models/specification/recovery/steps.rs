@@ -1,11 +1,11 @@
 //! The steps of a schedule. Each gives one server an input, and lets its disk finish at once.
 
 use super::status::{Places, Status, place_of};
+use crate::assumptions::SymmetryTest;
 use quorate_cluster::{Command, Effects, Envelope, State, step_core};
-use quorate_core::{
-    Index, Input, Outcome, Parameters, Proposal, RequestId, Role, ServerId, ServerSet, Successor,
-};
+use quorate_core::{Index, Input, Outcome, Parameters, Proposal, RequestId, ServerId, Successor};
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// The request for the command that a schedule proposes. No client uses this number.
 pub(super) const REQUEST: RequestId = RequestId(u64::MAX);
@@ -17,8 +17,7 @@ const MAX_SYNCS: usize = 16;
 /// An input of a server. `M` stands for a message.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Stimulus<M> {
-    /// The schedule begins, and the disk finishes its writes. A leader forgets whom it has recently
-    /// heard, as at an election timeout, because the fast model may have dropped that field.
+    /// The schedule begins, and the disk finishes its writes.
     Begin,
     ElectionTimeout,
     HeartbeatTimeout,
@@ -81,11 +80,13 @@ pub(super) struct CoreSteps {
     parameters: Parameters,
     /// The effects of the last input. All steps reuse their memory.
     effects: Effects,
+    /// Sees each step, if one naming of the servers stands for all.
+    pub(super) symmetry: Option<Arc<SymmetryTest>>,
 }
 
 impl CoreSteps {
     pub(super) fn new(parameters: Parameters) -> CoreSteps {
-        CoreSteps { parameters, effects: Effects::default() }
+        CoreSteps { parameters, effects: Effects::default(), symmetry: None }
     }
 }
 
@@ -116,12 +117,7 @@ impl Steps for CoreSteps {
         sent: &mut VecDeque<(usize, Envelope)>,
     ) -> Option<Index> {
         let mut first = match stimulus {
-            Stimulus::Begin => {
-                if let Role::Leader(leader) = &mut state.role {
-                    leader.recently_heard = ServerSet::EMPTY;
-                }
-                None
-            }
+            Stimulus::Begin => None,
             Stimulus::ElectionTimeout => Some(Input::ElectionTimeout),
             Stimulus::HeartbeatTimeout => Some(Input::HeartbeatTimeout),
             Stimulus::Propose => {
@@ -136,6 +132,9 @@ impl Steps for CoreSteps {
             let pending = state.pending_writes.len();
             let sync = || (pending > 0).then_some(Input::Persisted(pending));
             let Some(input) = first.take().or_else(sync) else { break };
+            if let Some(test) = &self.symmetry {
+                test.step(&self.parameters, &(state.clone(), input.clone()));
+            }
             self.effects.clear();
             step_core(&self.parameters, state, input, &mut self.effects);
             sent.extend(self.effects.send.drain(..).map(|sent| (place_of(sent.to), sent)));

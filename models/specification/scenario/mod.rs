@@ -88,14 +88,6 @@ pub struct ScenarioError {
     pub reason: String,
 }
 
-impl ScenarioError {
-    /// Returns whether the line is valid, but its search has reached a limit.
-    #[doc(hidden)]
-    pub fn is_incomplete(&self) -> bool {
-        self.reason == crate::convergence::UNFINISHED
-    }
-}
-
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "line {}: {}", self.line, self.reason)

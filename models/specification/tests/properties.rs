@@ -63,7 +63,7 @@ fn some_violations_are_visible_in_a_state() {
         "LogTerms",
         "MatchDurable",
         "NextGtMatch",
-        "OneOutcome",
+        "RequestsKept",
         "SnapshotCommitted",
         "StateMachineSafety",
         "VoteOnce",

@@ -5,7 +5,7 @@
 
 use crate::cli::shell::text::{grouped, labelled};
 use quorate_models::{
-    Bounds, Counterexample, Engine, Limits, Mode, ModelCheck, StopReason, Stopper, Verdict,
+    Bounds, Counterexample, Engine, Limits, ModelCheck, StopReason, Stopper, Verdict,
 };
 use quorate_specification::convergence::CONVERGENCE;
 use quorate_specification::properties::{self, END_TO_END};
@@ -39,13 +39,14 @@ pub(crate) fn is_local(property: &str) -> bool {
 }
 
 impl EndToEnd {
-    /// Searches for at most `time`, and within the limits of the first search.
-    pub(crate) fn search(
-        bounds: &Bounds,
-        mode: Mode,
-        first: &Resources,
-        time: Duration,
-    ) -> EndToEnd {
+    /// Returns the check of these properties within some bounds.
+    pub(crate) fn check(bounds: &Bounds) -> ModelCheck {
+        let check = ModelCheck::new(Bounds { refinement: false, ..*bounds });
+        check.engine(Engine::Fastest).property(Some(END_TO_END))
+    }
+
+    /// Runs such a check for at most `time`, and within the limits of the first search.
+    pub(crate) fn search(check: ModelCheck, first: &Resources, time: Duration) -> EndToEnd {
         let limit =
             first.limits.time.map(|limit| (limit, limit.saturating_sub(first.begun.elapsed())));
         let (limit, left) = limit.filter(|(_, left)| *left < time).unwrap_or((time, time));
@@ -60,10 +61,7 @@ impl EndToEnd {
         if left.is_zero() {
             return stopped(StopReason::Time(limit));
         }
-        let check = ModelCheck::new(Bounds { refinement: false, ..*bounds })
-            .engine(Engine::Fastest)
-            .mode(mode)
-            .property(Some(END_TO_END))
+        let check = check
             .threads(first.threads)
             .limits(Limits { time: Some(left), ..first.limits })
             .stopper(first.stopper.follow_up());
@@ -123,7 +121,7 @@ pub(crate) fn line(verdict: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Bounds, Duration, EndToEnd, Instant, Limits, Mode, Resources, Stopper, is_local};
+    use super::{Bounds, Duration, EndToEnd, Instant, Limits, Resources, Stopper, is_local};
 
     #[test]
     fn guarantees_and_unknown_properties_are_not_local() {
@@ -142,7 +140,7 @@ mod tests {
         };
         let (long, short) = (Duration::from_secs(600), Duration::from_millis(1));
         let text = |bounds: Bounds, first, time| {
-            EndToEnd::search(&bounds, Mode::Fast, &first, time).text()
+            EndToEnd::search(EndToEnd::check(&bounds), &first, time).text()
         };
         assert!(
             text(bounds("pair"), options(), long).starts_with("all end-to-end properties hold")

@@ -4,6 +4,7 @@ use super::{
     CoveringCounts, CoveringError, CoveringPhase, CoveringReport, run_phases, why_not_judged,
 };
 use crate::fast::FastModel;
+use crate::model::assumptions::Scope;
 use crate::{
     ANY, Bounds, Counterexample, Limits, Mode, Options, StopReason, Verdict, check, check_covering,
     find, why_not_covering,
@@ -23,7 +24,7 @@ fn options(threads: usize) -> Options {
 /// Runs a search without the breadth-first one at the start.
 fn cover(bounds: Bounds, options: &Options) -> CoveringReport {
     run_phases(
-        &bounds,
+        &Scope::new(bounds),
         options,
         &Properties::default(),
         None,
@@ -87,9 +88,16 @@ fn both_phases_report_a_shortest_counterexample() {
     let shallow = check_covering(&WIPED, &options(2), &mut |_| ()).expect("a verdict");
     let mut phases = Vec::new();
     let watch = &mut |progress: &super::CoveringProgress| phases.push(progress.phase);
-    let deep =
-        run_phases(&WIPED, &options(2), &Properties::default(), None, 0, |model| model, watch)
-            .expect("a verdict");
+    let deep = run_phases(
+        &Scope::new(WIPED),
+        &options(2),
+        &Properties::default(),
+        None,
+        0,
+        |model| model,
+        watch,
+    )
+    .expect("a verdict");
     phases.dedup();
     assert_eq!(
         phases,
@@ -111,7 +119,7 @@ fn search_is_repeated_with_all_votes_if_it_needs_them() {
     for shallow in [0, 1_000] {
         let forgetting = FastModel::always_forgetting_old_votes;
         let again = run_phases(
-            &unharmed,
+            &Scope::new(unharmed),
             options,
             &Properties::default(),
             None,
@@ -138,7 +146,7 @@ fn limits_and_interrupts_end_a_search_as_incomplete() {
     let large = Bounds { heartbeats: ANY, ..find("deep").expect("a named model").bounds };
     let stop = |options: &Options, interrupts: bool| {
         let result = run_phases(
-            &large,
+            &Scope::new(large),
             options,
             &Properties::default(),
             None,

@@ -44,7 +44,7 @@ fn clauses_agree_with_their_properties_when_one_part_of_a_state_is_exchanged() {
         }
     }
     // A clause of each kind of key has failed.
-    for name in ["CommitKnown", "OneOutcome", "CommittedDurable", "MatchDurable"] {
+    for name in ["CommitKnown", "RequestsKept", "CommittedDurable", "MatchDurable"] {
         assert!(violated.contains(name), "{name} is not among {violated:?}");
     }
 }

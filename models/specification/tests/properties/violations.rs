@@ -6,7 +6,7 @@ use crate::common::{Past, Run, n};
 use quorate_cluster::{Committed, Waiting, WaitingKind};
 use quorate_core::{
     AbstractAction, Applied, Event, Index, Outcome, Refusal, Reply, RequestId, Role, Round,
-    ServerSet, Term, WaitingRead,
+    ServerSet, Term, WaitingWrite,
 };
 
 /// Returns all cases.
@@ -292,20 +292,32 @@ fn requests(cases: &mut Vec<Case>) {
     waiting.read(1);
     let last = || waiting.last();
     let forgets = |past: &mut Past| past.leader(1).writes.clear();
-    add(cases, "OneOutcome", last(), forgets, "r3 is waiting, but n1 does not know it");
+    add(cases, "RequestsKept", last(), forgets, "r3 is waiting, but n1 does not know it");
     let misplaces = |past: &mut Past| past.leader(1).writes[0].index = Index(2);
-    add(cases, "OneOutcome", last(), misplaces, "r3 is waiting, but n1 does not know it");
+    add(cases, "RequestsKept", last(), misplaces, "r3 is waiting, but n1 does not know it");
     // The write is applied, but not answered.
     let applied = |past: &mut Past| past.corrupt(1).state.last_applied = Index(4);
-    add(cases, "OneOutcome", last(), applied, "r3 is waiting, but n1 does not know it");
+    add(cases, "RequestsKept", last(), applied, "r3 is waiting, but n1 does not know it");
     let steps_down =
         |past: &mut Past| past.corrupt(1).state.role = Role::Follower(Default::default());
-    add(cases, "OneOutcome", last(), steps_down, "r3 is waiting, but n1 does not know it");
-    let invents = |past: &mut Past| {
-        let read = WaitingRead { request: RequestId(9), read_index: Index(3), round: Round(1) };
-        past.leader(1).reads.push_back(read);
+    add(
+        cases,
+        "RequestsKept",
+        last(),
+        steps_down,
+        "r3 is still waiting at n1, which no longer leads",
+    );
+    let deposed = |past: &mut Past| {
+        past.before.servers[0].state.role = Role::Follower(Default::default());
+        past.corrupt(1).state.role = Role::Follower(Default::default());
+        past.corrupt(1).state.current_term = Term(2);
     };
-    add(cases, "OneOutcome", last(), invents, "n1 knows 3 requests, but 2 are waiting there");
+    add(cases, "RequestsKept", last(), deposed, "r3 is still waiting at n1, which has left term 1");
+    let invents = |past: &mut Past| {
+        let write = WaitingWrite { request: RequestId(9), index: Index(5) };
+        past.leader(1).writes.push_back(write);
+    };
+    add(cases, "RequestsKept", last(), invents, "n1 holds 2 writes, but 1 are waiting there");
     // A follower answers at once, but to another request.
     let (mut writing, mut reading) = (settled(), settled());
     writing.propose(2, 1);

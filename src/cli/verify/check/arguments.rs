@@ -12,7 +12,7 @@ use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
 use quorate_cluster::NetworkKind;
 use quorate_models::on_disk::has_checkpoint;
 use quorate_models::{
-    BOUNDS, Bound, Bounds, Calm, Domain, Engine, Limits, Mode, ModelCheck, NAMED, Named,
+    Assumption, BOUNDS, Bound, Bounds, Calm, Domain, Engine, Limits, Mode, ModelCheck, NAMED, Named,
 };
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
@@ -25,6 +25,9 @@ pub(crate) const QUORUM_WITHOUT_LEADER: &str = "quorum-without-leader";
 
 /// The heading of the options for a distributed search.
 const PROCESSES: &str = "Distributed search (always on disk)";
+
+/// The value of `--leader-timeouts` that means `yes`, and also assumes ordered timers.
+const ORDERED: &str = "ordered";
 
 /// The values of `--search`.
 pub(crate) const ENGINES: [(&str, Engine); 4] = [
@@ -108,6 +111,10 @@ pub(crate) struct CheckArguments {
     /// Validate symmetry reduction: repeat every step under each permutation of server ids
     #[arg(long)]
     pub(crate) validate: bool,
+    /// Switch off the reductions that rest on these assumptions. A search in memory does so by itself
+    /// if the core contradicts one
+    #[arg(long, value_name = "ASSUMPTIONS", value_delimiter = ',', value_parser = one_of(Assumption::ALL.iter().map(|one| (one.name(), *one))))]
+    pub(crate) without: Vec<Assumption>,
     /// Record the state count as the expected count for this model
     #[arg(long)]
     pub(crate) update_counts: bool,
@@ -172,7 +179,9 @@ impl CheckArguments {
             .mode(self.mode(model))
             .property(self.property)
             .recovery(self.recovery)
+            .ordered_timers(self.has_ordered_timers())
             .validate(self.validate);
+        let check = self.without.iter().copied().fold(check, ModelCheck::without);
         if !self.asks_for_convergence() {
             return check;
         }
@@ -180,6 +189,11 @@ impl CheckArguments {
         let mut calm = self.convergence.flatten().unwrap_or(usual);
         calm.any_order = self.any_order == Some(true);
         check.convergence(calm)
+    }
+
+    /// Returns whether the check assumes an order of the election timers.
+    pub(crate) fn has_ordered_timers(&self) -> bool {
+        self.changes.0.iter().any(|(_, value)| value == ORDERED)
     }
 
     pub(crate) const fn asks_for_convergence(&self) -> bool {
@@ -338,7 +352,9 @@ impl CheckArguments {
                 &"quorate check small --validate",
             );
         }
-        if self.update_counts && (self.property.is_some() || bounds != model.bounds) {
+        let has_other_states =
+            bounds != model.bounds || self.has_ordered_timers() || !self.without.is_empty();
+        if self.update_counts && (self.property.is_some() || has_other_states) {
             let suggestion = format!("quorate check {} --update-counts", model.name);
             return refuse(
                 "--update-counts",
@@ -367,6 +383,7 @@ pub(crate) struct BoundOptions(Vec<(&'static Bound, String)>);
 impl BoundOptions {
     pub(crate) fn apply(&self, mut bounds: Bounds) -> Bounds {
         for (bound, value) in &self.0 {
+            let value = if value == ORDERED { "yes" } else { value };
             bound.parse(&mut bounds, value).expect("the command line was parsed");
         }
         bounds
@@ -387,8 +404,14 @@ impl clap::Args for BoundOptions {
 fn argument(bound: &'static Bound) -> clap::Arg {
     let (first, rest) = bound.meaning.split_at(1);
     let help = first.to_uppercase() + rest;
-    let argument = clap::Arg::new(bound.flag).long(bound.flag).help(help);
+    let argument = clap::Arg::new(bound.flag).long(bound.flag).help(help.clone());
     let (name, range) = match bound.domain {
+        Domain::Word(words) if bound.flag == "leader-timeouts" => {
+            let help =
+                format!("{help}; `{ORDERED}` also assumes the order of timers that leases need");
+            let words = words.iter().chain(&[ORDERED]).map(|word| (*word, (*word).to_owned()));
+            return argument.help(help).value_name("WORD").value_parser(one_of(words));
+        }
         Domain::Word(words) => {
             let words = words.iter().map(|word| (*word, (*word).to_owned()));
             return argument.value_name("WORD").value_parser(one_of(words));

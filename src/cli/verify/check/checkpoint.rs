@@ -75,6 +75,7 @@ fn with_options(arguments: &CheckArguments, model: &Named, custom: &Properties) 
     if let Some(property) = arguments.property {
         text.push_str(&format!(" --property {property}"));
     }
+    text.extend(arguments.without.iter().map(|one| format!(" --without {}", one.name())));
     for (flag, is_given) in [
         (" --plain", arguments.mode(model) == Mode::Plain),
         (" --recovery no", !arguments.recovery),

@@ -48,6 +48,8 @@ impl Finished<'_> {
             "invariant": invariants::json(self.custom, !violation.is_null()),
             "mode": arguments.mode(model).name(),
             "search": search.map(|(name, _)| name),
+            "ordered_timers": arguments.has_ordered_timers(),
+            "contradictions": self.contradictions_json(),
             "verdict": verdict,
             "verdicts": Vec::from_iter(self.verdicts.iter().map(PropertyVerdict::json)),
             "distinct": report.counts.distinct,

@@ -1,6 +1,7 @@
 //! `quorate check`: explores a model exhaustively.
 
 pub(crate) mod arguments;
+mod assumptions;
 mod checkpoint;
 mod counts;
 mod covering;
@@ -107,7 +108,7 @@ impl Run<'_> {
         let first = check.run(&mut move |progress| printer.show(progress));
         let mut custom = custom.clone();
         let (result, verdicts) = self.repeat(first, &resources, &mut custom);
-        let outcome = result.map_err(incomplete)?;
+        let outcome = result.map_err(|error| self.incomplete(&error))?;
         if let Verdict::Incomplete(StopReason::Memory(limit)) = outcome.report.verdict
             && arguments.search.is_none()
             && !arguments.covers(model)
@@ -150,6 +151,9 @@ impl Run<'_> {
         }
         let report = match result {
             Ok(outcome) if process == 0 => {
+                if matches!(outcome.report.verdict, Verdict::Exhausted) {
+                    assumptions::must_hold_in(children, custom)?;
+                }
                 return self.finish(
                     &resources,
                     outcome,
@@ -167,7 +171,7 @@ impl Run<'_> {
             Err(CheckError::OnDisk(error)) => {
                 return Err(on_disk::failure(&error, arguments, line));
             }
-            Err(error) => return Err(incomplete(error)),
+            Err(error) => return Err(self.incomplete(&error)),
         };
         match report.verdict {
             Verdict::Incomplete(why) if !is_child || matches!(why, StopReason::Memory(_)) => {
@@ -292,8 +296,24 @@ impl Run<'_> {
         let is_open =
             matches!(&report.verdict, Verdict::Violated(found) if is_local(found.property));
         (is_open && arguments.property.is_none() && !arguments.continues && !time.is_zero()).then(
-            || EndToEnd::search(&arguments.bounds(model), arguments.mode(model), resources, time),
+            || {
+                let check = EndToEnd::check(&arguments.bounds(model)).mode(arguments.mode(model));
+                EndToEnd::search(
+                    check.ordered_timers(arguments.has_ordered_timers()),
+                    resources,
+                    time,
+                )
+            },
         )
+    }
+
+    fn incomplete(&self, error: &CheckError) -> Failure {
+        match error {
+            CheckError::Contradicted(found) => {
+                assumptions::failure(found, self.arguments, self.line)
+            }
+            _ => Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}")),
+        }
     }
 
     /// Saves the counterexample and the coverage. Returns the merged coverage.
@@ -306,10 +326,6 @@ impl Run<'_> {
         }
         coverage::merge(arguments.coverage.as_deref(), Coverage::of_check(report))
     }
-}
-
-fn incomplete(error: CheckError) -> Failure {
-    Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}"))
 }
 
 fn exit(verdict: &Verdict, custom: &Properties) -> Exit {

@@ -4,6 +4,7 @@ use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, memory, seconds, wrapped};
 use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
+use crate::cli::verify::check::assumptions::IF_ORDERED;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::end_to_end::{self, EndToEnd};
@@ -80,6 +81,7 @@ impl Finished<'_> {
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
+        out.push_str(&self.assumptions(WIDTH));
         out.push_str(&invariants::rows(self.custom));
         out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
         out.push_str(&liveness::rows(&self.outcome, WIDTH));
@@ -115,6 +117,8 @@ impl Finished<'_> {
                 };
                 let (text, colour) =
                     invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"));
+                let text =
+                    if self.arguments.has_ordered_timers() { text + IF_ORDERED } else { text };
                 (text + self.outcome.calm.map_or("", |_| liveness::FAIRNESS), colour)
             }
             Verdict::Vacuous => {
@@ -371,6 +375,7 @@ impl Finished<'_> {
         out.extend(self.end_to_end.iter().map(|verdict| end_to_end::line(&verdict.text())));
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
+        out.push_str(&self.assumptions(WIDTH));
         out.push_str(&line("states", &self.states()));
         out.push_str(&self.took());
         out.push_str(&self.extra());

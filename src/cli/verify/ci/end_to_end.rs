@@ -5,7 +5,7 @@ use crate::cli::verify::ci::outcome::Outcome;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local, line};
 use crate::cli::verify::memory;
 use quorate_cluster::cold_sort;
-use quorate_models::{Limits, Mode, NAMED, Stopper};
+use quorate_models::{Limits, NAMED, Stopper};
 use quorate_specification::properties::END_TO_END;
 use std::time::{Duration, Instant};
 
@@ -26,7 +26,7 @@ pub(super) fn add_verdict(
     let mut models: Vec<_> = NAMED.iter().collect();
     cold_sort(&mut models, |model| cost(model));
     let open = models.iter().enumerate().find_map(|(held, model)| {
-        let verdict = EndToEnd::search(&model.bounds, Mode::Fast, &resources, time);
+        let verdict = EndToEnd::search(EndToEnd::check(&model.bounds), &resources, time);
         let (text, name, all) = (verdict.text(), model.name, NAMED.len());
         let next = format!("  next       quorate check {name} --property {END_TO_END}\n");
         let text = format!("{text}, in the model {name}; they hold in {held} of {all} models");

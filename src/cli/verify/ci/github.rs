@@ -51,7 +51,7 @@ fn markdown(outcomes: &[Outcome], summary: &str) -> String {
         let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
     }
     let has_details =
-        |outcome: &&Outcome| outcome.kind == Kind::Failed || outcome.name == Outcome::UNCHECKED;
+        |outcome: &&Outcome| outcome.has_details() || outcome.name == Outcome::UNCHECKED;
     for outcome in outcomes.iter().filter(has_details) {
         // No line of the details may close the block.
         let details = escape::lines(&outcome.details).replace("```", r"\u0060``");

@@ -88,7 +88,7 @@ pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
         end_to_end::add_verdict(violated, time, arguments.threads, &stopper);
     }
     outcomes.extend(vacuous_run(&outcomes));
-    for outcome in outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed) {
+    for outcome in outcomes.iter().filter(|outcome| outcome.has_details()) {
         print(&format!("\n{}:\n{}", outcome.name, outcome.details))?;
     }
     let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);

@@ -57,6 +57,13 @@ fn run_check(check: ModelCheck, states: Option<u64>, command: &str, context: &Co
 
 /// Converts the outcome of a search that `command` repeats.
 fn outcome(checked: CheckOutcome, command: &str) -> Outcome {
+    let row = |found| format!("searched again without a reduction, because {found}\n");
+    let repeated: String = checked.contradictions.iter().map(row).collect();
+    let outcome = verdict(checked, command);
+    Outcome { details: repeated + &outcome.details, ..outcome }
+}
+
+fn verdict(checked: CheckOutcome, command: &str) -> Outcome {
     let states = checked.report.counts.distinct;
     match checked.report.verdict {
         Verdict::Exhausted => Outcome::passed("EXHAUSTED", states),

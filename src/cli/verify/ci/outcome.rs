@@ -82,6 +82,11 @@ impl Outcome {
         Outcome { name: name.into(), ..Outcome::new(Kind::NotRun, "NOT RUN", 0, why.to_owned()) }
     }
 
+    /// Returns whether the report explains the verdict: a failure, or a pass without some reduction.
+    pub(crate) fn has_details(&self) -> bool {
+        self.kind == Kind::Failed || (self.kind == Kind::Passed && !self.details.is_empty())
+    }
+
     /// Returns whether the check has a counterexample.
     pub(crate) const fn is_violated(&self) -> bool {
         self.property.is_some()

@@ -8,8 +8,8 @@ use crate::fast::covering::supplies::has;
 use crate::fast::parts::{Ghost, Part};
 use crate::fast::{FastAction, FastModel, FastState};
 use crate::model::protocol_model::ProtocolModel;
-use crate::model::symmetry::permutations;
 use quorate_core::{ServerId, Term};
+use quorate_specification::assumptions::permutations;
 use stateright::{Checker, Model, Property};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -104,7 +104,12 @@ fn without_old_votes(ghost: &Ghost, terms: &[u64]) -> Ghost {
         let has_led = ghost.history.leaders.get(term).is_some_and(|led| led.contains(*voter));
         has_led || terms.get(voter.get() as usize - 1).is_none_or(|first| *term >= Term(*first))
     });
-    Ghost { history, clients: ghost.clients.clone(), refinement: ghost.refinement.clone() }
+    Ghost {
+        history,
+        clients: ghost.clients.clone(),
+        refinement: ghost.refinement.clone(),
+        periods: ghost.periods.clone(),
+    }
 }
 
 fn covers((used, messages): &Supply, (other_use, others): &Supply) -> bool {

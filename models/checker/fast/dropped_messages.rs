@@ -1,0 +1,162 @@
+//! Tests that no dropped message could have had an effect later.
+//!
+//! The search drops a message that a rule calls dead and that its receiver now ignores. That is sound
+//! if the receiver keeps ignoring it, which the search itself can no longer see. So after a
+//! search, this test gives each known message to each known state of its receiver. No remembered
+//! step may lead from a state in which the message would be dropped to one in which it would not.
+//!
+//! By induction over the steps of the receiver, a dropped message then stays without effect. Its
+//! replies are messages too, and get the same test at their receiver.
+
+use super::dead_messages::DeadRule;
+use super::model::FastModel;
+use super::parts::server_at;
+use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
+use crate::ANY;
+use crate::model::assumptions::{Assumption, Contradiction};
+use quorate_cluster::notation::Notation;
+use quorate_cluster::{Effects, Envelope, Permute, State, step_core};
+use quorate_core::Input;
+use quorate_specification::guarded;
+use std::collections::BTreeSet;
+use std::mem;
+
+/// The roles that the sender of a message can have in the term of that message.
+const SENDERS: [RoleKind; 3] = [RoleKind::Follower, RoleKind::Candidate, RoleKind::Leader];
+
+/// The [`SENDERS`] with which a server would drop a message, as bits: while a crash can follow, and
+/// later.
+type Dropped = [u8; 2];
+
+impl FastModel {
+    /// Runs the test, and records a failure in the scope of the model.
+    pub(super) fn test_dropped_messages(&self) {
+        let (Some(rule), parts) = (self.messages.rule, &self.steps.parts) else { return };
+        let mut found: BTreeSet<Envelope> = parts.all_messages().cloned().collect();
+        let mut tested = BTreeSet::new();
+        while !found.is_empty() {
+            // The future of a state may have been explored under other names.
+            let mut batch = Vec::new();
+            for envelope in mem::take(&mut found) {
+                for renaming in
+                    0..if tested.contains(&envelope) { 0 } else { parts.symmetry.count() }
+                {
+                    let names = parts.symmetry.names(renaming as u16);
+                    let renamed = envelope.permute(&|server| names[place_of(server)]);
+                    batch.extend(tested.insert(renamed.clone()).then_some(renamed));
+                }
+            }
+            for receiver in (0..parts.setup.servers.into()).map(server_at) {
+                let own = batch.iter().filter(|envelope| envelope.to == receiver);
+                let messages = own.map(|envelope| (envelope, parts.summary_of(envelope))).collect();
+                let mut test = Test { model: self, rule, messages, replies: &mut found };
+                if let Err(contradiction) = test.run() {
+                    return self.steps.scope.contradict(contradiction);
+                }
+            }
+        }
+    }
+
+    /// Returns the replies to a message, if it has no other effect at a server. `copy` equals `state`
+    /// before and after the call.
+    fn ignored(
+        &self,
+        copy: &mut State,
+        state: &State,
+        envelope: &Envelope,
+    ) -> Option<Vec<Envelope>> {
+        let (steps, mut effects) = (&self.steps, Effects::default());
+        let input = Input::Receive(envelope.clone());
+        let stepped =
+            guarded(|| step_core(&steps.parts.setup.parameters, copy, input, &mut effects));
+        steps.parts.forget_dead_fields(copy);
+        if copy != state {
+            copy.clone_from(state);
+            return None;
+        }
+        let (sent, timers) = (mem::take(&mut effects.send), mem::take(&mut effects.timers));
+        let begins_period =
+            steps.scope.has_ordered_timers && timers.election && state.role.is_leader();
+        let only_replies = effects.is_empty() && sent.iter().all(|reply| reply.to == envelope.from);
+        (stepped.is_ok() && !begins_period && only_replies).then_some(sent)
+    }
+}
+
+/// The test of some messages with one receiver.
+struct Test<'a> {
+    model: &'a FastModel,
+    rule: DeadRule,
+    messages: Vec<(&'a Envelope, MessageSummary)>,
+    /// Collects the replies to ignored messages.
+    replies: &'a mut BTreeSet<Envelope>,
+}
+
+impl Test<'_> {
+    fn run(&mut self) -> Result<(), Contradiction> {
+        let (steps, Some((first, _))) = (&self.model.steps, self.messages.first()) else {
+            return Ok(());
+        };
+        let (receiver, crashes) = (first.to, steps.bounds.crashes);
+        let own =
+            |number| (steps.parts.server(number).server.state.id == receiver).then_some(number);
+        let dropped: Vec<Option<Vec<Dropped>>> = (0..steps.parts.server_count())
+            .map(|number| Some(self.dropped_at(own(number)?)))
+            .collect();
+        for result in steps.all_results().filter(|result| result.before != result.server) {
+            let ends = [result.before, result.server].map(|server| &dropped[server as usize]);
+            let [Some(before), Some(after)] = ends else { continue };
+            let revives = |([early, late], [early_after, late_after]): (&Dropped, &Dropped)| {
+                (crashes > 0 && early & !early_after != 0)
+                    || (crashes > 0 && crashes != ANY && early & !late_after != 0)
+                    || (crashes != ANY && !result.restarts && late & !late_after != 0)
+            };
+            if let Some(index) = before.iter().zip(after).position(revives) {
+                return Err(self.contradiction(index));
+            }
+        }
+        Ok(())
+    }
+
+    fn contradiction(&self, index: usize) -> Contradiction {
+        let (envelope, summary) = &self.messages[index];
+        let (to, message) = (envelope.to, envelope.to_notation());
+        let why = format!("{to} ignores `{message}`, but after a later step it may not");
+        Contradiction {
+            messages: summary.kind.bit(),
+            ..Contradiction::new(Assumption::DeadMessages, why)
+        }
+    }
+
+    /// Returns when the search would drop each message at a server.
+    fn dropped_at(&mut self, server: u32) -> Vec<Dropped> {
+        let Test { model, rule, .. } = *self;
+        let (parts, part) = (&model.steps.parts, model.steps.parts.server(server));
+        let futures = [0, model.steps.bounds.crashes].map(|crashes| model.messages.future(crashes));
+        let mut copy = part.server.state.clone();
+        let dropped = |(envelope, summary): &(&Envelope, MessageSummary)| {
+            let dead_with = |replies: &[MessageSummary]| {
+                futures.map(|future| {
+                    let is_dead = |role| {
+                        let sender = &ServerSummary::without_log(role, envelope.term);
+                        rule(summary, sender, &part.summary, future)
+                            && replies
+                                .iter()
+                                .all(|reply| rule(reply, &part.summary, sender, future))
+                    };
+                    SENDERS.iter().fold(0, |bits, role| bits << 1 | u8::from(is_dead(*role)))
+                })
+            };
+            let dead = dead_with(&[]);
+            let replies =
+                (dead != [0, 0]).then(|| model.ignored(&mut copy, &part.server.state, envelope));
+            let Some(replies) = replies.flatten() else { return [0, 0] };
+            if replies.is_empty() {
+                return dead;
+            }
+            let dead = dead_with(&Vec::from_iter(replies.iter().map(|one| parts.summary_of(one))));
+            self.replies.extend(replies);
+            dead
+        };
+        self.messages.iter().map(dropped).collect()
+    }
+}

@@ -1,0 +1,120 @@
+//! Tests each new step of the fast model against the assumptions of its reductions.
+
+use super::state::is_delivery;
+use super::steps::Steps;
+use crate::BudgetUse;
+use crate::model::assumptions::{Assumption, Contradiction};
+use crate::model::atomic_step::{AtomicStep, PerformedAction};
+use quorate_cluster::{Action, Cluster, Command, Server, State};
+use quorate_core::{Input, RequestId, Role, ServerSet};
+use quorate_specification::assumptions::{Stepped, leader_inputs, remove_refused};
+use quorate_specification::guarded;
+
+impl Steps {
+    /// Returns whether a server refuses every input that is meant for a leader, under all names. If
+    /// it does not, the model tries these inputs one by one.
+    #[cold]
+    pub(super) fn refuses_all(&self, state: &State) -> bool {
+        let (setup, choices) = (&self.parts.setup, &self.bounds.choices(&BudgetUse::default()));
+        let refuses = |state: State| {
+            let requests = (1..=self.bounds.commands + self.bounds.reads).map(RequestId);
+            let mut inputs = leader_inputs(setup, choices, &state, requests);
+            remove_refused(&setup.parameters, &state, &mut inputs);
+            inputs.is_empty()
+        };
+        let Some(test) = &self.scope.symmetry else { return refuses(state.clone()) };
+        let what = || format!("{} answers requests differently", state.id);
+        test.has_passed(state) || (refuses(state.clone()) && test.commutes(state, &refuses, &what))
+    }
+
+    /// Returns whether a step is a plain refusal by a server that does not lead.
+    pub(super) fn is_refusal(&self, place: usize, step: &AtomicStep) -> bool {
+        let [PerformedAction { before, action, after, .. }] = &step.performed[..] else {
+            return false;
+        };
+        let state = &before.servers[place].state;
+        if state.role.is_leader()
+            || is_delivery(action.kind())
+            || after.servers[place].state != *state
+        {
+            return false;
+        }
+        let mut actions = vec![action.clone()];
+        remove_refused(&self.parts.setup.parameters, state, &mut actions);
+        actions.is_empty()
+    }
+
+    /// Returns whether the actions of a step of the server at a place meet all assumptions.
+    pub(super) fn meets_assumptions(&self, place: usize, step: &AtomicStep) -> bool {
+        let performed = step.performed.iter().map(|done| (&done.before, &done.action));
+        let failed = step.failed.iter().map(|(before, action)| (before, action));
+        performed.chain(failed).all(|(before, action): (&Cluster, &Action)| {
+            let server = &before.servers[place];
+            match action.input() {
+                Some(input) => self.step_passes(&(server.state.clone(), input), action),
+                None => self.restart_passes(server, action),
+            }
+        })
+    }
+
+    fn step_passes(&self, case: &(State, Input<Command>), action: &Action) -> bool {
+        // A validating run has its own test of symmetry, whose failure is a violation.
+        let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
+        test.is_some_and(|test| test.has_passed(case))
+            || (self.ignores_dead_fields(case, action)
+                && test.is_none_or(|test| test.step(&self.parts.setup.parameters, case)))
+    }
+
+    fn restart_passes(&self, server: &Server, action: &Action) -> bool {
+        let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
+        let mut after = server.clone();
+        match action {
+            Action::Crash { keep, .. } => drop(after.disk.crash(*keep)),
+            _ => after.disk = Default::default(),
+        }
+        let restart = |Server { state, disk }| {
+            let (id, first) = (state.id, state.first_configuration);
+            guarded(|| State::recover(id, first, disk.term, disk.voted_for, disk.log)).ok()
+        };
+        let what = || format!("{} restarts differently", server.state.id);
+        test.is_none_or(|test| test.commutes(&after, &restart, &what))
+    }
+
+    /// Returns whether a step is the same for every value of the field that the model erases. Tests of
+    /// recovery begin with the erased field, as after an election timeout, so that must clear it.
+    fn ignores_dead_fields(
+        &self,
+        (state, input): &(State, Input<Command>),
+        action: &Action,
+    ) -> bool {
+        if !self.parts.forgets_recently_heard || !state.role.is_leader() {
+            return true;
+        }
+        let step = |heard: ServerSet, input: Input<Command>| {
+            let mut state = state.clone();
+            if let Role::Leader(leader) = &mut state.role {
+                leader.recently_heard = heard;
+            }
+            Stepped::of(&self.parts.setup.parameters, state, input)
+        };
+        let erasing = |heard| {
+            let mut step = step(heard, input.clone())?;
+            self.parts.forget_dead_fields(&mut step.state);
+            Some(step)
+        };
+        let (erased, all) =
+            (erasing(ServerSet::EMPTY), self.parts.setup.ids().collect::<ServerSet>());
+        let remembers = |step: Stepped| {
+            step.state.role.leader().is_some_and(|leader| !leader.recently_heard.is_empty())
+        };
+        let why = if all.subsets().into_iter().skip(1).any(|heard| erasing(heard) != erased) {
+            format!("the step `{action}` reads `recently_heard`")
+        } else if step(all, Input::ElectionTimeout).is_some_and(remembers) {
+            "the election timeout of a leader does not clear `recently_heard`".to_owned()
+        } else {
+            return true;
+        };
+        self.scope.contradict(Contradiction::new(Assumption::DeadFields, why));
+        false
+    }
+}
