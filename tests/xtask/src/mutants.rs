@@ -43,7 +43,7 @@ use verdict::{Pass, Verdict};
 const FOLDER: &str = "models/mutants";
 
 /// The variants of the protocol that the guide discusses. They are checked like mutations, but some
-/// are safe, so the kill matrix omits them.
+/// are correct, so the kill matrix omits them.
 const VARIANTS: &str = "models/variants";
 
 /// The page in the folder of the mutations with the catalogue and the kill matrix.
@@ -263,7 +263,7 @@ impl Runner {
     /// Applies a patch, runs its checks, and restores the copy. An unexpected result is an error.
     fn run(&mut self, patch: &Patch) -> Result<MutationResult, String> {
         let baselines = self.baselines_of(patch)?;
-        self.tree.apply(&patch.path)?;
+        self.tree.apply(&patch.files())?;
         let result = self.check_mutation(patch, &baselines);
         self.tree.restore()?;
         result
@@ -271,8 +271,17 @@ impl Runner {
 
     /// Runs the checks of an applied patch.
     fn check_mutation(&self, patch: &Patch, baselines: &[Pass]) -> Result<MutationResult, String> {
-        let verdict = self.build_and_check(&patch.check, &options(patch))?;
+        let mut checks = patch.check.split(|word| word == ";");
+        let verdict = self.build_and_check(checks.next().unwrap_or_default(), &options(patch))?;
         let all = match &patch.expected {
+            Expected::Holds(goals) => {
+                let pass = verdict.no_violation()?;
+                verdict.reaches(goals)?;
+                for check in checks {
+                    self.check(check, &options(patch))?.no_violation()?;
+                }
+                CheckResult::NotKilled(pass.states)
+            }
             Expected::Killed(killed_by) => CheckResult::Killed(verdict.kill(killed_by)?),
             Expected::Equivalent(_) => {
                 let pass = verdict.pass()?;

@@ -52,12 +52,12 @@ fn check_all() -> Result<Tally, String> {
         copy_build(&target.join("clippy").join("debug"), &build.join("debug"))?;
     }
     let patches = read_with_variants()?;
-    let mut by_packages: BTreeMap<BTreeSet<PathBuf>, Vec<&Patch>> = BTreeMap::new();
+    let mut by_packages: BTreeMap<_, Vec<&Patch>> = BTreeMap::new();
     for patch in &patches {
-        by_packages.entry(packages(&root, patch)?).or_default().push(patch);
+        by_packages.entry((packages(&root, patch)?, &patch.base)).or_default().push(patch);
     }
     let mut tally = Tally::default();
-    for (packages, patches) in by_packages {
+    for ((packages, _), patches) in by_packages {
         let names: Vec<_> = packages.iter().map(|package| package.to_string_lossy()).collect();
         let mut checks = 0;
         let broken = find_broken(&tree, &patches, &mut || {
@@ -80,7 +80,8 @@ fn packages(root: &Path, patch: &Patch) -> Result<BTreeSet<PathBuf>, String> {
     Ok(files.filter_map(|file| file.ancestors().find(is_package)).map(PathBuf::from).collect())
 }
 
-/// Returns the problem of each patch that does not apply or compile. `compile` checks the copy.
+/// Returns the problem of each patch that does not apply or compile. All have the same base.
+/// `compile` checks the copy.
 ///
 /// # Errors
 /// If the copy cannot be written, or does not compile without a patch.
@@ -93,7 +94,7 @@ pub(super) fn find_broken(
     let (mut problems, mut applicable) = (Vec::new(), Vec::new());
     tree.restore()?;
     for patch in patches {
-        match git_apply(tree.path(), &patch.path, &["--check"]) {
+        match git_apply(tree.path(), &patch.files(), &["--check"]) {
             Ok(()) => applicable.push(*patch),
             Err(why) => problems.push(problem(patch, &why)),
         }
@@ -102,9 +103,9 @@ pub(super) fn find_broken(
     while let Some(wanted) = pending.pop() {
         let Some((first, others)) = wanted.split_first() else { continue };
         tree.restore()?;
-        tree.apply(&first.path)?;
+        tree.apply(&first.files())?;
         let (mut batch, overlapping): (Vec<&Patch>, Vec<&Patch>) =
-            others.iter().partition(|patch| tree.apply(&patch.path).is_ok());
+            others.iter().partition(|patch| tree.apply(&[&patch.path]).is_ok());
         batch.insert(0, first);
         pending.push(overlapping);
         let Err(errors) = compile() else {

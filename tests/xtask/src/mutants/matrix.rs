@@ -92,6 +92,7 @@ fn cells(result: Option<&CheckResult>, not_killed: &str) -> [String; 3] {
 fn row(patch: &Patch, result: Option<&MutationResult>) -> Vec<String> {
     let not_killed = match &patch.expected {
         Expected::Killed(_) => "none",
+        Expected::Holds(_) => "HOLDS",
         Expected::Equivalent(_) => "EQUIVALENT",
     };
     let check = patch.check.join(" ");

@@ -15,13 +15,19 @@
 //! mutation, which changes no behaviour, has the line `equivalent: REASON` instead of the last
 //! three. Its check must find the same number of states as without the mutation. A header line that
 //! begins with several spaces continues the previous line.
+//!
+//! A variant has two more keys. `applies to: NAME` names the variant that it edits. A correct one has
+//! `holds, and reaches: GOALS` instead of the last three lines. It may have several checks, separated
+//! by semicolons. All must end without a violation, and the first must reach the goals.
 
 use super::harness;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-const KEYS: [&str; 8] = [
+const KEYS: [&str; 10] = [
     "name",
+    "applies to",
+    "holds, and reaches",
     "breaks",
     "seen in",
     "check",
@@ -46,6 +52,8 @@ const NONE: &str = "none:";
 pub(crate) struct Patch {
     pub(crate) path: PathBuf,
     pub(crate) name: String,
+    /// The patch that must be applied first.
+    pub(crate) base: Option<PathBuf>,
     /// The rule that the mutation breaks, with its source.
     pub(crate) rule: String,
     pub(crate) seen_in: String,
@@ -57,10 +65,17 @@ pub(crate) struct Patch {
 }
 
 impl Patch {
-    /// Returns the checks in the header. They must pass without the mutation.
+    /// Returns the checks in the header that must pass without the patch. That would show nothing for
+    /// a correct variant, or for an edit of another variant.
     pub(crate) fn checks(&self) -> impl Iterator<Item = &[String]> {
         let end_to_end = self.end_to_end.as_ref().map(|end_to_end| &end_to_end.check[..]);
-        std::iter::once(&self.check[..]).chain(end_to_end)
+        let has_baseline = self.base.is_none() && !matches!(self.expected, Expected::Holds(_));
+        std::iter::once(&self.check[..]).chain(end_to_end).filter(move |_| has_baseline)
+    }
+
+    /// Returns the files to apply, in order.
+    pub(crate) fn files(&self) -> Vec<&Path> {
+        self.base.iter().chain([&self.path]).map(PathBuf::as_path).collect()
     }
 
     /// Returns whether a simulation of servers finds the mutation.
@@ -74,7 +89,7 @@ impl Patch {
         match (&self.expected, end_to_end) {
             (Expected::Equivalent(why), _) => Some(why),
             (Expected::Killed(_), Some(EndToEndExpected::NotKilled(why))) => Some(why),
-            (Expected::Killed(_), _) => None,
+            (Expected::Killed(_) | Expected::Holds(_), _) => None,
         }
     }
 }
@@ -86,6 +101,8 @@ pub(crate) enum Expected {
     Killed(Vec<String>),
     /// The mutation changes no behaviour, for this reason.
     Equivalent(String),
+    /// The variant is correct, and its first check reaches these goals.
+    Holds(Vec<String>),
 }
 
 /// The check without local properties.
@@ -141,7 +158,7 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     if !rule.contains('[') {
         return Err(format!("breaks: {rule:?}; expected the rule and its source in brackets"));
     }
-    let check = words(&header.remove("check").unwrap_or_default());
+    let check = words(&header.remove("check").unwrap_or_default().replace(';', " ;"));
     if !is_check(&check) && !is_simulation(&check) && harness::tests_of(&check).is_none() {
         let expected = "the arguments of a check command or of simulate-servers, loom and its tests, \
                         or test, a test program and its tests";
@@ -150,8 +167,9 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let expected = read_expected(&mut header)?;
     let end_to_end = read_end_to_end(&mut header, &check, &expected)?;
     let seen_in = header.remove("seen in").unwrap_or_default();
+    let base = header.remove("applies to").map(|base| path.with_file_name(base + ".patch"));
     let path = path.to_path_buf();
-    Ok(Patch { path, name, rule, seen_in, check, expected, end_to_end })
+    Ok(Patch { path, name, base, rule, seen_in, check, expected, end_to_end })
 }
 
 /// Returns whether these words are the arguments of a check, and not tests.
@@ -178,6 +196,12 @@ fn names(text: &str) -> Vec<String> {
 }
 
 fn read_expected(header: &mut BTreeMap<&'static str, String>) -> Result<Expected, String> {
+    if let Some(goals) = header.remove("holds, and reaches") {
+        return match header.contains_key("killed by") || header.contains_key("equivalent") {
+            true => Err("holds: the variant has another result too; expected one".into()),
+            false => Ok(Expected::Holds(names(&goals))),
+        };
+    }
     match (header.remove("killed by"), header.remove("equivalent")) {
         (Some(killed_by), None) => Ok(Expected::Killed(names(&killed_by))),
         (None, Some(why)) => Ok(Expected::Equivalent(why)),

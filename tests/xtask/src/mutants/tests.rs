@@ -39,11 +39,26 @@ fn all_patches_have_a_valid_header_and_apply() {
     let problems: Vec<String> = patches
         .iter()
         .filter_map(|patch| {
-            let problem = git_apply(&root, &patch.path, &["--check"]).err()?;
+            let problem = git_apply(&root, &patch.files(), &["--check"]).err()?;
             Some(format!("{}: {problem}", patch.path.display()))
         })
         .collect();
     assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
+#[test]
+fn correct_variant_must_reach_its_goals() {
+    let (start, end) = (GOOD.find("# check").unwrap(), GOOD.find("--- ").unwrap());
+    let lines = "# applies to: base\n# check: check a; check b\n# holds, and reaches: one, two\n";
+    let text = [&GOOD[..start], lines, &GOOD[end..]].concat();
+    let patch = parse(Path::new("variants/example.patch"), &text).unwrap();
+    assert_eq!(patch.files(), ["variants/base.patch", "variants/example.patch"].map(Path::new));
+    assert_eq!(patch.check, ["check", "a", ";", "check", "b"]);
+    let Expected::Holds(goals) = &patch.expected else { panic!("{patch:?}") };
+    let verdict = |reached| Verdict::new(Some(0), &format!(r#"{{"reached": {reached}}}"#), "");
+    assert_eq!(verdict(r#"["two", "one"]"#).reaches(goals), Ok(()));
+    assert_eq!(verdict(r#"["one"]"#).reaches(goals), Err("the search never reached two".into()));
+    assert!(parse(&patch.path, &format!("# killed by: VoteOnce\n{text}")).is_err());
 }
 
 #[test]
@@ -286,9 +301,9 @@ fn restoring_the_copy_keeps_unchanged_files_and_links() {
     let written = |name: &str| fs::metadata(copy.join(name)).unwrap().modified().unwrap();
     let before = written("inner/equal");
 
-    tree.apply(&patch).unwrap();
+    tree.apply(&[&patch]).unwrap();
     assert_eq!(fs::read_to_string(copy.join("file")).unwrap(), "new\n");
-    assert!(tree.apply(&patch).unwrap_err().contains("does not apply"));
+    assert!(tree.apply(&[&patch]).unwrap_err().contains("does not apply"));
     fs::write(copy.join("stray"), "").unwrap();
 
     tree.restore().unwrap();

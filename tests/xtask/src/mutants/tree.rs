@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::symlink;
 use std::path::{Component, Path, PathBuf};
-use std::process::Command;
+use std::process::{Child, Command, Stdio};
 
 /// The source tree and its copy.
 pub(crate) struct Tree {
@@ -82,9 +82,9 @@ impl Tree {
         all.map_err(|error| format!("{}: {error}", self.copy.display()))
     }
 
-    /// Applies a patch to the copy.
-    pub(crate) fn apply(&self, patch: &Path) -> Result<(), String> {
-        git_apply(&self.copy, patch, &[])
+    /// Applies some patches to the copy.
+    pub(crate) fn apply(&self, patches: &[&Path]) -> Result<(), String> {
+        git_apply(&self.copy, patches, &[])
     }
 }
 
@@ -107,14 +107,22 @@ pub(crate) fn copy_build(from: &Path, to: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// Runs `git apply` in a folder that may be part of a repository.
-pub(crate) fn git_apply(root: &Path, patch: &Path, flags: &[&str]) -> Result<(), String> {
+/// Runs `git apply` in a folder that may be part of a repository. Git reads the patches as one, so
+/// that a later one can edit the result of an earlier one.
+pub(crate) fn git_apply(root: &Path, patches: &[&Path], flags: &[&str]) -> Result<(), String> {
     let root = root.canonicalize().map_err(|error| format!("{}: {error}", root.display()))?;
     let mut git = Command::new("git");
-    git.arg("apply").args(flags).arg(patch).current_dir(&root);
+    git.arg("apply").args(flags).current_dir(&root).stdin(Stdio::piped()).stderr(Stdio::piped());
     // Inside a repository, git would resolve paths from its root and silently skip unknown files.
     git.env("GIT_CEILING_DIRECTORIES", root.parent().unwrap_or(&root));
-    let output = git.output().map_err(|error| format!("git: {error}"))?;
+    let read =
+        |path: &&Path| fs::read(path).map_err(|error| format!("{}: {error}", path.display()));
+    let text = patches.iter().map(read).collect::<Result<Vec<_>, String>>()?.concat();
+    let run = |mut child: Child| {
+        child.stdin.take().map_or(Ok(()), |mut input| input.write_all(&text))?;
+        child.wait_with_output()
+    };
+    let output = git.spawn().and_then(run).map_err(|error| format!("git: {error}"))?;
     if output.status.success() {
         return Ok(());
     }

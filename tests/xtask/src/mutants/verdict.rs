@@ -81,6 +81,15 @@ impl Verdict {
         Err(format!("verdict: {verdict:?} {property}; expected no violation"))
     }
 
+    /// Requires that the search has reached these goals.
+    pub(crate) fn reaches(&self, goals: &[String]) -> Result<(), String> {
+        let reached = self.report.as_ref().and_then(|report| report.get("reached")?.as_array());
+        let is_reached =
+            |goal: &&String| reached.is_some_and(|all| all.iter().any(|one| one == *goal));
+        let missing = goals.iter().find(|goal| !is_reached(goal));
+        missing.map_or(Ok(()), |goal| Err(format!("the search never reached {goal}")))
+    }
+
     /// Requires the violation of one of these properties, or that the search misses one of these
     /// goals.
     pub(crate) fn kill(&self, killed_by: &[String]) -> Result<Kill, String> {
