@@ -74,6 +74,7 @@ guide! {
     alerts,
     change_the_servers,
     check_a_large_model,
+    check_a_lease,
     check_a_variant,
     check_every_pull_request,
     check_liveness,
