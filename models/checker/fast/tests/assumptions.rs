@@ -5,7 +5,9 @@
 
 use super::{bounds, for_each_state, ignores_crashes, model, status};
 use crate::fast::dead_messages::{DeadRule, is_dead};
+use crate::fast::parts::server_at;
 use crate::fast::{FastModel, Reductions};
+use crate::hashing::fingerprint;
 use crate::model::assumptions::{CONTRADICTED, Scope};
 use crate::model::protocol_model::ProtocolModel;
 use crate::model::timed::TimedModel;
@@ -13,8 +15,10 @@ use crate::{
     Assumption, Bounds, CheckError, CheckOutcome, Contradiction, Engine, ModelCheck, PlainModel,
     Verdict,
 };
+use quorate_cluster::{Action, ActionKind};
 use quorate_search::on_disk::{Storage, Workers};
 use stateright::{Checker, Model};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 #[test]
@@ -105,9 +109,25 @@ fn ordered_timers_lead_to_the_same_states_in_both_modes() {
     let mut held_back = 0;
     let states = for_each_state(&fast, |state| {
         let periods = &fast.steps.parts.ghost(state.ghost).periods;
+        let mut actions = Vec::new();
+        fast.actions(state, &mut actions);
+        let mut reads = actions.iter().filter(|action| action.kind == ActionKind::Read);
+        assert!(reads.all(|read| periods.admit_read(server_at(read.place.into()))));
         held_back += bounds.setup().ids().filter(|id| !periods.admit_read(*id)).count();
     });
     let plain = TimedModel { plain: PlainModel::new(bounds, None, status()), is_ordered: true };
-    assert_eq!(plain.checker().spawn_bfs().join().unique_state_count(), states);
+    // An earlier read reaches the same states, so their number does not show a missing guard.
+    let (mut pending, mut seen) = (plain.init_states(), BTreeSet::new());
+    while let Some(state) = pending.pop() {
+        if seen.insert(fingerprint(&state)) {
+            for (action, next) in plain.next_steps(&state) {
+                let is_late =
+                    matches!(action, Action::Read { server, .. } if !state.1.admit_read(server));
+                assert!(!is_late, "{action} is not held back");
+                pending.push(next);
+            }
+        }
+    }
+    assert_eq!(seen.len(), states);
     assert!(held_back > 0);
 }
