@@ -174,10 +174,9 @@ impl Cluster {
 
     /// Restarts a server with the content of its disk.
     fn restart(&mut self, place: usize) {
-        let Server { state, disk } = &mut self.servers[place];
-        let (id, founders) = (state.id, state.first_configuration);
-        *state = State::recover(id, founders, disk.term, disk.voted_for, disk.log.clone());
-        self.clients.forget_server(id);
+        let server = &mut self.servers[place];
+        server.restart();
+        self.clients.forget_server(server.state.id);
     }
 
     fn propose(

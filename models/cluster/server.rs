@@ -12,6 +12,16 @@ pub struct Server {
     pub disk: Disk,
 }
 
+impl Server {
+    /// Replaces the state by the one that the server recovers from its disk.
+    #[doc(hidden)]
+    pub fn restart(&mut self) {
+        let Server { state, disk } = self;
+        let (id, first) = (state.id, state.first_configuration);
+        *state = State::recover(id, first, disk.term, disk.voted_for, disk.log.clone());
+    }
+}
+
 /// Calls [`quorate_core::step_into`]. It is not generic, so that the models compile the core once.
 #[doc(hidden)]
 pub fn step_core(

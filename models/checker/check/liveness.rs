@@ -15,7 +15,7 @@ use crate::{
 };
 use quorate_cluster::{Action, Cluster};
 use quorate_specification::convergence::{
-    Calm, CalmSearch, Claim, Convergence, Failure, Start, Starts,
+    Calm, CalmSearch, Claim, Convergence, Failure, Premise, Start, Starts,
 };
 use quorate_specification::custom::{Properties, Temporal};
 use quorate_specification::{Violation, steps_of};
@@ -65,7 +65,8 @@ impl Liveness<'_> {
         if is_cut || first.counts.distinct == 0 {
             return Ok(self.outcome);
         }
-        match claims.iter().try_for_each(|claim| self.check(*claim, starts)) {
+        let premise = starts.contradicted_premise(&self.scope.bounds.setup().parameters);
+        match claims.iter().try_for_each(|claim| self.check(*claim, starts, premise)) {
             Err(End::Verdict(verdict)) if has_passed || matches!(verdict, Verdict::Violated(_)) => {
                 self.outcome.report.verdict = verdict;
             }
@@ -76,7 +77,13 @@ impl Liveness<'_> {
         Ok(self.outcome)
     }
 
-    fn check(&mut self, claim: Claim<'_>, starts: &Starts) -> Result<(), End> {
+    /// Checks one claim. If the core contradicts a `premise`, only a violation is a verdict.
+    fn check(
+        &mut self,
+        claim: Claim<'_>,
+        starts: &Starts,
+        premise: Option<Premise>,
+    ) -> Result<(), End> {
         let Liveness { scope, options, custom, .. } = *self;
         let violated = |found| End::Verdict(Verdict::Violated(Box::new(found)));
         let result = match claim {
@@ -97,12 +104,8 @@ impl Liveness<'_> {
             }
             _ => self.search_calm(claim, starts)?,
         };
-        if result.is_ok() && !starts.keep_their_timers(&scope.bounds.setup().parameters) {
-            return Err(End::Error(CheckError::Liveness(
-                claim.name(),
-                LivenessError::StoppedTimer,
-            )));
-        }
+        let result =
+            result.and_then(|holds| premise.map(Failure::Contradicted).map_or(Ok(holds), Err));
         let Err(failure) = result.map(|holds| self.outcome.liveness.push((claim.name(), holds)))
         else {
             return Ok(());
@@ -111,6 +114,14 @@ impl Liveness<'_> {
             Failure::Stopped => options.stopper.reason().unwrap_or(StopReason::Interrupted).into(),
             Failure::Endless => {
                 End::Error(CheckError::Liveness(claim.name(), LivenessError::Endless))
+            }
+            Failure::Contradicted(premise) => {
+                let error = match premise {
+                    Premise::TimersRun => LivenessError::StoppedTimer,
+                    Premise::OnlyLeadersServe => LivenessError::ServingFollower,
+                    Premise::IdsAreOpaque => LivenessError::RequestIds,
+                };
+                End::Error(CheckError::Liveness(claim.name(), error))
             }
             Failure::Violated(lasso) => {
                 let prefix = self.prefix(claim, lasso.start.clone())?;

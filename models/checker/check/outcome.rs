@@ -100,6 +100,10 @@ pub enum LivenessError {
     Unrepeatable,
     /// A server does not restart an expired timer, so the calm could begin without it.
     StoppedTimer,
+    /// A server that does not lead accepts requests, and calm schedules follow only those of leaders.
+    ServingFollower,
+    /// A step depends on the id of its request, and calm schedules reuse ids.
+    RequestIds,
 }
 
 impl LivenessError {
@@ -112,6 +116,14 @@ impl LivenessError {
             Self::Unrepeatable => "no run leads to the violation that was found; add --validate",
             Self::StoppedTimer => {
                 "a server does not restart an expired timer; set `effects.timers` in that step"
+            }
+            Self::ServingFollower => {
+                "a follower accepts requests, and only those of leaders are followed; check without \
+                 --convergence and temporal formulas"
+            }
+            Self::RequestIds => {
+                "the core depends on the ids of requests, which this search reuses; check without \
+                 --convergence and temporal formulas"
             }
         }
     }

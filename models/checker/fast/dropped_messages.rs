@@ -38,9 +38,10 @@ impl FastModel {
             // The future of a state may have been explored under other names.
             let mut batch = Vec::new();
             for envelope in mem::take(&mut found) {
-                for renaming in
-                    0..if tested.contains(&envelope) { 0 } else { parts.symmetry.count() }
-                {
+                if tested.contains(&envelope) {
+                    continue;
+                }
+                for renaming in 0..parts.symmetry.count() {
                     let names = parts.symmetry.names(renaming as u16);
                     let renamed = envelope.permute(&|server| names[place_of(server)]);
                     batch.extend(tested.insert(renamed.clone()).then_some(renamed));

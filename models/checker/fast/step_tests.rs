@@ -72,10 +72,7 @@ impl Steps {
             Action::Crash { keep, .. } => drop(after.disk.crash(*keep)),
             _ => after.disk = Default::default(),
         }
-        let restart = |Server { state, disk }| {
-            let (id, first) = (state.id, state.first_configuration);
-            guarded(|| State::recover(id, first, disk.term, disk.voted_for, disk.log)).ok()
-        };
+        let restart = |mut server: Server| guarded(|| server.restart()).ok().map(|()| server.state);
         let what = || format!("{} restarts differently", server.state.id);
         test.is_none_or(|test| test.commutes(&after, &restart, &what))
     }

@@ -9,6 +9,25 @@ use quorate_specification::{Abstract, Leadership, last_position};
 /// The limit of round numbers in messages.
 const ROUNDS: usize = 3;
 
+/// Returns the index in [`STEPS`](super::STEPS) of the delivery of a message.
+///
+/// A new kind of message does not compile here. Generate it in [`true_messages`] too, or the check
+/// never delivers it.
+pub(super) const fn place(message: &Message<Command>) -> usize {
+    match message {
+        Message::RequestVote { .. } => 6,
+        Message::VoteGranted => 7,
+        Message::AppendEntries { .. } => 8,
+        Message::AppendAccepted { .. } => 9,
+        Message::AppendRejected { .. } => 10,
+        Message::StaleTerm { .. } => 11,
+        Message::RequestPreVote { .. } => 12,
+        Message::PreVoteGranted { .. } => 13,
+        Message::TimeoutNow => 14,
+        Message::InstallSnapshot(_) => 18,
+    }
+}
+
 /// Returns every true message, to each possible recipient.
 ///
 /// No fact covers rounds, the hint of a rejection, and the term in `StaleTerm`. Each message has

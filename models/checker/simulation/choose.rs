@@ -2,7 +2,7 @@
 
 use super::Plan;
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Envelope, Network, Setup};
-use quorate_core::{Index, Role, ServerId};
+use quorate_core::{Index, RequestId, Role, ServerId, Successor};
 use quorate_specification::assumptions::add_unrefused;
 
 /// The relative frequencies of the kinds of actions.
@@ -110,7 +110,7 @@ impl Chooser {
                 add_unrefused(&self.setup, &Choices::only(kind), cluster, &mut self.enabled);
                 self.filter(kind, cluster, random);
                 let count = self.enabled.len();
-                (count > 0).then(|| self.enabled.swap_remove(random.usize(..count)))
+                (count > 0).then(|| vary(self.enabled.swap_remove(random.usize(..count)), random))
             }
         }
     }
@@ -153,6 +153,21 @@ impl Chooser {
             }
             _ => {}
         }
+    }
+}
+
+/// Sometimes turns an action into a form that the exhaustive check leaves out: a proposal with
+/// several commands, or a transfer to any successor.
+fn vary(action: Action, random: &mut fastrand::Rng) -> Action {
+    match action {
+        Action::Propose { server, requests } if random.u8(..4) == 0 => {
+            let requests = (requests[0].0..).take(random.usize(2..=3)).map(RequestId).collect();
+            Action::Propose { server, requests }
+        }
+        Action::Transfer { server, .. } if random.u8(..4) == 0 => {
+            Action::Transfer { server, successor: Successor::Any }
+        }
+        other => other,
     }
 }
 

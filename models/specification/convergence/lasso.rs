@@ -1,6 +1,7 @@
 //! A violation of a liveness property, and its scenario.
 
 use super::network::Network;
+use super::premises::Premise;
 use super::starts::{Start, canonical};
 use super::steps::{Event, Move, command_of};
 use crate::assertions::guarded;
@@ -20,6 +21,8 @@ pub enum Failure {
     Stopped,
     /// Some schedule never repeats a state, and no violation was found.
     Endless,
+    /// No violation was found, but a step contradicts a premise of the search.
+    Contradicted(Premise),
 }
 
 /// A calm schedule that violates a property. It has a loop, unless its terms grow or a step fails.

@@ -19,11 +19,13 @@
 //! same graph decides the temporal formulas of users.
 //!
 //! # Reading order
-//! `network`, `starts`, `steps`, `world`, `graph`, `schedules`, `lasso`, `worker`, then `search`.
+//! `network`, `premises`, `starts`, `steps`, `world`, `graph`, `schedules`, `lasso`, `worker`, then
+//! `search`.
 
 mod graph;
 mod lasso;
 mod network;
+mod premises;
 mod schedules;
 mod search;
 mod starts;
@@ -34,6 +36,8 @@ mod world;
 #[doc(hidden)]
 pub use lasso::{Failure, Lasso};
 pub use network::{Calm, Cuts};
+#[doc(hidden)]
+pub use premises::Premise;
 #[doc(hidden)]
 pub use search::{CalmLine, CalmSearch};
 #[doc(hidden)]

@@ -25,6 +25,10 @@ const MAX_ORDERS: usize = 1 << 18;
 const UNFINISHED: &str = "INCOMPLETE: too many calm schedules for a replay; remove \
     `order=any`, add a server to `down`, or use `quorate check`";
 
+/// The reason why a replay has no verdict if the core contradicts a premise of its search.
+const READS_IDS: &str = "INCOMPLETE: the core depends on the ids of requests, which calm \
+    schedules reuse; remove the line `calm`";
+
 /// A search of all calm schedules.
 pub struct CalmSearch<'a> {
     /// The size and the parameters of the cluster.
@@ -140,6 +144,7 @@ impl CalmLine {
             }
             Ok(_) => Ok(None),
             Err(Failure::Violated(lasso)) => Ok(Some(lasso.violation)),
+            Err(Failure::Contradicted(_)) => Err(READS_IDS.into()),
             Err(_) => Err(UNFINISHED.into()),
         }
     }

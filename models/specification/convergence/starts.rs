@@ -1,11 +1,11 @@
 //! The states in which the network becomes calm.
 
+use super::premises::{Premise, contradicted_by};
 use super::{MAX_SERVERS, Numbered};
-use crate::assumptions::Stepped;
 use crate::places::{id_at, place_of};
 use core::cmp::Reverse;
 use quorate_cluster::{Permute, Server, cold_sort};
-use quorate_core::{Input, Parameters, ServerId};
+use quorate_core::{Parameters, ServerId};
 
 /// The servers of a state.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -83,18 +83,9 @@ impl Starts {
         self.packed.insert(packed);
     }
 
-    /// Returns whether each server restarts its timers when they expire. The calm search assumes that
-    /// all election timers and the heartbeat timers of leaders run when it begins.
-    pub fn keep_their_timers(&self, parameters: &Parameters) -> bool {
-        self.servers.iter().all(|Server { state, .. }| {
-            let restarts = |input, started: fn(&Stepped) -> bool| {
-                Stepped::of(parameters, state.clone(), input).is_none_or(|step| started(&step))
-            };
-            restarts(Input::ElectionTimeout, |step| step.effects.timers.election)
-                && restarts(Input::HeartbeatTimeout, |step| {
-                    step.effects.timers.heartbeat || !step.state.role.is_leader()
-                })
-        })
+    /// Returns a premise of the calm search that one of the servers contradicts.
+    pub fn contradicted_premise(&self, parameters: &Parameters) -> Option<Premise> {
+        self.servers.iter().find_map(|server| contradicted_by(parameters, &server.state))
     }
 
     /// Returns the starts in a fixed order. Simple ones come first, for short counterexamples.

@@ -1,8 +1,9 @@
 //! Numbers states and messages, so that the core computes each step of a server only once.
 
 use super::Numbered;
+use super::premises::ignores_id;
 use crate::assertions::guarded;
-use crate::assumptions::SymmetryTest;
+use crate::assumptions::{Stepped, SymmetryTest};
 use crate::places::{Places, place_of};
 use core::ops::Range;
 use quorate_cluster::{Command, Disk, Effects, Envelope, Server, State, step_core};
@@ -21,6 +22,15 @@ const REQUEST_IDS: [RequestId; 2] = [RequestId(u64::MAX), RequestId(u64::MAX - 1
 /// Returns the command of the new write for the leader of a term. No model uses it.
 pub(super) const fn command_of(term: Term) -> Command {
     Command(term.0 | 1 << 30)
+}
+
+/// Returns the input for one of the [`REQUESTS`].
+fn request(event: Event, state: &State, request: RequestId) -> Input<Command> {
+    let command = command_of(state.current_term);
+    match event {
+        Event::Write => Input::Propose(vec![Proposal { request, command }]),
+        _ => Input::Read(request),
+    }
 }
 
 /// The cause of a step.
@@ -89,6 +99,8 @@ pub(super) struct Steps {
     keeps_disks: bool,
     /// Sees each step, if the starts have canonical names.
     pub(super) symmetry: Option<Arc<SymmetryTest>>,
+    /// Whether some step has depended on the id of its request.
+    pub(super) reads_ids: bool,
     servers: Numbered<Server>,
     pub(super) summaries: Vec<Summary>,
     messages: Numbered<Envelope>,
@@ -105,6 +117,7 @@ impl Steps {
             parameters,
             keeps_disks,
             symmetry: None,
+            reads_ids: false,
             servers,
             summaries,
             messages,
@@ -116,6 +129,7 @@ impl Steps {
     pub(super) fn clear(&mut self) {
         *self = Steps {
             symmetry: self.symmetry.take(),
+            reads_ids: self.reads_ids,
             ..Steps::new(self.parameters, self.keeps_disks)
         };
     }
@@ -157,6 +171,11 @@ impl Steps {
     #[cold]
     fn learn(&mut self, before: u32, event: Event) -> Result<Step, String> {
         let mut server = self.server(before).clone();
+        if let Some(kind) = REQUESTS.iter().position(|request| *request == event) {
+            let state = &server.state;
+            let step = |id| Stepped::of(&self.parameters, state.clone(), request(event, state, id));
+            self.reads_ids |= !ignores_id(REQUEST_IDS[kind], step);
+        }
         let effects = guarded(|| self.compute(&mut server, event))?;
         let replies = REQUEST_IDS.map(|request| {
             let reply = effects.reply.iter().find(|reply| reply.request == request)?;
@@ -174,16 +193,14 @@ impl Steps {
         Ok(step)
     }
 
-    fn compute(&self, Server { state, disk }: &mut Server, event: Event) -> Effects {
+    fn compute(&self, server: &mut Server, event: Event) -> Effects {
+        let Server { state, disk } = server;
         let mut effects = Effects::default();
         let input = match self.spell_out(event) {
             Event::ElectionTimeout => Input::ElectionTimeout,
             Event::HeartbeatTimeout => Input::HeartbeatTimeout,
-            Event::Write => {
-                let command = command_of(state.current_term);
-                Input::Propose(vec![Proposal { request: REQUEST_IDS[0], command }])
-            }
-            Event::Read => Input::Read(REQUEST_IDS[1]),
+            Event::Write => request(event, state, REQUEST_IDS[0]),
+            Event::Read => request(event, state, REQUEST_IDS[1]),
             Event::Receive(envelope) => Input::Receive(envelope),
             Event::Sync => {
                 disk.sync(disk.pending_writes.len());
@@ -191,8 +208,7 @@ impl Steps {
             }
             Event::Crash => {
                 disk.crash(0);
-                let (id, first) = (state.id, state.first_configuration);
-                *state = State::recover(id, first, disk.term, disk.voted_for, disk.log.clone());
+                server.restart();
                 return effects;
             }
         };

@@ -3,6 +3,7 @@
 use super::graph::{Demand, Witness};
 use super::lasso::{Failure, Lasso, Part};
 use super::network::{Groups, Network};
+use super::premises::Premise;
 use super::schedules::{Interruption, LATE, Schedules};
 use super::starts::{Packed, Starts};
 use super::steps::Move;
@@ -115,6 +116,9 @@ impl<'a> Worker<'a> {
             (Err((node, edge)), _) => {
                 let (root, start) = root_of(node);
                 self.refute(start, root, &graph.witness(demand, root, node, edge), None)
+            }
+            (Ok(_), None) if self.player.steps.reads_ids => {
+                Err(Failure::Contradicted(Premise::IdsAreOpaque))
             }
             (Ok(ticks), None) => {
                 self.total.heartbeats = self.total.heartbeats.max(ticks);

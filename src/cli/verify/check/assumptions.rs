@@ -61,3 +61,16 @@ pub(super) fn must_hold_in(children: &mut [Child], custom: &Properties) -> Resul
     }
     Ok(())
 }
+
+#[test]
+fn a_search_has_no_verdict_if_another_process_has_none() {
+    let holds = |exits: [Exit; 2]| {
+        let mut children = exits.map(|exit| {
+            let script = format!("exit {}", exit as i32);
+            std::process::Command::new("sh").args(["-c", &script]).spawn().expect("a shell")
+        });
+        must_hold_in(&mut children, &Properties::default()).is_ok()
+    };
+    assert!(holds([Exit::Holds, Exit::Holds]));
+    assert!(!holds([Exit::Holds, Exit::Incomplete]));
+}
