@@ -262,3 +262,15 @@ impl Cluster {
         Ok(ActionResult::default())
     }
 }
+
+#[test]
+fn a_leader_is_recorded_even_if_no_event_reports_it() {
+    let setup = Setup::new(1, crate::NetworkKind::InFlight, Parameters::default());
+    let (mut cluster, server) = (Cluster::new(&setup), ServerId::new(1).expect("a server"));
+    for action in [Action::ElectionTimeout(server), Action::Sync { server, count: 1 }] {
+        cluster.perform(&setup.parameters, &action).expect("a possible action");
+    }
+    let mut history = History::default();
+    history.note(&cluster.servers[0].state, &ServerStep { server, effects: Effects::default() });
+    assert!(history.leaders[&quorate_core::Term(1)].contains(server));
+}

@@ -183,16 +183,3 @@ fn change_at(snapshot: &Snapshot, index: Index) -> Option<&Membership> {
     let change = snapshot.membership.as_ref().filter(|(last, _)| *last == index);
     change.map(|(_, membership)| &**membership)
 }
-
-#[test]
-fn a_leader_is_recorded_even_if_no_event_reports_it() {
-    use crate::{Action, Cluster, Effects, NetworkKind, Setup};
-    let setup = Setup::new(1, NetworkKind::InFlight, quorate_core::Parameters::default());
-    let (mut cluster, server) = (Cluster::new(&setup), ServerId::new(1).expect("a server"));
-    for action in [Action::ElectionTimeout(server), Action::Sync { server, count: 1 }] {
-        cluster.perform(&setup.parameters, &action).expect("a possible action");
-    }
-    let mut history = History::default();
-    history.note(&cluster.servers[0].state, &ServerStep { server, effects: Effects::default() });
-    assert_eq!(history.leaders, BTreeMap::from([(Term(1), [server].into_iter().collect())]));
-}
