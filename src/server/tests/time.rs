@@ -16,8 +16,8 @@ use quorate_peers::socket::Readiness;
 use quorate_peers::testing::identity;
 use quorate_peers::tls_stream::MaybeTlsStream;
 use quorate_peers::{ClockBounds, ClockReading};
-use quorate_runtime::memory::{Disk, MemoryStorage};
-use quorate_runtime::{ClusterStatus, Config, Operation, SnapshotSource, SystemClock};
+use quorate_runtime::memory::{Disk, ManualClock, MemoryStorage};
+use quorate_runtime::{ClusterStatus, Config, Operation, RoleName, SnapshotSource, Timer};
 use quorate_server::simulation::ManualKvServer;
 use quorate_server::{ClientSettings, Environment, LogCommand, Machine};
 use std::net::{TcpListener, TcpStream};
@@ -79,6 +79,8 @@ impl<P> Network<P> for TwoClocks<P> {
 struct Single {
     server: ManualKvServer<MemoryStorage<LogCommand>, Poll>,
     client: Connection,
+    /// The clock of the runtime. A real one would take a busy machine for a hung disk.
+    timers: ManualClock,
     now: Instant,
     unix_time: u64,
     offset: Arc<AtomicI64>,
@@ -90,18 +92,15 @@ impl Single {
         let (id, listener, started) = (server(0), listen(), Instant::now());
         let me = identity(&[id], id, 1);
         let mut config = Config::new(id, me.first_membership().expect("one server"));
-        config.timing.heartbeat = Duration::from_millis(1);
-        config.timing.election_min = Duration::from_millis(2);
-        config.timing.election_max = Duration::from_millis(3);
         change(&mut config);
         let mesh = MeshThread::new(quorate_peers::Config::new(me, Vec::new()), listen());
         let connect = quorate_replica::connect::<Machine>(mesh.expect("valid"));
         let offset = Arc::new(AtomicI64::new(0));
-        let shared = Arc::clone(&offset);
+        let (shared, timers) = (Arc::clone(&offset), ManualClock::new());
         let environment = Environment {
             storage: disk.storage(),
             recovered: disk.recovered(),
-            clock: SystemClock::new(),
+            clock: timers.clone(),
             connect: Box::new(move |handlers| {
                 Ok(Box::new(TwoClocks { network: connect(handlers)?, offset: shared }))
             }),
@@ -117,7 +116,7 @@ impl Single {
         let (tcp, address) = listener.accept().expect("a connection");
         tcp.set_nonblocking(true).expect("a socket");
         server.accept(MaybeTlsStream::plain(mio::net::TcpStream::from_std(tcp)), address, started);
-        Single { server, client, now: started, unix_time: NOW, offset }
+        Single { server, client, timers, now: started, unix_time: NOW, offset }
     }
 
     fn set_clocks(&mut self, own: u64, other: u64) {
@@ -154,6 +153,8 @@ impl Single {
     }
 
     fn turn(&mut self) {
+        let is_follower = self.server.client().status().role == RoleName::Follower;
+        self.timers.fire(if is_follower { Timer::Election } else { Timer::Heartbeat });
         let readiness = Readiness { is_readable: true, is_writable: true, is_ended: false };
         self.server.serve_clients((self.now, self.unix_time), [(0, readiness)]);
         let runtime = &mut self.server.runtime;
