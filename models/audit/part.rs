@@ -2,7 +2,8 @@
 //!
 //! The transport halves such a message until its parts fit. The sender records the step that sent
 //! the whole message, and the receiver records the parts. Each part has consecutive entries of the
-//! whole. All but the last have no commit index beyond their last entry.
+//! whole. All but the last have no commit index beyond their last entry. A follower without memory
+//! for entries takes a part that has none.
 
 use crate::input::without_commands;
 use quorate_cluster::Envelope;
@@ -17,7 +18,7 @@ pub(crate) fn part_of(whole: &Envelope, received: &quorate_core::Envelope<()>) -
     let Message::AppendEntries { previous: wanted, entries: some, .. } = &received.message else {
         return None;
     };
-    if some.is_empty() || some.len() >= entries.len() {
+    if some.len() >= entries.len() {
         return None;
     }
     let start = usize::try_from(wanted.index.0.checked_sub(previous.index.0)?).ok()?;

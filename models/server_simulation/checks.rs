@@ -299,6 +299,7 @@ impl World {
 
     /// Checks that nothing is left of the requests and connections of a run.
     fn check_resources(&mut self) -> Result<(), Violation> {
+        (0..self.machines.len()).try_for_each(|number| self.check_returned_memory(number))?;
         let peers = self.present().count() - 1;
         let machines = self.machines.iter_mut().enumerate();
         for (number, machine) in machines.filter(|(_, machine)| !machine.is_gone) {

@@ -24,6 +24,9 @@ const READ: usize = 4096;
 /// the server is ten seconds.
 pub(crate) const UNREAD: Time = 12 * SECOND;
 
+/// The number of large replies that such a client asks for.
+const UNREAD_REPLIES: usize = 6;
+
 /// A client of one server.
 pub(crate) struct Client {
     number: u64,
@@ -38,6 +41,8 @@ pub(crate) struct Client {
     pub(crate) pending: VecDeque<(Call, Time)>,
     /// The time since which the client reads nothing.
     pub(crate) silent_since: Option<Time>,
+    /// The bytes that have reached its socket since then, as far as the check has looked.
+    unread: Vec<u8>,
     /// The read buffer.
     arrived: Vec<u8>,
     input: Vec<u8>,
@@ -80,6 +85,7 @@ impl Client {
             pause,
             pending: VecDeque::new(),
             silent_since: None,
+            unread: Vec::new(),
             arrived: vec![0; READ],
             input: Vec::new(),
             output: Vec::new(),
@@ -141,27 +147,26 @@ impl Client {
     /// Requests longer replies than the connection can hold, and stops reading.
     pub(crate) fn stop_reading(&mut self, now: Time) {
         let text = "-".repeat(100_000);
-        for _ in 0..6 {
+        for _ in 0..UNREAD_REPLIES {
             self.request(Call::Echo(text.clone()), &["ECHO".into(), text.clone()], now);
         }
         self.flush();
-        self.silent_since = Some(now);
+        (self.silent_since, self.unread) = (Some(now), Vec::new());
     }
 
     /// Returns whether the server has kept the connection too long, although the client reads
-    /// nothing.
+    /// nothing. A server without memory for the commands refuses them. If all replies then fit into
+    /// the socket, the server holds none.
     pub(crate) fn is_kept(&mut self, now: Time) -> bool {
         let Connection::Open(stream) = &mut self.connection else { return false };
         if self.silent_since.is_none_or(|since| now < since + UNREAD) {
             return false;
         }
-        loop {
-            match stream.read(&mut self.arrived) {
-                Ok(0) => return false,
-                Ok(_) => {}
-                Err(error) => return error.kind() == ErrorKind::WouldBlock,
-            }
-        }
+        let end = stream.read_to_end(&mut self.unread);
+        let mut rest = &self.unread[..];
+        let replies = std::iter::from_fn(|| rest.split_off(..resp::decode(rest).ok()??.1));
+        end.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+            && replies.count() < UNREAD_REPLIES
     }
 
     /// Leaves in the middle of a command, and sometimes of a transaction.

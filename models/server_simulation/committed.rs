@@ -9,6 +9,7 @@ use crate::violation::{NEW_FORMATS_WAIT, SNAPSHOTS_ARE_COMMITTED, Violation};
 use quorate_core::{
     Configuration, Index, Input, Membership, Parameters, Payload, ServerId, Snapshot, State, Term,
 };
+use quorate_peers::forwarding::ALLOWANCE_VERSION;
 use quorate_peers::forwarding::SessionCommand::{Always, Once};
 use quorate_runtime::Recorder;
 use quorate_server::LogCommand;
@@ -136,6 +137,9 @@ impl CommittedLog {
             };
             let committed_at = simulated_time().as_nanos() as Time;
             let index = self.last_index().next();
+            if command.as_ref().is_some_and(|command| command.reply_limit().is_some()) {
+                self.report(self.check_format("the entry", index, ALLOWANCE_VERSION));
+            }
             if self.version_at(index) >= EXACT_VERSION {
                 self.exact_since.get_or_insert(committed_at);
             } else if let Some(Once(_, inner) | Always(inner)) = command.as_deref()

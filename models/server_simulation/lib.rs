@@ -38,11 +38,12 @@
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and
 //! which faults happen. There are 24 kinds of faults, from a killed process to wrong settings. Some
 //! runs also lose packets, have short request timeouts, or limit the log to a small size. In a
-//! sixth of the runs, the cluster stays at version 1 or 2 until a rolling restart.
+//! sixth of the runs, the cluster stays at version 1, 2 or 3 until a rolling restart.
 //!
 //! The seed also lowers some thresholds of the servers, so that rare paths are common: the snapshot
 //! interval and the number of sessions in half of the runs, and the size of each queue in a sixth.
-//! In a fifth of the runs, the servers have quotas, which differ.
+//! In a fifth of the runs, the servers have quotas, which differ. In a third, they have small budgets
+//! of memory.
 //!
 //! In a third of the runs, an operator also makes membership changes. Most changes replace a
 //! server. More than half of the replaced servers have first been lost forever, along with their
@@ -137,6 +138,7 @@ mod isolation;
 mod lifetimes;
 mod machine;
 mod members;
+mod memory;
 mod minimise;
 mod network;
 mod operator;

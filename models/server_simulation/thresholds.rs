@@ -13,12 +13,15 @@ use crate::plan::Plan;
 use crate::random::between;
 use quorate_core::{Parameters, ServerId};
 use quorate_peers::forwarding::{Replicated, Sessions};
-use quorate_runtime::Limits;
+use quorate_runtime::{Budget, Limits};
 use quorate_server::ClientSettings;
 use std::fmt;
 
 /// The mean size of the commands of one request, in bytes.
 const REQUEST_BYTES: f64 = 20.0;
+
+/// The mean memory of the entry of one request, in bytes.
+const ENTRY_MEMORY: f64 = 300.0;
 
 /// The longest fault phase that a seed chooses, in seconds.
 const USUAL_SECONDS: f64 = 60.0;
@@ -35,6 +38,10 @@ pub(crate) struct Thresholds {
     pub(crate) has_short_slices: bool,
     /// The lowest quota of a server, in bytes.
     pub(crate) quota: Option<u64>,
+    /// The shares of the memory of each server.
+    pub(crate) budget: Option<Budget>,
+    /// The newest cluster version that the previous release knows.
+    pub(crate) old_version: u16,
     /// The maximum number of sessions.
     pub(crate) sessions: Option<usize>,
     /// The maximum number of replies in a session, and their maximum size in all sessions.
@@ -77,7 +84,7 @@ impl Chooser {
 impl Thresholds {
     /// Returns the thresholds of a plan.
     pub(crate) fn new(plan: &Plan) -> Thresholds {
-        let mut thresholds = Thresholds::default();
+        let mut thresholds = Thresholds { old_version: plan.old_version, ..Thresholds::default() };
         thresholds.limits.max_log_bytes = plan.max_log_bytes;
         thresholds.limits.kept_entries = plan.max_log_bytes / 10_000;
         if plan.has_low_thresholds {
@@ -87,6 +94,7 @@ impl Thresholds {
             thresholds.choose_queues(plan, &mut chooser);
             thresholds.choose_others(plan, &mut chooser);
             thresholds.choose_store(plan, &mut chooser);
+            thresholds.choose_budget(plan, &mut chooser);
             thresholds.chosen = chooser.chosen;
         }
         thresholds
@@ -159,6 +167,24 @@ impl Thresholds {
         self.quota = chooser.choose("quota", 5, growth, 16.0 * growth);
     }
 
+    /// Chooses shares that the load fills in seconds. The store keeps its own quota.
+    fn choose_budget(&mut self, plan: &Plan, chooser: &mut Chooser) {
+        let second = f64::from(plan.rate.max(10)) * ENTRY_MEMORY;
+        let Some(log) = chooser.choose("log memory", 3, second / 2.0, 8.0 * second) else {
+            return;
+        };
+        let clients = plan.clients.max(1) as f64;
+        let mut share =
+            |name, least, most| chooser.choose(name, 1, least, most).unwrap_or_default();
+        self.budget = Some(Budget {
+            store: 0,
+            log,
+            unapplied: log / 4,
+            requests: share("request memory", 4e3, 16e3 * clients),
+            kept_replies: share("reply memory", 300.0 * clients, 30e3 * clients),
+        });
+    }
+
     /// Returns the quota of a server. Neighbours have different ones, and every fourth has none.
     pub(crate) fn quota_of(&self, server: ServerId) -> Option<u64> {
         let step = machine_of(server) as u64 % 4;
@@ -179,7 +205,7 @@ impl Thresholds {
 
     /// Returns whether the cluster can forget a write that a server still repeats.
     pub(crate) fn forget_writes(&self) -> bool {
-        self.sessions.is_some() || self.replies.is_some()
+        self.sessions.is_some() || self.replies.is_some() || self.budget.is_some()
     }
 
     /// Returns the settings for serving clients.
@@ -215,7 +241,7 @@ mod tests {
             let Thresholds { chosen, .. } = Thresholds::new(&Plan::new(seed, &Choices::default()));
             chosen.iter().for_each(|(name, _)| *runs.entry(name).or_default() += 1);
         }
-        assert_eq!(runs.len(), 21, "{runs:?}");
+        assert_eq!(runs.len(), 24, "{runs:?}");
         assert!(runs.values().all(|runs| (2..30).contains(runs)), "{runs:?}");
     }
 }

@@ -1,7 +1,7 @@
 //! Raises the version of the cluster during a run, by rolling restarts.
 //!
-//! A cluster at version 1 has run with `--hold-version` from its start. A cluster at version 2
-//! first restarts with that flag. Both then restart without it.
+//! A cluster at version 1 has run with `--hold-version` from its start. A cluster at a later
+//! version first restarts with that flag. Both then restart without it.
 
 use crate::clock::{SECOND, Time};
 use crate::machine::Machine;
@@ -25,7 +25,7 @@ impl World {
     /// Returns the release with which a server starts now.
     pub(crate) fn release(&self) -> Release {
         let is_early = self.plan.upgrade_at.is_some_and(|at| self.now < at);
-        if is_early && self.plan.old_version == 2 {
+        if is_early && self.plan.old_version > 1 {
             Release::Previous
         } else if is_early || self.machines.iter().any(|machine| is_before(machine, Release::Held))
         {
@@ -80,7 +80,7 @@ mod tests {
             let log = world.committed.lock();
             log.version_at(log.last_index())
         };
-        for old_version in [1, 2] {
+        for old_version in [1, 2, 3] {
             let upgrade_at = Some(4 * SECOND);
             let (mut world, _) = started(Plan { upgrade_at, old_version, rate: 30, ..calm_plan() });
             assert_eq!(version(&world), old_version);

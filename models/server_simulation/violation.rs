@@ -51,7 +51,7 @@ pub(crate) const WRONG_SETTINGS_ARE_REFUSED: &str = "WrongSettingsAreRefused";
 pub(crate) const DAMAGE_IS_DETECTED: &str = "DamageIsDetected";
 /// No server stops without a fault.
 pub(crate) const SERVERS_RUN: &str = "ServersRun";
-/// Logs stay within their limit, and no request or connection is left over.
+/// Logs and memory stay within their limits, and no request or connection is left over.
 pub(crate) const RESOURCES_ARE_BOUNDED: &str = "ResourcesAreBounded";
 /// Each store has the data that follows from the committed log, and at the end all have the same.
 pub(crate) const STORES_AGREE: &str = "StoresAgree";

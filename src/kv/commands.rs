@@ -199,7 +199,8 @@ fn seal(typed: Typed, now: u64) -> Parsed {
     match typed {
         Typed::Plain(parsed) => parsed,
         Typed::Time => Parsed::Reply(parse::time_reply(now)),
-        Typed::Write(extension) | Typed::LoggedRead(extension) => Parsed::Write(extension.at(now)),
+        Typed::Write(extension) => Parsed::Write(extension.at(now)),
+        Typed::LoggedRead(command) => Parsed::Write(command),
         Typed::Read(mut question) => {
             question.set_clock(now);
             Parsed::Read(question.into())
@@ -321,10 +322,7 @@ fn parse_write(
         Parser::Write(parse) => return parse(request, &state.limits),
         Parser::Timed(parse) => Typed::Plain(parse(request, &state.limits, now)?),
         Parser::Typed(parse) => parse(request, &state.limits)?,
-        Parser::Exec => {
-            let (keys, transaction) = transactions::take(state, now)?;
-            Typed::Write(transaction.into_write(keys))
-        }
+        Parser::Exec => return Ok(transactions::take(state)?.into_command(now)),
         Parser::Read(_) | Parser::Once | Parser::Watch | Parser::Local(_) => {
             return Err(session::NOT_A_WRITE);
         }

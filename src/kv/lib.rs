@@ -26,6 +26,7 @@ pub mod commands;
 mod compat;
 mod connection_commands;
 mod connection_state;
+mod encoded;
 mod expiry_commands;
 mod info;
 mod limits;

@@ -42,7 +42,7 @@ pub(crate) enum Typed {
     Write(Extension),
     Read(Question),
     /// A transaction without writes that goes through the log.
-    LoggedRead(Extension),
+    LoggedRead(Command),
     /// TIME, which a transaction answers only at EXEC.
     Time,
 }

@@ -167,6 +167,17 @@ impl Command {
     }
 }
 
+impl Step {
+    /// Returns the number of its keys. A step without keys counts as having one.
+    pub(crate) fn key_count(&self) -> usize {
+        match self {
+            Step::Write(command) => command.key_count(),
+            Step::Read(Query::GetMany(keys) | Query::Exists(keys)) => keys.len(),
+            _ => 1,
+        }
+    }
+}
+
 impl Extension {
     /// Returns the transaction, if this is an EXEC.
     pub fn transaction(&self) -> Option<&Transaction> {
@@ -252,7 +263,7 @@ impl Answer {
 }
 
 impl StepReply {
-    fn write(&self, protocol: Protocol, out: &mut Vec<u8>) {
+    pub(crate) fn write(&self, protocol: Protocol, out: &mut Vec<u8>) {
         match self {
             StepReply::Plain(reply) => reply.write_plain(protocol, out),
             StepReply::Encoded(bytes) => out.extend_from_slice(bytes),

@@ -346,8 +346,10 @@ mod compat;
 mod deadlines;
 mod extensions;
 mod footprint;
+mod parts;
 mod queries;
 mod removals;
+mod reply_sizes;
 mod snapshot;
 mod step_replies;
 #[cfg(test)]

@@ -6,13 +6,14 @@
 //!
 //! WATCH is a linearizable read of a mark for each key, which EXEC carries back.
 
-use crate::Transaction;
 use crate::connection_state::{ConnectionState, Host};
+use crate::encoded::ListWriter;
 use crate::parse::{self, Parsed, Problem, Typed};
 use crate::request::{Marked, Question};
-use crate::resp::{Request, Value};
+use crate::resp::{Protocol, Request, Value};
 use crate::transaction_state::{Queue, TransactionState};
 use crate::watch_state::WatchState;
+use crate::{Command, Transaction};
 use std::mem;
 
 const EARLIER_ERRORS: Problem =
@@ -21,9 +22,9 @@ const FAILED_WATCH: Problem = Problem::new(
     "EXECABORT Transaction discarded because a WATCH on this connection has failed; start it again",
 );
 
-/// The maximum number of steps and watched keys in a query, which the driver answers without a
+/// The maximum number of read and watched keys in a query, which the driver answers without a
 /// break. From cluster version 3 on, all servers apply a log entry in slices instead.
-const MAX_QUERY_STEPS: usize = 10_000;
+const MAX_QUERY_KEYS: usize = 10_000;
 
 /// The bytes by which watched keys may make a transaction exceed the limit of a command. It must
 /// still fit into a frame of 8 MiB, behind 1 MiB of pipelined commands.
@@ -57,22 +58,38 @@ pub(crate) fn exec(
     host: &dyn Host,
     now: u64,
 ) -> Result<Typed, Problem> {
-    let (keys, transaction) = take(state, now)?;
-    let is_long = keys.len() + transaction.steps.len() > MAX_QUERY_STEPS;
-    Ok(if transaction.commands().next().is_some() || transaction.flushes() {
-        Typed::Write(transaction.into_write(keys))
+    let exec = take(state)?;
+    let is_long = exec.keys.len() + exec.queue.keys > MAX_QUERY_KEYS;
+    Ok(if exec.queue.has_writes {
+        Typed::Plain(Parsed::Write(exec.into_command(now)))
     } else if is_long && host.cluster_version() >= 3 {
-        Typed::LoggedRead(transaction.into_write(keys))
+        Typed::LoggedRead(exec.into_command(now))
     } else {
-        Typed::Read(transaction.into_read(keys))
+        let steps = exec.queue.steps_at(now, exec.protocol).collect();
+        Typed::Read(Transaction { watched: exec.buckets, steps }.into_read(exec.keys))
     })
 }
 
-/// Ends the transaction of a connection, and returns it with its watched keys.
-pub(crate) fn take(
-    state: &mut ConnectionState,
-    now: u64,
-) -> Result<(Marked, Transaction), Problem> {
+/// A transaction that its connection has ended with EXEC.
+pub(crate) struct Exec {
+    keys: Marked,
+    buckets: Vec<(u16, u64)>,
+    queue: Queue,
+    protocol: Protocol,
+}
+
+impl Exec {
+    /// Returns the command for the log. `now` is the clock in milliseconds since 1970.
+    pub(crate) fn into_command(self, now: u64) -> Command {
+        let mut steps = ListWriter::default();
+        self.queue.steps_at(now, self.protocol).for_each(|step| steps.push(&step));
+        let head = Transaction { watched: self.buckets, steps: Vec::new() };
+        head.into_write(self.keys).with_steps_at(steps, now)
+    }
+}
+
+/// Ends the transaction of a connection.
+pub(crate) fn take(state: &mut ConnectionState) -> Result<Exec, Problem> {
     let queue = state.transaction.queue.take().ok_or("ERR EXEC without MULTI")?;
     let mut watches = mem::take(&mut state.transaction).watches;
     if queue.has_failed {
@@ -82,10 +99,10 @@ pub(crate) fn take(
         return Err(FAILED_WATCH);
     }
     state.transaction.has_executed = true;
-    let watched = mem::take(&mut watches.buckets).into_iter().collect();
+    let buckets = mem::take(&mut watches.buckets).into_iter().collect();
     let limit = state.limits.command.saturating_add(ROOM_FOR_WATCHES);
     let keys = watches.into_guards(limit.saturating_sub(queue.steps.len()));
-    Ok((keys, Transaction { watched, steps: queue.steps_at(now, state.protocol) }))
+    Ok(Exec { keys, buckets, queue, protocol: state.protocol })
 }
 
 /// `WATCH key [key ...]`.

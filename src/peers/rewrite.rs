@@ -33,3 +33,13 @@ pub(crate) fn bare_heartbeat<C>(whole: &Envelope<C>) -> Option<Envelope<C>> {
     let message = Message::AppendEntries { previous, entries: Vec::new(), commit_index, round };
     Some(Envelope { from: whole.from, to: whole.to, term: whole.term, message })
 }
+
+/// Returns the part of an AppendEntries before its first entry, for a follower without room for them.
+pub(crate) fn without_entries<C>(whole: &Envelope<C>) -> Option<Envelope<C>> {
+    let Message::AppendEntries { previous, commit_index, round, .. } = whole.message else {
+        return None;
+    };
+    let (entries, commit_index) = (Vec::new(), commit_index.min(previous.index));
+    let message = Message::AppendEntries { previous, entries, commit_index, round };
+    Some(Envelope { from: whole.from, to: whole.to, term: whole.term, message })
+}

@@ -188,7 +188,7 @@ impl<S: Stream> Socket<S> {
             self.out.clear();
             self.out.shrink_to(MAX_BUFFER);
             self.written = 0;
-        } else if self.written >= self.unwritten() {
+        } else if self.written >= self.unwritten().min(4 * MAX_BUFFER) {
             self.out.drain(..self.written);
             self.written = 0;
         }

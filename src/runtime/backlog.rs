@@ -3,10 +3,11 @@
 //! The core counts an entry as applied once it is committed and durable. A long command takes one
 //! slice in each batch of the driver, so that heartbeats continue. That entry and the later ones
 //! are the *backlog*. They stay in the log, and the replies that depend on them stay in the batch.
+//! Queries with many keys take slices too. No entry is applied meanwhile, so they are a backlog as well.
 //!
 //! Disks can be faster than the state machine, so the backlog needs backpressure:
 //!
-//! - A leader with a backlog keeps new requests waiting, and refuses them once any request expires.
+//! - A leader with a backlog keeps new requests waiting, and refuses them when they expire.
 //! - After a request timeout, the backlog is *overdue*. A leader then refuses requests. A follower
 //!   acknowledges no further entries, as if its disk were slow, but still answers heartbeats.
 
@@ -39,11 +40,11 @@ impl Backlog {
         self.is_overdue
     }
 
-    /// Notes whether entries remain after the state machine has worked.
-    pub(crate) fn update(&mut self, has_entries: bool, now: impl FnOnce() -> Duration) {
+    /// Notes whether work remains after the state machine has worked.
+    pub(crate) fn update(&mut self, has_work: bool, now: impl FnOnce() -> Duration) {
         // One more batch follows the last slice, for the requests and reports that have waited.
-        self.needs_batch |= has_entries || self.exists();
-        if has_entries {
+        self.needs_batch |= has_work || self.exists();
+        if has_work {
             let now = now();
             self.is_overdue = now >= *self.since.get_or_insert(now) + self.timeout;
         } else {

@@ -1,10 +1,11 @@
 //! The effects of all steps of a batch, which the driver performs together.
 
-use quorate_core::{Applied, Effects, Envelope, Index, Input, Outcome, Reply, Timers, Write};
+use quorate_core::{Applied, Effects, Envelope, Index, Outcome, Reply, RequestId, Timers, Write};
 
-/// The client inputs and the accumulated effects of one batch. The buffers are reused.
+/// The reads and the accumulated effects of one batch. The buffers are reused.
 pub(crate) struct Batch<C> {
-    pub(crate) inputs: Vec<Input<C>>,
+    /// The accepted reads that the core has not seen.
+    pub(crate) reads: Vec<RequestId>,
     /// The effects of one step.
     pub(crate) effects: Effects<C>,
     pub(crate) messages: Vec<Envelope<C>>,
@@ -20,7 +21,7 @@ pub(crate) struct Batch<C> {
 impl<C> Default for Batch<C> {
     fn default() -> Batch<C> {
         Batch {
-            inputs: Vec::new(),
+            reads: Vec::new(),
             effects: Effects::default(),
             messages: Vec::new(),
             writes: Vec::new(),
@@ -43,14 +44,9 @@ impl<C> Batch<C> {
         self.replies.extract_if(.., is_early).collect()
     }
 
-    /// Removes the requests that the core has not seen, and returns a refusal for each.
-    pub(crate) fn refuse_inputs(&mut self) -> Vec<Reply> {
-        let requests = self.inputs.drain(..).flat_map(|input| match input {
-            Input::Read(request) => vec![request],
-            Input::Propose(writes) => writes.iter().map(|write| write.request).collect(),
-            _ => Vec::new(),
-        });
-        requests.map(|request| Reply { request, outcome: Outcome::Busy }).collect()
+    /// Removes the reads that the core has not seen, and returns a refusal for each.
+    pub(crate) fn refuse_reads(&mut self) -> impl Iterator<Item = Reply> {
+        self.reads.drain(..).map(|request| Reply { request, outcome: Outcome::Busy })
     }
 
     /// Adds the effects of the last step to those of the batch.

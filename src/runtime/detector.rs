@@ -34,6 +34,8 @@ pub(crate) struct Detector {
     own: Option<Problem>,
     /// The problem of its disk, which outlasts terms and roles.
     disk: Option<Problem>,
+    /// The problem of its snapshots, which outlasts them too.
+    snapshots: Option<Problem>,
     has_changed: bool,
 }
 
@@ -56,6 +58,7 @@ impl Detector {
             stall: None,
             own: None,
             disk: None,
+            snapshots: None,
             has_changed: false,
         }
     }
@@ -63,7 +66,7 @@ impl Detector {
     /// Returns the current problems, beginning with those of this server.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let followers = self.suspects.iter().filter_map(|suspect| suspect.problem);
-        self.disk.into_iter().chain(self.own).chain(followers).collect()
+        self.disk.into_iter().chain(self.own).chain(self.snapshots).chain(followers).collect()
     }
 
     /// Returns the problems if they have changed since the last call.
@@ -132,6 +135,11 @@ impl Detector {
     /// Notes the problem of this server's disk, or that it has none.
     pub(crate) fn note_disk(&mut self, disk: Option<Problem>) {
         self.has_changed |= mem::replace(&mut self.disk, disk) != disk;
+    }
+
+    /// Notes the problem of this server's snapshots, or that they have none.
+    pub(crate) fn note_snapshots(&mut self, snapshots: Option<Problem>) {
+        self.has_changed |= mem::replace(&mut self.snapshots, snapshots) != snapshots;
     }
 
     /// Observes the messages that a batch sends. A follower answers each heartbeat, so it needs no
@@ -204,7 +212,8 @@ impl Detector {
         let role = (state.current_term, state.role.is_leader());
         if role != self.role {
             let has_changed = self.has_changed || !self.problems().is_empty();
-            *self = Detector { role, has_changed, disk: self.disk, ..Detector::new(self.timing) };
+            let Detector { disk, snapshots, .. } = *self;
+            *self = Detector { role, has_changed, disk, snapshots, ..Detector::new(self.timing) };
         }
     }
 }

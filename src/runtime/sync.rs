@@ -15,6 +15,13 @@ use std::time::Duration;
 #[cfg(not(quorate_loom))]
 use std::{sync as primitives, thread};
 
+/// The counters and the settings of the memory budget. No thread waits for their change, and nothing
+/// else is ordered by them, so loom need not explore them.
+pub(crate) mod counters {
+    pub(crate) use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+    pub(crate) use std::sync::{PoisonError, RwLock};
+}
+
 /// The nice value of a background thread, from 0 to 19. On a busy CPU, such a thread gets about a
 /// tenth of the time of a normal one.
 #[cfg(target_os = "linux")]

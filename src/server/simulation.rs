@@ -17,7 +17,7 @@ use quorate_peers::network::Event;
 use quorate_peers::socket::{Readiness, Sockets};
 use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::simulation::ManualServer;
-use quorate_runtime::{Client, Clock, Config, Limits, Parts, StartError, Storage};
+use quorate_runtime::{Budget, Client, Clock, Config, Limits, Parts, Share, StartError, Storage};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
@@ -112,6 +112,18 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
     #[doc(hidden)]
     pub fn set_max_memory(&self, bytes: u64) {
         self.registry.server.memory.set_max(bytes);
+    }
+
+    /// Sets the shares of the server's memory, as [`KvServer::set_budget`](crate::KvServer) does.
+    #[doc(hidden)]
+    pub fn set_budget(&self, budget: Budget) {
+        self.registry.set_budget(budget);
+    }
+
+    /// Returns the memory of clients' requests in progress, and that of their buffered input.
+    #[doc(hidden)]
+    pub fn client_memory(&self) -> (&Share, usize) {
+        (&self.registry.budget.requests, self.registry.budget.input())
     }
 
     /// Accepts the connection of a client.

@@ -6,7 +6,7 @@
 use crate::cluster_clock::ClusterClock;
 use crate::state_machine::{Machine, SharedStore};
 use quorate_core::{Index, LogPosition};
-use quorate_kv::{Query, Reply};
+use quorate_kv::{Query, Reply, Store};
 use quorate_runtime::{Client, LogTerm};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -38,12 +38,22 @@ impl StaleReads {
             self.is_rebuilt.store(true, Ordering::Release);
         }
         let store = self.store.lock();
+        if query.key_count() <= store.slice_keys() {
+            return Some(self.answer(query, &store));
+        }
+        // The driver would wait for the lock.
+        let copy = store.clone();
+        drop(store);
+        Some(self.answer(query, &copy))
+    }
+
+    fn answer(&self, query: &Query, store: &Store) -> Reply {
         if store.expiring() == 0 {
-            return Some(store.query(query));
+            return store.query(query);
         }
         let (mut query, now) = (query.clone(), self.clock.now(store.time()));
         query.set_clock(now.latest);
-        Some(store.query_at(&query, now.earliest))
+        store.query_at(&query, now.earliest)
     }
 }
 

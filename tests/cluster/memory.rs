@@ -1,10 +1,40 @@
-//! The memory quota of real servers: its setting, its default, and its warnings.
+//! The memory of real servers: the quota, the budget, and their warnings.
 
-use crate::harness::{HARNESS, LONG_REQUESTS};
-use crate::observe::metrics;
+use crate::harness::{HARNESS, LONG_REQUESTS, run};
+use crate::observe::{metrics, readiness, status};
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, piped, wait_until};
 use std::io::Write;
+use std::path::Path;
+use std::process::Command;
+
+/// Returns the command for a server whose data segment has a limit.
+pub(crate) fn limited<const MEBIBYTES: u64>(program: &Path) -> Command {
+    let mut shell = piped("sh".as_ref());
+    let script = format!("ulimit -c 0 && ulimit -d {} && exec \"$0\" \"$@\"", MEBIBYTES << 10);
+    shell.args(["-c", &script]).arg(program);
+    shell
+}
+
+/// Checks that a pipeline gets all of its large replies in order, although they exceed any allowance.
+pub(crate) fn large_replies_arrive(cluster: &Cluster, index: usize) {
+    let (mut client, again) = (cluster.connect(index), ["TRYAGAIN", "INDOUBT"]);
+    let value = |number: usize| number.to_string().repeat(200_000);
+    client.request_until_done(&["SET", "large", &value(0)], &again);
+    let reads = "GET large\r\n".repeat(40) + &"GETEX large PERSIST\r\n".repeat(40);
+    let pipeline = reads + "GETSET large 1\r\nGETSET large 2\r\nGET large\r\n";
+    client.stream.write_all(pipeline.as_bytes()).expect("the server reads");
+    for expected in std::iter::repeat_n(value(0), 81).chain(["1".into(), "2".into()]) {
+        assert!(client.receive().expect("a reply") == Value::bulk(expected));
+    }
+}
+
+/// Returns whether the log of a stopped server limits the replies that sessions keep.
+pub(crate) fn limits_replies(cluster: &Cluster, index: usize) -> bool {
+    let (code, entries, _) = run(&["log", &cluster.data(index).to_string_lossy()]);
+    assert_eq!(code, Some(0));
+    entries.contains("limit of kept replies: 6291456 bytes")
+}
 
 /// Writes 500 kB. Returns `false` if the store is full.
 fn fits(cluster: &Cluster, key: usize) -> bool {
@@ -65,12 +95,9 @@ fn a_transaction_of_100_000_commands_fits_the_default_budget_and_a_small_quota()
 #[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
 fn by_default_a_limited_server_warns_and_then_refuses() {
     let mut cluster = HARNESS.prepare("automatic_quota", 1, &LONG_REQUESTS);
-    cluster.launcher = |program| {
-        let mut shell = piped("sh".as_ref());
-        shell.args(["-c", "ulimit -d 131072 && exec \"$0\" \"$@\""]).arg(program);
-        shell
-    };
+    cluster.launcher = limited::<128>;
     cluster.start_all();
+    cluster.wait_for_line(0, "the memory limit is too low for the worst case");
     let metric = |name: &str, suffix: &str| metrics(cluster.http_port(0)).value(name, suffix, &[]);
     wait_until("there is a quota", || metric("quorate_store_limit_bytes", "") > 0.0);
     let keys = (metric("quorate_store_limit_bytes", "") / 500_000.0) as usize;
@@ -81,4 +108,45 @@ fn by_default_a_limited_server_warns_and_then_refuses() {
     assert!(metric("quorate_quota_refusals", "_total") > 0.0);
     cluster.connect(0).request_until_done(&["DEL", "0", "1"], &["TRYAGAIN", "INDOUBT"]);
     assert!(fits(&cluster, keys));
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
+fn the_limit_of_kept_replies_waits_for_the_version() {
+    let mut cluster = HARNESS.prepare("held_budget", 3, &LONG_REQUESTS);
+    cluster.launcher = limited::<1024>;
+    for options in [&["--init", "--hold-version"][..], &[]] {
+        (0..3).for_each(|server| cluster.start_server(server, options));
+        let version = |server| status(&cluster, server)["cluster"]["version"].as_u64();
+        let has_risen = || (0..3).all(|server| version(server) >= Some(4));
+        cluster.leader();
+        wait_until("the version is final", || !options.is_empty() || has_risen());
+        (0..3).for_each(|server| large_replies_arrive(&cluster, server));
+        (0..3).for_each(|server| cluster.stop(server));
+        assert_eq!(limits_replies(&cluster, 0), options.is_empty());
+        assert!(!cluster.lines(0).contains("limit is too low"));
+    }
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
+fn a_failing_snapshot_is_a_problem_and_a_full_log_refuses_writes() {
+    let mut cluster = HARNESS.prepare("failing_snapshots", 1, &["--max-memory", "1M"]);
+    cluster.launcher = limited::<128>;
+    cluster.start_all();
+    let obstacle = cluster.data(0).join("snapshot-obstacle.snap");
+    std::fs::create_dir(&obstacle).expect("a new name");
+    let (mut client, value) = (cluster.connect(0), "v".repeat(500_000));
+    let mut replies = (0..100).map(|_| client.request(&["SET", "k", &value]).expect("a reply"));
+    let refusal = replies.find(|reply| *reply != Value::OK);
+    assert!(
+        matches!(&refusal, Some(Value::Error(why)) if why.starts_with("TRYAGAIN")),
+        "{refusal:?}"
+    );
+    let problems = || metrics(cluster.http_port(0)).value("quorate_problems", "", &[]);
+    assert_eq!((problems(), readiness(&cluster, 0).0), (1.0, 200));
+    assert_eq!(client.request(&["STRLEN", "k"]).expect("a reply"), Value::Integer(500_000));
+    std::fs::remove_dir(&obstacle).expect("it was created");
+    assert_eq!(client.request_until_done(&["SET", "k", "1"], &["TRYAGAIN"]), Value::OK);
+    wait_until("the problem has ended", || problems() == 0.0);
 }

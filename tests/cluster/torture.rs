@@ -10,12 +10,14 @@
 //!
 //! `cargo xtask torture --minutes N --seed S` runs the test for any time. `upgrades` adds servers
 //! of the previous release, and `endurance` combines all of this with certificates, replaced
-//! servers and backups.
+//! servers and backups. `memory` has other clients and faults, for servers with a memory limit.
 
 mod certificates;
 mod endurance;
 mod faults;
+mod greedy_clients;
 mod journal;
+mod memory;
 mod upgrades;
 
 use crate::harness::HARNESS;

@@ -48,6 +48,10 @@ pub(crate) fn run(arguments: &LogArguments) -> Result<Exit, Failure> {
 /// Formats a command and its sequence number within a session, in client syntax.
 fn numbered(entry: &LogCommand) -> String {
     match &**entry {
+        _ if entry.reply_limit() == Some(None) => "default limit of kept replies".into(),
+        SessionCommand::Once(id, _) if entry.reply_limit().is_some() => {
+            format!("limit of kept replies: {} bytes", id.session)
+        }
         entry if entry.is_secret() => "secret of the sessions".into(),
         SessionCommand::Register | SessionCommand::RegisterClient => "SESSION".into(),
         SessionCommand::Always(command) => text_of(command),

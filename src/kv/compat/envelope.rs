@@ -17,8 +17,10 @@
 //! A server *prepares* each command for a cluster version, and *finishes* each reply. Neither
 //! operation decodes a transaction.
 
-use crate::request::{Answer, Question};
-use crate::resp::Protocol;
+use crate::command::{MAX_LISTED, MAX_SCANNED};
+use crate::encoded::{ListReader, ListWriter};
+use crate::request::{Answer, Marked, Question, Step, StepReply, Transaction};
+use crate::resp::{self, Protocol};
 use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -33,6 +35,10 @@ const WATCH: u8 = 1;
 const LAST_INDEX: u8 = 3;
 /// The first byte of the first [`Extension`] of version 3.
 const TRACK_KEYS: u8 = 4;
+/// The first bytes of the two kinds of EXEC, and of `Answer::Executed`.
+const TRANSACTION: u8 = 0;
+const GUARDED: u8 = 5;
+const EXECUTED: u8 = 2;
 
 /// Encodes the content of an envelope, which cannot fail.
 fn encode(value: &impl Serialize) -> Bytes {
@@ -47,6 +53,12 @@ impl Extension {
     /// Returns the envelope, stamped with a time in milliseconds since 1970.
     pub fn at(&self, now: u64) -> Command {
         Command::Append { key: now.to_le_bytes()[..].into(), value: encode(self), max_length: 0 }
+    }
+
+    /// Does the same for an EXEC without steps, and puts these steps into it.
+    pub(crate) fn with_steps_at(&self, steps: ListWriter<Step>, now: u64) -> Command {
+        let (key, value) = (now.to_le_bytes()[..].into(), steps.into_end_of(self));
+        Command::Append { key, value, max_length: 0 }
     }
 }
 
@@ -87,12 +99,12 @@ impl Command {
     /// Returns whether the effect depends on [`Stamp::latest`]. This decodes a transaction.
     #[doc(hidden)]
     pub fn needs_latest_time(&self) -> bool {
-        match self.unprepared_extension() {
+        match self.open_head() {
             None => self.sets_lifetime(),
-            Some(Extension::ResetTime) => true,
-            Some(extension) => extension
-                .transaction()
-                .is_some_and(|transaction| transaction.commands().any(Command::sets_lifetime)),
+            Some((Extension::ResetTime, _)) => true,
+            Some((_, mut steps)) => {
+                steps.any(|step| matches!(step, Step::Write(write) if write.sets_lifetime()))
+            }
         }
     }
 
@@ -131,23 +143,33 @@ impl Command {
 
     /// Returns the content of a stamped envelope.
     pub fn extension(&self) -> Option<Extension> {
-        self.open().map(|(extension, _)| extension)
+        let Command::Append { value, .. } = self else { return None };
+        self.stamp().and_then(|_| decode(value))
     }
 
-    /// Returns the content of an envelope, even if the leader has not stamped it yet.
-    pub(crate) fn unprepared_extension(&self) -> Option<Extension> {
-        match self {
-            Command::Append { value, .. } if self.version() > 1 => decode(value),
-            _ => None,
+    /// Returns the content of an envelope, even if the leader has not stamped it yet. The steps of
+    /// a transaction come separately, and are not decoded.
+    pub(crate) fn open_head(&self) -> Option<(Extension, ListReader<Step>)> {
+        let Command::Append { value, .. } = self else { return None };
+        let empty = |watched| Transaction { watched, steps: Vec::new() };
+        match *value.first().filter(|_| self.version() > 1)? {
+            TRANSACTION => {
+                let ((_, watched), steps) = ListReader::after::<(u8, _)>(value)?;
+                Some((Extension::Transaction(empty(watched)), steps))
+            }
+            GUARDED => {
+                let ((_, keys, watched), steps) = ListReader::after::<(u8, Marked, _)>(value)?;
+                Some((Extension::Guarded(keys, empty(watched)), steps))
+            }
+            _ => Some((decode(value)?, ListReader::default())),
         }
     }
 
-    /// Returns the content of an envelope, and its stamp.
-    pub(crate) fn open(&self) -> Option<(Extension, Stamp)> {
-        let Command::Append { key, max_length: 0, .. } = self else { return None };
-        let earliest = u64::from_le_bytes(*key.first_chunk()?);
-        let latest = u64::from_le_bytes(*key.last_chunk()?);
-        Some((self.unprepared_extension()?, Stamp { earliest, latest }))
+    /// Returns the stamp of an envelope.
+    pub(crate) fn stamp(&self) -> Option<Stamp> {
+        let Command::Append { key, .. } = self else { return None };
+        let earliest = u64::from_le_bytes(*key.first_chunk().filter(|_| self.version() > 1)?);
+        Some(Stamp { earliest, latest: u64::from_le_bytes(*key.last_chunk()?) })
     }
 }
 
@@ -175,6 +197,19 @@ impl Query {
     #[doc(hidden)]
     pub fn needs_clock(&self) -> bool {
         matches!(self, Query::TimeToLive { .. }) || self.content().is_some()
+    }
+
+    /// Returns the number of keys that the query names or may visit.
+    #[doc(hidden)]
+    pub fn key_count(&self) -> usize {
+        match (self, self.content()) {
+            // A key in an envelope usually takes more bytes than this.
+            (_, Some(content)) => content.len().div_ceil(4),
+            (Query::GetMany(keys) | Query::Exists(keys), _) => keys.len(),
+            (Query::Keys(_), _) => MAX_LISTED,
+            (Query::Scan { count, .. }, _) => (*count).min(MAX_SCANNED as u64) as usize,
+            _ => 1,
+        }
     }
 
     /// Replaces the clock by which the query counts the time to live.
@@ -225,17 +260,28 @@ impl From<Answer> for Reply {
 }
 
 impl Reply {
+    /// Returns the reply to a transaction whose steps have these replies.
+    pub(crate) fn executed(replies: ListWriter<StepReply>) -> Reply {
+        let content = replies.into_end_of(&Answer::Executed(Vec::new()));
+        Reply::Scanned { cursor: ENVELOPE, keys: vec![content] }
+    }
+
     /// Appends the reply in the client's protocol version.
     pub fn write(&self, protocol: Protocol, out: &mut Vec<u8>) {
+        let executed = self.content().filter(|content| content.first() == Some(&EXECUTED));
+        if let Some((_, replies)) = executed.and_then(ListReader::<StepReply>::after::<u8>) {
+            resp::write_array(out, replies.len());
+            return replies.for_each(|reply| reply.write(protocol, out));
+        }
         match self.open() {
             Some(answer) => answer.write(protocol, out),
             None => self.write_plain(protocol, out),
         }
     }
 
-    fn content(&self) -> Option<&[u8]> {
+    fn content(&self) -> Option<&Bytes> {
         let Reply::Scanned { cursor: ENVELOPE, keys } = self else { return None };
-        keys.first().map(|content| &content[..])
+        keys.first()
     }
 
     pub(crate) fn open(&self) -> Option<Answer> {

@@ -2,22 +2,29 @@
 //!
 //! Such a command changes a private copy, which replaces the store at the end. So a transaction can
 //! be undone, and a server can apply it in slices while reads and snapshots see the earlier state.
+//! An MSET or a DEL with more keys than one slice takes the same way.
 
 use super::compat::Changes;
+use super::parts::Parts;
 use super::queries::View;
 use super::removals::Removals;
 use super::step_replies::StepReplies;
 use super::tree::Tree;
 use super::watches::Tracking;
 use super::{FREED_BY_OTHERS, Store};
+use crate::encoded::ListReader;
 use crate::request::{Answer, MAX_COPIED, Marked, Step, StepReply};
 use crate::{Command, Expiry, Extension, Query, Reply, Transaction};
-use std::{mem, vec};
+use std::mem;
 
 /// The number of bytes that APPEND copies in the time of a step with one key.
 const COPIED_IN_A_STEP: i64 = 4096;
 
-/// An [`Extension`] that is being applied to a copy of a store.
+/// Upper bounds on the memory of a leaf of the tree, and of one place in a half-empty leaf, in bytes.
+const LEAF: u64 = 2400;
+const PLACE: u64 = 150;
+
+/// An [`Extension`] or a long plain command that is being applied to a copy of a store.
 #[derive(Clone, Debug, Default)]
 pub struct Execution {
     next: Store,
@@ -31,7 +38,11 @@ pub struct Execution {
     /// The number of watched keys that were found unchanged. All are checked before the first step.
     checked: usize,
     /// The remaining steps.
-    steps: vec::IntoIter<Step>,
+    steps: ListReader<Step>,
+    /// The current step, if it takes several slices.
+    parts: Option<Parts>,
+    /// Whether that step is the whole command.
+    is_plain: bool,
     replies: StepReplies,
     /// The number of bytes that APPEND has copied.
     copied: i64,
@@ -43,14 +54,20 @@ pub struct Execution {
 }
 
 impl Store {
-    /// Begins to apply an [`Extension`], or returns `None` for any other command.
+    /// Begins to apply an [`Extension`] or a long plain command. Returns `None` for any other.
     #[doc(hidden)]
     pub fn begin(&self, command: &Command) -> Option<Execution> {
-        let (extension, stamp) = command.open()?;
-        let (mut next, size) = (self.clone(), command.size());
+        if command.key_count() > self.slice_keys() {
+            let (next, size) = (self.clone(), command.size());
+            let parts = Some(Parts::of(Step::Write(command.clone())));
+            return Some(Execution { next, size, parts, is_plain: true, ..Execution::default() });
+        }
+        let stamp = command.stamp()?;
+        let (extension, steps) = command.open_head().filter(|(_, steps)| steps.is_valid())?;
+        let (mut next, size, latest) = (self.clone(), command.size(), stamp.latest);
         // The time moves only here, so no key expires in the middle of a transaction.
         next.advance(stamp.earliest, FREED_BY_OTHERS);
-        let mut execution = Execution { next, size, latest: stamp.latest, ..Execution::default() };
+        let mut execution = Execution { next, size, latest, steps, ..Execution::default() };
         execution.reply = execution.begin(extension);
         Some(execution)
     }
@@ -59,7 +76,7 @@ impl Store {
 impl Execution {
     /// Returns whether [`Store::begin`] may return an execution. This decodes nothing.
     pub fn is_needed(command: &Command) -> bool {
-        command.version() > 1
+        command.version() > 1 || command.key_count() > 1
     }
 
     /// Executes steps until the command ends or the slice is full, and returns whether it is full.
@@ -75,7 +92,7 @@ impl Execution {
             if self.reply.is_some() {
                 return false;
             }
-            self.reply = self.step().map(Reply::from);
+            self.reply = self.step();
         }
     }
 
@@ -83,7 +100,7 @@ impl Execution {
     /// [`Store::begin`]. Afterwards the execution only holds the memory that is no longer needed.
     pub fn finish(&mut self, store: &mut Store) -> Reply {
         let reply = loop {
-            if let Some(reply) = self.reply.take().or_else(|| self.step().map(Reply::from)) {
+            if let Some(reply) = self.reply.take().or_else(|| self.step()) {
                 break reply;
             }
         };
@@ -95,6 +112,12 @@ impl Execution {
     /// Returns the work so far, in steps with one key. More work leaves more memory to free.
     pub fn work(&self) -> usize {
         self.work
+    }
+
+    /// Returns an upper bound on the memory that the private copy does not share, in bytes.
+    pub fn copied_bytes(&self) -> u64 {
+        let nodes = (LEAF * self.work as u64).min(PLACE * self.next.len() as u64);
+        nodes + self.copied.unsigned_abs()
     }
 
     /// Returns the reply, unless steps must follow.
@@ -124,8 +147,7 @@ impl Execution {
 
     fn begin_transaction(&mut self, watched: Marked, transaction: Transaction) -> Option<Reply> {
         let is_unchanged = self.next.are_buckets_unchanged(&transaction);
-        (self.watched, self.steps) = (watched, transaction.steps.into_iter());
-        self.before = self.next.clone();
+        (self.watched, self.before) = (watched, self.next.clone());
         (!is_unchanged).then(|| self.abort().into())
     }
 
@@ -137,22 +159,46 @@ impl Execution {
         Answer::Aborted
     }
 
-    /// Checks the next watched key, or executes the next step. Returns the answer if the
-    /// transaction has ended.
-    fn step(&mut self) -> Option<Answer> {
+    /// Checks the next watched key, or executes the next step or a part of it. Returns the reply if
+    /// the command has ended.
+    fn step(&mut self) -> Option<Reply> {
         if let Some(key) = self.watched.get(self.checked..=self.checked) {
             if !self.next.are_keys_unchanged(key) {
-                return Some(self.abort());
+                return Some(self.abort().into());
             }
             self.checked += 1;
             self.work += 1;
             return None;
         }
-        let Some(mut step) = self.steps.next() else {
-            return Some(Answer::Executed(mem::take(&mut self.replies.list)));
+        let most = self.next.thresholds.slice_steps;
+        let reply = if let Some(part) = self.parts.as_mut().and_then(|parts| parts.next(most)) {
+            let reply = self.execute(part);
+            self.parts.as_mut()?.add(reply)?
+        } else {
+            let Some(step) = self.steps.next() else {
+                return Some(mem::take(&mut self.replies).into_reply());
+            };
+            if step.key_count() > most.max(1) {
+                self.parts = Some(Parts::of(step));
+                return None;
+            }
+            self.execute(step)
         };
+        if self.is_plain {
+            return Some(reply.into_reply());
+        }
+        if self.copied <= MAX_COPIED && self.replies.push(&reply) {
+            return None;
+        }
+        // A transaction over a limit has no effect.
+        mem::swap(&mut self.next, &mut self.before);
+        self.work += self.steps.len();
+        Some(if self.copied > MAX_COPIED { Answer::TooCostly } else { Answer::TooLarge }.into())
+    }
+
+    fn execute(&mut self, mut step: Step) -> StepReply {
         self.count_from_latest(&mut step);
-        self.work += keys_of(&step);
+        self.work += step.key_count();
         let reply = match &step {
             Step::Write(command) => StepReply::Plain(self.next.execute(command)),
             Step::Flush => StepReply::Plain(self.flush()),
@@ -164,13 +210,7 @@ impl Execution {
             self.copied += length;
             self.work += (length / COPIED_IN_A_STEP) as usize;
         }
-        if self.copied <= MAX_COPIED && self.replies.push(reply) {
-            return None;
-        }
-        // A transaction over a limit has no effect.
-        mem::swap(&mut self.next, &mut self.before);
-        self.work += self.steps.len();
-        Some(if self.copied > MAX_COPIED { Answer::TooCostly } else { Answer::TooLarge })
+        reply
     }
 
     /// Makes a step count a lifetime from the latest possible time, so that no key expires early.
@@ -211,16 +251,6 @@ impl Execution {
             store.deadlines.set_back(lead, &mut store.values);
         }
         Reply::Integer(i64::try_from(lead).unwrap_or(i64::MAX))
-    }
-}
-
-/// Returns the number of keys in a step. A step without keys counts as having one.
-fn keys_of(step: &Step) -> usize {
-    match step {
-        Step::Write(Command::SetMany(pairs)) => pairs.len(),
-        Step::Write(Command::Delete(keys))
-        | Step::Read(Query::GetMany(keys) | Query::Exists(keys)) => keys.len(),
-        _ => 1,
     }
 }
 

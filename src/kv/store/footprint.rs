@@ -4,8 +4,9 @@
 //! deleted, which the resident memory of a process does not.
 
 use super::Store;
+use super::parts::Parts;
 use crate::request::Step;
-use crate::{Bytes, Command, Extension};
+use crate::{Bytes, Command};
 
 /// An upper bound on the memory of a key besides its name and value, in bytes: a place in a tree,
 /// and two allocations unless both are short.
@@ -13,7 +14,7 @@ const KEY: u64 = 176;
 /// An upper bound on the memory of a deadline, in bytes: a place in another tree.
 const DEADLINE: u64 = 160;
 /// The maximum length of a counter.
-const COUNTER: usize = 20;
+pub(super) const COUNTER: usize = 20;
 
 impl Store {
     /// Returns the estimated memory of the keys, values and deadlines, in bytes.
@@ -39,18 +40,17 @@ impl Store {
 }
 
 impl Command {
-    /// Decodes the plain writes inside an EXEC. Other commands contain none.
+    /// Returns the plain writes that make up this command, each with at most this number of keys.
+    /// It decodes a transaction step by step.
     #[doc(hidden)]
-    pub fn inner_writes(&self) -> Vec<Command> {
-        let steps = match self.unprepared_extension() {
-            Some(Extension::Transaction(inner) | Extension::Guarded(_, inner)) => inner.steps,
-            _ => Vec::new(),
-        };
-        let writes = steps.into_iter().filter_map(|step| match step {
-            Step::Write(command) => Some(command),
-            _ => None,
+    pub fn plain_writes(&self, keys: usize) -> impl Iterator<Item = Command> + Send + use<> {
+        let steps = self.open_head().map(|(_, steps)| steps);
+        let whole = steps.is_none().then(|| Step::Write(self.clone()));
+        let parts = steps.into_iter().flatten().chain(whole).flat_map(move |step| {
+            let mut parts = Parts::of(step);
+            std::iter::from_fn(move || parts.next(keys))
         });
-        writes.collect()
+        parts.filter_map(|part| if let Step::Write(write) = part { Some(write) } else { None })
     }
 }
 

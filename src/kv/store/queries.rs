@@ -25,7 +25,7 @@ impl Store {
     /// 1970. A later query with an earlier time finds them again, so this is not linearizable.
     pub fn query_at(&self, query: &Query, now: u64) -> Reply {
         let view = View::of(self, now);
-        query.open().map_or_else(|| view.query(query), |question| view.answer(&question).into())
+        query.open().map_or_else(|| view.query(query), |question| view.answer(&question))
     }
 
     /// Returns the command that must be applied before a linearizable query at this time, in
@@ -42,19 +42,24 @@ impl Store {
         let may_be_due = self.has_expired_keys(now);
         let is_due =
             |key: &Bytes| may_be_due && self.deadline(key).is_some_and(|deadline| deadline <= now);
+        // Looking up a long list would take as long as answering it.
+        let any_is_due = |keys: &[Bytes]| match keys.len() > self.slice_keys() {
+            true => self.has_due_keys(now),
+            false => keys.iter().any(is_due),
+        };
         let meets_due_key = match query {
             Query::Get(key)
             | Query::Length(key)
             | Query::TimeToLive { key, .. }
             | Query::ExpiryTime { key, .. } => is_due(key),
-            Query::GetMany(keys) | Query::Exists(keys) => keys.iter().any(is_due),
+            Query::GetMany(keys) | Query::Exists(keys) => any_is_due(keys),
             Query::Size | Query::Keys(_) | Query::Scan { .. } => match query.open() {
                 Some(Question::Watch(keys)) => match &self.tracking {
                     Tracking::Off | Tracking::Buckets(_) if version >= 3 => {
                         return Some(Extension::TrackKeys.at(now));
                     }
                     Tracking::Off => return Some(Extension::TrackChanges.at(now)),
-                    Tracking::Buckets(_) | Tracking::Keys(_) => keys.iter().any(is_due),
+                    Tracking::Buckets(_) | Tracking::Keys(_) => any_is_due(&keys),
                 },
                 Some(Question::Type(key)) => is_due(&key),
                 Some(Question::LastIndex) => false,
@@ -102,25 +107,25 @@ impl<'a> View<'a> {
         }
     }
 
-    fn answer(&self, question: &Question) -> Answer {
+    fn answer(&self, question: &Question) -> Reply {
         match question {
-            Question::Type(key) => Answer::Single(self.type_of(key)),
-            Question::Watch(keys) => self.store.watch(keys),
-            Question::LastIndex => Answer::OldVersion,
+            Question::Type(key) => Answer::Single(self.type_of(key)).into(),
+            Question::Watch(keys) => self.store.watch(keys).into(),
+            Question::LastIndex => Answer::OldVersion.into(),
             Question::Transaction(transaction) => self.transact(&[], transaction),
             Question::Guarded(watched, transaction) => self.transact(watched, transaction),
         }
     }
 
     /// Executes a transaction without writes.
-    fn transact(&self, watched: &[(Guard, u64)], transaction: &Transaction) -> Answer {
+    fn transact(&self, watched: &[(Guard, u64)], transaction: &Transaction) -> Reply {
         if !self.store.are_buckets_unchanged(transaction) || !self.store.are_keys_unchanged(watched)
         {
-            return Answer::Aborted;
+            return Answer::Aborted.into();
         }
         let mut replies = StepReplies::default();
-        let fits = transaction.steps.iter().all(|step| replies.push(self.step(step)));
-        if fits { Answer::Executed(replies.list) } else { Answer::TooLarge }
+        let fits = transaction.steps.iter().all(|step| replies.push(&self.step(step)));
+        if fits { replies.into_reply() } else { Answer::TooLarge.into() }
     }
 
     /// Executes a step of a transaction, unless it writes.

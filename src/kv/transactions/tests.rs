@@ -284,7 +284,7 @@ fn a_long_transaction_without_writes_goes_through_the_log_if_the_version_allows(
     for version in [2, 3] {
         let mut server = Server { version, ..Server::new() };
         server.states[0].access.right = Right::Read;
-        server.ask(&format!("MULTI{}", "; GET a".repeat(super::MAX_QUERY_STEPS + 1)));
+        server.ask(&format!("MULTI{}", "; GET a".repeat(super::MAX_QUERY_KEYS + 1)));
         let exec = server.parse(0, "EXEC");
         assert!(matches!((version, exec), (2, Parsed::Read(_)) | (3, Parsed::Write(_))));
     }

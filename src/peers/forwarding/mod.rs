@@ -7,12 +7,13 @@
 //! # Reading order
 //! 1. `Packet`: the messages between servers.
 //! 2. [`Sessions`]: a state machine that executes a retried command only once.
-//! 3. `reply_batch`: collects the results of a batch of requests.
+//! 3. `reply_batch`: collects the results of a batch of requests. `allowance` bounds their memory.
 //! 4. `table`: the batches that the leader executes for this server.
 //! 5. `PeerLinks`: sends and receives packets. `PeerTransport` is its interface to the runtime.
 //! 6. `Router`: finds the leader for each batch, and retries it if the leader fails.
 //!    `own_session` numbers its writes.
 
+mod allowance;
 mod links;
 mod own_session;
 mod packet;
@@ -23,6 +24,8 @@ mod table;
 pub use crate::replicated::{Replicated, Wire};
 #[doc(inline)]
 pub use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
+#[doc(hidden)]
+pub use allowance::{ALLOWANCE_VERSION, USUAL_ALLOWANCE};
 #[doc(hidden)]
 pub use links::{PeerLinks, PeerTransport};
 pub use packet::RequestError;

@@ -5,6 +5,7 @@ use super::{Access, Finished, Snapshots};
 use crate::config::Limits;
 use crate::machine::{Frozen, StateMachine};
 use crate::memory::{Disk, Network};
+use crate::problem::Problem;
 use crate::snapshot_store::{Part, SnapshotSource};
 use crate::storage::Storage;
 use crate::sync::Mutex;
@@ -282,4 +283,40 @@ fn unreadable_snapshot_of_all_entries_is_saved_again() {
     server.snapshots.note_recorded(end(100), 0);
     assert_eq!((server.files(&[100]), server.compact(0)), (vec![100], None));
     assert!(!server.is_urgent(0, 0) && !server.snapshots.can_save(Index(100)));
+}
+
+#[test]
+fn fetches_of_ever_newer_snapshots_are_a_problem_until_they_end() {
+    let mut server = Server::new();
+    // No peer has these snapshots, as if the leader had just replaced each.
+    let mut fetch = |index, seconds| {
+        let now = Duration::from_secs(seconds);
+        server.snapshots.problem(|| now);
+        server.is_loaded(index, seconds * 1000);
+        let failed = server.finished.lock().pop().expect("the job has ended");
+        server.snapshots.finish(failed, now);
+        server.snapshots.problem(|| now)
+    };
+    assert_eq!([fetch(200, 0), fetch(200, 2), fetch(200, 4), fetch(300, 6)], [None; 4]);
+    assert_eq!([fetch(400, 8), fetch(500, 30)], [Some(Problem::SnapshotsTooSlow), None]);
+    assert!(!Problem::SnapshotsTooSlow.prevents_service());
+}
+
+#[test]
+fn a_failed_snapshot_is_a_problem_and_is_retried_until_one_succeeds() {
+    let mut server = Server::new();
+    let (frozen, at): (Frozen, _) =
+        (Box::new(|_| Err(ErrorKind::StorageFull.into())), Duration::from_secs);
+    server.snapshots.save(snapshot(10), frozen, &server.state, Default::default());
+    let failed = server.finished.lock().pop().expect("the job has ended");
+    server.snapshots.finish(failed, at(10));
+    assert_eq!(server.snapshots.problem(|| at(11)), Some(Problem::SnapshotFailed));
+    assert_eq!(
+        [false, true].map(|is_full| server.snapshots.may_retry(is_full, || at(11))),
+        [false, true]
+    );
+    assert_eq!([109, 110].map(|seconds| server.is_urgent(0, seconds)), [false, true]);
+    server.save(20);
+    server.snapshots.note_recorded(end(20), 0);
+    assert_eq!((server.snapshots.problem(|| at(111)), server.is_urgent(0, 999)), (None, false));
 }

@@ -9,6 +9,8 @@ mod disks;
 mod embedding;
 mod examples;
 mod members;
+mod memory;
 mod problems;
 mod simulation;
 mod snapshots;
+mod stalling;

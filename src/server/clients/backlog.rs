@@ -16,12 +16,14 @@ const CHUNK: usize = 64 * 1024;
 /// The bytes that a connection has read, but not given to its parser.
 pub(crate) struct Backlog {
     chunks: VecDeque<Vec<u8>>,
+    /// The number of bytes that were taken from the first chunk.
+    taken: usize,
     budget: Arc<ClientBudget>,
 }
 
 impl Backlog {
     pub(crate) fn new(budget: Arc<ClientBudget>) -> Backlog {
-        Backlog { chunks: VecDeque::new(), budget }
+        Backlog { chunks: VecDeque::new(), taken: 0, budget }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -41,14 +43,21 @@ impl Backlog {
         }
     }
 
-    /// Removes the oldest bytes.
-    pub(crate) fn pop(&mut self) -> Option<Vec<u8>> {
-        let chunk = self.chunks.pop_front()?;
-        self.budget.input.fetch_sub(CHUNK, Ordering::Relaxed);
+    /// Removes at most this many of the oldest bytes. Returns `false` if there are none.
+    pub(crate) fn pop(&mut self, most: usize, take: impl FnOnce(&[u8])) -> bool {
+        let Some(first) = self.chunks.front() else { return false };
+        let end = first.len().min(self.taken + most);
+        take(&first[self.taken..end]);
+        self.taken = end;
+        if end == first.len() {
+            self.chunks.pop_front();
+            self.taken = 0;
+            self.budget.input.fetch_sub(CHUNK, Ordering::Relaxed);
+        }
         if self.chunks.is_empty() {
             self.chunks.shrink_to_fit();
         }
-        Some(chunk)
+        true
     }
 }
 
@@ -60,14 +69,16 @@ impl Drop for Backlog {
 
 #[test]
 fn backlogs_keep_the_order_and_share_the_budget() {
-    let budget = Arc::new(ClientBudget::default());
+    let budget = Arc::new(ClientBudget::new(Arc::default()));
     let (mut one, mut other) = (Backlog::new(budget.clone()), Backlog::new(budget.clone()));
     let bytes: Vec<u8> = (0..=250).cycle().take(CHUNK + 1).collect();
     bytes.chunks(1000).for_each(|piece| one.push(piece));
     assert_eq!(budget.used(), 2 * CHUNK);
     other.push(b"x");
     assert_eq!(budget.used(), 3 * CHUNK);
-    assert_eq!(std::iter::from_fn(|| one.pop()).collect::<Vec<_>>().concat(), bytes);
+    let mut taken = Vec::new();
+    while one.pop(999, |piece| taken.extend_from_slice(piece)) {}
+    assert_eq!(taken, bytes);
     drop(other);
     assert_eq!(budget.used(), 0);
 }

@@ -19,7 +19,7 @@ use quorate_kv::{
     resp,
 };
 use quorate_peers::forwarding::PeerLinks;
-use quorate_runtime::{Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
+use quorate_runtime::{Budget, Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Write;
@@ -85,12 +85,12 @@ impl ClientRegistry {
     pub(crate) fn new(server: Server, settings: ClientSettings, now: Instant) -> ClientRegistry {
         let admission = Admission::new(settings.max_clients, now);
         ClientRegistry {
+            budget: Arc::new(ClientBudget::new(Arc::clone(server.client.memory()))),
             server,
             settings,
             started: now,
             open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
-            budget: Arc::default(),
             findings: Arc::default(),
             store_gauges: StoreGauges::default(),
             overflows: RateLimit::new(LOG_INTERVAL),
@@ -190,10 +190,31 @@ impl ClientRegistry {
         }
     }
 
+    /// Counts and logs a client that is disconnected because it does not finish a command.
+    pub(crate) fn on_unfinished(&self, id: u64, now: Instant) {
+        self.counters.timed_out.fetch_add(1, Ordering::Relaxed);
+        if let Some(disconnected) = self.timeouts.record(now) {
+            let timeout = self.settings.output_timeout;
+            tracing::warn!(
+                client = id,
+                disconnected,
+                "disconnected clients that stopped for {timeout:?} in the middle of a command, \
+                 because others wait for its memory"
+            );
+        }
+    }
+
+    /// Sets the shares of the server's memory.
+    pub(crate) fn set_budget(&self, budget: Budget) {
+        self.server.client.set_budget(budget);
+        self.server.memory.set_automatic(budget.store);
+        self.budget.requests.set_limit(budget.requests);
+    }
+
     /// Logs a pipeline or a transaction that exceeds the budget.
     pub(crate) fn on_overflow(&self, id: u64, what: &str, now: Instant) {
         if let Some(refused) = self.overflows.record(now) {
-            let limit = self.budget.limit();
+            let limit = self.budget.limit().min(self.budget.input_share().unwrap_or(usize::MAX));
             tracing::warn!(client = id, limit, refused, "refused {what} above max-input-bytes");
         }
     }
@@ -320,7 +341,7 @@ impl Host for ClientRegistry {
     fn usage(&self) -> Usage {
         let mut usage = Usage::default();
         usage.memory = resident_memory().or_else(peak_memory).unwrap_or(0);
-        usage.buffered_input = self.budget.input.load(Ordering::Relaxed) as u64;
+        usage.buffered_input = self.budget.input() as u64;
         usage.clients = self.budget.used() as u64;
         usage.store = self.store_gauges.read(&self.server.store).bytes;
         usage.quota = self.server.memory.effective();

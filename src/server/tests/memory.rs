@@ -1,8 +1,10 @@
-//! The quota of the store, and the budget of clients.
+//! The quota of the store, and the budgets of clients and of the server.
 
 use crate::clients::info;
-use crate::common::{Cluster, Connection, encode, wait_until};
+use crate::common::{Cluster, Connection, encode, server, wait_until};
+use quorate_core::Successor;
 use quorate_kv::resp::Value;
+use quorate_runtime::Budget;
 use quorate_server::{ClientSettings, KvServer};
 use std::time::Duration;
 
@@ -51,7 +53,8 @@ fn a_burst_fills_the_quota_exactly_and_only_growth_is_refused() {
 
 #[test]
 fn small_entries_cause_a_snapshot_if_memory_is_short() {
-    let cluster = start(|server| server.set_automatic_limits(0, 10_000));
+    let cluster =
+        start(|server| server.set_budget(Budget { store: 0, log: 10_000, ..Budget::of(0, None) }));
     let mut client = cluster.connect(0);
     (1..100).for_each(|count| assert_eq!(client.ask("INCR n"), Value::Integer(count)));
     let server = cluster.servers[0].as_ref().expect("it runs");
@@ -96,4 +99,97 @@ fn unread_replies_fill_the_budget_but_small_requests_continue() {
     drop(stalled);
     wait_until("the budget is free", || info(&mut other, "mem_clients_normal") == 0);
     assert_eq!(other.ask("GET k"), Value::bulk(value));
+}
+
+/// Returns a budget in which each large request needs the turn.
+fn tiny_budget(store: u64) -> Budget {
+    Budget { store, requests: 64 << 10, ..Budget::of(0, None) }
+}
+
+#[test]
+fn requests_above_their_share_take_turns_on_each_server() {
+    let cluster = Cluster::start(3);
+    cluster.servers.iter().flatten().for_each(|server| server.set_budget(tiny_budget(8 << 20)));
+    let value = |client: usize, round: usize| format!("{client}{round}").repeat(50_000);
+    let mut clients = Vec::from_iter((0..6).map(|client| cluster.connect(client % 3)));
+    std::thread::scope(|scope| {
+        for (key, client) in clients.iter_mut().enumerate() {
+            scope.spawn(move || {
+                assert_eq!(client.ask(&format!("SET {key} {}", value(key, 0))), Value::OK);
+                for round in 1..3 {
+                    let swap = encode(&format!("GETSET {key} {}", value(key, round)));
+                    client.send(&[swap, encode(&format!("GET {key}")).repeat(3)].concat());
+                    for expected in [round - 1, round, round, round] {
+                        assert!(client.receive() == Some(Value::bulk(value(key, expected))));
+                    }
+                }
+            });
+        }
+    });
+}
+
+#[test]
+fn an_unfinished_command_loses_its_turn_only_to_a_waiting_one() {
+    let output_timeout = Duration::from_millis(300);
+    let cluster = Cluster::start_with(1, ClientSettings { output_timeout, ..Default::default() });
+    cluster.servers[cluster.leader()].as_ref().expect("it runs").set_budget(tiny_budget(8 << 20));
+    let (line, mut other) = (format!("SET k {}", "v".repeat(60_000)), cluster.connect(0));
+    let mut stalled = [(); 2].map(|()| cluster.connect(0));
+    stalled.iter_mut().for_each(|client| client.send(&encode(&line)[..59_000]));
+    assert_eq!(other.ask("SET lock 1 NX PX 1000"), Value::OK);
+    wait_until("the first has lost its turn", || info(&mut other, "connected_clients") == 2);
+    assert_eq!(other.ask(&line), Value::OK);
+    assert_eq!(stalled.map(|mut client| client.receive()), [None, None]);
+}
+
+#[test]
+fn commands_without_memory_are_refused_in_time_and_have_no_effect() {
+    let cluster = start(|server| server.set_budget(tiny_budget(8 << 20)));
+    let (mut stalled, mut client) = (cluster.connect(0), cluster.connect(0));
+    let set = format!("SET k {}", "v".repeat(100_000));
+    assert_eq!(client.ask(&set), Value::OK);
+    assert!(!fails(&last_reply(&mut client, &format!("MULTI; {set}1")), ""));
+    stalled.send(&encode(&set)[..99_000]);
+    let mut probe = cluster.connect(0);
+    wait_until("the turn is taken", || fails(&probe.ask("GET k"), "TRYAGAIN"));
+    // An EXEC, a command that is still arriving, and the write behind it.
+    client.send(&["EXEC", &format!("{set}2"), "SET k 3"].map(encode).concat());
+    (0..3).for_each(|_| assert!(fails(&client.receive().expect("a reply"), "TRYAGAIN")));
+    assert_eq!(client.ask("STRLEN k"), Value::Integer(100_000));
+    drop(stalled);
+    assert_eq!(client.ask(&set), Value::OK);
+}
+
+#[test]
+fn a_transaction_borrows_the_room_of_a_second_store_and_must_return_it() {
+    let cluster = start(|server| server.set_budget(tiny_budget(8 << 20)));
+    let (mut client, mut other) = (cluster.connect(0), cluster.connect(0));
+    assert_eq!(client.ask("SET k 1"), Value::OK);
+    let queue = format!("MULTI{}", format!("; SET k {}", "v".repeat(500_000)).repeat(4));
+    assert!(!fails(&last_reply(&mut client, &queue), ""));
+    cluster.servers[0].as_ref().expect("it runs").set_budget(tiny_budget(1));
+    wait_until("the memory is free", || info(&mut other, "mem_clients_normal") == 0);
+    assert!(fails(&client.ask("EXEC"), "EXECABORT"));
+}
+
+#[test]
+fn a_smaller_server_that_has_led_before_has_room_for_locks() {
+    let cluster = Cluster::start(3);
+    let (small, lock) = (cluster.leader(), "SET lock 1 PX 9000");
+    cluster.servers[small].as_ref().expect("it runs").set_budget(tiny_budget(10_000));
+    let mut client = cluster.connect(0);
+    for (leader, line) in [
+        (small, "SET k 1"),
+        ((small + 1) % 3, &format!("SET k {}", "v".repeat(50_000))),
+        (small, lock),
+    ] {
+        let successor = Successor::Server(server(leader));
+        wait_until("the server leads", || {
+            let current = cluster.leader();
+            let _ =
+                cluster.servers[current].as_ref().expect("it runs").client().transfer(successor);
+            current == leader
+        });
+        assert_eq!(client.ask(line), Value::OK);
+    }
 }

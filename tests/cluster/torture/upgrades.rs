@@ -8,8 +8,9 @@
 use super::{Torture, setting};
 use crate::addresses::{commands_check_who_answers, set};
 use crate::backups::assert_equal_data;
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::membership::complete;
+use crate::memory::{large_replies_arrive, limited, limits_replies};
 use crate::observe::status;
 use crate::readiness::wait_for_check;
 use quorate_kv::resp::Value;
@@ -30,6 +31,22 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     commands_check_who_answers("who_answered", Some(Path::new(&previous)));
     a_held_version_rises_only_at_the_end(Path::new(&previous));
     a_held_version_keeps_the_way_back(Path::new(&previous));
+    mixed_releases_serve_under_a_memory_limit(Path::new(&previous));
+}
+
+/// Each release forwards large replies for the other, and no log has a rule of version 4.
+fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
+    let mut cluster = HARNESS.prepare("mixed_budget", 3, &LONG_REQUESTS);
+    cluster.launcher = limited::<1024>;
+    cluster.programs.insert(0, previous.to_owned());
+    cluster.start_all();
+    for leader in 0..2 {
+        complete(&cluster, &format!("TRANSFER {}", leader + 1));
+        (0..3).for_each(|index| large_replies_arrive(&cluster, index));
+    }
+    let is_limiting = version(&cluster, 1) >= 4;
+    cluster.stop(1);
+    assert_eq!(limits_replies(&cluster, 1), is_limiting);
 }
 
 /// Upgrades and downgrades a cluster that the previous release holds at version 1.

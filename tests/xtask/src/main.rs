@@ -50,7 +50,7 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask compare [MODEL...]
        cargo xtask reproduce [RESULT...] [--again] [--update]
        cargo xtask coverage
-       cargo xtask torture [--minutes N] [--seed S]
+       cargo xtask torture [--minutes N] [--seed S] [--memory]
        cargo xtask upgrade
        cargo xtask endurance [--minutes N] [--continue]
        cargo xtask fuzz [TARGET...] [--minutes N]
@@ -76,7 +76,7 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
   bench-cluster
                measures three servers on this machine, beside etcd and Redis; parts: load,
                failover, in minutes; or by name: tls, snapshots, endurance; or compares two binaries of
-               quorate in alternating pairs; parts: set, get, million, failover, memory
+               quorate in alternating pairs; parts: set, get, million, limited, failover, memory
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
   reproduce    lists the published results, or measures `all` or some of them and compares them with
@@ -84,7 +84,8 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                new numbers into the documents
   coverage     finds the lines of the protocol that the quick checks do not run; models/unreached.txt
                must explain them; minutes
-  torture      injects faults into three servers under load; default: 5 minutes, seed 1
+  torture      injects faults into three servers under load; default: 5 minutes, seed 1;
+               --memory gives them a memory limit and greedy clients
   upgrade      upgrades and downgrades servers under load; tests/previous_release names the commit of
                the previous release, which is built first
   endurance    combines faults, upgrades, replaced servers and backups, and prints the sums and

@@ -19,17 +19,27 @@ const PASSED: &str = " PASSED";
 struct Options {
     minutes: u64,
     seed: u64,
+    /// Whether the servers have a memory limit, and greedy clients.
+    is_memory: bool,
 }
 
-/// Parses `--minutes N --seed S`. The default is five minutes with seed 1.
+/// Parses `--minutes N --seed S --memory`. The default is five minutes with seed 1.
 fn parse(arguments: &[String]) -> Result<Options, String> {
-    let mut options = Options { minutes: 5, seed: 1 };
+    let mut options = Options { minutes: 5, seed: 1, is_memory: false };
     let mut arguments = arguments.iter();
     while let Some(flag) = arguments.next() {
         let value = match flag.as_str() {
             "--minutes" => &mut options.minutes,
             "--seed" => &mut options.seed,
-            _ => return Err(format!("option: {flag:?}; expected --minutes N or --seed S")),
+            "--memory" => {
+                options.is_memory = true;
+                continue;
+            }
+            _ => {
+                return Err(format!(
+                    "option: {flag:?}; expected --minutes N, --seed S or --memory"
+                ));
+            }
         };
         let text = arguments.next().map(String::as_str).unwrap_or_default();
         *value = text.parse().map_err(|_| format!("{flag}: {text:?}; expected a number"))?;
@@ -47,11 +57,15 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
             return USAGE_ERROR;
         }
     };
-    let Options { minutes, seed } = options;
+    let Options { minutes, seed, is_memory } = options;
     let settings = [("QUORATE_MINUTES", minutes.to_string()), ("QUORATE_SEED", seed.to_string())];
-    let code = run_test("torture_of_any_length", &settings).report();
+    let (test, flag) = match is_memory {
+        true => ("memory::no_client_aborts_a_server_with_default_settings", " --memory"),
+        false => ("torture_of_any_length", ""),
+    };
+    let code = run_test(test, &settings).report();
     if code == 1 {
-        println!("to repeat: cargo xtask torture --minutes {minutes} --seed {seed}");
+        println!("to repeat: cargo xtask torture --minutes {minutes} --seed {seed}{flag}");
     }
     code
 }
@@ -101,8 +115,11 @@ mod tests {
     #[test]
     fn options_are_parsed_in_any_order() {
         let options = |line: &str| parse(&line.split(' ').map(String::from).collect::<Vec<_>>());
-        assert_eq!(parse(&[]), Ok(Options { minutes: 5, seed: 1 }));
-        assert_eq!(options("--seed 7 --minutes 30"), Ok(Options { minutes: 30, seed: 7 }));
+        assert_eq!(parse(&[]), Ok(Options { minutes: 5, seed: 1, is_memory: false }));
+        assert_eq!(
+            options("--seed 7 --memory --minutes 30"),
+            Ok(Options { minutes: 30, seed: 7, is_memory: true })
+        );
         assert_eq!(options("--minutes"), Err("--minutes: \"\"; expected a number".into()));
         assert_eq!(options("--seed x"), Err("--seed: \"x\"; expected a number".into()));
         assert!(options("30").is_err_and(|error| error.contains("\"30\"; expected --minutes")));

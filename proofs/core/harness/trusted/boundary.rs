@@ -64,6 +64,7 @@ fn decoded_configuration() {
 enum Rewrite {
     halves,
     bare_heartbeat,
+    without_entries,
 }
 
 #[step(Rewrite)]
@@ -81,6 +82,7 @@ fn transport(name: _) {
     let envelopes = match name {
         "halves" if same(made, (made.0, made.1)) => [made.0, made.1],
         "bare_heartbeat" => [made],
+        "without_entries" => [made],
     };
     for mut envelope in envelopes {
         if let Message::AppendEntries { entries, .. } = &mut envelope.message {

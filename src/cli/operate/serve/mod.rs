@@ -200,7 +200,9 @@ fn serve(
     let node =
         KvServer::start_connected(runtime, clients, client_port, connected, recorder, observer);
     let node = node.map_err(failures::not_started)?;
-    node.set_max_input(settings.max_input_bytes);
+    if let Some(bytes) = settings.max_input_bytes {
+        node.set_max_input(bytes);
+    }
     if let Some(http) = &http {
         http.show(node.watcher());
     }

@@ -39,7 +39,7 @@ impl SystemMemory {
 }
 
 /// Returns the memory of this process that no file backs in bytes, if the system has `/proc`.
-pub(super) fn heap() -> Option<u64> {
+fn heap() -> Option<u64> {
     Some(status("RssAnon:")? + status("VmSwap:").unwrap_or(0))
 }
 

@@ -77,11 +77,14 @@ fn a_prepared_command_has_only_what_its_cluster_version_knows() {
         command.prepare(version, stamp);
         command
     };
-    assert_eq!(prepared(Extension::Flush, 1).open(), None);
-    assert_eq!(prepared(Extension::TrackKeys, 2).open(), None);
+    assert_eq!(prepared(Extension::Flush, 1).extension(), None);
+    assert_eq!(prepared(Extension::TrackKeys, 2).extension(), None);
     assert_eq!(prepared(Extension::Flush, 2), Extension::Flush.at(1));
     let key = "\x01\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0".into();
     let flush = Command::Append { key, value: "\x01".into(), max_length: 0 };
     assert_eq!(prepared(Extension::Flush, 3), flush);
-    assert_eq!((flush.open(), flush.version()), (Some((Extension::Flush, stamp)), 3));
+    assert_eq!(
+        (flush.extension().zip(flush.stamp()), flush.version()),
+        (Some((Extension::Flush, stamp)), 3)
+    );
 }

@@ -7,8 +7,14 @@ type Command = Vec<Vec<u8>>;
 fn take_all(requests: &mut Requests) -> (Vec<Command>, Option<ProtocolError>) {
     let mut found = Vec::new();
     loop {
+        // Every second command is peeked at first, which must change nothing.
+        let words = |request: Request<'_>| Vec::from_iter(request.iter().map(<[u8]>::to_vec));
+        let peeked = (found.len() % 2 == 1).then(|| requests.peek().map(words));
         match requests.next_request() {
-            Ok(Some(request)) => found.push(request.iter().map(<[u8]>::to_vec).collect()),
+            Ok(Some(request)) => {
+                assert!(peeked.is_none_or(|peeked| peeked == Some(words(request))));
+                found.push(words(request));
+            }
             Ok(None) => return (found, None),
             Err(error) => return (found, Some(error)),
         }

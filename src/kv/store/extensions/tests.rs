@@ -19,12 +19,13 @@ fn apply_in_slices(commands: &[Command]) -> (usize, usize) {
     let thresholds = Thresholds { slice_steps: 10, ..Thresholds::default() };
     let (mut store, mut used, mut slices) = (Store::new().with_thresholds(thresholds), 0, 0);
     for command in commands {
-        let (mut whole, mut execution) = (store.clone(), store.begin(command).expect("stamped"));
+        let (mut whole, mut execution) = (store.clone(), store.begin(command).expect("long"));
+        whole.thresholds = Thresholds::default();
         while execution.run_slice(&mut used) {
             slices += 1;
         }
         assert_eq!(execution.finish(&mut store), whole.apply(command));
-        assert_eq!(store, whole);
+        assert_eq!(store, whole.with_thresholds(thresholds));
     }
     (slices, store.len())
 }
@@ -35,6 +36,11 @@ fn slices_count_keys_across_commands_and_change_no_result() {
     assert_eq!(apply_in_slices(&vec![exec(increments(9)); 10]), (9, 7));
     let wide = Step::Read(Query::Exists((0..10).map(key).collect()));
     assert_eq!(apply_in_slices(&[exec(vec![wide; 3])]), (3, 0));
+    let pairs: Vec<_> = (0..205).map(|number| (key(number % 150), key(number))).collect();
+    let (set, delete) = (Command::SetMany(pairs), Command::Delete((50..255).map(key).collect()));
+    assert_eq!(apply_in_slices(&[set.clone(), delete.clone()]), (40, 50));
+    let read = Step::Read(Query::GetMany((0..205).map(key).collect()));
+    assert_eq!(apply_in_slices(&[exec([Step::Write(set), read, Step::Write(delete)])]), (60, 50));
     let watched =
         (0..30).map(|number| (Guard::Key { key: key(number), existed: false }, 0)).collect();
     let guarded = Transaction { watched: Vec::new(), steps: increments(1).collect() };

@@ -1,0 +1,171 @@
+//! The gate of the log's share of the memory.
+//!
+//! Entries count from their append until they are freed, whether or not they have an effect.
+//!
+//! - When new entries take a third of the share, a snapshot is due until one succeeds.
+//! - When a quarter is left, the core drops the entries that it keeps for slow followers.
+//! - A full leader keeps its writes waiting, and refuses them after half a request timeout. Their
+//!   clients then still learn that they had no effect.
+//! - A full follower takes no commands, if a snapshot can make room without them.
+
+use super::Driver;
+use crate::budget::{Budget, Memory};
+use crate::clock::Clock;
+use crate::config::Timing;
+use crate::log_memory::LogMemory;
+use crate::machine::{StateMachine, StateSize};
+use crate::transport::{Transport, is_sign_of_life};
+use crate::waiting_writes::Room;
+use quorate_core::{Envelope, Flow, Index, Log, Message};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The number of messages that the share of unapplied entries holds at least.
+const MESSAGES: u64 = 3;
+
+/// The budget of the current batch, and the memory of the log.
+pub(crate) struct LogGate {
+    pub(super) shared: Arc<Memory>,
+    pub(super) budget: Budget,
+    pub(super) entries: LogMemory,
+    pub(super) timing: Timing,
+    /// The memory of the state that the last snapshot has frozen, in bytes.
+    pub(super) saved_bytes: u64,
+    /// The time before which a full follower answers no message with commands.
+    quiet_until: Duration,
+}
+
+impl LogGate {
+    pub(crate) fn new<M: StateMachine>(
+        shared: Arc<Memory>,
+        log: &Log<M::Command>,
+        timing: Timing,
+    ) -> LogGate {
+        let (budget, entries) = (shared.budget(), LogMemory::of::<M>(log));
+        LogGate { shared, budget, entries, timing, saved_bytes: 0, quiet_until: Duration::ZERO }
+    }
+}
+
+impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T, K> {
+    /// Returns the size of the state under a limit. Without one, nothing depends on it.
+    fn state_size(&self) -> StateSize {
+        let size = self.memory.budget.is_limited().then(|| self.applier.machine().state_size());
+        size.flatten().unwrap_or_default()
+    }
+
+    /// Returns the memory that the log may have now, in bytes.
+    fn log_share(&self) -> u64 {
+        self.memory.budget.log_beside(self.state_size())
+    }
+
+    /// Returns whether the log takes at least this many quarters of its share.
+    pub(super) fn has_filled(&self, quarters: u64) -> bool {
+        self.memory.entries.used() >= self.log_share() / 4 * quarters
+    }
+
+    /// Returns the room for the commands of this leader.
+    pub(super) fn room_for_commands(&self) -> Room {
+        let LogGate { budget, entries, .. } = &self.memory;
+        let bytes = budget.is_limited().then(|| {
+            let unapplied = budget.unapplied.saturating_sub(entries.after(self.last_applied()));
+            unapplied.min(self.log_share().saturating_sub(entries.used()))
+        });
+        Room { entries: self.state.room_for_commands(self.parameters.max_uncommitted), bytes }
+    }
+
+    /// Returns the part of a message for which this server has room. Without its entries, it still
+    /// shows that the leader lives, and what is committed.
+    pub(super) fn part_with_room(
+        &mut self,
+        envelope: Envelope<M::Command>,
+    ) -> Option<Envelope<M::Command>> {
+        if self.has_room_for(&envelope.message) {
+            return Some(envelope);
+        }
+        // The leader answers each reply with more entries, so replies must be rare.
+        let now = self.timers.now();
+        if now < self.memory.quiet_until {
+            return None;
+        }
+        self.memory.quiet_until = now + self.memory.timing.heartbeat / 2;
+        T::without_entries(&envelope)
+    }
+
+    fn has_room_for(&self, message: &Message<M::Command>) -> bool {
+        let LogGate { budget, entries, .. } = &self.memory;
+        let Message::AppendEntries { previous, commit_index, .. } = message else { return true };
+        if !budget.is_limited() || is_sign_of_life(message) {
+            return true;
+        }
+        let share = self.log_share();
+        let is_known = self.state.log.matches(previous.index, previous.term);
+        let announced = if is_known { previous.index.min(*commit_index) } else { Index::ZERO };
+        let committed = self.state.commit_index.max(announced);
+        // A follower has more room than its leader, which therefore stops first.
+        let is_full = entries.used() >= share + budget.unapplied;
+        let can_make_room = entries.used() - entries.after(committed) >= share / 2;
+        !(is_full && can_make_room) && entries.after(self.state.durable.index) < budget.unapplied
+    }
+
+    /// Splits the messages whose entries a follower could not take within its shares.
+    pub(super) fn split_heavy_messages(&mut self) {
+        let LogGate { budget, entries: memory, .. } = &self.memory;
+        let Some(leader) = self.state.role.leader().filter(|_| budget.is_limited()) else { return };
+        let is_heavy = |envelope: &Envelope<M::Command>| match &envelope.message {
+            Message::AppendEntries { previous, entries, .. } => {
+                let last = previous.index.plus(entries.len() as u64);
+                memory.between(previous.index, last) > budget.unapplied / MESSAGES
+            }
+            _ => false,
+        };
+        let (messages, mut place) = (&mut self.batch.messages, 0);
+        while let Some(whole) = messages.get(place) {
+            let Some([first, second]) = is_heavy(whole).then(|| T::halves(whole)).flatten() else {
+                place += 1;
+                continue;
+            };
+            // Each heartbeat repeats a probe, so its first part is enough.
+            let is_probe = leader
+                .progress_of(whole.to)
+                .is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }));
+            messages
+                .splice(place..=place, [first, second].into_iter().take(2 - usize::from(is_probe)));
+        }
+    }
+
+    /// Returns the index after which the memory of the log makes a snapshot due. It depends only on
+    /// the last snapshot and the entries, so servers agree on it, unless the store has grown fast.
+    pub(super) fn snapshot_index(&self) -> Option<Index> {
+        let interval = self.memory.budget.snapshot_interval(self.applier.frozen_size()?);
+        self.memory.entries.reaching(self.snapshots.latest(), interval.min(self.log_share() / 2))
+    }
+
+    /// Returns whether a long command must wait for the end of a snapshot. Both hold a copy of the
+    /// state, and there is a share for only one.
+    pub(super) fn awaits_snapshot(&self) -> bool {
+        let (budget, snapshots) = (&self.memory.budget, &self.snapshots);
+        let exceeds = |size: StateSize| {
+            size.copied > budget.requests + 2 * budget.store.saturating_sub(size.memory)
+        };
+        self.backlog.exists()
+            && budget.is_limited()
+            && (snapshots.is_saving() || snapshots.is_transferring())
+            && exceeds(self.state_size())
+    }
+
+    /// Returns whether a replaced state or log still takes the room for the leader's snapshot.
+    pub(super) fn awaits_garbage(&self) -> bool {
+        self.memory.budget.is_limited() && self.memory.entries.has_garbage()
+    }
+
+    /// Tells other threads how much memory they can borrow.
+    pub(super) fn publish_memory(&self) {
+        let LogGate { shared, budget, entries, .. } = &self.memory;
+        if budget.is_limited() {
+            let frozen = if self.snapshots.is_saving() { self.memory.saved_bytes } else { 0 };
+            let needed = frozen + self.state_size().copied;
+            let spare = if self.snapshots.is_fetching() { 0 } else { budget.store };
+            shared.publish(entries.after(Index::ZERO), spare.saturating_sub(needed));
+        }
+    }
+}
