@@ -4,7 +4,7 @@
 //! programs on the machine disturb alike.
 
 use super::failover::{Fault, measure_once};
-use super::load::{Data, Operation, SMALL, Until, fill_pipelined, retry, run};
+use super::load::{Data, Operation, SMALL, Until, fill_pipelined, retry, run, swap_pipelined};
 use super::report::{median, range, title};
 use super::servers::{Options, Servers};
 use super::usage::{MIB, Usage};
@@ -30,10 +30,11 @@ pub(super) const HEADER: &str = concat!(
 type Programs = [PathBuf; 2];
 type Part = (&'static str, fn(&Programs, &Path) -> Result<(), String>);
 
-const PARTS: [Part; 5] = [
-    ("set", |programs, directory| load(programs, directory, Operation::Set, SMALL)),
-    ("get", |programs, directory| load(programs, directory, Operation::Get, SMALL)),
-    ("million", |programs, directory| load(programs, directory, Operation::Set, LARGE)),
+const PARTS: [Part; 6] = [
+    ("set", |programs, directory| load(&start(programs, directory)?, Operation::Set, SMALL)),
+    ("get", |programs, directory| load(&start(programs, directory)?, Operation::Get, SMALL)),
+    ("million", |programs, directory| load(&start(programs, directory)?, Operation::Set, LARGE)),
+    ("limited", limited),
     ("failover", failover),
     ("memory", memory),
 ];
@@ -68,8 +69,16 @@ pub(super) fn alternate<T>(
     (0..pairs).map(pair).collect()
 }
 
-fn start([old, new]: &Programs, directory: &Path) -> Result<[Servers; 2], String> {
-    let start = |program, name| Servers::launch(program, Options::default(), &directory.join(name));
+fn start(programs: &Programs, directory: &Path) -> Result<[Servers; 2], String> {
+    start_with(programs, Options::default(), directory)
+}
+
+fn start_with(
+    [old, new]: &Programs,
+    options: Options,
+    directory: &Path,
+) -> Result<[Servers; 2], String> {
+    let start = |program, name| Servers::launch(program, options, &directory.join(name));
     Ok([start(old, "old")?, start(new, "new")?])
 }
 
@@ -85,13 +94,7 @@ fn settle(servers: &Servers) -> Result<Vec<Usage>, String> {
     cluster.try_wait("the servers are idle", || cluster.running().map(idle).collect())
 }
 
-fn load(
-    programs: &Programs,
-    directory: &Path,
-    operation: Operation,
-    data: Data,
-) -> Result<(), String> {
-    let clusters = start(programs, directory)?;
+fn load(clusters: &[Servers; 2], operation: Operation, data: Data) -> Result<(), String> {
     clusters.iter().try_for_each(|servers| fill_pipelined(servers, data, false))?;
     // The numbers of clients, each with the seconds of a sample.
     let loads: &[_] = if data == LARGE { &[(256, 5)] } else { &[(256, 2), (1, 1)] };
@@ -107,6 +110,20 @@ fn load(
         let name = "  CPU time of the servers for a request: us";
         println!("{}", line(name, &pairs, |sample| sample.server_time().unwrap_or(f64::NAN)));
     }
+    Ok(())
+}
+
+/// Compares the loads under a memory limit, and pipelined writes whose replies need reserved memory.
+fn limited(programs: &Programs, directory: &Path) -> Result<(), String> {
+    println!("with a memory limit of 1 GiB:");
+    let clusters =
+        start_with(programs, Options { has_memory_limit: true, ..Options::default() }, directory)?;
+    [Operation::Set, Operation::Get]
+        .into_iter()
+        .try_for_each(|kind| load(&clusters, kind, SMALL))?;
+    let swap =
+        |side: usize| retry(|| swap_pipelined(&clusters[side], SMALL, Duration::from_secs(2)));
+    println!("{}", line("GETSET, one pipeline: k/s", &alternate(PAIRS, swap)?, |rate| *rate));
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use super::connections::{Reply, Transport};
 use super::servers::Servers;
 use quorate_kv::resp::{Value, write_array, write_bulk};
 use quorate_support::footprint::thread_cpu_seconds;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -156,6 +156,34 @@ pub(super) fn fill_pipelined(
         Ok(())
     };
     retry(|| resume(servers.leader_port()?).map_err(|error| format!("SET: {error}")))
+}
+
+/// Sends pipelines of GETSET to the leader for this time. Returns thousands of commands per second.
+pub(super) fn swap_pipelined(servers: &Servers, data: Data, time: Duration) -> Result<f64, String> {
+    let (value, mut bytes) = (vec![b'v'; data.value_bytes], Vec::new());
+    for number in 0..PIPELINE {
+        write_array(&mut bytes, 3);
+        let words = [b"GETSET", &key_name(number % data.keys)[..], &value];
+        words.iter().for_each(|word| write_bulk(&mut bytes, word));
+    }
+    let expected =
+        [format!("${}\r\n", value.len()).as_bytes(), &value, b"\r\n"].concat().repeat(PIPELINE);
+    let swap = |port: u16| {
+        let mut stream = TcpStream::connect(("127.0.0.1", port))?;
+        stream.set_nodelay(true)?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        let (start, mut replies, mut count) = (Instant::now(), expected.clone(), 0);
+        while start.elapsed() < time {
+            stream.write_all(&bytes)?;
+            stream.read_exact(&mut replies)?;
+            if replies != expected {
+                return Err(io::Error::other("unexpected replies"));
+            }
+            count += PIPELINE;
+        }
+        Ok(count as f64 / 1e3 / start.elapsed().as_secs_f64())
+    };
+    swap(servers.leader_port()?).map_err(|error| format!("GETSET: {error}"))
 }
 
 /// Repeats a load that fails, because an election can disturb it.

@@ -50,6 +50,8 @@ pub(super) struct Options {
     pub(super) has_proxies: bool,
     /// Servers and clients use TLS.
     pub(super) has_tls: bool,
+    /// The data segment of each server has a limit of 1 GiB.
+    pub(super) has_memory_limit: bool,
 }
 
 /// The running servers of one system.
@@ -101,13 +103,14 @@ impl Servers {
         options: Options,
         directory: &Path,
     ) -> Result<Servers, String> {
-        let Options { system, has_short_timeouts, has_proxies, has_tls } = options;
+        let Options { system, has_short_timeouts, has_proxies, has_tls, has_memory_limit } =
+            options;
         installed("setpriv", "install the system's package util-linux")?;
         let directory = directory.join(system.name());
         fs::create_dir_all(&directory).map_err(at(&directory))?;
         let count = if system == System::Redis { 1 } else { 3 };
         let mut cluster = Cluster::new(program.into(), directory, count);
-        cluster.launcher = killed_with_parent;
+        cluster.launcher = if has_memory_limit { limited } else { killed_with_parent };
         if has_short_timeouts {
             cluster.options = SHORT_TIMEOUTS.split(' ').map(String::from).collect();
         }
@@ -223,6 +226,13 @@ fn installed(name: &str, remedy: &str) -> Result<PathBuf, String> {
 fn killed_with_parent(program: &Path) -> Command {
     let mut command = piped(Path::new("setpriv"));
     command.args(["--pdeathsig", "KILL", "--"]).arg(program);
+    command
+}
+
+/// Returns such a command with a memory limit.
+fn limited(program: &Path) -> Command {
+    let mut command = killed_with_parent(Path::new("prlimit"));
+    command.arg(format!("--data={}", 1 << 30)).arg(program);
     command
 }
 
