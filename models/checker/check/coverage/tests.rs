@@ -1,19 +1,9 @@
 //! A few small runs together cover every event that can occur. So no property, refinement or goal
 //! of the quick checks holds vacuously.
 
-use super::{Coverage, EXPLAINED, Item, Kind};
+use super::{Coverage, EXPLAINED, Kind};
 use crate::simulation::{Checks, Faults, Plan, simulate};
 use crate::{Bounds, Options, Stopper, Verdict, check, find};
-
-/// The events that other runs show, with the reason why the runs below do not.
-const ELSEWHERE: [(&str, &str); 3] = [
-    (
-        "majority_entry_overwritten",
-        "the models figure-8 and synchronous require it, and take longer; random runs rarely reach it",
-    ),
-    ("snapshot_replaced_conflict", "the scenario snapshot_over_conflict shows it"),
-    ("snapshot_replaced_longer_log", "the scenario snapshot_over_conflict shows it"),
-];
 
 /// A named model with a change to its bounds.
 type SmallCheck = (&'static str, fn(&mut Bounds));
@@ -35,9 +25,8 @@ fn checked((name, change): SmallCheck) -> Coverage {
 }
 
 /// Returns the events of a simulation that must find no violation.
-fn simulated(servers: u8, checks: Checks) -> Coverage {
-    let plan =
-        Plan { servers, seed: 1, actions: 40_000, episode: 500, faults: Faults::ALL, checks };
+fn simulated(servers: u8, actions: u64, checks: Checks) -> Coverage {
+    let plan = Plan { servers, seed: 1, actions, episode: 500, faults: Faults::ALL, checks };
     let outcome = simulate(&plan, 2, &Stopper::default(), None, &mut |_| ());
     assert!(outcome.is_complete(&plan), "{:?}", outcome.failure);
     Coverage::of_simulation(&outcome.summary, checks)
@@ -45,11 +34,10 @@ fn simulated(servers: u8, checks: Checks) -> Coverage {
 
 /// Returns the missing events without an explanation, and the explained events that happened.
 fn complaints(coverage: &Coverage) -> Vec<String> {
-    let is_elsewhere = |item: &Item| ELSEWHERE.iter().any(|(name, _)| *name == item.name);
-    let missing = coverage.missing().into_iter().filter(|item| !is_elsewhere(item));
+    let missing = coverage.missing().into_iter();
     let missing = missing.map(|item| format!("{}: {} never happened", item.kind.name(), item.name));
     let happened = Kind::ALL.into_iter().flat_map(|kind| coverage.happened(kind));
-    let wrong = happened.filter(|item| item.explanation().is_some() || is_elsewhere(item));
+    let wrong = happened.filter(|item| item.explanation().is_some());
     let wrong =
         wrong.map(|item| format!("{}: {} is listed and happened", item.kind.name(), item.name));
     missing.chain(wrong).collect()
@@ -59,10 +47,7 @@ fn complaints(coverage: &Coverage) -> Vec<String> {
 fn complete() -> Coverage {
     let mut coverage = Coverage::empty(1, 1);
     let items = Kind::ALL.into_iter().flat_map(Kind::items);
-    let is_elsewhere = |item: &Item| ELSEWHERE.iter().any(|(name, _)| *name == item.name);
-    items
-        .filter(|item| item.explanation().is_none() && !is_elsewhere(item))
-        .for_each(|item| coverage.note(item));
+    items.filter(|item| item.explanation().is_none()).for_each(|item| coverage.note(item));
     coverage
 }
 
@@ -70,7 +55,9 @@ fn complete() -> Coverage {
 fn small_runs_together_show_all_events() {
     let mut together = Coverage::default();
     CHECKS.into_iter().for_each(|small| together.add(&checked(small)));
-    [3, 5].into_iter().for_each(|servers| together.add(&simulated(servers, Checks::All)));
+    // The first run is long enough for the rarest goals, such as `write_at_old_leader`.
+    together.add(&simulated(3, 320_000, Checks::All));
+    together.add(&simulated(5, 40_000, Checks::All));
     assert_eq!((together.runs, together.compared), (6, 6));
     let complaints = complaints(&together);
     assert!(complaints.is_empty(), "{complaints:#?}");
@@ -93,7 +80,7 @@ fn missing_event_is_reported() {
 #[test]
 fn explained_event_that_happens_is_reported() {
     let complete = complete();
-    for (name, reason) in EXPLAINED.iter().copied().chain(ELSEWHERE) {
+    for (name, reason) in EXPLAINED.iter().copied() {
         let mut items = Kind::ALL.into_iter().flat_map(Kind::items);
         let item = items.find(|item| item.name == name).expect("the explained event exists");
         assert!(!reason.is_empty());
@@ -116,7 +103,7 @@ fn event_names_are_unique() {
 
 #[test]
 fn runs_without_comparison_show_no_guards() {
-    let steps = simulated(3, Checks::Steps);
+    let steps = simulated(3, 40_000, Checks::Steps);
     assert_eq!((steps.runs, steps.compared), (1, 0));
     assert_eq!(steps.happened(Kind::Abstract), []);
     assert_eq!(steps.happened(Kind::Guard), []);
