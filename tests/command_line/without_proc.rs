@@ -117,4 +117,5 @@ fn a_server_reports_its_memory() {
     let text = String::from_utf8_lossy(&text);
     let used = text.lines().find_map(|line| line.strip_prefix("used_memory:")?.parse::<u64>().ok());
     assert!(used.is_some_and(|bytes| bytes > 1 << 20), "{text}");
+    cluster.stop(0);
 }
