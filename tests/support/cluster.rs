@@ -17,7 +17,8 @@ use std::process::Command;
 /// The name of every cluster.
 const NAME: &str = "test";
 
-/// Servers that can be killed, paused and restarted. Dropping the cluster kills them all.
+/// Servers that can be killed, paused and restarted. Dropping the cluster kills them all, and fails
+/// the test if one has panicked.
 pub struct Cluster {
     /// The `quorate` binary.
     pub program: PathBuf,
@@ -46,6 +47,16 @@ pub struct Cluster {
     earlier_lines: BTreeMap<usize, usize>,
     /// The last field, so that it is released after the servers have been killed.
     pub(crate) lock: Option<File>,
+}
+
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        for index in (0..self.servers.len()).filter(|_| !std::thread::panicking()) {
+            let lines = self.lines(index);
+            let panic = lines.find(" panicked at ").map(|start| &lines[start..]);
+            assert!(panic.is_none(), "n{}{}", index + 1, panic.unwrap_or_default());
+        }
+    }
 }
 
 impl Cluster {
@@ -278,14 +289,17 @@ impl Cluster {
     /// Waits until `poll` returns a value.
     ///
     /// # Errors
-    /// A timeout. The text has `what`, and the last log message of each server.
+    /// A timeout. The text has `what`, and the panic or the last log message of each server.
     pub fn try_wait<T>(
         &self,
         what: &str,
         mut poll: impl FnMut() -> Option<T>,
     ) -> Result<T, String> {
         let last_line = |index: usize| {
-            format!("n{}: {}", index + 1, self.lines(index).lines().last().unwrap_or("no output"))
+            let lines = self.lines(index);
+            // The last line of a backtrace explains nothing.
+            let panic = lines.lines().find(|line| line.contains(" panicked at "));
+            format!("n{}: {}", index + 1, panic.or(lines.lines().last()).unwrap_or("no output"))
         };
         try_wait_for(TIMEOUT, || poll().ok_or_else(String::new)).map_err(|_| {
             let last_lines: Vec<String> = (0..self.servers.len()).map(last_line).collect();
