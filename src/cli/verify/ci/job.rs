@@ -30,6 +30,8 @@ enum Work {
     #[cfg(feature = "servers")]
     Servers(std::ops::Range<u64>),
     Model(&'static Named),
+    /// A model with other bounds, as arguments of `quorate check`.
+    Adapted(&'static str),
     Liveness(&'static str),
 }
 
@@ -49,11 +51,12 @@ const FIRST: &[&str] = &[
     "transfer-reads",
     "live-pre-vote",
     "snapshots",
-    "simulation",
     "live-4",
     "waiting-reads",
     "learners-4",
     "learner-reads",
+    "slow-reads",
+    "two-reads",
     "servers",
 ];
 
@@ -72,6 +75,18 @@ const OTHERS: &[Job] = &[
         name: "inductive-4-long",
         cost: 27_000,
         work: Work::Inductive { servers: 4, states: 10_000 },
+    },
+    // A read that arrives while the leader's disk lags behind its commit index.
+    Job {
+        name: "slow-reads",
+        cost: 500,
+        work: Work::Adapted("reads --sync whole-queue --max-term 1 --elections 1 --max-log 1"),
+    },
+    // A read that arrives after the round of an earlier one has ended.
+    Job {
+        name: "two-reads",
+        cost: 3_000,
+        work: Work::Adapted("reads --reads 2 --network in-flight --leader-timeouts no"),
     },
     Job { name: "simulation", cost: 3_000, work: Work::Simulation },
     #[cfg(feature = "servers")]
@@ -113,6 +128,7 @@ impl Job {
             #[cfg(feature = "servers")]
             Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, &context),
             Work::Model(named) => model::run(named, &context),
+            Work::Adapted(words) => model::run_adapted(words, &context),
             Work::Liveness(words) => model::run_liveness(words, &context),
         };
         context.end_line();

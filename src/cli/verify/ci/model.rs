@@ -31,6 +31,14 @@ pub(super) fn run(model: &Named, context: &Context) -> Outcome {
     run_check(check.without_temporal(), None, &command, context)
 }
 
+/// Checks a model without liveness, with these arguments of `quorate check`.
+pub(super) fn run_adapted(words: &str, context: &Context) -> Outcome {
+    let arguments = CheckArguments::of(words);
+    let check = arguments.check(arguments.model().expect("a named model"));
+    let command = format!("quorate check {words}{}", context.option);
+    run_check(check.properties(&context.custom).without_temporal(), None, &command, context)
+}
+
 /// Checks Convergence and the temporal formulas, with these arguments of `quorate check`.
 pub(super) fn run_liveness(words: &str, context: &Context) -> Outcome {
     let Context { custom, option, .. } = context;
