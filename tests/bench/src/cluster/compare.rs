@@ -96,11 +96,13 @@ fn settle(servers: &Servers) -> Result<Vec<Usage>, String> {
 
 fn load(clusters: &[Servers; 2], operation: Operation, data: Data) -> Result<(), String> {
     clusters.iter().try_for_each(|servers| fill_pipelined(servers, data, false))?;
-    // The numbers of clients, each with the seconds of a sample.
-    let loads: &[_] = if data == LARGE { &[(256, 5)] } else { &[(256, 2), (1, 1)] };
-    for &(clients, seconds) in loads {
-        let until = Until::Time(Duration::from_secs(seconds));
-        let pairs = alternate(PAIRS, |side| {
+    // The numbers of clients, each with the pairs and the milliseconds of a sample. The rate of one
+    // client follows the scheduling of the machine, so it needs many short pairs.
+    let loads: &[_] =
+        if data == LARGE { &[(256, PAIRS, 5000)] } else { &[(256, PAIRS, 2000), (1, 101, 100)] };
+    for &(clients, pairs, milliseconds) in loads {
+        let until = Until::Time(Duration::from_millis(milliseconds));
+        let pairs = alternate(pairs, |side| {
             clusters.iter().try_for_each(|servers| settle(servers).map(drop))?;
             retry(|| run(&clusters[side], clients, operation, data, until))
         })?;
