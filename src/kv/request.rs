@@ -172,7 +172,7 @@ impl Step {
     pub(crate) fn key_count(&self) -> usize {
         match self {
             Step::Write(command) => command.key_count(),
-            Step::Read(Query::GetMany(keys) | Query::Exists(keys)) => keys.len(),
+            Step::Read(query) => query.key_count(),
             _ => 1,
         }
     }

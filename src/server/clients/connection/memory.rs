@@ -66,20 +66,17 @@ pub(super) struct Holdings {
 
 impl Holdings {
     pub(super) fn new(share: &Arc<Share>) -> Holdings {
-        let (command, batch, has_used_turn, is_waiting) = Default::default();
-        let (waited_until, waited, is_refused) = Default::default();
-        let charge = Charge::new(share);
         Holdings {
-            charge,
-            command,
-            batch,
+            charge: Charge::new(share),
+            command: Cost::default(),
+            batch: Cost::default(),
             results: 0,
             expected: LEAST_REPLY,
-            has_used_turn,
-            is_waiting,
-            waited_until,
-            waited,
-            is_refused,
+            has_used_turn: false,
+            is_waiting: false,
+            waited_until: None,
+            waited: Duration::ZERO,
+            is_refused: false,
         }
     }
 
@@ -108,9 +105,10 @@ impl Holdings {
         }
     }
 
-    /// Ends the wait of a command, and returns its length.
-    pub(super) fn take_waited(&mut self) -> Duration {
-        std::mem::take(&mut self.waited)
+    /// Ends the wait of a command. Returns its share of the request timeout: at most half, so that
+    /// the command still has time to succeed.
+    pub(super) fn end_wait(&mut self, timeout: Duration) -> Duration {
+        std::mem::take(&mut self.waited).min(timeout / 2)
     }
 
     /// Notes that a result is encoded, and how many remain.
