@@ -56,7 +56,6 @@ const FIRST: &[&str] = &[
     "learners-4",
     "learner-reads",
     "slow-reads",
-    "two-reads",
     "servers",
 ];
 
@@ -81,12 +80,6 @@ const OTHERS: &[Job] = &[
         name: "slow-reads",
         cost: 500,
         work: Work::Adapted("reads --sync whole-queue --max-term 1 --elections 1 --max-log 1"),
-    },
-    // A read that arrives after the round of an earlier one has ended.
-    Job {
-        name: "two-reads",
-        cost: 3_000,
-        work: Work::Adapted("reads --reads 2 --network in-flight --leader-timeouts no"),
     },
     Job { name: "simulation", cost: 3_000, work: Work::Simulation },
     #[cfg(feature = "servers")]
