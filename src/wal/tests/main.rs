@@ -6,6 +6,7 @@ mod faults;
 mod format_1;
 mod inspection;
 mod log;
+mod meaning;
 mod real;
 mod records;
 mod restore;

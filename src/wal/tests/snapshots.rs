@@ -1,4 +1,4 @@
-//! Snapshots replace old segments, and a crash at any call leaves the log intact.
+//! Snapshots replace old segments, and their files survive crashes. `meaning` crashes the log itself.
 
 use crate::common::{Command, SimulatedWal, crash, entry, init, open, segment, write};
 use quorate_core::{Index, Log, LogPosition, Snapshot, Term, Write};
@@ -92,39 +92,6 @@ fn snapshot_replaces_old_segments() {
 }
 
 #[test]
-fn crash_at_any_call_leaves_the_log_and_its_snapshot() {
-    let calls = {
-        let files = SimulatedFiles::new();
-        init(&files);
-        let (mut wal, _) = open(&files).expect("open");
-        run(&mut wal, &mut Durable::default()).expect("no faults");
-        files.calls().len()
-    };
-    for call in 0..calls {
-        for seed in 0..6 {
-            let files = SimulatedFiles::new();
-            init(&files);
-            let before = files.calls().len();
-            if call < before {
-                continue;
-            }
-            files.fault_at(call, Fault::Stop);
-            let mut durable = Durable::default();
-            if let Ok((mut wal, _)) = open(&files) {
-                let stopped = run(&mut wal, &mut durable);
-                assert!(stopped.is_err(), "call {call} has no fault");
-            }
-            crash(&files, seed);
-            let what = format!("call {call}, seed {seed}");
-            let (mut wal, recovered) =
-                open(&files).unwrap_or_else(|error| panic!("{what}: {error}"));
-            let mut durable = check(&recovered.log, &wal, &durable, &what);
-            run(&mut wal, &mut durable).expect("no more faults");
-        }
-    }
-}
-
-#[test]
 fn power_failure_after_a_restart_leaves_the_log_and_its_snapshot() {
     let killed_at = |call: Option<usize>| {
         let files = SimulatedFiles::new();
@@ -160,29 +127,16 @@ fn power_failure_after_a_restart_leaves_the_log_and_its_snapshot() {
 
 #[test]
 fn installed_snapshot_replaces_old_segments() {
-    let (installed, mut call, mut is_done) = (40, 0, false);
-    while !is_done {
-        let files = SimulatedFiles::new();
-        init(&files);
-        let (mut wal, _) = open(&files).expect("open");
-        for index in 1..=9 {
-            let more = write(index - 1, vec![entry(1, &command(index))], 1, None);
-            wal.append(&[more]).expect("append");
-        }
-        let snapshot = save(&wal.snapshot_files(), installed).expect("saved");
-        files.fault_after(call, Fault::Stop);
-        let install = Write { snapshot: Some(snapshot), ..write(0, Vec::new(), 1, None) };
-        is_done = wal.append(&[install]).is_ok();
-        assert!(!is_done || files.content(&segment(1)).is_none(), "an old segment is left");
-        files.crash(&mut || call.is_multiple_of(2));
-        let (wal, recovered) = open(&files).expect("open again");
-        let log = recovered.log;
-        let is_installed = log.snapshot().last.index.0 == installed;
-        assert!(is_installed || !is_done && log.last_index() == Index(9), "call {call}");
-        let length = log.last_index().0;
-        check(&log, &wal, &Durable { length, snapshot: 0 }, "after an installation");
-        call += 1;
+    let files = SimulatedFiles::new();
+    init(&files);
+    let (mut wal, _) = open(&files).expect("open");
+    for index in 1..=9 {
+        let more = write(index - 1, vec![entry(1, &command(index))], 1, None);
+        wal.append(&[more]).expect("append");
     }
+    let snapshot = Some(save(&wal.snapshot_files(), 40).expect("saved"));
+    wal.append(&[Write { snapshot, ..write(0, Vec::new(), 1, None) }]).expect("install");
+    assert!(files.content(&segment(1)).is_none(), "an old segment is left");
 }
 
 /// Returns a log of two entries in one segment, with a limit that this segment exceeds.
@@ -198,23 +152,10 @@ fn full_segment() -> (SimulatedFiles, SimulatedWal) {
 
 #[test]
 fn snapshot_removes_the_current_segment_of_a_full_log() {
-    let (mut call, mut is_done) = (0, false);
-    while !is_done {
-        for seed in 0..6 {
-            let (files, mut wal) = full_segment();
-            let (snapshot, before) = (save(&wal.snapshot_files(), 2).expect("saved"), wal.bytes());
-            files.fault_after(call, Fault::Stop);
-            is_done = wal.record_snapshot(&snapshot).is_ok();
-            assert!(!is_done || wal.bytes() < before / 2 && files.content(&segment(1)).is_none());
-            crash(&files, seed);
-            let what = format!("call {call}, seed {seed}");
-            let (wal, recovered) = open(&files).expect(&what);
-            let durable = Durable { length: 2, snapshot: if is_done { 2 } else { 0 } };
-            check(&recovered.log, &wal, &durable, &what);
-        }
-        call += 1;
-    }
-    assert!(call > 5, "only {call} calls");
+    let (files, mut wal) = full_segment();
+    let (snapshot, before) = (save(&wal.snapshot_files(), 2).expect("saved"), wal.bytes());
+    wal.record_snapshot(&snapshot).expect("recorded");
+    assert!(wal.bytes() < before / 2 && files.content(&segment(1)).is_none());
 }
 
 #[test]
@@ -236,13 +177,7 @@ fn snapshot_under_load_lets_the_next_one_remove_a_long_segment() {
 #[test]
 fn snapshot_removes_segments_of_truncated_entries() {
     // The truncation lands at each place of a segment.
-    (10..=12).for_each(truncate_and_record);
-}
-
-/// Truncates a log of this length to one entry, and crashes at each call of its next snapshot.
-fn truncate_and_record(length: u64) {
-    let (mut call, mut is_done) = (0, false);
-    while !is_done {
+    for length in 10..=12 {
         let (files, mut wal) = full_segment();
         wal.set_limit(16_384);
         for index in 3..=length {
@@ -250,15 +185,11 @@ fn truncate_and_record(length: u64) {
             wal.append(&[more]).expect("append");
         }
         wal.append(&[write(1, Vec::new(), 2, None)]).expect("truncate");
-        let snapshot = save(&wal.snapshot_files(), 1).expect("saved");
-        files.fault_after(call, Fault::Stop);
-        is_done = wal.record_snapshot(&snapshot).is_ok();
-        assert!(!is_done || wal.bytes() <= 1024, "{} bytes", wal.bytes());
-        crash(&files, call as u64);
-        let what = format!("{length} entries, call {call}");
-        let (wal, recovered) = open(&files).expect(&what);
-        check(&recovered.log, &wal, &Durable { length: 1, snapshot: is_done.into() }, &what);
-        call += 1;
+        wal.record_snapshot(&save(&wal.snapshot_files(), 1).expect("saved")).expect("recorded");
+        assert!(wal.bytes() <= 1024, "{} bytes", wal.bytes());
+        drop(wal);
+        let (wal, recovered) = open(&files).expect("open again");
+        check(&recovered.log, &wal, &Durable { length: 1, snapshot: 1 }, "after a restart");
     }
 }
 
