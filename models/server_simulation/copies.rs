@@ -64,3 +64,17 @@ fn a_copy_of_the_leader_is_refused_without_an_election() {
         assert!(String::from_utf8_lossy(&answer).contains("two processes run as"));
     }
 }
+
+#[test]
+fn a_copy_displaces_no_original_that_is_connected_but_cannot_be_dialed() {
+    use crate::plan::{FaultKind, Plan, SECOND};
+    use crate::testing::{begin, calm_plan, started};
+    // The seed decides whether a connection to an old address is refused, or times out.
+    for seed in [1, 2] {
+        let (mut world, leader) = started(Plan { seed, ..calm_plan() });
+        world.machines[leader].moves += 1;
+        begin(&mut world, FaultKind::Copy, leader, 2);
+        world.run(world.now + 3 * SECOND, |_| false).expect("no violation");
+        assert_eq!(world.leader(), Some(leader));
+    }
+}

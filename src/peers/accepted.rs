@@ -152,12 +152,19 @@ impl<S: Stream> Accepted<S> {
     pub(crate) fn on_probed<D: Dial>(
         &mut self,
         who: Process,
+        is_answered: bool,
         context: &mut Context<'_, D>,
     ) -> Next {
-        if self.phase == Phase::Probing(who) {
-            let hello = std::mem::take(&mut self.hello);
-            self.answer(&hello, context).unwrap_or_else(|why| self.refuse_hello(&why, context));
+        if self.phase != Phase::Probing(who) {
+            return Next::Wait;
         }
+        let is_other = context.local.last_admitted(who.id) != Some(who.incarnation);
+        if !is_answered && is_other && context.local.is_connected(who.id) {
+            let why = format!("an earlier process of {} is still connected", who.id);
+            return self.close(context, why);
+        }
+        let hello = std::mem::take(&mut self.hello);
+        self.answer(&hello, context).unwrap_or_else(|why| self.refuse_hello(&why, context));
         Next::Wait
     }
 
@@ -391,10 +398,9 @@ fn places_of_original<S>(
     local: &Local,
     peers: &Peers<S>,
 ) -> Vec<String> {
-    let admitted = local.last_admitted(id);
-    let is_known = admitted.is_some_and(|(last, _)| last == incarnation);
+    let is_known = local.last_admitted(id) == Some(incarnation);
     let Some(peer) = peers.get(id).filter(|_| !is_known) else { return Vec::new() };
-    let is_other_connected = admitted.is_some_and(|(_, is_connected)| is_connected);
+    let is_other_connected = local.is_connected(id);
     let (reached, book) = (peer.announcement(), peer.addresses());
     let mut places = match reached {
         Some(other) if other.incarnation != incarnation => other.reached_at,
@@ -404,7 +410,7 @@ fn places_of_original<S>(
         None => book.candidates(),
         Some(_) => Vec::new(),
     };
-    places.retain(|address| !book.vacant.contains(address));
+    places.retain(|address| is_other_connected || !book.vacant.contains(address));
     places
 }
 

@@ -357,11 +357,13 @@ impl<D: Dial> EventLoop<D> {
 
     /// Admits or refuses the processes whose probes have ended.
     fn answer_newcomers(&mut self, now: Instant) {
-        for who in self.probe(now, Probes::finish) {
+        for (who, is_answered) in self.probe(now, Probes::finish) {
             let is_refused = self.peers.duplicates().original_of(who).is_some();
             self.leave_if(who.id, now, |incarnation| is_refused && incarnation == who.incarnation);
             for slot in 0..self.accepted.len() {
-                let new = self.serve(slot, now, |waiting, context| waiting.on_probed(who, context));
+                let new = self.serve(slot, now, |waiting, context| {
+                    waiting.on_probed(who, is_answered, context)
+                });
                 if let Some(new) = new {
                     self.on_admitted(new, slot, now);
                 }

@@ -105,10 +105,14 @@ impl Local {
         self.removed_at.is_some()
     }
 
-    /// Returns the incarnation of a peer that has connected last, and whether it is still connected.
-    pub(crate) fn last_admitted(&self, peer: ServerId) -> Option<(u64, bool)> {
-        let (incarnation, connection) = self.newest.get(&peer)?;
-        Some((*incarnation, connection.strong_count() > 0))
+    /// Returns the incarnation of a peer that has connected last.
+    pub(crate) fn last_admitted(&self, peer: ServerId) -> Option<u64> {
+        self.newest.get(&peer).map(|(incarnation, _)| *incarnation)
+    }
+
+    /// Returns whether that incarnation is still connected.
+    pub(crate) fn is_connected(&self, peer: ServerId) -> bool {
+        self.newest.get(&peer).is_some_and(|(_, connection)| connection.strong_count() > 0)
     }
 
     /// Admits an incarnation of a peer, which replaces earlier ones.
@@ -124,9 +128,7 @@ impl Local {
         peer: ServerId,
         incarnation: u64,
     ) -> Result<Arc<Admission>, Refusal> {
-        let newest = self.newest.get(&peer);
-        let is_connected = newest.is_some_and(|(_, connection)| connection.strong_count() > 0);
-        if is_connected && self.superseded.contains(&(peer, incarnation)) {
+        if self.is_connected(peer) && self.superseded.contains(&(peer, incarnation)) {
             return Err(Refusal::Superseded(peer));
         }
         let admission = Arc::new(Admission);

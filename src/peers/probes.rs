@@ -3,6 +3,10 @@
 //! An open socket does not show that a process still runs: its machine may have lost power, and old
 //! bytes may still arrive. A probe makes a new connection, so its answer is fresh. It sends the hello
 //! of [`introduction`](crate::introduction), which every release answers.
+//!
+//! A probe without an answer shows nothing either: the address may be outdated, or a firewall may
+//! block new connections. The newcomer is then admitted only if no other process of that server is
+//! connected. Otherwise it must try again. The connection of a dead process ends within seconds.
 
 use crate::duplicates::Process;
 use crate::frame::Decoder;
@@ -90,16 +94,19 @@ impl<S: Stream> Probes<S> {
     }
 
     /// Removes the probes that have ended, and refuses each newcomer whose original has answered.
-    /// Returns the newcomers that need not wait any longer.
+    /// Returns the newcomers that need not wait any longer, and whether a probe got an answer.
     pub(crate) fn finish<D: Dial<Stream = S>>(
         &mut self,
         context: &mut Context<'_, D>,
-    ) -> Vec<Process> {
+    ) -> Vec<(Process, bool)> {
         let mut decided = Vec::new();
         let now = context.now;
         // A server that has moved need not wait for a second timeout at its old address.
         let is_vacant = |probe: &Probe<S>| {
-            let peer = probe.newcomer.as_ref().and_then(|who| context.peers.get(who.id()));
+            let id = probe.newcomer.as_ref().map(Identity::id);
+            let peer = id
+                .filter(|id| !context.local.is_connected(*id))
+                .and_then(|id| context.peers.get(id));
             peer.is_some_and(|peer| peer.addresses().vacant.contains(&probe.address))
         };
         let is_over = |_: &usize, probe: &mut Probe<S>| {
@@ -119,7 +126,7 @@ impl<S: Stream> Probes<S> {
             let mut others = self.0.values_mut().filter(is_related);
             if found.is_some() || others.next().is_none() {
                 others.for_each(|other| other.newcomer = None);
-                decided.push(process);
+                decided.push((process, found.is_some()));
             }
         }
         decided
