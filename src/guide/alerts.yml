@@ -160,7 +160,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'A sync takes {{ $value | humanizeDuration }} on {{ $labels.instance }}.'
-          description: Use a faster disk. Until then, raise --election-min and --election-max.
+          description: Use a faster disk. Until then, keep --request-timeout above four syncs.
 
       - alert: QuorateUnstableLeadership
         expr: sum by (job) (increase(quorate_step_downs_total{reason!="handed_over"}[15m])) > 3

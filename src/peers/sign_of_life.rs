@@ -9,8 +9,7 @@
 //! answers each copy, so its leader hears from it too, whichever release the leader runs.
 //!
 //! Only reads that end in the middle of a frame count. Keepalives and short replies prove nothing,
-//! because a server whose driver hangs still sends them. A follower whose disk hangs stops
-//! forwarding requests, so it sends no long frames.
+//! because a server whose driver hangs still sends them.
 
 use crate::message::MessageKind;
 use std::time::{Duration, Instant};

@@ -49,6 +49,13 @@ pub trait Clock: Send + 'static {
 
     /// Stops the clock and joins its thread. No timer fires afterwards. Called once, last.
     fn stop(&mut self) {}
+
+    /// Returns the time that is added to the election timeouts of a server that has a leader. With
+    /// it, a test elects its first leader quickly, and keeps that leader on a busy machine.
+    #[doc(hidden)]
+    fn leader_patience(&self) -> Duration {
+        Duration::ZERO
+    }
 }
 
 /// The handle by which a clock reports expired timers to a server.

@@ -56,7 +56,7 @@ impl OperatorState {
     }
 
     /// Returns the membership in force.
-    fn membership<'a, C>(&'a self, state: &'a State<C>) -> &'a Membership {
+    pub(crate) fn membership<'a, C>(&'a self, state: &'a State<C>) -> &'a Membership {
         state.log.last_membership().unwrap_or(&self.founders)
     }
 

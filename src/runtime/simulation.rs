@@ -102,6 +102,12 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> ManualServer<M, S> {
         Some(reason)
     }
 
+    /// Reads the state machine, unless the server has stopped.
+    #[doc(hidden)]
+    pub fn read_machine<R>(&self, read: impl FnOnce(&M) -> R) -> Option<R> {
+        self.combiner.read_machine(read)
+    }
+
     /// Returns whether a snapshot job is waiting.
     pub fn snapshot_is_ready(&self) -> bool {
         !self.jobs.lock().is_empty()

@@ -16,6 +16,7 @@ pub struct SystemClock {
     origin: Instant,
     timers: Arc<Timers>,
     thread: Option<Thread>,
+    leader_patience: Duration,
 }
 
 #[derive(Debug)]
@@ -38,7 +39,20 @@ impl SystemClock {
     pub fn new() -> SystemClock {
         let schedule = Mutex::new(Schedule::default());
         let timers = Arc::new(Timers { schedule, changed: Condvar::new() });
-        SystemClock { origin: Instant::now(), timers, thread: None }
+        SystemClock {
+            origin: Instant::now(),
+            timers,
+            thread: None,
+            leader_patience: Duration::ZERO,
+        }
+    }
+
+    /// Sets [`Clock::leader_patience`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_leader_patience(mut self, time: Duration) -> SystemClock {
+        self.leader_patience = time;
+        self
     }
 }
 
@@ -57,6 +71,10 @@ impl Clock for SystemClock {
 
     fn now(&self) -> Duration {
         self.origin.elapsed()
+    }
+
+    fn leader_patience(&self) -> Duration {
+        self.leader_patience
     }
 
     fn set(&mut self, timer: Timer, epoch: u64, after: Duration) {
