@@ -26,3 +26,17 @@ jobs:
         run: cargo xtask install
       - name: Run all steps
         run: cargo xtask test --all
+
+  fresh-seeds:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/prepare
+      # Each run of the workflow has its own id, and a repeated run keeps it.
+      - name: Simulate servers and disks with seeds that have never run
+        run: |
+          first=$((GITHUB_RUN_ID * 10000))
+          echo "5000 seeds from $first" | tee --append "$GITHUB_STEP_SUMMARY"
+          cargo run --release --locked -- simulate-servers --seed "$first" --seeds 5000
+          QUORATE_HISTORIES="$first,5000" cargo test --locked --package quorate-runtime --test runtime disks::histories

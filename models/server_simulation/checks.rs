@@ -6,9 +6,9 @@
 //! A server that never answers violates no safety property, so the checks include time limits. They
 //! grow with the simulated latencies and packet losses.
 
-use crate::client::{Connection, UNREAD};
+use crate::client::{Client, Connection, UNREAD};
 use crate::clock::Time;
-use crate::history::MAX_TIME_TO_LIVE;
+use crate::history::{Call, MAX_TIME_TO_LIVE};
 use crate::lifetimes::LEARNS;
 use crate::machine::Machine;
 use crate::plan::{Plan, SECOND};
@@ -146,6 +146,7 @@ impl World {
         let is_decided = self.recorder.check(&self.clock_errors())?;
         self.is_undecided = !is_decided;
         self.check_clock_refusals()?;
+        self.flush_in_some_runs()?;
         for client in &mut self.clients {
             client.leave(self.now, &mut self.recorder);
         }
@@ -160,6 +161,23 @@ impl World {
         self.check_version()?;
         self.check_final_stores()?;
         self.check_logs()
+    }
+
+    /// Sends FLUSHDB at the end of every fourth run. Earlier, it would hide lost writes.
+    fn flush_in_some_runs(&mut self) -> Result<(), Violation> {
+        let has_version = self.committed.lock().exact_since.is_some();
+        let is_open = |client: &Client| matches!(client.connection, Connection::Open(_));
+        let sender = self.clients.iter().position(is_open);
+        let Some(sender) = sender.filter(|_| has_version && self.random.u8(..4) == 0) else {
+            return Ok(());
+        };
+        self.check_refused_keys()?;
+        self.compare_stores()?;
+        self.clients[sender].request(Call::Status("OK"), &["FLUSHDB".into()], self.now);
+        self.clients[sender].flush();
+        self.run(self.now + self.plan.request_timeout + REQUEST_DELAY, |world| {
+            world.clients[sender].pending.is_empty()
+        })
     }
 
     /// Returns the machines of the cluster that are not lost.

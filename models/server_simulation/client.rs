@@ -197,13 +197,13 @@ impl Client {
             }
             self.replied_at = now;
             // A server answers ECHO and MULTI alone, so that is no sign of a working cluster.
-            let (is_echo, is_status) =
-                (matches!(call, Call::Echo(_)), matches!(call, Call::Status(_)));
+            let (is_local, is_status) = (call.is_local(), matches!(call, Call::Status(_)));
             // The quota refuses a write by a committed entry, so that reply is such a sign.
             let is_over_quota = matches!(&value, Value::Error(why) if why.contains("'maxmemory'"));
-            if (recorder.complete(call, value, now)? || is_over_quota) && !is_echo && !is_status {
+            if (recorder.complete(call, value, now)? || is_over_quota) && !is_local && !is_status {
                 (self.waits_since, self.served_at) = (None, now);
-            } else if !is_status {
+            } else if self.waits_since.is_some() && (!is_status || self.pending.is_empty()) {
+                // The wait ends only with a success, so the client must ask again.
                 self.next_at = self.next_at.min(now + RETRY);
             }
         }

@@ -7,7 +7,8 @@
 use crate::clock::{Time, simulated_time};
 use crate::violation::{NEW_FORMATS_WAIT, SNAPSHOTS_ARE_COMMITTED, Violation};
 use quorate_core::{
-    Configuration, Index, Input, Membership, Parameters, Payload, ServerId, Snapshot, State, Term,
+    Configuration, Envelope, Index, Input, Membership, Message, Parameters, Payload, ServerId,
+    Snapshot, State, Term,
 };
 use quorate_peers::forwarding::ALLOWANCE_VERSION;
 use quorate_peers::forwarding::SessionCommand::{Always, Once};
@@ -43,6 +44,8 @@ pub(crate) struct CommittedLog {
     pub(crate) has_new_leader: bool,
     /// Whether a server has appended or removed a membership since this was last reset.
     pub(crate) has_new_membership: bool,
+    /// The number of installed snapshots that ended before the log that they replaced.
+    pub(crate) longer_logs_replaced: u64,
     /// The first violation that was found while a server ran.
     pub(crate) violation: Option<Violation>,
 }
@@ -68,6 +71,7 @@ impl SharedLog {
             term: Term::ZERO,
             has_new_leader: false,
             has_new_membership: false,
+            longer_logs_replaced: 0,
             violation: None,
         })))
     }
@@ -197,6 +201,19 @@ impl Recorder<LogCommand> for Collector {
 
     fn record(&mut self, state: &State<LogCommand>, input: &Input<LogCommand>) {
         self.audit.iter_mut().for_each(|audit| audit.record(state, input));
+        if let Input::Receive(Envelope { term, message, .. }) = input
+            && let Message::InstallSnapshot(Snapshot { last, .. }) = message
+            && *term >= state.current_term
+            && !state.log.matches(last.index, last.term)
+        {
+            let length = state.log.last_index();
+            tracing::info!(
+                "{} installs a snapshot up to {} over {length} entries",
+                state.id,
+                last.index
+            );
+            self.log.lock().longer_logs_replaced += u64::from(length > last.index);
+        }
     }
 
     fn observe(&mut self, state: &State<LogCommand>) {

@@ -238,6 +238,9 @@ impl World {
                 unreachable!("{fault} has no machine")
             }
         }
+        if matches!(kind, FaultKind::CutOff | FaultKind::CannotSend | FaultKind::Unplugged) {
+            self.lengthen_log(fault);
+        }
         self.disturb(server);
         self.add(self.now + length, Event::End { machine: server });
         Ok(())

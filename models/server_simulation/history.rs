@@ -4,8 +4,8 @@ mod workload;
 
 use crate::plan::Plan;
 use crate::violation::{
-    ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, QUOTA_HOLDS, REPLIES_FIT_REQUESTS,
-    Violation,
+    ACKNOWLEDGED_WRITES_SURVIVE, HISTORIES_ARE_LINEARIZABLE, PIPELINES_KEEP_THEIR_ORDER,
+    QUOTA_HOLDS, REPLIES_FIT_REQUESTS, Violation,
 };
 use workload::Anomaly;
 
@@ -18,7 +18,7 @@ impl Recorder {
     pub(crate) fn for_plan(plan: &Plan) -> Recorder {
         let mut recorder = Recorder::default();
         (recorder.longest, recorder.patience) = (plan.longest_value(), plan.patience());
-        recorder.transactions.is_enabled = true;
+        (recorder.transactions.is_enabled, recorder.pipelines.is_enabled) = (true, true);
         recorder
     }
 }
@@ -28,6 +28,7 @@ impl From<Anomaly> for Violation {
         match anomaly {
             Anomaly::NotLinearizable(why) => Violation::new(HISTORIES_ARE_LINEARIZABLE, why),
             Anomaly::LostWrite(why) => Violation::new(ACKNOWLEDGED_WRITES_SURVIVE, why),
+            Anomaly::OutOfOrder(why) => Violation::new(PIPELINES_KEEP_THEIR_ORDER, why),
             Anomaly::WrongRefusal(why) => Violation::new(QUOTA_HOLDS, why),
             Anomaly::WrongReply(why) => Violation::new(REPLIES_FIT_REQUESTS, why),
         }
@@ -153,6 +154,28 @@ mod tests {
         assert_eq!(exactly([failed(), discarded()]), Ok(true));
         for exact in [ExactWatches::None, ExactWatches::OfExistingKeys] {
             assert_eq!(watch_and_execute(exact, [Value::OK, Value::Null]), Ok(true));
+        }
+    }
+
+    /// Returns the verdict on the replies to the first two APPENDs of a pipeline.
+    fn append_twice(replies: [Value; 2]) -> Result<(), Anomaly> {
+        let (mut recorder, mut random) = (Recorder::default(), fastrand::Rng::with_seed(1));
+        recorder.pipelines.is_enabled = true;
+        let calls = std::iter::repeat_with(|| recorder.next_calls(1, &mut random, 0)).flatten();
+        let appends: Vec<_> = calls.filter(|(_, words)| words[0] == "APPEND").take(2).collect();
+        let mut answered = appends.into_iter().zip(replies);
+        answered.try_for_each(|((call, _), reply)| recorder.complete(call, reply, 1).map(drop))
+    }
+
+    #[test]
+    fn pipelines_out_of_order_are_found() {
+        let [doubt, refusal] = ["INDOUBT", "TRYAGAIN"].map(|code| Value::Error(code.into()));
+        let (one, two, three) = (Value::Integer(1), Value::Integer(2), Value::Integer(3));
+        for replies in [[&one, &three], [&doubt, &two], [&doubt, &three], [&refusal, &two]] {
+            assert_eq!(append_twice(replies.map(Value::clone)), Ok(()), "{replies:?}");
+        }
+        for replies in [[&three, &two], [&one, &two], [&refusal, &three], [&two, &three]] {
+            assert_eq!(check(append_twice(replies.map(Value::clone))), "PipelinesKeepTheirOrder");
         }
     }
 

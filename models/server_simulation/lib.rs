@@ -108,7 +108,7 @@
 //! 5. `changes` and `operator`: new servers take the places of others. `members`: the
 //!    configurations in force. `lifetimes`: machines that join, and that are gone.
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
-//!    other applications. `bursts`: reads that fill the queues.
+//!    other applications. `bursts`: reads that fill the queues, and writes that lengthen a log.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
 //!    of all checks. `doubts` and `deadlines`: how early and how late a key may expire.
 //!    `service`: how long a client may wait.

@@ -30,8 +30,8 @@ pub(crate) struct Reference {
 
 /// A store, and the value that the command at an index has written.
 #[derive(Clone)]
-struct ReferenceStore {
-    store: Store,
+pub(crate) struct ReferenceStore {
+    pub(crate) store: Store,
     written: Option<(Index, Bytes)>,
 }
 
@@ -108,12 +108,16 @@ impl Reference {
         self.earlier.insert(self.applied, self.machine.clone());
     }
 
-    /// Returns the store at an index, if that is committed.
-    pub(crate) fn store_at(&mut self, log: &CommittedLog, index: Index) -> Option<Store> {
+    /// Returns the store and the sessions at an index, if that is committed.
+    pub(crate) fn state_at(
+        &mut self,
+        log: &CommittedLog,
+        index: Index,
+    ) -> Option<Sessions<ReferenceStore>> {
         log.entries.get(..index.0 as usize)?;
         if index >= self.applied {
             self.advance(log, index);
-            return Some(self.machine.machine().store.clone());
+            return Some(self.machine.clone());
         }
         let (from, machine) = self.earlier.range(..=index).next_back()?;
         let mut machine = machine.clone();
@@ -122,6 +126,6 @@ impl Reference {
                 machine.apply(Index(at).next(), command);
             }
         }
-        Some(machine.machine().store.clone())
+        Some(machine)
     }
 }

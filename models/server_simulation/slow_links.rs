@@ -75,6 +75,15 @@ mod tests {
     use crate::plan::{FaultKind, Plan, SECOND};
     use crate::testing::{begin, calm_plan, started};
 
+    /// The reply to the large write is no success, and the next request would come after seconds.
+    #[test]
+    fn an_idle_client_does_not_wait_after_its_large_write() {
+        let (mut world, leader) = started(Plan { clients: 8, rate: 1, ..calm_plan() });
+        begin(&mut world, FaultKind::SlowLinks, leader, 2);
+        world.clients.iter_mut().for_each(|client| client.next_at = 20 * SECOND);
+        world.run(8 * SECOND, |_| false).expect("no violation");
+    }
+
     #[test]
     fn forwarded_large_write_crosses_two_slow_links_without_an_election() {
         let (mut world, leader) = started(Plan { buffer: 256 << 10, ..calm_plan() });

@@ -1,16 +1,19 @@
 //! Checks the stores of the servers against the reference.
 //!
 //! A server's store must equal the reference at the same index, with its keys, values, deadlines
-//! and time. So the check covers a single server, a server that lags, and a bug that all servers
+//! and time, and so must its sessions. So the check covers a single server, a server that lags, and a bug that all servers
 //! share.
 
+use crate::address::machine_of;
 use crate::clock::{SECOND, Time};
 use crate::deadlines::check_time;
 use crate::quota::check_refused_keys;
+use crate::reference::ReferenceStore;
 use crate::violation::{KEYS_EXPIRE, STORES_AGREE, Violation, WRITES_TAKE_EFFECT_ONCE};
 use crate::world::World;
 use quorate_core::{Index, ServerId};
 use quorate_kv::Store;
+use quorate_peers::forwarding::Sessions;
 
 /// The maximum number of comparisons in the fault phase. Each one reads all stores.
 const COMPARISONS: u64 = 60;
@@ -39,20 +42,31 @@ impl World {
 
     /// Compares the store of each server with the reference at the same index, and checks that no
     /// write up to there was executed twice.
-    fn compare_stores(&mut self) -> Result<(), Violation> {
+    pub(crate) fn compare_stores(&mut self) -> Result<(), Violation> {
         let stores = self.stores();
         let (reference, log) = (&mut self.reference, self.committed.lock());
         for (index, id, store) in stores {
             check_time(id, &store, log.exact_since, self.now)?;
             log.check_format("a snapshot", index, store.snapshot_version())?;
-            let why = match reference.store_at(&log, index) {
-                Some(expected) if expected == store => continue,
-                Some(expected) => format!(
+            let process = self.machines[machine_of(id)].process.as_mut();
+            let server = process.and_then(|process| process.server());
+            let runtime = server.map(|server| &server.runtime);
+            let has_other_sessions = |expected: &Sessions<ReferenceStore>| {
+                runtime
+                    .and_then(|runtime| runtime.read_machine(|own| own.has_sessions_of(expected)))
+                    == Some(false)
+            };
+            let why = match reference.state_at(&log, index) {
+                Some(expected) if expected.machine().store != store => format!(
                     "at index {index}, the store of {id} differs from the committed log: it has \
                      {}; expected {}",
                     summary(&store),
-                    summary(&expected)
+                    summary(&expected.machine().store)
                 ),
+                Some(expected) if has_other_sessions(&expected) => {
+                    format!("at index {index}, the sessions of {id} differ from the committed log")
+                }
+                Some(_) => continue,
                 None => format!("{id} has applied index {index}, which is not committed"),
             };
             return Err(Violation::new(STORES_AGREE, why));
@@ -84,8 +98,14 @@ impl World {
             let why = format!("{one} and {other} differ: applied {first} and {last}");
             return Err(Violation::new(STORES_AGREE, why));
         }
-        check_refused_keys(store, &self.recorder.refused)?;
+        self.check_refused_keys()?;
         self.check_expiry(store)
+    }
+
+    /// Checks that no store has a key whose only write the quota has refused.
+    pub(crate) fn check_refused_keys(&mut self) -> Result<(), Violation> {
+        let stores = self.stores();
+        stores.iter().try_for_each(|(.., store)| check_refused_keys(store, &self.recorder.refused))
     }
 
     /// Returns whether any server has a key with a deadline.

@@ -91,10 +91,14 @@ impl Thresholds {
             let random = fastrand::Rng::with_seed(plan.seed ^ 0xbf58_476d_1ce4_e5b9);
             let mut chooser = Chooser { random, chosen: Vec::new() };
             thresholds.choose_snapshots(plan, &mut chooser);
-            thresholds.choose_queues(plan, &mut chooser);
+            if plan.has_short_queues {
+                thresholds.choose_queues(plan, &mut chooser);
+            }
             thresholds.choose_others(plan, &mut chooser);
             thresholds.choose_store(plan, &mut chooser);
-            thresholds.choose_budget(plan, &mut chooser);
+            if plan.has_short_queues {
+                thresholds.choose_budget(plan, &mut chooser);
+            }
             thresholds.chosen = chooser.chosen;
         }
         thresholds

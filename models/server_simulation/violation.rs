@@ -77,6 +77,8 @@ pub(crate) const COPIES_ARE_REFUSED: &str = "CopiesAreRefused";
 pub(crate) const QUOTA_HOLDS: &str = "QuotaHolds";
 /// No entry or snapshot needs a later version than the cluster has.
 pub(crate) const NEW_FORMATS_WAIT: &str = "NewFormatsWait";
+/// The commands of a pipeline take effect in their order, and at most once.
+pub(crate) const PIPELINES_KEEP_THEIR_ORDER: &str = "PipelinesKeepTheirOrder";
 
 /// The names of all checks, with a sentence about each.
 pub const ALL_CHECKS: &[(&str, &str)] = &[
@@ -107,6 +109,7 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (COPIES_ARE_REFUSED, "a second process does not displace a server that answers"),
     (QUOTA_HOLDS, "a quota bounds the store, and refuses only growth, without an effect"),
     (NEW_FORMATS_WAIT, "no entry or snapshot needs a later version than the cluster has"),
+    (PIPELINES_KEEP_THEIR_ORDER, "the commands of a pipeline take effect in order, and once"),
 ];
 
 /// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.

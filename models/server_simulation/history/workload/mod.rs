@@ -4,16 +4,19 @@
 //! change every few seconds, which keeps the search for a linearization short. Other requests write
 //! a key only once, and each acknowledged write must be found at the end.
 //!
-//! The keys for transactions and deadlines have a history of their own ([`transactions`]).
+//! The keys for transactions and deadlines have a history of their own ([`transactions`]). The order
+//! within a connection has its own check ([`pipelines`]).
 //!
 //! `tests/cluster` includes this module to run the same workload on real processes, without making
 //! it public API. So it does no I/O, reads no clock, and imports nothing from its own crate.
 
+mod pipelines;
 mod transactions;
 
 pub(crate) use transactions::ClockErrors;
 
 use Anomaly::WrongReply;
+use pipelines::{PipelineCall, Pipelines};
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{Bytes, KeyValue, Request, Response, bytes};
 use quorate_linearizability::{BUDGET, History, Object, OperationId, Verdict, check};
@@ -66,6 +69,8 @@ pub(crate) enum Call {
     Shared(OperationId),
     /// An operation on the keys for transactions and deadlines.
     Transaction(TransactionCall),
+    /// A command of a pipeline whose order is checked.
+    Pipeline(PipelineCall),
     /// A command that no history contains, and its reply.
     Status(&'static str),
     /// The only write of a key.
@@ -76,6 +81,13 @@ pub(crate) enum Call {
     Check { from: usize, count: usize },
 }
 
+impl Call {
+    /// Returns whether a server answers without the others.
+    pub(crate) fn is_local(&self) -> bool {
+        matches!(self, Call::Echo(_)) || matches!(self, Call::Pipeline(call) if call.is_local())
+    }
+}
+
 /// A result that correct servers cannot produce.
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) enum Anomaly {
@@ -83,6 +95,8 @@ pub(crate) enum Anomaly {
     NotLinearizable(String),
     /// An acknowledged write is missing.
     LostWrite(String),
+    /// A reply contradicts the earlier commands of its pipeline.
+    OutOfOrder(String),
     /// A reply does not fit its request.
     WrongReply(String),
     /// The quota has refused a request that cannot grow the store.
@@ -95,6 +109,7 @@ pub(crate) struct Recorder {
     /// The operations on shared keys.
     pub(crate) history: History<Request, Response>,
     pub(crate) transactions: TransactionRecorder,
+    pub(crate) pipelines: Pipelines,
     /// The keys that were written once, and their values.
     pub(crate) acknowledged: Vec<(String, String)>,
     /// The keys whose only write the quota has refused.
@@ -122,8 +137,12 @@ impl Recorder {
         random: &mut fastrand::Rng,
         now: Time,
     ) -> Calls {
-        match random.u8(..3) {
-            0 => self.transactions.next_calls(client, random, now),
+        match random.u8(..24) {
+            0..8 => self.transactions.next_calls(client, random, now),
+            8 if self.pipelines.is_enabled => {
+                self.next += 1;
+                self.pipelines.next_calls(client, &format!("{client}-{}", self.next), random)
+            }
             _ => vec![self.next_call(client, random, now)],
         }
     }
@@ -231,7 +250,14 @@ impl Recorder {
                 self.transactions.fail(call, may_have_effect);
                 return Ok(false);
             }
+            (Call::Pipeline(call), Some(may_have_effect)) => {
+                self.pipelines.fail(call, may_have_effect).map_err(WrongReply)?;
+                return Ok(false);
+            }
             (_, Some(_)) => return Ok(false),
+            (Call::Pipeline(call), None) => {
+                self.pipelines.complete(call, &reply).map_err(Anomaly::OutOfOrder)?;
+            }
             (Call::Transaction(call), None) => {
                 self.transactions.complete(call, reply, now).map_err(WrongReply)?;
             }
@@ -283,6 +309,13 @@ impl Recorder {
             ("EXECABORT", Call::Transaction(call)) if self.transactions.has_failed_watch(*call) => {
             }
             (_, Call::Transaction(_)) if why.contains("needs cluster version") => {}
+            // An earlier copy of the command may have had an effect.
+            (code @ ("NOSESSION" | "ERR"), Call::Pipeline(call)) if call.is_in_session() => {
+                if code == "NOSESSION" {
+                    self.pipelines.end_session();
+                }
+                return Ok(true);
+            }
             _ => return Err(WrongReply(answered())),
         }
         Ok(false)
@@ -292,6 +325,7 @@ impl Recorder {
         match call {
             Call::Shared(id) => self.history.get(*id).is_some_and(|shared| may_grow(&shared.op)),
             Call::Transaction(call) => self.transactions.may_grow(*call),
+            Call::Pipeline(call) => call.may_grow(),
             Call::Once { .. } | Call::Status("OK") => true,
             Call::Status(_) | Call::Echo(_) | Call::Check { .. } => false,
         }
