@@ -76,7 +76,7 @@ fn move_away(cluster: &mut Cluster, index: usize) -> Ports {
 
 #[test]
 fn any_set_of_servers_restarts_at_new_addresses() {
-    let mut cluster = HARNESS.start("moves", 3);
+    let mut cluster = HARNESS.with_failover().start("moves", 3);
     set(&cluster, 0, "first");
     // The settings of the others have the old addresses.
     move_away(&mut cluster, 1);
@@ -129,7 +129,7 @@ pub(crate) fn start_on_all_addresses(cluster: &mut Cluster, index: usize, more: 
 
 #[test]
 fn wildcards_heal_and_advertised_names_stay_unresolved() {
-    let mut cluster = HARNESS.prepare("wildcards", 3, &[]);
+    let mut cluster = HARNESS.with_failover().prepare("wildcards", 3, &[]);
     (0..3).for_each(|index| start_on_all_addresses(&mut cluster, index, &["--init"]));
     cluster.leader();
     wait_until_listed(&cluster, "127.0.0.1");
@@ -173,7 +173,7 @@ fn a_name_in_peer_listen_gives_way_to_member_move() {
 #[test]
 fn a_dead_server_is_replaced_at_its_own_address() {
     for has_wildcard in [false, true] {
-        let mut cluster = HARNESS.prepare("same_address", 3, &[]);
+        let mut cluster = HARNESS.with_failover().prepare("same_address", 3, &[]);
         // n3 dies before there is a leader, so the log keeps its first address.
         let first = [&PASSIVE[..], &["--init"]].concat();
         (0..2).for_each(|index| cluster.start_server(index, &first));
@@ -226,8 +226,8 @@ fn live_servers(cluster: &Cluster, index: usize) -> String {
 /// The leader dies, and the server with its id in another cluster of the same name takes all of its
 /// addresses. The followers wait for it, so they keep naming it. `program` runs the servers.
 pub(crate) fn commands_check_who_answers(name: &str, program: Option<&Path>) {
-    let mut ours = HARNESS.prepare(name, 3, &[]);
-    let mut theirs = HARNESS.concurrent().prepare(&format!("{name}_other"), 1, &[]);
+    let mut ours = HARNESS.with_failover().prepare(name, 3, &[]);
+    let mut theirs = HARNESS.with_failover().concurrent().prepare(&format!("{name}_other"), 1, &[]);
     for cluster in [&mut ours, &mut theirs] {
         cluster.programs.extend((0..3).filter_map(|index| Some((index, program?.to_owned()))));
     }

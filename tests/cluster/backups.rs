@@ -99,7 +99,7 @@ pub(crate) fn restore(cluster: &Cluster, index: usize, file: &Path) {
 fn backup_of_a_cluster_starts_a_new_one() {
     let folder = HARNESS.directory("backup_files");
     let file = folder.join("orders.backup");
-    let old = HARNESS.start("backup_old", 3);
+    let old = HARNESS.with_failover().start("backup_old", 3);
     for number in 0..100 {
         // The next backup has every write that was acknowledged, also if a follower is asked.
         let words = ["SET", &format!("key {number}"), "paid"];
@@ -112,7 +112,7 @@ fn backup_of_a_cluster_starts_a_new_one() {
     request(&old, 0, &["SET", "key 0", "after the backup"]);
     drop(old);
 
-    let mut new = HARNESS.prepare("backup_new", 3, &[]);
+    let mut new = HARNESS.with_failover().prepare("backup_new", 3, &[]);
     (0..3).for_each(|index| restore(&new, index, &file));
     (0..3).for_each(|index| new.start_server(index, &[]));
     new.leader();

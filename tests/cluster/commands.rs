@@ -10,7 +10,7 @@ use std::thread;
 
 #[test]
 fn status_describes_a_running_server() {
-    let mut cluster = HARNESS.concurrent().start_with("status", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.with_failover().concurrent().start_with("status", 3, &ONE_LEADER);
     let (leader, term) = cluster.leader_after(0);
     for index in 0..3 {
         let address = format!("127.0.0.1:{}", cluster.ports[index].clients);

@@ -10,7 +10,7 @@ use std::process::Command;
 
 /// Stops all servers, copies their directories to a cluster with other ports, and starts them again.
 fn copy_of(original: &mut Cluster, name: &str) -> Cluster {
-    let mut copy = HARNESS.concurrent().prepare(name, 3, &[]);
+    let mut copy = HARNESS.with_failover().concurrent().prepare(name, 3, &[]);
     copy.ports.resize_with(original.ports.len(), Ports::free);
     copy.servers.resize_with(original.ports.len(), || None);
     let running: Vec<usize> = original.running().collect();
@@ -40,7 +40,7 @@ fn reports(cluster: &Cluster, index: usize, text: &str) -> bool {
 
 /// Copies a cluster in which n4 has replaced n3. Release 3afe2dd0 leaves no file `peers`.
 fn a_copied_cluster_stays_apart(name: &str, has_history: bool) {
-    let mut original = HARNESS.start(name, 3);
+    let mut original = HARNESS.with_failover().start(name, 3);
     let (n4, at) = (original.join(), original.ports[0].clients);
     wait_until_serving(&original, n4);
     must_succeed(&format!("member replace 3 {} --at {at}", original.server_at(n4)));
@@ -87,7 +87,7 @@ fn a_copy_of_directories_without_a_history_never_reaches_the_original() {
 
 #[test]
 fn a_second_process_displaces_only_a_server_that_does_not_answer() {
-    let mut original = HARNESS.start("duplicated", 3);
+    let mut original = HARNESS.with_failover().start("duplicated", 3);
     let mut copy = copy_of(&mut original, "duplicated_copy");
     let second = |cluster: &Cluster| {
         format!(
@@ -145,9 +145,9 @@ fn a_second_process_displaces_only_a_server_that_does_not_answer() {
 
 #[test]
 fn a_restored_copy_is_another_cluster() {
-    let mut original = HARNESS.start("restored_original", 3);
+    let mut original = HARNESS.with_failover().start("restored_original", 3);
     set(&original, 0, "original");
-    let mut copy = HARNESS.concurrent().prepare("restored_copy", 1, &[]);
+    let mut copy = HARNESS.with_failover().concurrent().prepare("restored_copy", 1, &[]);
     let (file, data) = (copy.directory.join("backup"), copy.data(0));
     let (file, data) = (file.display(), data.display());
     must_succeed(&format!("backup {} {file}", original.ports[0].clients));

@@ -23,7 +23,7 @@ fn a_server_stops_on_a_full_disk_and_restarts_with_free_space() {
     let disk = PathBuf::from(disk);
     let ballast = disk.join("ballast");
     fs::write(&ballast, vec![1; BALLAST]).expect("enough space");
-    let mut cluster = HARNESS.prepare("full_disk", 3, &["--segment-bytes", "64K"]);
+    let mut cluster = HARNESS.with_failover().prepare("full_disk", 3, &["--segment-bytes", "64K"]);
     cluster.set_data_directory(SERVER, disk.join("n3"));
     cluster.start_all();
     let options = LoadOptions {

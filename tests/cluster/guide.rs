@@ -43,7 +43,7 @@ fn as_on_the_page(line: &str, cluster: &Cluster) -> String {
 fn commands_of_the_guide_change_the_membership() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/guide/change_the_servers.md");
     let examples = examples(&std::fs::read_to_string(page).expect("the page"));
-    let mut cluster = HARNESS.start("guide", 3);
+    let mut cluster = HARNESS.with_failover().start("guide", 3);
     let first = cluster.ports[0].clients.to_string();
     wait_until("all servers are ready", || run(&["status", "--check", &first]).0 == Some(0));
     let mut started = Vec::new();

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 #[test]
 fn elections_and_connections_are_logged() {
-    let mut cluster = HARNESS.concurrent().start_with("lines", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.with_failover().concurrent().start_with("lines", 3, &ONE_LEADER);
     let (leader, term) = cluster.leader_after(0);
     let (name, follower) = (format!("n{}", leader + 1), (leader + 1) % 3);
     let begins = format!(" INFO  {name} quorate {} serves clients on ", env!("CARGO_PKG_VERSION"));
@@ -32,7 +32,7 @@ fn elections_and_connections_are_logged() {
 
 #[test]
 fn every_server_logs_membership_changes() {
-    let mut cluster = HARNESS.start("membership_lines", 3);
+    let mut cluster = HARNESS.with_failover().start("membership_lines", 3);
     let version = format!("the cluster version is now {NEWEST_VERSION}");
     (0..3).for_each(|index| cluster.wait_for_line(index, &version));
     let new = cluster.join();

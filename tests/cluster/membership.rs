@@ -31,7 +31,7 @@ fn get(cluster: &Cluster, index: usize, key: &str) -> Value {
 
 #[test]
 fn an_empty_disk_does_not_replace_the_old_one() {
-    let mut cluster = HARNESS.start("empty_disk", 3);
+    let mut cluster = HARNESS.with_failover().start("empty_disk", 3);
     set(&cluster, 0, "order", "new");
     // Only the first two servers have this write.
     cluster.kill(2);
@@ -60,7 +60,7 @@ fn an_empty_disk_does_not_replace_the_old_one() {
 
 #[test]
 fn settings_with_other_servers_have_no_effect_after_the_start() {
-    let mut cluster = HARNESS.start("other_servers", 3);
+    let mut cluster = HARNESS.with_failover().start("other_servers", 3);
     set(&cluster, 0, "order", "paid");
     for more in [
         &["--peer", "4=127.0.0.1:1", "--peer", "5=127.0.0.1:1"][..],
@@ -75,7 +75,7 @@ fn settings_with_other_servers_have_no_effect_after_the_start() {
 
 #[test]
 fn a_server_without_peers_does_not_become_leader() {
-    let mut cluster = HARNESS.prepare("no_peers", 3, &[]);
+    let mut cluster = HARNESS.with_failover().prepare("no_peers", 3, &[]);
     (0..2).for_each(|index| cluster.start_server(index, &["--init"]));
     // No initial member accepts commands until all of them run.
     wait_until("n1 names the missing member", || {
@@ -166,7 +166,7 @@ pub(crate) fn complete(cluster: &Cluster, command: &str) -> Vec<String> {
 
 #[test]
 fn a_dead_server_is_replaced() {
-    let mut cluster = HARNESS.start("replaced", 3);
+    let mut cluster = HARNESS.with_failover().start("replaced", 3);
     set(&cluster, 0, "order", "paid");
     cluster.kill(2);
     let new = cluster.join();
@@ -211,7 +211,7 @@ fn a_dead_server_is_replaced() {
 
 #[test]
 fn servers_are_added_moved_and_removed() {
-    let mut cluster = HARNESS.start_with("changed", 1, &ONE_LEADER);
+    let mut cluster = HARNESS.with_failover().start_with("changed", 1, &ONE_LEADER);
     set(&cluster, 0, "order", "paid");
     for (command, expected) in [
         ("MEMBER REMOVE 1", "ERR n1 is the last server with a vote"),

@@ -1,6 +1,6 @@
 //! The memory of real servers: the quota, the budget, and their warnings.
 
-use crate::harness::{HARNESS, LONG_REQUESTS, run};
+use crate::harness::{HARNESS, run};
 use crate::observe::{metrics, readiness, status};
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, piped, wait_until};
@@ -39,7 +39,7 @@ pub(crate) fn limits_replies(cluster: &Cluster, index: usize) -> bool {
 /// Writes 500 kB. Returns `false` if the store is full.
 fn fits(cluster: &Cluster, key: usize) -> bool {
     let (key, value) = (key.to_string(), "v".repeat(500_000));
-    match cluster.connect(0).request_until_done(&["SET", &key, &value], &["TRYAGAIN", "INDOUBT"]) {
+    match cluster.connect(0).request(&["SET", &key, &value]).expect("a reply") {
         Value::Error(error) if error.starts_with("OOM command not allowed") => false,
         reply => {
             assert_eq!(reply, Value::OK);
@@ -50,7 +50,7 @@ fn fits(cluster: &Cluster, key: usize) -> bool {
 
 #[test]
 fn an_old_version_only_warns_and_a_store_above_its_quota_opens() {
-    let mut cluster = HARNESS.prepare("quota", 1, &LONG_REQUESTS);
+    let mut cluster = HARNESS.prepare("quota", 1, &[]);
     cluster.start_server(0, &["--init", "--max-memory", "1M", "--hold-version"]);
     cluster.leader();
     assert!((0..3).all(|key| fits(&cluster, key)));
@@ -69,7 +69,7 @@ fn an_old_version_only_warns_and_a_store_above_its_quota_opens() {
 
 #[test]
 fn followers_warn_too() {
-    let mut cluster = HARNESS.prepare("quota_warnings", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.prepare("quota_warnings", 3, &[]);
     (0..3).for_each(|server| cluster.start_server(server, &["--init", "--max-memory", "1M"]));
     cluster.leader();
     assert!((0..2).all(|key| fits(&cluster, key)));
@@ -79,11 +79,11 @@ fn followers_warn_too() {
 
 #[test]
 fn a_transaction_of_100_000_commands_fits_the_default_budget_and_a_small_quota() {
-    let mut cluster = HARNESS.prepare("long_transaction", 1, &LONG_REQUESTS);
+    let mut cluster = HARNESS.prepare("long_transaction", 1, &[]);
     cluster.start_server(0, &["--init", "--max-memory", "1M"]);
     cluster.leader();
     let mut client = cluster.connect(0);
-    client.request_until_done(&["SET", "n", "0"], &["TRYAGAIN", "INDOUBT"]);
+    client.request(&["SET", "n", "0"]).expect("a reply");
     let pipeline = format!("MULTI\r\n{}EXEC\r\n", "INCR n\r\n".repeat(100_000));
     client.stream.write_all(pipeline.as_bytes()).expect("the server reads");
     let reply = (0..100_002).fold(Value::Null, |_, _| client.receive().expect("a reply"));
@@ -94,7 +94,7 @@ fn a_transaction_of_100_000_commands_fits_the_default_budget_and_a_small_quota()
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
 fn by_default_a_limited_server_warns_and_then_refuses() {
-    let mut cluster = HARNESS.prepare("automatic_quota", 1, &LONG_REQUESTS);
+    let mut cluster = HARNESS.prepare("automatic_quota", 1, &[]);
     cluster.launcher = limited::<128>;
     cluster.start_all();
     cluster.wait_for_line(0, "the memory limit is too low for the worst case");
@@ -106,14 +106,14 @@ fn by_default_a_limited_server_warns_and_then_refuses() {
     cluster.wait_for_line(0, "writes that grow it get OOM");
     assert!(!(keys - 1..=keys).all(|key| fits(&cluster, key)));
     assert!(metric("quorate_quota_refusals", "_total") > 0.0);
-    cluster.connect(0).request_until_done(&["DEL", "0", "1"], &["TRYAGAIN", "INDOUBT"]);
+    cluster.connect(0).request(&["DEL", "0", "1"]).expect("a reply");
     assert!(fits(&cluster, keys));
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
 fn the_limit_of_kept_replies_waits_for_the_version() {
-    let mut cluster = HARNESS.prepare("held_budget", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.prepare("held_budget", 3, &[]);
     cluster.launcher = limited::<1024>;
     for options in [&["--init", "--hold-version"][..], &[]] {
         (0..3).for_each(|server| cluster.start_server(server, options));
@@ -131,7 +131,9 @@ fn the_limit_of_kept_replies_waits_for_the_version() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
 fn a_failing_snapshot_is_a_problem_and_a_full_log_refuses_writes() {
-    let mut cluster = HARNESS.prepare("failing_snapshots", 1, &["--max-memory", "1M"]);
+    // A full log refuses a write after half of the request timeout.
+    let options = ["--max-memory", "1M", "--request-timeout", "3s"];
+    let mut cluster = HARNESS.prepare("failing_snapshots", 1, &options);
     cluster.launcher = limited::<128>;
     cluster.start_all();
     let obstacle = cluster.data(0).join("snapshot-obstacle.snap");

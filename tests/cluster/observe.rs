@@ -98,7 +98,7 @@ fn shown(metrics: &Metrics) -> BTreeMap<String, [String; 4]> {
 
 #[test]
 fn all_metrics_are_documented() {
-    let cluster = HARNESS.concurrent().start_with("metrics_documented", 3, &ONE_LEADER);
+    let cluster = HARNESS.concurrent().start("metrics_documented", 3);
     let (leader, follower) = (cluster.leader(), (cluster.leader() + 1) % 3);
     let documented = documented();
     assert!(documented.len() > 40, "too few metrics in the table");
@@ -148,9 +148,7 @@ fn the_text_format_describes_the_same_samples() {
 
 #[test]
 fn metrics_count_requests() {
-    // An election would change the counts.
-    let patient = ["--election-min", "5s", "--election-max", "6s"];
-    let cluster = HARNESS.concurrent().start_with("metrics_count", 3, &patient);
+    let cluster = HARNESS.concurrent().start("metrics_count", 3);
     let (leader, term) = cluster.leader_after(0);
     let follower = (leader + 1) % 3;
     let ports = [leader, follower].map(|index| cluster.http_port(index));
@@ -295,7 +293,7 @@ fn the_status_page_agrees_with_info() {
 
 #[test]
 fn a_server_without_a_majority_is_healthy_but_not_ready() {
-    let mut cluster = HARNESS.concurrent().start_with("readiness", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.with_failover().concurrent().start_with("readiness", 3, &ONE_LEADER);
     let leader = cluster.leader();
     let port = cluster.http_port(leader);
     wait_until("the server is ready", || get(port, "/readyz").code == 200);
@@ -351,7 +349,7 @@ fn a_full_log_is_announced_and_makes_the_leader_unready() {
 
 #[test]
 fn an_isolated_follower_is_healthy_but_not_ready() {
-    let mut cluster = HARNESS.start("readiness_follower", 3);
+    let mut cluster = HARNESS.with_failover().start("readiness_follower", 3);
     let (leader, alone) = wait_for(|| {
         let leader = cluster.leader();
         let alone = (leader + 1) % 3;

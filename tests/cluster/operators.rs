@@ -59,7 +59,7 @@ fn spawn(arguments: &[&str]) -> Process {
 
 #[test]
 fn a_replacement_that_never_starts_does_not_stop_the_others() {
-    let mut cluster = HARNESS.start("never_starts", 3);
+    let mut cluster = HARNESS.with_failover().start("never_starts", 3);
     let new = cluster.join();
     cluster.wait_for_line(new, "serves clients");
     let (at, n4) = (port(&cluster, 0), cluster.server_at(new));
@@ -103,7 +103,7 @@ fn a_replacement_that_never_starts_does_not_stop_the_others() {
 
 #[test]
 fn status_shows_all_servers_also_when_some_are_down() {
-    let mut cluster = HARNESS.concurrent().start_with("status_all", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.with_failover().concurrent().start_with("status_all", 3, &ONE_LEADER);
     let leader = cluster.leader();
     let down = (leader + 1) % 3;
     cluster.kill(down);
@@ -121,7 +121,7 @@ fn status_shows_all_servers_also_when_some_are_down() {
 
 #[test]
 fn refusals_say_what_to_do() {
-    let mut cluster = HARNESS.start_with("refusals", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.with_failover().start_with("refusals", 3, &ONE_LEADER);
     let at = port(&cluster, 0);
     let refuse = |command: &str, part: &str| {
         let words: Vec<&str> = command.split(' ').chain(["--at", &at]).collect();

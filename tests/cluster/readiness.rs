@@ -1,6 +1,6 @@
 //! Readiness and `quorate status --check` during a rolling restart.
 
-use crate::harness::{HARNESS, ONE_LEADER, run};
+use crate::harness::{HARNESS, run};
 use crate::observe::{metrics, readiness, status};
 use quorate_kv::resp::Value;
 use quorate_support::{Cluster, wait_for, wait_until};
@@ -17,7 +17,7 @@ pub(crate) fn wait_for_check(cluster: &Cluster, index: usize, code: i32, text: &
 
 #[test]
 fn a_restarted_server_is_ready_only_when_it_has_caught_up() {
-    let mut cluster = HARNESS.prepare("ready_when_caught_up", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.prepare("ready_when_caught_up", 3, &[]);
     cluster.use_proxies(1);
     cluster.start_all();
     let leader = cluster.leader();
@@ -27,7 +27,7 @@ fn a_restarted_server_is_ready_only_when_it_has_caught_up() {
     wait_for_check(&cluster, leader, 1, &format!("n{} is down", late + 1));
     let (mut client, value) = (cluster.connect(leader), "v".repeat(20_000));
     for _ in 0..20 {
-        let reply = client.request_until_done(&["SET", "k", &value], &["TRYAGAIN", "INDOUBT"]);
+        let reply = client.request(&["SET", "k", &value]).expect("a reply");
         assert_eq!(reply, Value::OK);
     }
     wait_until("a majority is enough", || readiness(&cluster, other).0 == 200);
@@ -53,7 +53,7 @@ fn a_restarted_server_is_ready_only_when_it_has_caught_up() {
 
 #[test]
 fn probes_do_not_grow_the_log() {
-    let cluster = HARNESS.concurrent().start_with("idle_probes", 2, &ONE_LEADER);
+    let cluster = HARNESS.concurrent().start("idle_probes", 2);
     let both = |field: &str| -> u64 {
         (0..2).filter_map(|index| status(&cluster, index).pointer(field)?.as_u64()).sum()
     };

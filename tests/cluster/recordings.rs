@@ -32,7 +32,7 @@ pub(crate) fn audit_report(cluster: &Cluster) -> serde_json::Value {
 
 #[test]
 fn recordings_are_audited_and_damage_is_refused() {
-    let mut cluster = HARNESS.prepare("recordings", 3, &[]);
+    let mut cluster = HARNESS.with_failover().prepare("recordings", 3, &[]);
     cluster.is_recorded = true;
     cluster.start_all();
     let leader = cluster.leader();

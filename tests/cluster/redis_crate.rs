@@ -129,8 +129,7 @@ fn pipelines(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
 
 #[test]
 fn all_servers_support_both_protocol_versions() {
-    let options = [&ONE_LEADER[..], &LONG_REQUESTS].concat();
-    let cluster = HARNESS.start_with("redis_crate", 3, &options);
+    let cluster = HARNESS.start("redis_crate", 3);
     for version in [2, 3] {
         for (index, port) in ports(&cluster).into_iter().enumerate() {
             let prefix = format!("{version}:{index}");
@@ -164,7 +163,7 @@ fn is_in_doubt(error: &RedisError) -> bool {
 fn unknown_and_failed_writes_have_different_errors() {
     // Each request without a leader takes this long.
     let options = [&ONE_LEADER[..], &["--request-timeout", "1s"]].concat();
-    let cluster = HARNESS.start_with("redis_crate_doubt", 3, &options);
+    let cluster = HARNESS.with_failover().start_with("redis_crate_doubt", 3, &options);
     let leader = cluster.leader();
     let mut connection = connect(cluster.ports[leader].clients, 3).expect("connected");
     wait_until("the cluster works", || connection.set::<_, _, ()>("counted", 0).is_ok());
@@ -193,7 +192,7 @@ fn unknown_and_failed_writes_have_different_errors() {
 
 #[test]
 fn only_connections_to_the_killed_leader_end() {
-    let mut cluster = HARNESS.start_with("redis_crate_kill", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.with_failover().start_with("redis_crate_kill", 3, &LONG_REQUESTS);
     let (leader, term) = cluster.leader_after(0);
     let port = cluster.ports[leader].clients;
     let follower = cluster.ports[(leader + 1) % 3].clients;
@@ -242,7 +241,7 @@ fn repeat(connection: &mut Option<Connection>, port: u16, command: &redis::Cmd) 
 #[test]
 fn repeated_writes_count_once() {
     const WRITES: u64 = 300;
-    let mut cluster = HARNESS.start_with("redis_crate_once", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.with_failover().start_with("redis_crate_once", 3, &LONG_REQUESTS);
     let leader = cluster.leader();
     let port = cluster.ports[leader].clients;
     // The writer must not finish before the last restart.

@@ -3,7 +3,7 @@
 //! `cargo xtask test redis-tools redis-py ioredis` installs these programs and runs the ignored
 //! tests.
 
-use crate::harness::{HARNESS, LONG_REQUESTS, ONE_LEADER};
+use crate::harness::{HARNESS, ONE_LEADER};
 use quorate_support::{Cluster, Ports, Process, Signal, TIMEOUT, signal, wait_until};
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -37,7 +37,7 @@ fn port(cluster: &Cluster, index: usize) -> String {
 #[test]
 #[ignore = "needs the program redis-cli"]
 fn redis_cli_works_with_all_servers() {
-    let cluster = HARNESS.start_with("redis_cli", 3, &ONE_LEADER);
+    let cluster = HARNESS.start("redis_cli", 3);
     let leader = cluster.leader();
     for index in 0..3 {
         let port = port(&cluster, index);
@@ -86,7 +86,7 @@ fn redis_cli_works_with_all_servers() {
 #[test]
 #[ignore = "needs the program redis-cli"]
 fn redis_cli_sends_long_pipelines() {
-    let cluster = HARNESS.start_with("redis_cli_pipe", 3, &LONG_REQUESTS);
+    let cluster = HARNESS.start("redis_cli_pipe", 3);
     let follower = (cluster.leader() + 1) % 3;
     let lines: String = (0..20_000).map(|number| format!("INCRBY piped {number}\r\n")).collect();
     let output = run("redis-cli", &["-p", &port(&cluster, follower), "--pipe"], lines.as_bytes());
@@ -124,7 +124,7 @@ fn redis_cli_shows_statistics_and_big_keys() {
 #[ignore = "needs the program redis-benchmark"]
 fn redis_benchmark_ends_without_errors() {
     const TESTS: &str = "ping_inline,ping_mbulk,set,get,incr,mset";
-    let cluster = HARNESS.start_with("redis_benchmark", 3, &LONG_REQUESTS);
+    let cluster = HARNESS.start("redis_benchmark", 3);
     for index in 0..3 {
         let port = port(&cluster, index);
         for more in [&["-c", "20"][..], &["-c", "5", "-P", "32"], &["-c", "5", "-P", "16", "-3"]] {
@@ -206,7 +206,7 @@ fn ioredis_works_with_its_defaults() {
 /// Runs a script as a client of a cluster. Returns the number of its checks.
 fn run_script(name: &str, mut command: Command, script: &str, options: &[&str]) -> u32 {
     let script = format!("{}/tests/cluster/{script}", env!("CARGO_MANIFEST_DIR"));
-    let mut cluster = HARNESS.prepare(name, 3, options);
+    let mut cluster = HARNESS.with_failover().prepare(name, 3, options);
     // The default timeout of a server must suit those of the libraries.
     let timeout = cluster.options.iter().position(|option| option == "--request-timeout");
     let timeout = timeout.expect("an option of the harness");

@@ -88,7 +88,7 @@ fn missing_files_and_used_ports_are_reported() {
 
 #[test]
 fn servers_of_another_cluster_are_refused() {
-    let mut cluster = HARNESS.start_with("other_cluster", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.with_failover().start_with("other_cluster", 3, &LONG_REQUESTS);
     let leader = cluster.leader();
     let other = (leader + 1) % 3;
     cluster.wait_for_line(other, "serves clients");
@@ -170,7 +170,7 @@ pub(crate) fn prevent_snapshots(cluster: &Cluster, index: usize) -> PathBuf {
 #[test]
 fn a_full_log_refuses_writes_but_not_reads() {
     let options = [&LONG_REQUESTS[..], &["--max-log-bytes", "1M"]].concat();
-    let mut cluster = HARNESS.start_with("limit", 3, &options);
+    let mut cluster = HARNESS.with_failover().start_with("limit", 3, &options);
     (0..3).for_each(|index| drop(prevent_snapshots(&cluster, index)));
     let value = "x".repeat(100_000);
     let mut client = cluster.connect(cluster.leader());

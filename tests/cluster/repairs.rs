@@ -69,7 +69,7 @@ fn replace(cluster: &mut Cluster, old: usize) -> usize {
 
 #[test]
 fn survivors_begin_a_new_cluster() {
-    let mut old = HARNESS.start_with("survivors_old", 3, &SHORT_LOG);
+    let mut old = HARNESS.with_failover().start_with("survivors_old", 3, &SHORT_LOG);
     let leader = old.leader();
     let (behind, lost) = ((leader + 1) % 3, (leader + 2) % 3);
     // The logs begin after snapshots.
@@ -82,7 +82,7 @@ fn survivors_begin_a_new_cluster() {
     old.kill(lost);
     let (recent, stale) = (old.data(leader), old.data(behind));
 
-    let mut new = HARNESS.concurrent().prepare("survivors_new", 2, &SHORT_LOG);
+    let mut new = HARNESS.with_failover().concurrent().prepare("survivors_new", 2, &SHORT_LOG);
     assert_refused(restore(&[&stale, &recent], &new, 0), 69, &["stop its server first"]);
     old.kill(leader);
     let before = [files(&recent), files(&stale)];
@@ -145,7 +145,7 @@ fn unusable_survivors_are_refused_with_a_remedy() {
 #[test]
 fn a_damaged_server_is_replaced_although_the_snapshot_of_the_leader_is_damaged_too() {
     let options = [&SHORT_LOG[..], &ONE_LEADER].concat();
-    let mut cluster = HARNESS.start_with("damaged_snapshot", 3, &options);
+    let mut cluster = HARNESS.with_failover().start_with("damaged_snapshot", 3, &options);
     let (leader, value) = (cluster.leader(), "value".repeat(20_000));
     // The leader keeps the entries of its last snapshot in memory, but not those of earlier ones.
     let mut snapshots = BTreeSet::new();
@@ -175,7 +175,7 @@ fn a_damaged_server_is_replaced_although_the_snapshot_of_the_leader_is_damaged_t
 
 #[test]
 fn a_follower_whose_disk_went_back_in_time_is_reported_and_replaced() {
-    let mut cluster = HARNESS.start_with("rolled_back", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.start("rolled_back", 3);
     let leader = cluster.leader();
     let (follower, name) = ((leader + 1) % 3, format!("n{}", (leader + 1) % 3 + 1));
     cluster.kill(follower);
@@ -209,7 +209,7 @@ fn a_follower_whose_disk_went_back_in_time_is_reported_and_replaced() {
 
 #[test]
 fn a_follower_that_cannot_reach_its_leader_is_not_ready() {
-    let mut cluster = HARNESS.prepare("one_way", 3, &ONE_LEADER);
+    let mut cluster = HARNESS.prepare("one_way", 3, &[]);
     cluster.use_proxies(1);
     cluster.start_all();
     let leader = cluster.leader();

@@ -50,7 +50,7 @@ pub(crate) fn replace(
 fn replaced_servers_lose_nothing() {
     let (count, seed) = (setting("QUORATE_REPLACEMENTS", 6), setting("QUORATE_SEED", 1));
     let mut random = fastrand::Rng::with_seed(seed);
-    let mut cluster = HARNESS.prepare("replacements", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.with_failover().prepare("replacements", 3, &LONG_REQUESTS);
     cluster.is_recorded = true;
     cluster.start_all();
     let options = LoadOptions {

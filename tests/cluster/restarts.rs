@@ -1,6 +1,6 @@
 //! Restarts of a leader under load. It hands over first, so that clients notice little.
 
-use crate::harness::{HARNESS, LONG_REQUESTS, ONE_LEADER};
+use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
 use quorate_support::{Client, TIMEOUT};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -60,8 +60,7 @@ impl Seen {
 
 #[test]
 fn a_leader_hands_over_before_it_stops() {
-    let options = [&ONE_LEADER[..], &LONG_REQUESTS].concat();
-    let mut cluster = HARNESS.start_with("restarts", 3, &options);
+    let mut cluster = HARNESS.start("restarts", 3);
     let seen = Arc::new(Seen::default());
     let client = |port: u16| -> JoinHandle<()> {
         let seen = Arc::clone(&seen);

@@ -59,14 +59,14 @@ fn cluster_with_certificates_serves_users_and_operators_only() {
     refused(client.request(&["GET", "k"]).expect("a reply"), "NOAUTH");
     refused(client.request(&["AUTH", "reader", "wrong"]).expect("a reply"), "WRONGPASS");
     assert_eq!(client.request(&["AUTH", "reader", "secret"]).expect("a reply"), Value::OK);
-    assert_eq!(client.request_until_done(&["GET", "k"], &["TRYAGAIN"]), Value::Null);
+    assert_eq!(client.request(&["GET", "k"]).expect("a reply"), Value::Null);
     refused(client.request(&["SET", "k", "v"]).expect("a reply"), "NOPERM");
 
     // The user may write on this server after a change of the file.
     let file = folder.join("n2/users");
     fs::write(&file, users(&folder, &format!("reader write {SECRET}"))).expect("written");
     wait_until("the user may write", || {
-        client.request_until_done(&["SET", "k", "v"], &["TRYAGAIN", "INDOUBT"]) == Value::OK
+        client.request(&["SET", "k", "v"]).expect("a reply") == Value::OK
     });
     // New certificates are used without a restart, also between servers.
     cluster.certify(0..3);

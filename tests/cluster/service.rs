@@ -30,7 +30,7 @@ fn ask(cluster: &Cluster, index: usize, words: &[&str]) -> Value {
 
 #[test]
 fn one_command_line_bootstraps_restarts_and_replaces_servers() {
-    let mut cluster = HARNESS.prepare("init_if_empty", 3, &[]);
+    let mut cluster = HARNESS.with_failover().prepare("init_if_empty", 3, &[]);
     (0..3).for_each(|index| start(&mut cluster, index));
     assert_eq!(ask(&cluster, 0, &["SET", "order", "paid"]), Value::OK);
     cluster.leader();

@@ -32,7 +32,7 @@ fn a_large_write_causes_no_election_and_delays_no_read() {
     // On a busy machine, a debug build needs longer for 4 MiB than the usual election timeout.
     let options =
         ["--election-min", "700ms", "--election-max", "800ms", "--request-timeout", "20s"];
-    let mut cluster = HARNESS.prepare("slow_links", 3, &options);
+    let mut cluster = HARNESS.with_failover().prepare("slow_links", 3, &options);
     cluster.is_recorded = true;
     cluster.use_proxies(1);
     cluster.start_all();

@@ -33,7 +33,7 @@ fn servers_live_longer_than_their_logs() {
     const WRITES: usize = 500;
     // The writes are three times as long as the limit.
     let options = [["--max-log-bytes", "8M"], LONG_REQUESTS].concat();
-    let mut cluster = HARNESS.start_with("snapshots", 3, &options);
+    let mut cluster = HARNESS.with_failover().start_with("snapshots", 3, &options);
     let leader = cluster.leader();
     let away = (leader + 1) % 3;
     cluster.kill(away);
@@ -90,7 +90,8 @@ fn receive_until(cluster: &mut Cluster, index: usize, offset: u64) -> (PathBuf, 
 fn transfer_resumes_after_a_restart_of_the_follower() {
     const WRITES: usize = 160;
     const PART: u64 = 8 << 20;
-    let mut cluster = HARNESS.start_with("transfer", 3, &["--max-log-bytes", "40M"]);
+    let mut cluster =
+        HARNESS.with_failover().start_with("transfer", 3, &["--max-log-bytes", "40M"]);
     let leader = cluster.leader();
     let away = (leader + 1) % 3;
     cluster.kill(away);

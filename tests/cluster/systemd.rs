@@ -29,7 +29,7 @@ struct Machines(Cluster);
 
 impl Machines {
     fn new(name: &str) -> Machines {
-        Machines(HARNESS.prepare(name, 4, &[]))
+        Machines(HARNESS.with_failover().prepare(name, 4, &[]))
     }
 
     /// Replaces the paths and addresses of the page by those of the test.

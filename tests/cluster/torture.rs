@@ -103,7 +103,7 @@ impl Torture {
     /// Starts the servers and the clients. Servers of the previous release are not recorded,
     /// because the audit repeats steps of this one.
     fn begin(seed: u64, previous: Option<&Path>, journal: Option<Journal>) -> Torture {
-        let mut cluster = HARNESS.prepare(&format!("torture_{seed}"), 3, OPTIONS);
+        let mut cluster = HARNESS.with_failover().prepare(&format!("torture_{seed}"), 3, OPTIONS);
         cluster.use_proxies(seed);
         cluster.is_recorded = previous.is_none();
         let programs = previous.map(|program| [0, 1, 2].map(|index| (index, program.to_owned())));

@@ -11,12 +11,12 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use quorate_core::ServerId;
 use quorate_kv::resp::Value;
 use quorate_peers::certificates::{certified_name, operator_name};
-use quorate_support::{Client, Cluster, LONG_REQUESTS, TIMEOUT, info, wait_for};
+use quorate_support::{Client, Cluster, TIMEOUT, info, wait_for};
 use std::{fs, io};
 
 /// Prepares a cluster whose directory holds the stored files of a release.
 fn prepare(release: &Release, test: &str, count: usize) -> Cluster {
-    let cluster = HARNESS.prepare(&release.scratch(test), count, &LONG_REQUESTS);
+    let cluster = HARNESS.prepare(&release.scratch(test), count, &[]);
     release.unpack(cluster.directory.clone());
     cluster
 }

@@ -5,7 +5,7 @@ use crate::{HARNESS, assert_same, source};
 use quorate_kv::commands::COMMANDS;
 use quorate_kv::resp::{self, Value};
 use quorate_kv::{Bytes, Command, Failure, Query, Reply, Store};
-use quorate_support::{Client, ONE_LEADER};
+use quorate_support::Client;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_commands.md"));
 
@@ -139,10 +139,9 @@ fn subcommands_and_replies_are_those_of_a_server() {
 
 #[test]
 fn info_has_the_fields_of_a_leader_and_a_follower() {
-    let cluster = HARNESS.start_with("info", 2, &ONE_LEADER);
+    let cluster = HARNESS.start("info", 2);
     let leader = cluster.leader();
-    let reply =
-        cluster.connect(leader).request_until_done(&["SET", "a", "1"], &["TRYAGAIN", "INDOUBT"]);
+    let reply = cluster.connect(leader).request(&["SET", "a", "1"]).expect("a reply");
     assert_eq!(reply, Value::OK);
     let mut actual = Vec::new();
     for server in [0, 1] {

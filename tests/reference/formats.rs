@@ -97,7 +97,7 @@ fn files_of_a_server() {
     cluster.is_recorded = true;
     cluster.start_all();
     let set = ["SET", "greeting", "hello", "PXAT", &(1_u64 << 50).to_string()];
-    assert_eq!(cluster.connect(0).request_until_done(&set, &["TRYAGAIN", "INDOUBT"]), Value::OK);
+    assert_eq!(cluster.connect(0).request(&set).expect("a reply"), Value::OK);
     output(&cluster.directory, &format!("backup {} backup", cluster.client_ports()[0]), 0);
     cluster.stop(0);
 

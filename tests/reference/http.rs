@@ -3,7 +3,7 @@
 use crate::fields::Fields;
 use crate::page::{Page, code};
 use crate::{HARNESS, assert_same, source};
-use quorate_support::{ONE_LEADER, TIMEOUT};
+use quorate_support::TIMEOUT;
 use serde_json::Value;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
@@ -23,7 +23,7 @@ fn get(port: u16, path: &str) -> (String, String) {
 
 #[test]
 fn routes_and_status_are_those_of_a_cluster() {
-    let cluster = HARNESS.start_with("http", 2, &ONE_LEADER);
+    let cluster = HARNESS.start("http", 2);
     let port = cluster.http_port(cluster.leader());
 
     let (_, index) = get(port, "/");

@@ -57,8 +57,8 @@ impl Client {
         self.receive()
     }
 
-    /// Repeats a command while its error has one of these prefixes. An election on a busy machine
-    /// can cause such errors at any time.
+    /// Repeats a command while its error has one of these prefixes. It is for tests of failover,
+    /// in which an election can cause such errors at any time.
     pub fn request_until_done(&mut self, words: &[&str], again: &[&str]) -> Value {
         let start = Instant::now();
         loop {

@@ -6,15 +6,19 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// A busy machine should cause no elections, and requests must end before the test does.
+/// The options of all tests. Requests must end before the test does.
 const OPTIONS: &str = "--segment-bytes 1M --heartbeat 50ms --election-min 300ms \
     --election-max 600ms --request-timeout 3s";
 
-/// Keeps the leader through a stall of a second, for the tests that depend on its identity or term.
-/// The first election also waits for this timeout.
+/// The further options of tests without a failover. The first election comes early. After it, a busy
+/// machine causes no election, and no request expires. So these tests need no retries.
+const STABLE: [&str; 4] = ["--leader-patience", "10", "--request-timeout", "20s"];
+
+/// Keeps the leader through a stall of a second, for the tests of failover that also depend on its
+/// identity or term. The first election also waits for this timeout.
 pub const ONE_LEADER: [&str; 4] = ["--election-min", "1500ms", "--election-max", "2s"];
 
-/// Lets requests outlast an election, which can take 8 s after a sync of a second.
+/// Lets the requests in a test of failover outlast an election on a slow disk.
 pub const LONG_REQUESTS: [&str; 2] = ["--request-timeout", "20s"];
 
 /// Waits until no other test of this program runs a cluster. The machine may have only two cores.
@@ -33,18 +37,25 @@ pub struct Harness {
     program: &'static str,
     root: &'static str,
     is_concurrent: bool,
+    has_failover: bool,
 }
 
 impl Harness {
     /// Creates a harness for the binary at `program`. Tests keep their files below `root`.
     pub const fn new(program: &'static str, root: &'static str) -> Harness {
-        Harness { program, root, is_concurrent: false }
+        Harness { program, root, is_concurrent: false, has_failover: false }
     }
 
     /// Returns a harness whose clusters run beside others, without the [`cluster_lock`]. It suits
     /// tests that mostly wait for a timer of the server, and that no election can disturb.
     pub const fn concurrent(self) -> Harness {
         Harness { is_concurrent: true, ..self }
+    }
+
+    /// Returns a harness whose servers notice a missing server within a second. A busy machine can
+    /// then cause an election at any time.
+    pub const fn with_failover(self) -> Harness {
+        Harness { has_failover: true, ..self }
     }
 
     /// Returns the command `quorate`, with pipes for its standard streams.
@@ -77,7 +88,8 @@ impl Harness {
     pub fn prepare(self, name: &str, count: usize, options: &[&str]) -> Cluster {
         let lock = (!self.is_concurrent).then(cluster_lock);
         let mut cluster = Cluster::new(self.program.into(), self.directory(name), count);
-        let options = OPTIONS.split(' ').chain(options.iter().copied());
+        let stable = STABLE.into_iter().filter(|_| !self.has_failover);
+        let options = OPTIONS.split(' ').chain(stable).chain(options.iter().copied());
         cluster.options = options.map(String::from).collect();
         cluster.lock = lock;
         cluster

@@ -89,7 +89,7 @@ fn increment(connection: &mut Connection, count: i64) -> i64 {
 
 #[test]
 fn acknowledged_writes_survive_the_end_of_their_leader() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_with_failover(3);
     let mut count = 0;
     for _ in 0..4 {
         let leader = cluster.leader();
@@ -120,7 +120,7 @@ fn acknowledged_writes_survive_the_end_of_their_leader() {
 
 #[test]
 fn commands_without_a_majority_end_with_an_error() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_with_failover(3);
     let leader = cluster.leader();
     assert_eq!(cluster.connect(leader).ask("SET k v"), Value::OK);
     for place in (0..3).filter(|place| *place != leader) {

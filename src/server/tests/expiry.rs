@@ -65,7 +65,7 @@ fn all_servers_notice_a_clock_that_is_fast() {
 
 #[test]
 fn keys_expire_after_the_end_of_their_leader() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_with_failover(3);
     let leader = cluster.leader();
     let mut connection = cluster.connect(leader);
     assert_eq!(connection.ask("SET lock one NX PX 3000"), Value::OK);

@@ -20,7 +20,7 @@ fn has_prefix(reply: &Value, prefix: &str) -> bool {
 
 #[test]
 fn a_transaction_takes_effect_once_and_its_watch_survives_a_failover() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_with_failover(3);
     let leader = cluster.leader();
     let [mut one, mut other] = [1, 2].map(|step| cluster.connect((leader + step) % 3));
     let exec = format!("ONCE {} 1 0 EXEC", session(&mut one));
@@ -88,7 +88,7 @@ fn a_retry_without_a_kept_reply_may_have_had_an_effect() {
 
 #[test]
 fn readonly_waits_until_the_store_is_rebuilt() {
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start_with_failover(3);
     let read =
         |cluster: &Cluster| pipeline(&mut cluster.connect(0), ["READONLY", "GET k"])[1].clone();
     assert_eq!(cluster.connect(cluster.leader()).ask("SET k v"), Value::OK);

@@ -94,7 +94,7 @@ fn live(seed: u64, length: Duration, previous: &Path, journal: &Journal) -> Valu
     // Only one cluster runs at a time.
     drop(torture);
     journal.event("backups", "restore the backup in a new cluster");
-    let mut restored = HARNESS.prepare("endurance_restored", 3, &[]);
+    let mut restored = HARNESS.with_failover().prepare("endurance_restored", 3, &[]);
     (0..3).for_each(|index| restore(&restored, index, &file));
     (0..3).for_each(|index| restored.start_server(index, &[]));
     restored.leader();

@@ -26,7 +26,8 @@ const OBSTACLE: &str = "snapshot-obstacle.snap";
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs a limit of the data segment")]
 fn no_client_aborts_a_server_with_a_small_quota() {
-    let mut cluster = HARNESS.prepare("greedy_clients", 3, &["--max-memory", "32M"]);
+    let mut cluster =
+        HARNESS.with_failover().prepare("greedy_clients", 3, &["--max-memory", "32M"]);
     cluster.launcher = limited::<400>;
     run(cluster, 1, Duration::ZERO);
 }
@@ -34,7 +35,7 @@ fn no_client_aborts_a_server_with_a_small_quota() {
 #[test]
 #[ignore = "runs for any time: cargo xtask torture --memory"]
 fn no_client_aborts_a_server_with_default_settings() {
-    let mut cluster = HARNESS.prepare("greedy_clients_long", 3, &[]);
+    let mut cluster = HARNESS.with_failover().prepare("greedy_clients_long", 3, &[]);
     (cluster.options, cluster.launcher) = (Vec::new(), limited::<1024>);
     run(cluster, number("QUORATE_SEED"), Duration::from_secs(60 * number("QUORATE_MINUTES")));
 }

@@ -36,7 +36,7 @@ fn servers_are_upgraded_and_downgraded_under_load() {
 
 /// Each release forwards large replies for the other, and no log has a rule of version 4.
 fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
-    let mut cluster = HARNESS.prepare("mixed_budget", 3, &LONG_REQUESTS);
+    let mut cluster = HARNESS.with_failover().prepare("mixed_budget", 3, &LONG_REQUESTS);
     cluster.launcher = limited::<1024>;
     cluster.programs.insert(0, previous.to_owned());
     cluster.start_all();
@@ -51,7 +51,7 @@ fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
 
 /// Upgrades and downgrades a cluster that the previous release holds at version 1.
 fn a_held_version_rises_only_at_the_end(previous: &Path) {
-    let mut cluster = HARNESS.prepare("held_version", 3, &["--hold-version"]);
+    let mut cluster = HARNESS.with_failover().prepare("held_version", 3, &["--hold-version"]);
     cluster.programs.extend((0..3).map(|index| (index, previous.to_owned())));
     cluster.start_all();
     let transaction = |cluster: &Cluster, index| {
@@ -90,7 +90,7 @@ fn a_held_version_rises_only_at_the_end(previous: &Path) {
 /// previous release. Each release starts from snapshots of the other, and fetches them. Then the
 /// version rises, if this release has a newer one.
 fn a_held_version_keeps_the_way_back(previous: &Path) {
-    let mut cluster = HARNESS.prepare("way_back", 3, &["--max-log-bytes", "4M"]);
+    let mut cluster = HARNESS.with_failover().prepare("way_back", 3, &["--max-log-bytes", "4M"]);
     cluster.programs.extend((0..3).map(|index| (index, previous.to_owned())));
     cluster.start_all();
     let before = version(&cluster, 0);

@@ -30,6 +30,7 @@ use quorate_core::{Addresses, ServerId};
 use quorate_peers::network::Event;
 use quorate_replica::Config;
 use quorate_replica::startup::{Progress, Startup};
+use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
 use quorate_server::{ClientSettings, KvServer, LogCommand};
 use quorate_wal::Recovered;
@@ -39,6 +40,7 @@ use std::io;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::mpsc::{Receiver, Sender};
+use std::time::Duration;
 use std::time::Instant;
 
 /// Run one server of a cluster
@@ -64,6 +66,9 @@ pub(crate) struct ServeArguments {
     /// Stop also at the end of standard input
     #[arg(long)]
     stop_on_eof: bool,
+    /// For tests: keep a leader for this many seconds longer than the election timeout
+    #[arg(long, hide = true, default_value_t = 0)]
+    leader_patience: u16,
     #[command(flatten)]
     settings: Settings,
 }
@@ -197,8 +202,17 @@ fn serve(
     );
     let lost_log = LostLog::new(identity.id, connected.recovered.log.last_index());
     let observer = Box::new(connection_observer(&clients, lost_log.clone(), sender));
-    let node =
-        KvServer::start_connected(runtime, clients, client_port, connected, recorder, observer);
+    let patience = Duration::from_secs(arguments.leader_patience.into());
+    let clock = SystemClock::new().with_leader_patience(patience);
+    let node = KvServer::start_connected(
+        runtime,
+        clients,
+        client_port,
+        connected,
+        clock,
+        recorder,
+        observer,
+    );
     let node = node.map_err(failures::not_started)?;
     if let Some(bytes) = settings.max_input_bytes {
         node.set_max_input(bytes);

@@ -32,14 +32,25 @@ pub(crate) struct Cluster {
     pub(crate) servers: Vec<Option<KvServer>>,
     starts: u64,
     settings: ClientSettings,
+    has_failover: bool,
 }
 
 impl Cluster {
+    /// Starts servers that keep their first leader, even on a busy machine.
     pub(crate) fn start(count: usize) -> Cluster {
         Cluster::start_with(count, ClientSettings::default())
     }
 
     pub(crate) fn start_with(count: usize, settings: ClientSettings) -> Cluster {
+        Cluster::launch(count, settings, false)
+    }
+
+    /// Starts servers that notice a missing leader or majority within two seconds.
+    pub(crate) fn start_with_failover(count: usize) -> Cluster {
+        Cluster::launch(count, ClientSettings::default(), true)
+    }
+
+    fn launch(count: usize, settings: ClientSettings, has_failover: bool) -> Cluster {
         let listeners: Vec<(TcpListener, TcpListener)> =
             (0..count).map(|_| (listen("127.0.0.1:0"), listen("127.0.0.1:0"))).collect();
         let address = |listener: &TcpListener| listener.local_addr().expect("it is bound");
@@ -49,6 +60,7 @@ impl Cluster {
             servers: (0..count).map(|_| None).collect(),
             starts: 0,
             settings,
+            has_failover,
         };
         for (place, listeners) in listeners.into_iter().enumerate() {
             cluster.start_server_on(place, listeners);
@@ -71,17 +83,15 @@ impl Cluster {
         let others = self.addresses.iter().zip(&ids).filter(|(_, other)| **other != id);
         let others = others.map(|((address, _), other)| (*other, address.to_string())).collect();
         let voters = Configuration::new(ids.iter().copied().collect()).expect("few enough");
-        let mut config = Config::new(id, voters);
-        // A busy machine must not cause an election.
-        config.timing.election_min = Duration::from_millis(600);
-        config.timing.election_max = Duration::from_millis(1200);
+        let config = Config::new(id, voters);
+        let patience = Duration::from_millis(if self.has_failover { 600 } else { 10_000 });
         let mesh = quorate_peers::Config::new(identity(&ids, id, incarnation), others);
         let mesh = MeshThread::new(mesh, for_peers).expect("the configuration is valid");
         let disk = &self.disks[place];
         let environment = Environment {
             storage: disk.storage(),
             recovered: disk.recovered(),
-            clock: SystemClock::new(),
+            clock: SystemClock::new().with_leader_patience(patience),
             connect: quorate_replica::connect::<Machine>(mesh),
             incarnation,
             recorder: None,
