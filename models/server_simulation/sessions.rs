@@ -13,7 +13,7 @@ impl World {
     /// Opens sessions, and plans the next time. Servers get a few round trips to open theirs again.
     pub(crate) fn open_sessions_regularly(&mut self) {
         self.open_sessions();
-        let least = SECOND / 2 + 20 * (self.plan.sync.1 + self.plan.latency.1);
+        let least = SECOND / 2 + 20 * (self.plan.lasting_sync + self.plan.latency.1);
         let at = self.now + self.random.u64(least..4 * least);
         if at < self.plan.duration.as_nanos() as Time {
             self.add(at, Event::OpenSessions);

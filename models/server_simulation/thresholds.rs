@@ -8,8 +8,8 @@
 //! fault to reach it, and high enough for a healthy cluster to serve every client.
 
 use crate::address::machine_of;
-use crate::clock::{MILLISECOND, Time};
-use crate::plan::Plan;
+use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::plan::{Plan, SLOWEST_SYNC};
 use crate::random::between;
 use quorate_core::{Parameters, ServerId};
 use quorate_peers::forwarding::{Replicated, Sessions};
@@ -91,14 +91,12 @@ impl Thresholds {
             let random = fastrand::Rng::with_seed(plan.seed ^ 0xbf58_476d_1ce4_e5b9);
             let mut chooser = Chooser { random, chosen: Vec::new() };
             thresholds.choose_snapshots(plan, &mut chooser);
-            if plan.has_short_queues {
+            if plan.lasting_sync <= SLOWEST_SYNC {
                 thresholds.choose_queues(plan, &mut chooser);
             }
             thresholds.choose_others(plan, &mut chooser);
             thresholds.choose_store(plan, &mut chooser);
-            if plan.has_short_queues {
-                thresholds.choose_budget(plan, &mut chooser);
-            }
+            thresholds.choose_budget(plan, &mut chooser);
             thresholds.chosen = chooser.chosen;
         }
         thresholds
@@ -173,8 +171,10 @@ impl Thresholds {
 
     /// Chooses shares that the load fills in seconds. The store keeps its own quota.
     fn choose_budget(&mut self, plan: &Plan, chooser: &mut Chooser) {
-        let second = f64::from(plan.rate.max(10)) * ENTRY_MEMORY;
-        let Some(log) = chooser.choose("log memory", 3, second / 2.0, 8.0 * second) else {
+        // An eighth of this can be unapplied, and must hold the entries of two syncs.
+        let seconds = (16 * plan.lasting_sync).max(SECOND) as f64 / SECOND as f64;
+        let load = f64::from(plan.rate.max(10)) * ENTRY_MEMORY * seconds;
+        let Some(log) = chooser.choose("log memory", 3, load / 2.0, 8.0 * load) else {
             return;
         };
         let clients = plan.clients.max(1) as f64;
@@ -184,7 +184,7 @@ impl Thresholds {
             store: 0,
             log,
             unapplied: log / 4,
-            requests: share("request memory", 4e3, 16e3 * clients),
+            requests: share("request memory", 4e3 * seconds, 16e3 * clients * seconds),
             kept_replies: share("reply memory", 300.0 * clients, 30e3 * clients),
         });
     }
