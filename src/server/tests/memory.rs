@@ -152,9 +152,12 @@ fn commands_without_memory_are_refused_in_time_and_have_no_effect() {
     stalled.send(&encode(&set)[..99_000]);
     let mut probe = cluster.connect(0);
     wait_until("the turn is taken", || fails(&probe.ask("GET k"), "TRYAGAIN"));
+    // Later reads rely on this command, so it is never refused.
+    probe.send(&encode("READWRITE"));
     // An EXEC, a command that is still arriving, and the write behind it.
     client.send(&["EXEC", &format!("{set}2"), "SET k 3"].map(encode).concat());
     (0..3).for_each(|_| assert!(fails(&client.receive().expect("a reply"), "TRYAGAIN")));
+    assert_eq!(probe.receive(), Some(Value::OK));
     assert_eq!(client.ask("STRLEN k"), Value::Integer(100_000));
     drop(stalled);
     assert_eq!(client.ask(&set), Value::OK);

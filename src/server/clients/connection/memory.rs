@@ -33,6 +33,9 @@ const READS_WITHOUT_ALLOWANCE: usize = 64;
 /// The interval at which a connection looks whether others need the memory that it holds idly.
 const RECHECK: Duration = Duration::from_millis(100);
 
+/// The commands without which later ones would have another meaning.
+const NEVER_REFUSED: [&str; 5] = ["MULTI", "DISCARD", "READONLY", "READWRITE", "RESET"];
+
 const NO_MEMORY: &str =
     "TRYAGAIN other requests fill the memory of this server; the command had no effect";
 
@@ -238,8 +241,7 @@ impl<S: Stream> Connection<S> {
         let arguments =
             request.iter().map(|argument| ARGUMENT + argument.len() as u64).sum::<u64>();
         let transaction = if is_exec(&request) { 2 * state.transaction_bytes() as u64 } else { 0 };
-        // Without these two, later commands would have another meaning.
-        let is_needed = ["MULTI", "DISCARD"].iter().any(|name| has_word(&request, 0, name));
+        let is_needed = NEVER_REFUSED.iter().any(|name| has_word(&request, 0, name));
         let requests = REQUEST + arguments + transaction;
         let is_admitted = self.admit(requests + self.memory.expected, context);
         let gives_up = !is_admitted && self.memory.batch.requests == 0 && self.gives_up(context);
