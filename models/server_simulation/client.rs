@@ -184,12 +184,13 @@ impl Client {
 
     fn take_replies(&mut self, now: Time, recorder: &mut Recorder) -> Result<(), Violation> {
         let unfit = |why: String| Violation::new(REPLIES_FIT_REQUESTS, why);
-        let mut taken = 0;
+        let (mut taken, mut first_sent) = (0, None);
         while let Some((value, length)) = resp::decode(&self.input[taken..]).map_err(unfit)? {
             taken += length;
             let (call, sent) =
                 self.pending.pop_front().ok_or_else(|| unfit("there was no request".into()))?;
-            let waited = now - sent;
+            // Commands that are executed together share the timeout of the first.
+            let waited = now - *first_sent.get_or_insert(sent);
             let is_in_doubt = matches!(&value, Value::Error(why) if why.starts_with("INDOUBT "));
             if is_in_doubt && waited < recorder.patience {
                 let why = format!("after {} ms: {call:?}", waited / MILLISECOND);

@@ -131,7 +131,7 @@ impl Thresholds {
         lower("uncommitted entries", &mut uncommitted);
         parameters.max_uncommitted = uncommitted as u64;
         // A server drops heartbeats while its disk lags, so only fast disks may reach this limit.
-        if plan.sync.1 < 10 * MILLISECOND {
+        if plan.lasting_sync < 10 * MILLISECOND {
             lower("pending writes", &mut limits.pending_writes);
         }
         if let Some(batch) = chooser.choose("entries in a batch", 3, 1.0, 32.0 * clients) {
