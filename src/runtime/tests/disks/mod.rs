@@ -126,3 +126,18 @@ fn hung_follower_falls_silent_only_before_version_4() {
         assert_eq!(cluster.leader().is_some(), forwards_to.is_some());
     }
 }
+
+#[test]
+fn a_disk_that_stays_slow_is_not_hung_even_if_requests_expire() {
+    let mut cluster = Cluster::start(3, 1, |config| {
+        (config.founders.version, config.hold_version) = (3, true);
+        config.timing.request_timeout = Duration::from_millis(250);
+    });
+    let faults = Faults { down: vec![1], ..Faults::of(&[0, 0, 1200]) };
+    cluster.run(15_000, &faults);
+    let leader = cluster.leader().expect("a leader");
+    for _ in 0..100 {
+        cluster.run(100, &faults);
+        assert_eq!((cluster.leader(), cluster.nodes[2].client.problems()), (Some(leader), vec![]));
+    }
+}
