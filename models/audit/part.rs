@@ -3,7 +3,7 @@
 //! The transport halves such a message until its parts fit. The sender records the step that sent
 //! the whole message, and the receiver records the parts. Each part has consecutive entries of the
 //! whole. All but the last have no commit index beyond their last entry. A follower without memory
-//! for entries takes a part that has none.
+//! for entries, or with a slow disk, takes a part that has none.
 
 use crate::input::without_commands;
 use quorate_cluster::Envelope;

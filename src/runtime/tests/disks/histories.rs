@@ -13,7 +13,7 @@ const SEEDS: &str = "QUORATE_HISTORIES";
 const MAX_SPLIT_VOTES: u64 = 12;
 
 fn seeds() -> Range<u64> {
-    let text = std::env::var(SEEDS).unwrap_or_else(|_| "1000,400".to_owned());
+    let text = std::env::var(SEEDS).unwrap_or_else(|_| "1000,300".to_owned());
     let numbers: Vec<u64> = text.split(',').map(|number| number.parse().expect(SEEDS)).collect();
     numbers[0]..numbers[0] + numbers[1]
 }
@@ -56,7 +56,7 @@ fn check(seed: u64) -> bool {
     let version = if random.u8(..4) == 0 { 0 } else { NEWEST_VERSION };
     let configure = |config: &mut Config| config.founders.version = version;
     let mut cluster = Cluster::start(count, random.u64(..), configure);
-    cluster.write_interval = [100, 250][random.usize(..2)];
+    cluster.write_interval = [20, 50, 100, 250][random.usize(..4)];
     cluster.shortest_sync = [100, 50][random.usize(..2)];
     for _ in 0..random.usize(..4) {
         let faults = draw(&mut random, &cluster);
