@@ -34,9 +34,11 @@ pub(crate) fn signal(child: &Child, name: &str) {
 impl Run {
     pub(crate) fn of(output: &Output) -> Run {
         let stderr = String::from_utf8_lossy(&output.stderr);
-        // Progress depends on the speed of the machine.
+        // Progress, and the hints for slow runs, depend on the speed of the machine.
         let is_progress = |line: &&str| {
-            (line.contains(" s: ") && line.contains(" a second")) || line.starts_with("hint: ")
+            (line.contains(" s: ") && line.contains(" a second"))
+                || line.starts_with("hint: ")
+                || line.starts_with("this build is not optimised")
         };
         let stderr = stderr.lines().filter(|line| !is_progress(line));
         Run {

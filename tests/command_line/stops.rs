@@ -139,11 +139,9 @@ fn closed_output_is_no_error() {
             .spawn()
             .expect("the command was built");
         drop(child.stdout.take());
-        let mut stderr = String::new();
-        let mut errors = child.stderr.take().expect("the output is piped");
-        errors.read_to_string(&mut stderr).expect("the output is UTF-8");
-        assert_eq!(child.wait().expect("the process ends").code(), Some(code), "{arguments}");
-        assert_eq!(stderr.is_empty(), code == 0, "{arguments}: {stderr}");
+        let run = Run::of(&child.wait_with_output().expect("the process ends"));
+        assert_eq!(run.code, Some(code), "{arguments}");
+        assert_eq!(run.stderr.is_empty(), code == 0, "{arguments}: {}", run.stderr);
     }
 }
 
