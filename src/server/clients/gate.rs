@@ -31,15 +31,16 @@ impl Gate {
         self.queue.is_empty()
     }
 
-    /// Lets a connection grow to a size, in the share or with the turn. Otherwise, it must wait until
-    /// [`Gate::next`] names it.
-    pub(super) fn admit(&mut self, slot: usize, charge: &mut Charge, bytes: u64) -> bool {
+    /// Lets a connection hold `more` bytes, in the share or with the turn. Otherwise, it must wait
+    /// until [`Gate::next`] names it.
+    pub(super) fn admit(&mut self, slot: usize, charge: &mut Charge, held: u64, more: u64) -> bool {
         let is_first = self.queue.front().is_none_or(|first| *first == slot);
-        if charge.try_set(bytes) || is_first && charge.take_turn() {
+        if charge.try_set(held + more) || is_first && charge.take_turn() {
             self.leave(slot);
             return true;
         }
-        if self.needs.insert(slot, (charge.bytes(), bytes)).is_none() {
+        charge.set(held);
+        if self.needs.insert(slot, (charge.bytes(), held + more)).is_none() {
             self.queue.push_back(slot);
             self.budget.waiting.fetch_add(1, Ordering::Relaxed);
         }
@@ -55,7 +56,7 @@ impl Gate {
 
     /// Forgets a connection that no longer waits.
     pub(super) fn leave(&mut self, slot: usize) {
-        if self.needs.remove(&slot).is_some() {
+        if !self.is_empty() && self.needs.remove(&slot).is_some() {
             self.queue.retain(|waiting| *waiting != slot);
             self.budget.waiting.fetch_sub(1, Ordering::Relaxed);
         }
@@ -68,15 +69,15 @@ fn waiting_connections_get_the_turn_in_order() {
     budget.requests.set_limit(100_000);
     let (mut gate, mut charges) =
         (Gate::new(budget.clone()), [(); 4].map(|()| Charge::new(&budget.requests)));
-    let admitted = [0, 1, 3, 2].map(|slot| gate.admit(slot, &mut charges[slot], 50_000));
+    let admitted = [0, 1, 3, 2].map(|slot| gate.admit(slot, &mut charges[slot], 0, 50_000));
     assert_eq!(
         (admitted, gate.next(), budget.has_waiting()),
         ([true, true, false, false], None, true)
     );
     charges[1].end_turn(0);
-    assert!(!gate.admit(2, &mut charges[2], 50_000) && gate.next() == Some(3));
-    assert!(gate.admit(3, &mut charges[3], 50_000) && gate.next().is_none());
+    assert!(!gate.admit(2, &mut charges[2], 0, 50_000) && gate.next() == Some(3));
+    assert!(gate.admit(3, &mut charges[3], 0, 50_000) && gate.next().is_none());
     charges[0].set(0);
-    assert!(gate.next() == Some(2) && gate.admit(2, &mut charges[2], 50_000));
+    assert!(gate.next() == Some(2) && gate.admit(2, &mut charges[2], 0, 50_000));
     assert!(gate.is_empty() && !budget.has_waiting());
 }

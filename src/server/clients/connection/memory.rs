@@ -33,9 +33,6 @@ const READS_WITHOUT_ALLOWANCE: usize = 64;
 /// The interval at which a connection looks whether others need the memory that it holds idly.
 const RECHECK: Duration = Duration::from_millis(100);
 
-/// The commands without which later ones would have another meaning.
-const NEVER_REFUSED: [&str; 5] = ["MULTI", "DISCARD", "READONLY", "READWRITE", "RESET"];
-
 const NO_MEMORY: &str =
     "TRYAGAIN other requests fill the memory of this server; the command had no effect";
 
@@ -147,6 +144,12 @@ fn has_word(request: &Request<'_>, position: usize, word: &str) -> bool {
     request.get(position).is_some_and(|found| found.eq_ignore_ascii_case(word.as_bytes()))
 }
 
+/// Returns whether later commands would have another meaning without this one.
+fn is_needed(request: &Request<'_>) -> bool {
+    let names = ["MULTI", "DISCARD", "READONLY", "READWRITE", "RESET"];
+    names.iter().any(|name| has_word(request, 0, name))
+}
+
 /// Returns whether a command turns the transaction into a request.
 fn is_exec(request: &Request<'_>) -> bool {
     has_word(request, if has_word(request, 0, "ONCE") { 4 } else { 0 }, "EXEC")
@@ -164,8 +167,7 @@ impl<S: Stream> Connection<S> {
     fn admit(&mut self, more: u64, context: &mut LoopContext) -> bool {
         let holding = self.holding();
         let Holdings { charge, is_waiting, waited_until, waited, .. } = &mut self.memory;
-        charge.set(holding);
-        *is_waiting = !context.gate.admit(self.slot, charge, holding + more);
+        *is_waiting = !context.gate.admit(self.slot, charge, holding, more);
         *waited += waited_until.map_or(Duration::ZERO, |until| context.now - until);
         *waited_until = is_waiting.then_some(context.now);
         !*is_waiting
@@ -241,12 +243,11 @@ impl<S: Stream> Connection<S> {
         let arguments =
             request.iter().map(|argument| ARGUMENT + argument.len() as u64).sum::<u64>();
         let transaction = if is_exec(&request) { 2 * state.transaction_bytes() as u64 } else { 0 };
-        let is_needed = NEVER_REFUSED.iter().any(|name| has_word(&request, 0, name));
         let requests = REQUEST + arguments + transaction;
         let is_admitted = self.admit(requests + self.memory.expected, context);
         let gives_up = !is_admitted && self.memory.batch.requests == 0 && self.gives_up(context);
         self.memory.command.requests = if is_admitted { requests } else { 0 };
-        self.memory.is_refused = gives_up && !is_needed;
+        self.memory.is_refused = gives_up && !self.requests.peek().as_ref().is_some_and(is_needed);
         is_admitted || gives_up
     }
 

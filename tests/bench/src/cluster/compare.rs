@@ -96,10 +96,10 @@ fn settle(servers: &Servers) -> Result<Vec<Usage>, String> {
 
 fn load(clusters: &[Servers; 2], operation: Operation, data: Data) -> Result<(), String> {
     clusters.iter().try_for_each(|servers| fill_pipelined(servers, data, false))?;
-    // The numbers of clients, each with the pairs and the milliseconds of a sample. The rate of one
-    // client follows the scheduling of the machine, so it needs many short pairs.
+    // The numbers of clients, each with the pairs and the milliseconds of a sample. Rates follow the
+    // scheduling of the machine, so they need many short pairs. A large store must reach snapshots.
     let loads: &[_] =
-        if data == LARGE { &[(256, PAIRS, 5000)] } else { &[(256, PAIRS, 2000), (1, 101, 100)] };
+        if data == LARGE { &[(256, PAIRS, 5000)] } else { &[(256, 101, 200), (1, 101, 100)] };
     for &(clients, pairs, milliseconds) in loads {
         let until = Until::Time(Duration::from_millis(milliseconds));
         let pairs = alternate(pairs, |side| {
