@@ -1,8 +1,8 @@
 //! Checks the stores of the servers against the reference.
 //!
 //! A server's store must equal the reference at the same index, with its keys, values, deadlines
-//! and time, and so must its sessions. So the check covers a single server, a server that lags, and a bug that all servers
-//! share.
+//! and time, and so must its sessions. So the check covers a single server, a server that lags, and
+//! a bug that all servers share.
 
 use crate::address::machine_of;
 use crate::clock::{SECOND, Time};

@@ -1,7 +1,7 @@
 //! Servers under load in simulated time, with disks of any speed and cut links.
 
 use crate::common::{Journal, config, id};
-use quorate_core::{Envelope, Index, Message, ServerId, Term};
+use quorate_core::{Envelope, Index, ServerId, Term};
 use quorate_runtime::memory::{Disk, ManualClock, MemoryStorage, MemoryTransport, Network};
 use quorate_runtime::simulation::ManualServer;
 use quorate_runtime::{
@@ -83,14 +83,8 @@ impl Transport for Observed {
         self.1.lock().unwrap().sent.append(messages);
     }
 
-    /// As the transport of real servers does.
     fn without_entries(whole: &Envelope<u64>) -> Option<Envelope<u64>> {
-        let Message::AppendEntries { previous, commit_index, round, .. } = whole.message else {
-            return None;
-        };
-        let (entries, commit_index) = (Vec::new(), commit_index.min(previous.index));
-        let message = Message::AppendEntries { previous, entries, commit_index, round };
-        Some(Envelope { message, ..whole.clone() })
+        super::rewrite::without_entries(whole)
     }
 
     fn leader_changed(&mut self, leader: Option<ServerId>) {

@@ -2,6 +2,9 @@
 
 mod cluster;
 mod histories;
+#[allow(dead_code, reason = "the simulated transport needs one function of the real one")]
+#[path = "../../../peers/rewrite.rs"]
+mod rewrite;
 
 use crate::common::id;
 use cluster::{Cluster, Faults, HUNG};
