@@ -250,7 +250,7 @@ impl World {
     pub(crate) fn end_fault(&mut self, number: usize) -> Result<(), Violation> {
         let machine = &mut self.machines[number];
         if !machine.works() || machine.around.sync != self.plan.sync {
-            machine.recovered_at = self.now;
+            machine.recovered_at = machine.recovered_at.max(self.now);
         }
         let Some(fault) = machine.fault.take() else { return Ok(()) };
         tracing::info!("fault {} ends", fault.number);
@@ -267,6 +267,12 @@ impl World {
         match fault.kind {
             FaultKind::HungDisk | FaultKind::SlowingDisk { .. } => {
                 self.machines[number].process.iter_mut().for_each(|own| own.end_sync(self.now));
+            }
+            FaultKind::SlowDisk => {
+                // A sync that began during the fault stays slow.
+                let machine = &mut self.machines[number];
+                let end = machine.process.as_ref().and_then(|own| own.sync_end());
+                machine.recovered_at = machine.recovered_at.max(end.unwrap_or(0));
             }
             FaultKind::DamagedDisk => self.damage(number)?,
             FaultKind::NewAddress => self.machines[number].moves += 1,
@@ -316,8 +322,8 @@ impl World {
 
     /// Breaks all connections of a machine. Some of the bytes in flight still arrive.
     fn break_connections(&mut self, number: usize) {
-        self.machines[number].recovered_at = self.now;
-        let random = &mut self.machines[number].random;
+        let Machine { recovered_at, random, .. } = &mut self.machines[number];
+        *recovered_at = self.now.max(*recovered_at);
         let mut wires = self.network.wires();
         let ours = |direction: &Direction| wires.hosts(*direction).contains(&number);
         let all: Vec<Direction> = wires.directions().filter(ours).collect();

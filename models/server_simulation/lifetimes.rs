@@ -105,6 +105,8 @@ impl World {
                     client.leave(self.now, &mut self.recorder);
                 }
                 client.home = places[number % places.len()];
+                // The new server has promised nothing for the time before.
+                client.waits_since = client.waits_since.and(Some(self.now));
             }
         }
         (0..self.clients.len()).for_each(|client| self.plan_client(client));
