@@ -15,6 +15,7 @@
 //! | crate | content |
 //! |---|---|
 //! | [`quorate_replica`] | a state machine of your own, on real sockets and disks |
+//! | `quorate_testkit` | a check of that state machine under faults |
 //! | [`quorate_core`] | the protocol |
 //! | [`quorate_runtime`], [`quorate_wal`], [`quorate_peers`] | threads, log and connections |
 //! | [`quorate_cluster`], [`quorate_specification`] | the closed system, and its properties |

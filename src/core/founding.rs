@@ -288,12 +288,12 @@ impl fmt::Display for Conflict {
             Conflict::NotAMember { founders } => write!(
                 f,
                 "the initial members are {founders}, and this server is none of them; to add it, start it \
-                 with --join, or correct the address"
+                 with `Config::join`, or correct the address"
             ),
             Conflict::Replaced { server } => write!(
                 f,
                 "{server} has a new log and cannot take the place of the old one. The other servers \
-                 continue. Start this server with a new id and --join, and replace {server}: quorate \
+                 continue. Start this server with a new id and `Config::join`, and replace {server}: quorate \
                  member replace {} NEW=ADDRESS",
                 server.get()
             ),

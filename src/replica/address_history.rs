@@ -107,11 +107,11 @@ impl AddressHistory {
     pub(crate) fn warnings(&self, start: &Start<'_>, members: &[Member]) -> Vec<String> {
         let is_unnamed = |id| id != start.id && start.peers.iter().all(|(peer, _)| *peer != id);
         let warning = |Member { id, addresses, .. }: &Member| {
-            let (number, address) = (id.get(), &addresses.peers);
+            let address = &addresses.peers;
             (is_unnamed(*id) && self.overrides.replaces(*id, address)).then(|| {
                 format!(
                     "does not look for {id} at {address}, because the addresses in the settings have \
-                     changed; if {id} does not connect, name it in --peer {number}=ADDRESS"
+                     changed; if {id} does not connect, name its address in `Config::peers`"
                 )
             })
         };

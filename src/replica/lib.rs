@@ -34,11 +34,16 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! `tests/examples/counter_on_sockets.rs` runs three such processes and kills the leader.
+//! [`Replica::handle`] returns an asynchronous [`Handle`], which also changes the membership and saves
+//! backups. The replica reports elections, connections and problems through `tracing`. The crate
+//! `quorate-testkit` checks your state machine under faults.
+//!
+//! `tests/job-queue` is a whole service, with axum.
 //!
 //! # Reading order
-//! 1. [`Replica`]: the state machine with its server, log and connections.
-//! 2. `startup`: the steps of each start, from the log to the connections.
+//! 1. [`Replica`] and [`Handle`]. `linked_server`: their server, with its log and connections.
+//! 2. `startup`: the steps of each start, from the log to the connections. `log_messages`: what a
+//!    server reports.
 //! 3. `membership`: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
 //! 4. `Operator`: adds, replaces and removes servers while the cluster runs.
 //! 5. `address_keeper`: records the addresses of servers that have moved. `address_history`: keeps a
@@ -57,6 +62,10 @@ pub mod address_history;
 mod address_keeper;
 mod config;
 mod error;
+mod handle;
+mod linked_server;
+#[doc(hidden)]
+pub mod log_messages;
 #[doc(hidden)]
 pub mod membership;
 mod operator;
@@ -68,14 +77,23 @@ pub use config::Config;
 #[doc(hidden)]
 pub use config::{random_id, random_log_id};
 pub use error::OpenError;
+#[doc(hidden)]
+pub use handle::backup::last_session_of_backup;
+pub use handle::{Handle, HandleError};
+#[doc(hidden)]
+pub use linked_server::{LinkedServer, Parts, connect};
 pub use membership::MembershipError;
 pub use operator::Operation;
 #[doc(hidden)]
 pub use operator::Operator;
-pub use quorate_core::{Index, ServerId, Successor};
+pub use quorate_core::{Index, ServerId, Successor, Term};
 pub use quorate_peers::certificates::Certificates;
 pub use quorate_peers::forwarding::{Replicated, RequestError};
-pub use quorate_runtime::{ChangeError, ChangeProgress, ChangeResult, Frozen, StateMachine};
+pub use quorate_runtime::{
+    ChangeError, ChangeProgress, ChangeResult, Client, Error, Frozen, Limits, Problem, RoleName,
+    StateMachine, Status, Timing,
+};
+pub use quorate_wal::{Options as LogOptions, WalError};
 pub use replica::Replica;
-#[doc(hidden)]
-pub use replica::{Parts, connect};
+// The fields of these types lead to many more.
+pub use {quorate_core, quorate_peers, quorate_runtime, quorate_wal};

@@ -89,7 +89,7 @@ impl fmt::Display for MembershipError {
             MembershipError::Restored => f.write_str(
                 "join: the log begins with a backup; expected an empty one, because the cluster sends its \
                  own data; to join, choose another directory; to begin the restored cluster, name its \
-                 servers with their present ids in --peer on each of them, and leave out --join",
+                 servers with their present ids in `Config::peers` on each of them, and leave out `Config::join`",
             ),
             MembershipError::Founding(error) => write!(f, "{error}"),
             MembershipError::Joining(address, error) => {

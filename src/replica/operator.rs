@@ -11,10 +11,11 @@ use quorate_runtime::{
     ChangeError, ChangeProgress, ChangeResult, Client, Error, MemberChange, check_new_id,
     check_version,
 };
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// A request of an operator. Addresses are peer addresses: `host:port`.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Operation {
     /// Adds a server, which receives the log as a learner, without a vote.
     Add(ServerId, String),
@@ -106,7 +107,7 @@ impl<M: Replicated> Operator<M> {
                 if advertised != address && self.ask(id, &advertised, None).is_ok() =>
             {
                 Err(ChangeError::Refused(format!(
-                    "{id} advertises {advertised}; restart it with --peer-advertise {address}"
+                    "{id} advertises {advertised}; restart it with the advertised address {address}"
                 )))
             }
             _ => Ok(MemberChange::Move(id, moved.addresses)),
@@ -130,7 +131,7 @@ impl<M: Replicated> Operator<M> {
         listed: Option<&Member>,
     ) -> Result<Member, ChangeError> {
         let refuse = |why: String| ChangeError::Refused(format!("{id} at {address}: {why}"));
-        let start = "start it there with --join first";
+        let start = "start it there with `Config::join` first";
         let who = self.links.ask(address).map_err(|error| refuse(format!("{error}; {start}")))?;
         if who.id() != id {
             return Err(refuse(format!("{} runs there; correct the id or the address", who.id())));

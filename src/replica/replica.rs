@@ -1,80 +1,45 @@
 //! One replica of a state machine: the runtime with its log and its connections.
 
-use crate::address_keeper::AddressKeeper;
 use crate::config::Config;
 use crate::error::OpenError;
+use crate::handle::{Handle, backup};
+use crate::linked_server::{CommandOf, LinkedServer, Parts, connect};
+use crate::log_messages;
 use crate::operator::{Operation, Operator};
 use crate::startup::{Connected, Startup};
 use quorate_core::{Addresses, ServerId};
-use quorate_peers::forwarding::{
-    PacketOf, PeerLinks, PeerTransport, PendingBatch, Replicated, RequestError, Requests, Router,
-    SessionCommand, SessionReply, Sessions,
-};
-use quorate_peers::mesh::MeshThread;
-use quorate_peers::network::Connect;
+use quorate_peers::forwarding::{PeerLinks, Replicated, RequestError, Router, Sessions};
 use quorate_runtime::{
-    ChangeResult, Client, Clock, Error, Proposer, Recorder, Recovered, Server, StartError,
-    StateMachine, Storage, SystemClock,
+    ChangeResult, Client, Clock, Error, Proposer, StartError, Storage, SystemClock,
 };
 use std::net::TcpListener;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
-use std::time::{Duration, Instant};
+use std::path::Path;
+use std::sync::Arc;
 
-/// The commands in the log of a replica.
-type CommandOf<M> = <Sessions<M> as StateMachine>::Command;
-
-/// A replica that runs in this process. Dropping it stops it.
+/// A replica that runs in this process, with blocking calls. Dropping it stops it, unless a
+/// [`Handle`] is left.
 pub struct Replica<M: Replicated> {
-    server: Server<Sessions<M>>,
-    links: Arc<PeerLinks<Sessions<M>>>,
-    /// The time limit of a request.
-    timeout: Duration,
-    /// A pool of idle routers for blocking requests.
-    callers: Mutex<Vec<Caller<M>>>,
-    _addresses: AddressKeeper,
-}
-
-/// A router for a thread that waits for its requests.
-struct Caller<M: Replicated> {
-    router: Router<M>,
-    /// Receives a message when there is something to poll.
-    woken: mpsc::Receiver<()>,
-}
-
-/// The parts of a replica, real or simulated.
-pub struct Parts<M: Replicated, S, K> {
-    /// The state machine in its initial state. The log is applied to it.
-    pub machine: M,
-    /// The log.
-    pub storage: S,
-    /// The content of the log.
-    pub recovered: Recovered<CommandOf<M>>,
-    /// The links to the other servers, and their transport.
-    pub links: (Arc<PeerLinks<Sessions<M>>>, PeerTransport<Sessions<M>>),
-    /// The source of time.
-    pub clock: K,
-    /// An observer of all inputs of the core.
-    pub recorder: Option<Box<dyn Recorder<CommandOf<M>>>>,
-}
-
-/// Returns a function that starts the thread of a mesh.
-pub fn connect<M: Replicated>(mesh: MeshThread) -> Connect<PacketOf<M>> {
-    Box::new(move |handlers| Ok(Box::new(mesh.start(handlers)?)))
+    handle: Handle<M>,
 }
 
 impl<M: Replicated> Replica<M> {
     /// Opens the log, and starts the server. At the first start, waits until all servers of the
-    /// cluster run.
+    /// cluster run. It reports through `tracing` what it waits for.
     ///
     /// # Errors
     /// The address or the log cannot be used, or the log does not belong to this cluster.
     pub fn open(config: Config, machine: M) -> Result<Replica<M>, OpenError> {
+        let span = log_messages::span(config.id);
+        let _entered = span.enter();
         let listener = TcpListener::bind(&config.listen)
             .map_err(|error| OpenError::Listen { address: config.listen.clone(), error })?;
         let startup = Startup::<CommandOf<M>>::open_log(&config).map_err(OpenError::Log)?;
+        log_messages::log_opened(startup.recovered());
+        let log_connection = log_messages::connection_log(span.clone());
+        let log_progress = log_messages::progress_log(&config, log_connection.clone());
         let addresses = Addresses { peers: config.listen.clone(), ..Addresses::default() };
         let Connected { wal, recovered, mesh, founders, incarnation } =
-            startup.connect(listener, addresses, |_| {}, || false)?;
+            startup.connect(listener, addresses, log_progress, || false)?;
         let mut runtime = quorate_runtime::Config::new(config.id, founders);
         (runtime.timing, runtime.limits) = (config.timing, config.limits);
         // Without a proposer no entry needs a newer version, which would only prevent a downgrade.
@@ -83,7 +48,12 @@ impl<M: Replicated> Replica<M> {
             machine,
             storage: wal,
             recovered: recovered.into(),
-            links: PeerLinks::new(config.id, incarnation, connect::<Sessions<M>>(mesh), |_| {}),
+            links: PeerLinks::new(
+                config.id,
+                incarnation,
+                connect::<Sessions<M>>(mesh),
+                log_connection,
+            ),
             clock: SystemClock::new(),
             recorder: None,
         };
@@ -120,16 +90,21 @@ impl<M: Replicated> Replica<M> {
         S: Storage<Command = CommandOf<M>>,
         K: Clock,
     {
-        let Parts { machine, storage, recovered, links: (links, transport), clock, recorder } =
-            parts;
-        let timeout = config.timing.request_timeout;
-        let machine = Sessions::new(machine);
-        let parts =
-            quorate_runtime::Parts { machine, storage, recovered, transport, clock, recorder };
-        let server = Server::start_with(config, parts, proposer)?;
-        links.serve(server.client());
-        let _addresses = AddressKeeper::start(server.client(), Arc::clone(&links))?;
-        Ok(Replica { server, links, timeout, callers: Mutex::default(), _addresses })
+        Ok(Replica { handle: Handle::start(LinkedServer::start(config, parts, proposer)?)? })
+    }
+
+    /// Creates the log of an initial member of a new cluster, from a file of [`Handle::backup`].
+    /// Restore the same file for each initial member, and then open them.
+    ///
+    /// # Errors
+    /// The file is damaged, the state machine cannot read it, or the directory has a log already.
+    pub fn restore(config: &Config, backup: impl AsRef<Path>) -> Result<(), OpenError> {
+        backup::restore::<M>(config, backup.as_ref()).map_err(OpenError::Log)
+    }
+
+    /// Returns the asynchronous handle.
+    pub fn handle(&self) -> Handle<M> {
+        self.handle.clone()
     }
 
     /// Replicates a command and applies it, on any server of the cluster. If the leader fails, the
@@ -138,7 +113,12 @@ impl<M: Replicated> Replica<M> {
     /// # Errors
     /// There is no reply. The error tells whether the command may have an effect.
     pub fn write(&self, command: M::Command) -> Result<M::Reply, RequestError> {
-        self.execute(Requests::Writes(vec![SessionCommand::Always(command)]))
+        let result = self.handle.submit_write(&command)?.recv();
+        result.unwrap_or(Err(RequestError::InDoubt)).map_err(|error| match error {
+            // The reply is lost, and `Unavailable` would deny the effect.
+            RequestError::Unavailable(_) if error.is_reply_lost() => RequestError::InDoubt,
+            error => error,
+        })
     }
 
     /// Answers a query from the latest state, with every write that was acknowledged before the
@@ -147,68 +127,44 @@ impl<M: Replicated> Replica<M> {
     /// # Errors
     /// There is no reply.
     pub fn read(&self, query: M::Query) -> Result<M::Reply, RequestError> {
-        self.execute(Requests::Reads(vec![query]))
-    }
-
-    /// Executes one request, and waits for its result.
-    fn execute(
-        &self,
-        request: Requests<SessionCommand<M::Command>, M::Query>,
-    ) -> Result<M::Reply, RequestError> {
-        let mut caller = self.callers().pop().unwrap_or_else(|| self.new_caller());
-        let result = caller.execute(request);
-        self.callers().push(caller);
-        match result? {
-            SessionReply::Reply(reply) => Ok(reply),
-            // The router sends no other command.
-            _ => Err(RequestError::InDoubt),
-        }
-    }
-
-    /// No code panics while it holds the lock.
-    fn callers(&self) -> MutexGuard<'_, Vec<Caller<M>>> {
-        self.callers.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn new_caller(&self) -> Caller<M> {
-        let (sender, woken) = mpsc::channel();
-        let router = self.router(move |_| {
-            // The last result may arrive after the end of the replica.
-            let _ = sender.send(());
-        });
-        Caller { router, woken }
+        let result = self.handle.submit_read(query)?.recv();
+        result.unwrap_or(Err(RequestError::NotLeader)).map_err(|error| match error {
+            RequestError::Unavailable(_) if error.is_reply_lost() => RequestError::refused(error),
+            error => error,
+        })
     }
 
     /// Returns a router for a thread that serves clients without blocking.
     #[doc(hidden)]
     pub fn router(&self, wake: impl Fn(usize) + Send + Sync + 'static) -> Router<M> {
-        Router::new(self.server.client(), Arc::clone(&self.links), self.timeout, wake)
+        self.handle.router(wake)
     }
 
     /// Returns the leader, if this server knows it.
     pub fn leader(&self) -> Option<ServerId> {
-        self.server.status().leader
+        self.handle.status().leader
     }
 
     /// Takes the next step of a membership change or leadership transfer. To complete it, repeat
     /// the call until it is [`Done`](crate::ChangeProgress::Done). A call may connect to a new
-    /// server, which takes two seconds at most.
+    /// server, which takes two seconds at most. [`Handle::change`] takes all steps, on any server.
     ///
     /// # Errors
     /// This server does not lead or answer, or the change is not possible.
     pub fn change(&self, operation: &Operation) -> ChangeResult {
-        Operator::new(self.server.client(), Arc::clone(&self.links)).execute(operation)
+        Operator::new(self.client().clone(), Arc::clone(self.links())).execute(operation)
     }
 
-    /// Returns the handle for requests to this server only. It does not forward them.
+    /// Returns the handle for requests to this server only. It neither forwards them, nor checks
+    /// their encoding.
     pub fn client(&self) -> &Client<Sessions<M>> {
-        &self.server
+        self.handle.client()
     }
 
     /// Returns the links to the other servers.
     #[doc(hidden)]
     pub fn links(&self) -> &Arc<PeerLinks<Sessions<M>>> {
-        &self.links
+        self.handle.links()
     }
 
     /// Completes all requests, and stops. A leader should call [`Client::hand_over`] first, so that
@@ -217,26 +173,15 @@ impl<M: Replicated> Replica<M> {
     /// # Errors
     /// The server had already stopped, for this reason.
     pub fn shutdown(self) -> Result<(), Error> {
-        self.server.shutdown()
+        self.handle.shut_down()
     }
 }
 
-impl<M: Replicated> Caller<M> {
-    fn execute(
-        &mut self,
-        request: Requests<SessionCommand<M::Command>, M::Query>,
-    ) -> Result<SessionReply<M::Reply>, RequestError> {
-        let router = &mut self.router;
-        let mut batch = PendingBatch::start(request, 0, Instant::now(), router);
-        loop {
-            router.submit();
-            let now = Instant::now();
-            if let Some(mut results) = batch.poll(now, router) {
-                return results.pop().unwrap_or(Err(RequestError::InDoubt));
-            }
-            router.submit();
-            // The deadline is checked by the next poll.
-            let _ = self.woken.recv_timeout(batch.deadline().saturating_duration_since(now));
+impl<M: Replicated> Drop for Replica<M> {
+    fn drop(&mut self) {
+        if self.handle.is_last() {
+            // Only `shutdown` reports an earlier failure.
+            let _ = self.handle.shut_down();
         }
     }
 }

@@ -17,6 +17,9 @@ use std::time::Duration;
 /// search for the last matching entry take less time.
 const REJECTION_TIMEOUTS: u32 = 4;
 
+/// How long a message that cannot be decoded stays a problem.
+const UNDECODABLE_TIME: Duration = Duration::from_secs(60);
+
 /// The observations of one server in its current term and role.
 pub(crate) struct Detector {
     timing: Timing,
@@ -36,6 +39,8 @@ pub(crate) struct Detector {
     disk: Option<Problem>,
     /// The problem of its snapshots, which outlasts them too.
     snapshots: Option<Problem>,
+    /// The last peer whose message could not be decoded, and the time of that.
+    undecodable: Option<(ServerId, Duration)>,
     has_changed: bool,
 }
 
@@ -59,6 +64,7 @@ impl Detector {
             own: None,
             disk: None,
             snapshots: None,
+            undecodable: None,
             has_changed: false,
         }
     }
@@ -66,7 +72,9 @@ impl Detector {
     /// Returns the current problems, beginning with those of this server.
     pub(crate) fn problems(&self) -> Vec<Problem> {
         let followers = self.suspects.iter().filter_map(|suspect| suspect.problem);
-        self.disk.into_iter().chain(self.own).chain(self.snapshots).chain(followers).collect()
+        let undecodable = self.undecodable.map(|(peer, _)| Problem::Undecodable { peer });
+        let own = [self.disk, self.own, self.snapshots, undecodable];
+        own.into_iter().flatten().chain(followers).collect()
     }
 
     /// Returns the problems if they have changed since the last call.
@@ -142,6 +150,21 @@ impl Detector {
         self.has_changed |= mem::replace(&mut self.snapshots, snapshots) != snapshots;
     }
 
+    /// Notes the peer whose message could not be decoded since the last batch, if there is one.
+    pub(crate) fn note_undecodable(
+        &mut self,
+        peer: Option<ServerId>,
+        now: impl FnOnce() -> Duration,
+    ) {
+        if peer.is_none() && self.undecodable.is_none() {
+            return;
+        }
+        let (now, before) = (now(), self.undecodable.map(|(peer, _)| peer));
+        let recent = self.undecodable.filter(|(_, last)| now < *last + UNDECODABLE_TIME);
+        self.undecodable = peer.map(|peer| (peer, now)).or(recent);
+        self.has_changed |= self.undecodable.map(|(peer, _)| peer) != before;
+    }
+
     /// Observes the messages that a batch sends. A follower answers each heartbeat, so it needs no
     /// timer.
     pub(crate) fn note_sent<C>(
@@ -212,8 +235,9 @@ impl Detector {
         let role = (state.current_term, state.role.is_leader());
         if role != self.role {
             let has_changed = self.has_changed || !self.problems().is_empty();
-            let Detector { disk, snapshots, .. } = *self;
-            *self = Detector { role, has_changed, disk, snapshots, ..Detector::new(self.timing) };
+            let Detector { disk, snapshots, undecodable, .. } = *self;
+            let new = Detector::new(self.timing);
+            *self = Detector { role, has_changed, disk, snapshots, undecodable, ..new };
         }
     }
 }

@@ -23,7 +23,7 @@ pub enum Error {
     /// The write may or may not take effect, now or later. The leader changed, the server stopped,
     /// or the request timed out.
     InDoubt,
-    /// The read timed out. It had no effect.
+    /// The read timed out, or its query panicked. It had no effect.
     TimedOut,
     /// The request had no effect: the server has stopped.
     Stopped {

@@ -10,7 +10,9 @@ use crate::snapshots::SnapshotStatus;
 use crate::sync::{Condvar, Mutex};
 use quorate_core::{Flow, Index, Log, Progress, Role, ServerId, State, StepDown, Term};
 use std::fmt;
+use std::mem;
 use std::sync::Arc;
+use std::task::Waker;
 use std::time::Duration;
 
 /// The state of a server after a batch of inputs.
@@ -18,7 +20,7 @@ use std::time::Duration;
 pub struct Status {
     /// The server.
     pub id: ServerId,
-    /// Its role in the current term.
+    /// Its role in the current term. A server that has stopped is a follower without a leader.
     pub role: RoleName,
     /// The current term.
     pub term: Term,
@@ -188,6 +190,11 @@ impl fmt::Display for RoleName {
 }
 
 impl Status {
+    /// Returns whether this server leads. It may not know yet that another one has replaced it.
+    pub fn leads(&self) -> bool {
+        self.role == RoleName::Leader
+    }
+
     /// Returns the status of a server that starts in this state.
     pub(crate) fn at_start<C>(
         state: &State<C>,
@@ -259,6 +266,10 @@ pub(crate) struct StatusWatch {
 struct Inner {
     status: Status,
     events: EventQueue,
+    /// The same events for log messages, which must not take them from the application.
+    logged_events: EventQueue,
+    /// The tasks that wait for the next status.
+    watchers: Vec<Waker>,
     problems: Vec<Problem>,
     leader_view: LeaderView,
     has_joined: bool,
@@ -269,6 +280,8 @@ impl StatusWatch {
         let inner = Inner {
             status,
             events: EventQueue::default(),
+            logged_events: EventQueue::default(),
+            watchers: Vec::new(),
             problems: Vec::new(),
             leader_view: LeaderView::default(),
             has_joined: false,
@@ -279,6 +292,19 @@ impl StatusWatch {
     /// Returns a copy of the status.
     pub(crate) fn get(&self) -> Status {
         self.inner.lock().status.clone()
+    }
+
+    /// Returns a copy of the status, and wakes a task after the next change.
+    pub(crate) fn watch(&self, waker: &Waker) -> Status {
+        let mut inner = self.inner.lock();
+        if inner.status.stopped.is_none() {
+            inner.watchers.push(waker.clone());
+        }
+        inner.status.clone()
+    }
+
+    pub(crate) fn take_logged_events(&self) -> (Vec<ServerEvent>, u64) {
+        self.inner.lock().logged_events.take()
     }
 
     /// Returns a copy of the problems.
@@ -314,17 +340,25 @@ impl StatusWatch {
         let mut inner = self.inner.lock();
         change(&mut inner.status);
         inner.leader_view = leader_view;
-        let has_events = inner.events.add(events);
+        inner.logged_events.add(&mut events.clone());
+        let (has_events, watchers) = (inner.events.add(events), mem::take(&mut inner.watchers));
         drop(inner);
         if has_events {
             self.changed.notify_all();
         }
+        watchers.into_iter().for_each(Waker::wake);
     }
 
-    /// Publishes the reason why the server has stopped.
+    /// Publishes the reason why the server has stopped. It then neither leads nor follows anyone.
     pub(crate) fn stop(&self, reason: &Arc<str>) {
-        self.inner.lock().status.stopped = Some(Arc::clone(reason));
+        let mut inner = self.inner.lock();
+        let Status { stopped, role, leader, followers, .. } = &mut inner.status;
+        (*stopped, *role, *leader) = (Some(Arc::clone(reason)), RoleName::Follower, None);
+        followers.clear();
+        let watchers = mem::take(&mut inner.watchers);
+        drop(inner);
         self.changed.notify_all();
+        watchers.into_iter().for_each(Waker::wake);
     }
 
     /// Returns the reason why the server has stopped, if it has.

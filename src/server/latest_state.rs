@@ -4,14 +4,10 @@ use crate::state_machine::{Machine, SharedStore};
 use quorate_kv::Query;
 use quorate_peers::forwarding::PacketOf;
 use quorate_peers::network::Connect;
-use quorate_replica::random_id;
+use quorate_replica::last_session_of_backup;
 use quorate_runtime::{Client, StateMachine};
 use std::io::{self, ErrorKind, Write};
 use std::sync::{Arc, OnceLock};
-
-/// The number of bits that are left for the sessions of a restored cluster. Small ids need less
-/// space in the log.
-const SESSION_BITS: u32 = 24;
 
 /// The store of a server, and the handle for requests to it.
 pub(crate) struct LatestState {
@@ -37,7 +33,7 @@ impl LatestState {
         // Only a leader with the latest state answers a read.
         client.read(Query::Size).map_err(io::Error::other)?;
         let mut store = self.store.for_new_cluster().freeze().ok_or(ErrorKind::Unsupported)?;
-        Machine::write_without_sessions(random_id() >> SESSION_BITS, &mut store, out)
+        Machine::write_without_sessions(last_session_of_backup(), &mut store, out)
     }
 
     /// Returns the same network, which also serves the latest state.

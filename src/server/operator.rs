@@ -6,6 +6,7 @@
 //! commands and replies.
 
 use crate::clients::ClientRegistry;
+use crate::options::with_options;
 use quorate_core::{Index, ServerId, Successor};
 use quorate_kv::MemberCommand;
 use quorate_kv::resp::Value;
@@ -114,7 +115,7 @@ fn execute(registry: &ClientRegistry, command: &MemberCommand) -> Value {
             Value::Simple(format!("STEP {begun}, index {index}").into())
         }
         Ok(ChangeProgress::Waiting(why)) => Value::Simple(format!("WAIT {why}").into()),
-        Err(ChangeError::Refused(why)) => Value::Error(format!("ERR {why}").into()),
+        Err(ChangeError::Refused(why)) => Value::Error(format!("ERR {}", with_options(why)).into()),
         Err(ChangeError::Failed(Error::NotLeader { hint: Some(leader) })) => {
             let Some(address) = registry.client_host(leader) else {
                 // A leader that was removed is about to hand over.

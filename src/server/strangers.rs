@@ -3,14 +3,11 @@
 //! Unauthenticated clients can connect as often as they like. Each port therefore logs at most one
 //! line per second, with the number of refusals since the previous line.
 
-use crate::rate_limit::RateLimit;
+use quorate_replica::log_messages::{PORT_INTERVAL, RateLimit, log_refusal};
 use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
-
-/// The minimum interval between two lines about a port. Each line may give a different reason.
-const LOG_INTERVAL: Duration = Duration::from_secs(1);
+use std::time::Instant;
 
 /// A port of a server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,7 +37,7 @@ pub struct Strangers(Arc<[(AtomicU64, RateLimit); 3]>);
 
 impl Default for Strangers {
     fn default() -> Strangers {
-        Strangers(Arc::new([(); 3].map(|()| (AtomicU64::new(0), RateLimit::new(LOG_INTERVAL)))))
+        Strangers(Arc::new([(); 3].map(|()| (AtomicU64::new(0), RateLimit::new(PORT_INTERVAL)))))
     }
 }
 
@@ -49,10 +46,7 @@ impl Strangers {
     pub fn on_refused(&self, port: Port, address: impl Display, why: impl Display, now: Instant) {
         let (count, limit) = &self.0[port as usize];
         count.fetch_add(1, Ordering::Relaxed);
-        if let Some(refused) = limit.record(now) {
-            let port = port.name();
-            tracing::warn!(port, refused, "did not admit a connection from {address}: {why}");
-        }
+        log_refusal(port.name(), limit, address, why, now);
     }
 
     /// Returns the number of refused connections of each port.

@@ -4,8 +4,8 @@
 //! `src/guide/reference_formats.md`. Passwords must be random. Such passwords cannot be
 //! brute-forced, so a fast hash is enough.
 
-use crate::rate_limit::RateLimit;
 use quorate_kv::{Access, Right};
+use quorate_replica::log_messages::RateLimit;
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use ring::hmac::{self, HMAC_SHA256, Key};
 use ring::rand::SystemRandom;

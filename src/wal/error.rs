@@ -4,6 +4,7 @@
 //! fault, and a remedy that does no further harm.
 
 use crate::identity::Owner;
+use crate::record::OTHER_COMMANDS;
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -132,7 +133,11 @@ const NEWER: &str = "a newer release wrote it; use that release or a later one";
 /// The remedy for a log of format 1.
 const OLDER: &str = "an earlier release wrote it; stop all N servers of that cluster, and migrate \
     their directories for each new server: \
-    `quorate restore OLD-DIR... --servers N --id ID --cluster NAME --data NEW-DIR`";
+    `quorate restore OLD-DIR...`";
+
+/// The remedy for commands that do not decode.
+const OTHER_PROGRAM: &str = "the file is intact, but another program or another version of this one \
+    wrote it; start a version that can read all of its commands";
 
 /// The remedy for damage.
 const REPLACE: &str = "keep this server stopped, and replace it by a new server: \
@@ -211,8 +216,8 @@ impl WalError {
             }
             WalError::Io { source, .. } => hint(source),
             WalError::NotInitialised { .. } => {
-                "check the path; if this server has never run, create an empty log with --init or \
-                 --join, or one from a backup with `quorate restore`; if it has lost its log, replace \
+                "check the path; if this server has never run, create an empty log with `Config::create` or \
+                 `Config::join`, or one from a backup with `quorate restore`; if it has lost its log, replace \
                  it: `quorate member replace`"
             }
             WalError::Unfinished { .. } => {
@@ -220,15 +225,16 @@ impl WalError {
                  this server, `quorate member replace`"
             }
             WalError::AlreadyInitialised { .. } => {
-                "start without --init, or choose another directory"
+                "start without `Config::create`, or choose another directory"
             }
             WalError::Locked { .. } => "stop the other server, or choose another directory",
             WalError::Foreign { .. } => {
-                "correct --id and --cluster, or give each server its own directory, and check that \
-                 none was moved or copied"
+                "correct `Config::id` and `Config::cluster`, or give each server its own directory, \
+                 and check that none was moved or copied"
             }
             WalError::Format { found, supported, .. } if found < supported => OLDER,
             WalError::Format { .. } | WalError::UnknownRecord { .. } => NEWER,
+            WalError::Corrupt { found, .. } if found.starts_with(OTHER_COMMANDS) => OTHER_PROGRAM,
             WalError::Corrupt { .. } | WalError::MissingSegment { .. } => REPLACE,
             WalError::Discontinuous { .. } => "this is a bug: please report it",
             WalError::Encoding { .. } => "use a type that serde can encode without field names",

@@ -10,7 +10,7 @@ use crate::error::WalError;
 use crate::files::Files;
 use crate::format::{BatchKind, Place, SegmentHeader};
 use crate::identity::Identity;
-use crate::record::{Compaction, Record, Write};
+use crate::record::{Compaction, OTHER_COMMANDS, Record, Write};
 use crate::recovery::{check_beginning, check_end, check_numbers, corrupt, records, unreadable};
 use crate::replay::Replay;
 use crate::scan::{ScannedBatch, scan};
@@ -71,10 +71,36 @@ pub fn inspect<C: DeserializeOwned, F: Files>(
     show: &dyn Fn(&C) -> String,
     out: &mut dyn io::Write,
 ) -> io::Result<Verdict> {
+    let verdict = examine(files, directory, show, out, false)?;
+    writeln!(out, "{verdict}")?;
+    Ok(verdict)
+}
+
+/// Prints a log like [`inspect`], but without its verdict. The log may be that of another program,
+/// whose commands do not decode. Only its checksums and the order of its batches are then verified.
+///
+/// # Errors
+/// As for [`inspect`].
+pub fn inspect_any<C: DeserializeOwned, F: Files>(
+    files: F,
+    directory: &Path,
+    show: &dyn Fn(&C) -> String,
+    out: &mut dyn io::Write,
+) -> io::Result<Verdict> {
+    examine(files, directory, show, out, true)
+}
+
+fn examine<C: DeserializeOwned, F: Files>(
+    files: F,
+    directory: &Path,
+    show: &dyn Fn(&C) -> String,
+    out: &mut dyn io::Write,
+    may_be_foreign: bool,
+) -> io::Result<Verdict> {
     let directory = Directory { files, path: directory.into() };
     let contents = match directory.contents() {
         Ok(contents) => contents,
-        Err(error) => return conclude(Verdict::Refused(error), out),
+        Err(error) => return Ok(Verdict::Refused(error)),
     };
     let mut inspection = Inspection {
         identity: owner(&directory, &contents),
@@ -82,6 +108,8 @@ pub fn inspect<C: DeserializeOwned, F: Files>(
         directory,
         replay: Replay::new(),
         is_torn: false,
+        may_be_foreign,
+        is_foreign: false,
         refusal: None,
         show,
     };
@@ -93,17 +121,16 @@ pub fn inspect<C: DeserializeOwned, F: Files>(
     // A running server may have created another segment meanwhile.
     let complete = check_end(&inspection.directory, &inspection.chain);
     inspection.note(complete);
-    let complete = check_beginning(&inspection.directory, &contents, &inspection.replay);
-    inspection.note(complete);
+    if inspection.is_foreign {
+        writeln!(out, "the commands are those of another program, or of a newer release")?;
+    } else {
+        let complete = check_beginning(&inspection.directory, &contents, &inspection.replay);
+        inspection.note(complete);
+    }
     for name in contents.temporary {
         writeln!(out, "{name}: not finished, will be removed")?;
     }
-    conclude(inspection.verdict(), out)
-}
-
-fn conclude(verdict: Verdict, out: &mut dyn io::Write) -> io::Result<Verdict> {
-    writeln!(out, "{verdict}")?;
-    Ok(verdict)
+    Ok(inspection.verdict())
 }
 
 fn vote(voted_for: Option<ServerId>) -> String {
@@ -132,6 +159,9 @@ struct Inspection<'a, C, F> {
     chain: Chain,
     replay: Replay<C>,
     is_torn: bool,
+    /// Whether commands may fail to decode, and whether some have.
+    may_be_foreign: bool,
+    is_foreign: bool,
     /// The first reason to refuse the log.
     refusal: Option<WalError>,
     show: &'a dyn Fn(&C) -> String,
@@ -194,7 +224,7 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
         };
         writeln!(out, "  {offset:>10} {content}")?;
         let link = self.chain.add(found);
-        let counts = matches!(link, Ok(Link::Next)) && self.refusal.is_none();
+        let counts = matches!(link, Ok(Link::Next)) && self.refusal.is_none() && !self.is_foreign;
         let linked = link.map(|_| ()).map_err(|damage| corrupt(&self.directory, damage));
         self.note(linked);
         if !found.is_intact {
@@ -202,6 +232,12 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
         }
         let records = match records::<C, F>(&self.directory, found) {
             Ok(records) => records,
+            Err(WalError::Corrupt { found, .. })
+                if self.may_be_foreign && found.starts_with(OTHER_COMMANDS) =>
+            {
+                self.is_foreign = true;
+                return writeln!(out, "             intact, with commands of another program");
+            }
             Err(error) => {
                 writeln!(out, "             REFUSED: {error}")?;
                 self.note(Err(error));

@@ -65,7 +65,7 @@ pub use error::WalError;
 pub use files::{Aside, Files, RealFiles, RealLock, write_all};
 pub use identity::Owner;
 #[doc(hidden)]
-pub use inspect::{Verdict, inspect};
+pub use inspect::{Verdict, inspect, inspect_any};
 pub use options::Options;
 pub use recovery::{Notes, Recovered, Trimmed};
 #[doc(hidden)]

@@ -17,6 +17,9 @@ const WRITE: u8 = 3;
 const SNAPSHOT: u8 = 4;
 const BASE: u8 = 5;
 
+/// The fault of an intact write that does not decode. All of it but its commands has a fixed type.
+pub(crate) const OTHER_COMMANDS: &str = "commands that cannot be decoded";
+
 /// A record as it is read.
 pub(crate) enum Record<C> {
     /// The initial members of the cluster.
@@ -128,7 +131,10 @@ pub(crate) fn decode<C: DeserializeOwned>(mut batch: &[u8]) -> Result<Vec<Record
         let record = match kind {
             FOUNDING => Record::Founding(whole(content).map_err(wrong)?),
             STARTED => whole(content).map(|()| Record::Started).map_err(wrong)?,
-            WRITE => Record::Write(whole(content).map_err(wrong)?),
+            WRITE => Record::Write(
+                whole(content)
+                    .map_err(|error| BadRecord::Damaged(format!("{OTHER_COMMANDS}: {error}")))?,
+            ),
             SNAPSHOT => Record::Snapshot(whole(content).map_err(wrong)?),
             BASE => Record::Base(whole(content).map_err(wrong)?),
             unknown => return Err(BadRecord::Unknown(unknown)),

@@ -71,7 +71,11 @@ const TABLE: &[Row] = &[
     row("quorate-peers", &["quorate-core", "quorate-runtime", "quorate-text"]),
     row("quorate-kv", &[]),
     row("quorate-runtime", &["quorate-core", "quorate-cluster"]),
-    row("quorate-replica", &["quorate-core", "quorate-runtime", "quorate-wal", "quorate-peers"]),
+    row(
+        "quorate-replica",
+        &["quorate-core", "quorate-runtime", "quorate-wal", "quorate-peers", "quorate-support"],
+    ),
+    row("quorate-testkit", &["quorate-core", "quorate-runtime", "quorate-peers"]),
     row(
         "quorate-server",
         &[
@@ -122,6 +126,7 @@ const TABLE: &[Row] = &[
             "quorate-trace",
             "quorate-explorer",
             "quorate-simulation",
+            "quorate-testkit",
             "quorate-text",
             "quorate-support",
             "quorate-net",
@@ -138,6 +143,7 @@ const TABLE: &[Row] = &[
             "quorate-trace",
             "quorate-wal",
             "quorate-peers",
+            "quorate-replica",
             "quorate-kv",
             "quorate-support",
         ],
@@ -153,9 +159,12 @@ const TABLE: &[Row] = &[
             "quorate-runtime",
             "quorate-wal",
             "quorate-peers",
+            "quorate-replica",
             "quorate-kv",
         ],
     ),
+    // Shows what an application needs.
+    row("replicated-queue", &["quorate-replica", "quorate-testkit"]),
     // Shows what another implementation needs: nothing of ours.
     row("trace-raft-rs", &[]),
     // Runs the other packages as commands.

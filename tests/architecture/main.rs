@@ -90,6 +90,11 @@ fn text_files_have_one_reader() {
 }
 
 #[test]
+fn libraries_name_no_option_of_the_command() {
+    expect_none(&Workspace::get().rust.iter().flat_map(text::check_options).collect::<Vec<_>>());
+}
+
+#[test]
 fn the_command_has_one_printer() {
     expect_none(&Workspace::get().rust.iter().flat_map(text::check_prints).collect::<Vec<_>>());
 }

@@ -85,3 +85,27 @@ fn unescaped_output_is_found() {
     }
     assert_eq!(found("src/cli/new.rs", "print(&text); child.stdout(Stdio::null())"), 0);
 }
+
+/// Checks that no message of a library for embedding names an option of the command.
+pub(crate) fn check_options(file: &File) -> Vec<String> {
+    let libraries = ["src/core/", "src/runtime/", "src/wal/", "src/peers/", "src/replica/"];
+    if file.is_test() || !libraries.iter().any(|folder| file.path.starts_with(folder)) {
+        return Vec::new();
+    }
+    let is_option = |word: &str| {
+        word.strip_prefix("--").is_some_and(|name| name.starts_with(char::is_lowercase))
+    };
+    let names_option = |line: &str| {
+        !line.trim_start().starts_with("//") && line.split([' ', '"', '`']).any(is_option)
+    };
+    let remedy = "an option; name the setting, and translate it in src/server/options.rs";
+    let lines = (1..).zip(file.text.lines()).filter(|(_, line)| names_option(line));
+    lines.map(|(number, _)| format!("{}:{number}: {remedy}", file.path)).collect()
+}
+
+#[test]
+fn options_in_libraries_are_found() {
+    let found = |path, text| check_options(&File::new(path, text)).len();
+    assert_eq!(found("src/wal/error.rs", "// --init\nconst A: &str = \"leave out --init\";"), 1);
+    assert_eq!(found("src/server/options.rs", "const A: &str = \"--init\";"), 0);
+}

@@ -1,7 +1,8 @@
 use crate::session::Session;
-use quorate_core::Index;
+use quorate_core::{Index, ServerId};
 use quorate_kv::{Command, Condition};
 use quorate_peers::forwarding::SessionCommand;
+use quorate_replica::{Config, Replica};
 use quorate_runtime::StateMachine;
 use quorate_server::{Machine, SharedStore};
 use quorate_wal::{RealFiles, save_snapshot};
@@ -41,11 +42,46 @@ fn snapshots_and_backups_are_checked() {
     session.write("text", "no snapshot at all");
     let path = session.directory.join("other");
     save_snapshot(&RealFiles, &path, &mut |out| out.write_all(b"no store")).expect("saved");
-    for wrong in ["n1", "cut", "text", "other"] {
-        assert_eq!(session.run(&format!("snapshot {wrong}")).code, Some(65), "{wrong}");
+    for (file, code) in [("n1", 65), ("cut", 65), ("text", 65), ("other", 0)] {
+        assert_eq!(session.run(&format!("snapshot {file}")).code, Some(code), "{file}");
     }
     session.run("snapshot missing").must_fail(66);
     session.end();
+}
+
+/// The state machine of another program.
+struct Notes;
+
+impl StateMachine for Notes {
+    type Command = String;
+    type Query = ();
+    type Reply = ();
+
+    fn apply(&mut self, _: Index, _: &String) {}
+
+    fn query(&self, (): &()) {}
+}
+
+#[test]
+fn the_log_of_another_program_is_damaged_only_if_its_checksums_fail() {
+    let mut session = Session::new("foreign-log");
+    let (id, data) = (ServerId::new(1).expect("not zero"), session.directory.join("n1"));
+    let mut config = Config::new("notes", id, &data, "127.0.0.1:0");
+    (config.create, config.log.segment_bytes) = (true, 1 << 20);
+    config.timing.request_timeout = quorate_support::TIMEOUT;
+    let replica = Replica::open(config, Notes).expect("it opens");
+    let notes = ["a note that is longer than the store has kinds of commands", "second", "third"];
+    notes.iter().for_each(|note| replica.write((*note).into()).expect("it leads"));
+    drop(replica);
+    let log = session.run("log n1");
+    assert!(log.code == Some(0) && log.stdout.contains("of another program"), "{}", log.stdout);
+
+    let mut bytes = fs::read(data.join("segment-00000001.wal")).expect("a segment");
+    let second = bytes.windows(6).position(|word| word == b"second").expect("it was written");
+    bytes[second] ^= 1;
+    session.write("n1/segment-00000001.wal", &bytes);
+    let log = session.run("log n1");
+    assert!(log.code == Some(65) && log.stdout.contains("DAMAGED"), "{}", log.stdout);
 }
 
 #[test]

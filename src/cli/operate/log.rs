@@ -5,8 +5,8 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::LongReport;
 use quorate_kv::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension};
 use quorate_peers::forwarding::{RequestId, SessionCommand};
-use quorate_server::LogCommand;
-use quorate_wal::{RealFiles, Verdict, inspect};
+use quorate_server::{LogCommand, with_options};
+use quorate_wal::{RealFiles, Verdict, inspect_any};
 use std::io::{self, Write};
 use std::path::PathBuf;
 
@@ -32,8 +32,12 @@ pub(crate) fn run(arguments: &LogArguments) -> Result<Exit, Failure> {
         return Err(Failure::new(Exit::NoInput, message));
     }
     let mut out = LongReport::default();
-    let verdict = inspect::<LogCommand, _>(RealFiles, directory, &numbered, &mut out)
-        .and_then(|verdict| out.flush().map(|()| verdict));
+    let verdict = inspect_any::<LogCommand, _>(RealFiles, directory, &numbered, &mut out).and_then(
+        |verdict| {
+            writeln!(out, "{}", with_options(&verdict))?;
+            out.flush().map(|()| verdict)
+        },
+    );
     match verdict {
         Ok(Verdict::Sound { .. } | Verdict::Torn { .. }) => Ok(Exit::Holds),
         Ok(Verdict::Refused(_)) => Ok(Exit::BadData),

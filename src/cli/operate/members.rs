@@ -2,14 +2,10 @@
 
 use crate::cli::operate::client::{ClientError, Connection};
 use quorate_cluster::CollectMap;
-use quorate_core::ServerId;
 use quorate_kv::resp::Value;
 use std::collections::BTreeMap;
 
-/// Returns a list like `n1, n2`.
-pub(crate) fn names(servers: impl IntoIterator<Item = ServerId>) -> String {
-    servers.into_iter().map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
-}
+pub(crate) use quorate_replica::log_messages::names;
 
 /// The members of a cluster as of one log entry.
 #[derive(Clone, PartialEq, Eq, Debug)]

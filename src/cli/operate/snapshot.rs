@@ -47,10 +47,10 @@ pub(crate) fn run(arguments: &SnapshotArguments) -> Result<Exit, Failure> {
     for file in &files {
         let line = match read(file) {
             Ok(content) => describe(file, &content),
-            Err(why) => {
+            Err(_) => describe_foreign(file).unwrap_or_else(|damage| {
                 exit = Exit::BadData;
-                format!("DAMAGED: {why}\n")
-            }
+                format!("DAMAGED: {damage}\n")
+            }),
         };
         print(&line)?;
     }
@@ -65,29 +65,43 @@ pub(crate) fn write(state: &Machine, out: &mut dyn Write) -> io::Result<()> {
 
 /// Describes an intact file in one line.
 pub(crate) fn describe(file: &Path, Content { state, checksum, position }: &Content) -> String {
-    let length = fs::metadata(file).map_or(0, |metadata| metadata.len());
     let (keys, _) = state.machine().keys();
-    let (file, keys, length) = (shown(file), count(keys, "key"), grouped(length));
-    format!("SOUND: {file}: {position}{keys}, {length} bytes, checksum {checksum:08x}\n")
+    line(file, &format!("{position}{}", count(keys, "key")), *checksum)
+}
+
+/// Describes a file that encodes no store, if its checksums hold.
+fn describe_foreign(file: &Path) -> io::Result<String> {
+    let data = verify(file)?;
+    let content = format!("{}data of another program, or of a newer release", position(&data));
+    Ok(line(file, &content, data.checksum()))
+}
+
+fn line(file: &Path, content: &str, checksum: u32) -> String {
+    let length = grouped(fs::metadata(file).map_or(0, |metadata| metadata.len()));
+    format!("SOUND: {}: {content}, {length} bytes, checksum {checksum:08x}\n", shown(file))
+}
+
+fn position(data: &SnapshotReader<RealFiles>) -> String {
+    data.last().map(|last| format!("all entries up to {last}, ")).unwrap_or_default()
+}
+
+/// Verifies the checksums of a whole file.
+fn verify(file: &Path) -> io::Result<SnapshotReader<RealFiles>> {
+    let mut data = SnapshotReader::open(RealFiles, file.to_owned())?;
+    io::copy(&mut data, &mut io::sink()).map(|_| data)
 }
 
 /// Reads a whole file. The error names the file and the first damage, and says what to do.
 pub(crate) fn read(file: &Path) -> Result<Content, String> {
-    let open = || SnapshotReader::open(RealFiles, file.to_owned());
-    let mut data = open().map_err(|error| error.to_string())?;
+    let data = SnapshotReader::open(RealFiles, file.to_owned());
+    let mut data = data.map_err(|error| error.to_string())?;
     match Machine::read(&mut data) {
-        Ok(state) => {
-            let position = data.last().map(|last| format!("all entries up to {last}, "));
-            let (checksum, position) = (data.checksum(), position.unwrap_or_default());
-            Ok(Content { state, checksum, position })
-        }
+        Ok(state) => Ok(Content { state, checksum: data.checksum(), position: position(&data) }),
         // The bytes may be damaged, or they may be intact but not encode a store.
-        Err(error) => match open().and_then(|mut data| io::copy(&mut data, &mut io::sink())) {
-            Err(damage) => Err(damage.to_string()),
-            Ok(_) => {
-                let expected = "expected a file of `quorate serve` or `quorate backup`";
-                Err(format!("{}: no keys and values: {error}; {expected}", file.display()))
-            }
-        },
+        Err(error) => {
+            verify(file).map_err(|damage| damage.to_string())?;
+            let expected = "expected a file of `quorate serve` or `quorate backup`";
+            Err(format!("{}: no keys and values: {error}; {expected}", file.display()))
+        }
     }
 }

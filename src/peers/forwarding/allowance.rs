@@ -5,12 +5,9 @@
 //! and so are all later ones. A cut request has no effect, and its result names the memory that it
 //! needs. The owner writes the other replies to its client, reserves more, and resumes the batch.
 
+use crate::encoding::MAX_REPLY;
 use crate::forwarding::packet::{RequestError, RequestResult};
 use std::sync::atomic::{AtomicU64, Ordering};
-
-/// The largest reply that a leader returns to another server, in bytes. It fits into a frame. No
-/// reply needs a larger allowance, so each one has room in some batch.
-pub(crate) const MAX_REPLY: usize = 6 * 1024 * 1024;
 
 /// The allowance that is enough for a batch, unless its first reply needs more. In bytes.
 pub const USUAL_ALLOWANCE: u64 = 4 * 1024 * 1024;

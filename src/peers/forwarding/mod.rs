@@ -12,11 +12,14 @@
 //! 5. `PeerLinks`: sends and receives packets. `PeerTransport` is its interface to the runtime.
 //! 6. `Router`: finds the leader for each batch, and retries it if the leader fails.
 //!    `own_session` numbers its writes.
+//! 7. `refusals`: the errors that no retry cures. `calls`: operations of the leader besides requests.
 
 mod allowance;
+mod calls;
 mod links;
 mod own_session;
 mod packet;
+mod refusals;
 mod reply_batch;
 mod router;
 mod table;
@@ -26,6 +29,8 @@ pub use crate::replicated::{Replicated, Wire};
 pub use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
 #[doc(hidden)]
 pub use allowance::{ALLOWANCE_VERSION, USUAL_ALLOWANCE};
+#[doc(hidden)]
+pub use calls::CALL_VERSION;
 #[doc(hidden)]
 pub use links::{PeerLinks, PeerTransport};
 pub use packet::RequestError;

@@ -34,6 +34,14 @@ struct Batch<R> {
     sent_to: Option<ServerId>,
 }
 
+impl<R> Table<R> {
+    fn new_id(&mut self) -> BatchId {
+        let id = self.next_id;
+        self.next_id.number += 1;
+        id
+    }
+}
+
 impl<R> Batch<R> {
     /// Ends the requests that have no result.
     fn end(&self) {
@@ -78,8 +86,7 @@ impl<R> Forwarded<R> {
             return Err(RequestError::NotLeader);
         }
         let sent_to = table.leader.filter(|leader| !is_refused && is_connected(*leader));
-        let id = table.next_id;
-        table.next_id.number += 1;
+        let id = table.new_id();
         table.batches.insert(id, Batch { replies: Arc::clone(replies), are_writes, sent_to });
         Ok((id, sent_to))
     }
@@ -87,6 +94,17 @@ impl<R> Forwarded<R> {
     /// Removes a batch when its results are no longer needed.
     pub(crate) fn remove(&self, id: BatchId) {
         self.lock().batches.remove(&id);
+    }
+
+    /// Returns an id that no batch has.
+    pub(crate) fn new_id(&self) -> BatchId {
+        self.lock().new_id()
+    }
+
+    /// Ends a batch that was not sent after all.
+    pub(crate) fn refuse(&self, id: BatchId, error: &RequestError) {
+        let batch = self.lock().batches.remove(&id);
+        batch.inspect(|batch| batch.replies.fail(error));
     }
 
     /// Adds results to a batch, beginning with that of the request at `first`.

@@ -18,8 +18,11 @@ struct Kept<R> {
     number: u64,
     /// The size of the reply in bytes.
     size: u64,
-    reply: R,
+    reply: KeptReply<R>,
 }
+
+/// A reply, or its bytes in a snapshot if they do not decode.
+type KeptReply<R> = Result<R, Box<[u8]>>;
 
 /// Serialized as a map from each number to the size and the reply.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -51,16 +54,17 @@ impl<R: Clone> Replies<R> {
         Some(self.pages.get_max()?.1.last()?.number)
     }
 
-    pub(super) fn get(&self, number: u64) -> Option<&R> {
+    /// Returns the reply to a command that has one. The inner value is `None` if it does not decode.
+    pub(super) fn get(&self, number: u64) -> Option<Option<&R>> {
         if number > self.last_number()? {
             return None;
         }
         let page = self.pages.get(&(number / PAGE))?;
-        page.iter().find(|kept| kept.number == number).map(|kept| &kept.reply)
+        page.iter().find(|kept| kept.number == number).map(|kept| kept.reply.as_ref().ok())
     }
 
     /// Adds the reply to a command that has none yet.
-    pub(super) fn insert(&mut self, number: u64, size: u64, reply: R) {
+    pub(super) fn insert(&mut self, number: u64, size: u64, reply: KeptReply<R>) {
         let new = Kept { number, size, reply };
         self.count += 1;
         match self.pages.get_mut(&(number / PAGE)).map(Arc::make_mut) {
@@ -90,7 +94,12 @@ impl<R: Serialize> Serialize for Replies<R> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.count))?;
         for Kept { number, size, reply } in self.pages.values().flat_map(|page| page.iter()) {
-            map.serialize_entry(number, &(size, reply))?;
+            match reply {
+                // The encoding is empty, or there is none.
+                Ok(_) if *size == 0 => map.serialize_entry(number, size)?,
+                Ok(reply) => map.serialize_entry(number, &(size, reply))?,
+                Err(bytes) => map.serialize_entry(number, bytes)?,
+            }
         }
         map.end()
     }
@@ -100,7 +109,7 @@ impl<'de, R: Clone + Deserialize<'de>> Deserialize<'de> for Replies<R> {
     fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Replies<R>, D::Error> {
         let mut replies = Replies::new();
         for (number, (size, reply)) in BTreeMap::deserialize(input)? {
-            replies.insert(number, size, reply);
+            replies.insert(number, size, Ok(reply));
         }
         Ok(replies)
     }
@@ -113,13 +122,13 @@ fn replies_behave_and_are_encoded_like_a_map() {
     for step in 0..2000 {
         let (copy, before) = (replies.clone(), postcard::to_allocvec(&map));
         let number = step / 4 + random.u64(..4 * PAGE);
-        assert_eq!(replies.get(number), map.get(&number).map(|(_, reply)| reply));
+        assert_eq!(replies.get(number).flatten(), map.get(&number).map(|(_, reply)| reply));
         if random.u8(..50) == 0 {
             let removed = map.extract_if(..=number, |_, _| true).map(|(_, (size, _))| size);
             assert_eq!(replies.remove_until(number), removed.sum::<u64>());
         } else if replies.get(number).is_none() {
-            replies.insert(number, step % 7, step);
-            map.insert(number, (step % 7, step));
+            replies.insert(number, 1 + step % 7, Ok(step));
+            map.insert(number, (1 + step % 7, step));
         }
         assert_eq!(replies.first_number(), map.keys().next().copied());
         assert_eq!(replies.last_number(), map.keys().next_back().copied());

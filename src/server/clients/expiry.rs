@@ -5,10 +5,10 @@
 
 use crate::clients::registry::Server;
 use crate::cluster_clock::MAX_WIDTH;
-use crate::rate_limit::RateLimit;
 use quorate_kv::Command;
 use quorate_peers::ClockBounds;
 use quorate_peers::forwarding::SessionCommand;
+use quorate_replica::log_messages::RateLimit;
 use quorate_runtime::{Operation, RoleName};
 use std::time::{Duration, Instant};
 

@@ -8,7 +8,6 @@ use crate::cluster_clock::ClusterClock;
 use crate::health::{Findings, Health, StoreGauges};
 use crate::member_list::MemberList;
 use crate::quota::MemoryLimit;
-use crate::rate_limit::RateLimit;
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
@@ -19,6 +18,7 @@ use quorate_kv::{
     resp,
 };
 use quorate_peers::forwarding::PeerLinks;
+use quorate_replica::log_messages::RateLimit;
 use quorate_runtime::{Budget, Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
 use std::collections::BTreeMap;
 use std::fmt::Display;

@@ -100,7 +100,7 @@ fn refusal_names_the_format_and_the_migration() {
     let files = with_contents(&[(segment(1), GOLDEN.to_vec())]);
     let error = open(&files).err().expect("another format").to_string();
     assert!(error.contains("log format 1; expected log format 2; an earlier release"), "{error}");
-    assert!(error.contains("`quorate restore OLD-DIR... --servers N "), "{error}");
+    assert!(error.contains("`quorate restore OLD-DIR..."), "{error}");
 
     let mut text = Vec::new();
     inspect::<Command, _>(files, &directory(), &|_| String::new(), &mut text).expect("written");

@@ -138,7 +138,10 @@ fn open_without_init_creates_no_log() {
     let files = SimulatedFiles::new();
     let message = |error: WalError| error.to_string();
     let error = message(open(&files).err().expect("no directory"));
-    assert!(error.contains("/n1: contains no log") && error.contains("--init"), "{error}");
+    assert!(
+        error.contains("/n1: contains no log") && error.contains("`Config::create`"),
+        "{error}"
+    );
     let files = with_contents(&[]);
     assert!(matches!(open(&files), Err(WalError::NotInitialised { .. })));
     // The same applies after a crash during the creation of a log.
@@ -225,7 +228,7 @@ fn other_formats_are_refused() {
     let original = files.content(&segment(1)).expect("written");
     for (format, advice) in [
         (0, "replace it by a new server"),
-        (1, "quorate restore OLD-DIR... --servers N"),
+        (1, "quorate restore OLD-DIR..."),
         (3, "a newer release wrote it"),
         (u32::MAX, "a newer release wrote it"),
     ] {

@@ -62,6 +62,12 @@ fn main() -> ExitCode {
         Some((option, names)) if option == "--processes" => {
             return ExitCode::from(processes::run(names));
         }
+        // A process of `--cluster embedding`.
+        Some((option, words)) if option == "--replica" => {
+            let served =
+                cluster::embedding::serve(words).inspect_err(|why| eprintln!("replica: {why}"));
+            return served.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
+        }
         _ => (),
     }
     let names: Vec<&str> = BENCHMARKS.iter().map(|benchmark| benchmark.name).collect();

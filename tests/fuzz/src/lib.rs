@@ -42,8 +42,6 @@ mod message;
 #[path = "../../../src/peers/rewrite.rs"]
 mod rewrite;
 
-#[path = "../../../src/server/rate_limit.rs"]
-mod rate_limit;
 #[path = "../../../src/server/http/request.rs"]
 mod request;
 #[allow(dead_code, reason = "the targets answer no request")]

@@ -10,7 +10,7 @@ use quorate_peers::event_loop::FoundingError;
 use quorate_peers::mesh;
 use quorate_replica::OpenError;
 use quorate_replica::membership::MembershipError;
-use quorate_server::StartError;
+use quorate_server::{StartError, with_options};
 use quorate_wal::WalError;
 use std::io::ErrorKind;
 
@@ -23,7 +23,7 @@ pub(crate) fn refused(error: WalError) -> Failure {
         WalError::Io { .. } | WalError::AlreadyInitialised { .. } => Exit::CannotWrite,
         _ => Exit::BadData,
     };
-    Failure::new(exit, error)
+    Failure::new(exit, with_options(error))
 }
 
 /// Returns the exit of a server that has not reached its cluster. A signal is no failure.
@@ -39,7 +39,7 @@ pub(super) fn not_connected(error: OpenError) -> Result<Exit, Failure> {
         }
         OpenError::Membership(MembershipError::OtherServers { .. }) => Err(Failure::usage(error)),
         OpenError::Mesh(mesh::StartError::System(_)) => Err(Failure::new(Exit::Failed, error)),
-        _ => Err(Failure::new(Exit::BadData, error)),
+        _ => Err(Failure::new(Exit::BadData, with_options(error))),
     }
 }
 

@@ -7,6 +7,7 @@ use crate::cli::shell::escape;
 use crate::cli::shell::values::one_of;
 use clap::builder::TypedValueParser;
 use quorate_core::ServerId;
+use quorate_server::with_options;
 use std::fmt::{self, Write};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tracing::{Event, Subscriber};
@@ -108,7 +109,7 @@ where
             LogFormat::Json => line.insert_str(1, &format!("\"lost\":{lost},")),
         }
         // A message can contain text of a peer or a client.
-        writeln!(out, "{}", escape::line(line.trim_end()))
+        writeln!(out, "{}", escape::line(&with_options(line.trim_end())))
     }
 }
 

@@ -7,6 +7,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::{Conflict, Index, ServerId};
 use quorate_peers::handshake::Refusal;
 use quorate_peers::network::Event;
+use quorate_server::with_options;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -36,7 +37,8 @@ impl LostLog {
     /// Fails after a refusal, with the error that an initial member gets at its start.
     pub(super) fn check(&self) -> Result<(), Failure> {
         if self.is_refused.load(Ordering::SeqCst) {
-            return Err(Failure::new(Exit::BadData, Conflict::Replaced { server: self.server }));
+            let conflict = Conflict::Replaced { server: self.server };
+            return Err(Failure::new(Exit::BadData, with_options(conflict)));
         }
         Ok(())
     }

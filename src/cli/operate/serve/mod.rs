@@ -29,11 +29,11 @@ use lost_log::LostLog;
 use quorate_core::{Addresses, ServerId};
 use quorate_peers::network::Event;
 use quorate_replica::Config;
-use quorate_replica::startup::{Progress, Startup};
+use quorate_replica::log_messages::{log_opened, progress_log};
+use quorate_replica::startup::Startup;
 use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
 use quorate_server::{ClientSettings, KvServer, LogCommand};
-use quorate_wal::Recovered;
 use settings::{Identity, MaxMemory, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
@@ -186,7 +186,7 @@ fn serve(
         credentials.update(Instant::now());
         stop.try_recv().is_ok()
     };
-    let log = progress_log(&config, &clients);
+    let log = progress_log(&config, monitor::connection_log(clients.strangers.clone()));
     let connected =
         match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
             Ok(connected) => connected,
@@ -316,34 +316,11 @@ fn open_log<'a>(
     if *first == FirstStart::BootstrapOnce {
         startup = startup.refuse_second_bootstrap().map_err(refused)?;
     }
-    let Recovered { term, log, notes, is_started, .. } = startup.recovered();
+    let is_started = startup.recovered().is_started;
     if let Some(warning) = uncertifiable(&config.cluster).filter(|_| !is_started) {
         tracing::warn!("{warning}");
     }
     first.check_single_bootstrap(config, startup.recovered())?;
-    if let Some(trimmed) = &notes.trimmed {
-        let (file, offset) = (trimmed.file.display(), trimmed.offset);
-        tracing::warn!("trimmed a torn write: {file}, offset {offset}");
-    }
-    let (last, bytes) = (log.last_index(), notes.bytes);
-    tracing::info!("opened its log: term {term}, last index {last}, {bytes} bytes");
+    log_opened(startup.recovered());
     Ok(startup)
-}
-
-/// Returns a function that logs the progress of a server that joins or bootstraps its cluster.
-fn progress_log(config: &Config, clients: &ClientSettings) -> impl Fn(Progress<'_>) {
-    let (cluster, address) = (&config.cluster, config.join.as_deref().unwrap_or_default());
-    let log_connection = monitor::connection_log(clients.strangers.clone());
-    move |progress| match progress {
-        Progress::Joining => {
-            tracing::info!("joins the cluster {cluster} of the server at {address}");
-        }
-        Progress::JoinDelayed(why) => tracing::warn!("cannot join at {address} yet: {why}"),
-        Progress::Bootstrapping => tracing::info!(
-            "bootstraps the cluster {cluster}, which starts when all of its servers are connected"
-        ),
-        Progress::Connection(event) => log_connection(event),
-        Progress::Addresses(text) => tracing::warn!("{text}"),
-        _ => {}
-    }
 }

@@ -206,8 +206,20 @@ pub(super) fn run(
     data: Data,
     until: Until,
 ) -> Result<Sample, String> {
+    run_at(servers, 0, clients, operation, data, until)
+}
+
+/// Does the same at the server that is this many places after the leader.
+pub(super) fn run_at(
+    servers: &Servers,
+    offset: usize,
+    clients: usize,
+    operation: Operation,
+    data: Data,
+    until: Until,
+) -> Result<Sample, String> {
     let leader = servers.leader()?;
-    let mut clients = Clients::connect(servers, clients, operation, data)?;
+    let mut clients = Clients::connect(servers, offset, clients, operation, data)?;
     let (servers_before, client_before) = (servers.cpu_seconds(), thread_cpu_seconds());
     let latencies = clients.run(until)?;
     let since = |before: Option<f64>, after: Option<f64>| Some(after? - before?);
@@ -233,14 +245,15 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// Connects clients to the leader. Each of them sends one request.
+    /// Connects clients to the server at `offset` after the leader. Each of them sends one request.
     pub(super) fn connect(
         servers: &Servers,
+        offset: usize,
         count: usize,
         operation: Operation,
         data: Data,
     ) -> Result<Clients, String> {
-        let connections = servers.connect(count)?;
+        let connections = servers.connect_at(offset, count)?;
         let Data { keys, value_bytes } = data;
         let seed = SEED.fetch_add(1, Ordering::Relaxed);
         let (value, random) = (vec![b'v'; value_bytes], fastrand::Rng::with_seed(seed));

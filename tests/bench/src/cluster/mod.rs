@@ -11,6 +11,7 @@
 
 mod compare;
 mod connections;
+pub(crate) mod embedding;
 mod endurance;
 mod etcd;
 mod failover;
@@ -37,10 +38,11 @@ type Measure = fn(&Path, Scale, &mut Summary);
 /// A part of the benchmark, with its name.
 type Part = (&'static str, Measure);
 
-const PARTS: [Part; 5] = [
+const PARTS: [Part; 6] = [
     ("load", |directory, _, summary| measure_load(directory, summary)),
     ("failover", |directory, _, summary| failover::measure(directory, summary)),
     ("tls", |directory, _, summary| tls::measure(directory, summary)),
+    ("embedding", |directory, _, summary| embedding::measure(directory, summary)),
     ("snapshots", snapshots::measure),
     ("endurance", endurance::measure),
 ];

@@ -190,9 +190,14 @@ impl Servers {
         Ok(self.cluster.ports[self.leader()?.index].clients)
     }
 
-    /// Connects this number of clients to the leader.
-    pub(super) fn connect(&self, clients: usize) -> Result<Box<dyn Transport>, String> {
-        let port = self.leader_port()?;
+    /// Connects clients to the server that is `offset` places after the leader.
+    pub(super) fn connect_at(
+        &self,
+        offset: usize,
+        clients: usize,
+    ) -> Result<Box<dyn Transport>, String> {
+        let ports = &self.cluster.ports;
+        let port = ports[(self.leader()?.index + offset) % ports.len()].clients;
         if self.system == System::Etcd {
             return Ok(Box::new(Etcd::connect(port)?));
         }

@@ -73,7 +73,7 @@ pub(super) struct Watch<'a> {
 impl<'a> Watch<'a> {
     /// Connects clients to the leader. Watches all running servers.
     pub(super) fn connect(servers: &'a Servers, data: Data) -> Result<Watch<'a>, String> {
-        let clients = Clients::connect(servers, CLIENTS, Operation::Set, data)?;
+        let clients = Clients::connect(servers, 0, CLIENTS, Operation::Set, data)?;
         Ok(Watch { servers, watched: servers.cluster.running().collect(), clients })
     }
 

@@ -1,6 +1,6 @@
 //! Logs committed membership changes in an operator's words.
 
-use crate::cli::operate::members::names;
+use super::names;
 use quorate_core::{Addresses, Membership, ServerId};
 use quorate_runtime::ClusterStatus;
 

@@ -1,0 +1,126 @@
+//! The check passes a correct state machine, and names each bug that is put into it.
+
+#![expect(clippy::disallowed_types, reason = "hash order is one of the bugs")]
+
+use quorate_core::Index;
+use quorate_runtime::{Frozen, StateMachine};
+use quorate_testkit::{Failure, Fault, Report};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, HashSet};
+use std::io::{self, Read};
+use std::sync::OnceLock;
+
+const NONE: u8 = 0;
+const FORGETS_A_FIELD: u8 = 1;
+const UNREADABLE_SNAPSHOT: u8 = 2;
+const HASH_ORDER: u8 = 3;
+const SKIPPED_FIELD: u8 = 4;
+const JSON_REPLY: u8 = 5;
+const STALE_CACHE: u8 = 6;
+const APPLY_PANICS: u8 = 7;
+const QUERY_PANICS: u8 = 8;
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+struct Put {
+    key: u8,
+    #[serde(skip)]
+    note: bool,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+enum Reply {
+    Number(u64),
+    Json(serde_json::Value),
+}
+
+/// Gives each key a serial number, and evicts one if there are too many.
+#[derive(Default)]
+struct Table<const BUG: u8> {
+    numbers: BTreeMap<u8, u64>,
+    last: u64,
+    cached: OnceLock<u64>,
+}
+
+impl<const BUG: u8> StateMachine for Table<BUG> {
+    type Command = Put;
+    type Query = u8;
+    type Reply = Reply;
+
+    fn apply(&mut self, _: Index, Put { key, .. }: &Put) -> Reply {
+        self.last += 1;
+        assert!(BUG != APPLY_PANICS || self.last < 20, "too many");
+        let old = self.numbers.insert(*key, self.last);
+        let evicted = match BUG {
+            HASH_ORDER => self.numbers.keys().copied().collect::<HashSet<u8>>().into_iter().next(),
+            _ => self.numbers.keys().copied().next(),
+        };
+        evicted.filter(|_| self.numbers.len() > 5).map(|key| self.numbers.remove(&key));
+        if BUG == JSON_REPLY { Reply::Json(1.into()) } else { Reply::Number(old.unwrap_or(0)) }
+    }
+
+    fn query(&self, key: &u8) -> Reply {
+        let number = || self.numbers.get(key).copied().unwrap_or(0);
+        Reply::Number(match BUG {
+            STALE_CACHE if *key == 9 => *self.cached.get_or_init(number),
+            QUERY_PANICS => self.numbers[key],
+            _ => number(),
+        })
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        let state = (self.numbers.clone(), if BUG == FORGETS_A_FIELD { 0 } else { self.last });
+        Some(Box::new(move |out| Ok(serde_json::to_writer(out, &state)?)))
+    }
+
+    fn read(data: &mut dyn Read) -> io::Result<Self> {
+        let limit = if BUG == UNREADABLE_SNAPSHOT { 5 } else { u64::MAX };
+        let (numbers, last) = serde_json::from_reader(data.take(limit))?;
+        Ok(Table { numbers, last, ..Table::default() })
+    }
+}
+
+fn check<const BUG: u8>(seeds: std::ops::Range<u64>) -> Result<Report, Failure> {
+    quorate_testkit::machine(Table::<BUG>::default)
+        .commands(|random| Put { key: random.u8(..10), note: BUG == SKIPPED_FIELD })
+        .queries(|random| random.u8(..10))
+        .seeds(seeds)
+        .try_run()
+}
+
+#[test]
+fn a_correct_machine_passes_runs_with_faults() {
+    let report = check::<NONE>(0..30).expect("it is correct");
+    assert!(report.replies > 30 * 100 && report.crashes > 30 && report.restores > 30, "{report}");
+    assert_eq!(check::<NONE>(3..5), check::<NONE>(3..5));
+    assert_eq!(check::<NONE>(0..0).map_err(|failure| failure.fault), Err(Fault::NothingChecked));
+}
+
+#[test]
+fn each_bug_is_found_and_named() {
+    let seeds = || 0..20;
+    for (result, fault, words) in [
+        (check::<FORGETS_A_FIELD>(seeds()), Fault::Snapshot, "restored from a snapshot at index"),
+        (check::<UNREADABLE_SNAPSHOT>(seeds()), Fault::Snapshot, "cannot be read"),
+        (check::<HASH_ORDER>(seeds()), Fault::Nondeterminism, "\n  expected Number("),
+        (check::<SKIPPED_FIELD>(seeds()), Fault::Encoding, "note: true } decodes as"),
+        (
+            check::<JSON_REPLY>(seeds()),
+            Fault::Encoding,
+            "the reply Json(Number(1)) cannot be decoded",
+        ),
+        (check::<STALE_CACHE>(seeds()), Fault::NotLinearizable, "replied to the query 9 after"),
+        (check::<APPLY_PANICS>(seeds()), Fault::Panic, "too many"),
+        (check::<QUERY_PANICS>(seeds()), Fault::Panic, "no entry found"),
+    ] {
+        let failure = result.expect_err(words);
+        assert!(failure.fault == fault && failure.to_string().contains(words), "{failure}");
+    }
+}
+
+#[test]
+fn the_printed_seed_repeats_the_failure() {
+    let failure = check::<FORGETS_A_FIELD>(5..50).expect_err("it forgets a field");
+    let seed = failure.seed;
+    assert!(failure.to_string().ends_with(&format!(".seeds({seed}..{})", seed + 1)));
+    assert_eq!(check::<FORGETS_A_FIELD>(seed..seed + 1), Err(failure));
+}

@@ -1,0 +1,67 @@
+//! Calls to the leader that are no requests to its state machine, such as membership changes.
+//!
+//! The caller and the handler agree on the bytes. A call or its answer can be lost, so only
+//! operations that may be repeated use this.
+
+use crate::forwarding::packet::BatchId;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
+use std::thread;
+
+/// The first version of a server that knows calls. They go only to a server that has announced it.
+pub const CALL_VERSION: u16 = 4;
+
+/// The maximum number of calls that a server executes at the same time.
+const MAX_RUNNING: usize = 8;
+
+/// Executes a call, and returns its answer. It may block.
+pub(super) type Handler = Box<dyn Fn(&[u8]) -> Vec<u8> + Send + Sync>;
+
+/// The calls of one server, and those that it executes.
+#[derive(Default)]
+pub(super) struct Calls {
+    /// Each running call holds a clone.
+    handler: Arc<OnceLock<Handler>>,
+    waiting: Mutex<BTreeMap<BatchId, mpsc::Sender<Vec<u8>>>>,
+}
+
+impl Calls {
+    /// Sets the handler. Later ones have no effect.
+    pub(super) fn set_handler(&self, handler: Handler) {
+        let _ = self.handler.set(handler);
+    }
+
+    /// Executes a call on a new thread. Without a handler or a thread, it gets no answer.
+    pub(super) fn execute(&self, call: Vec<u8>, answer: impl FnOnce(Vec<u8>) + Send + 'static) {
+        let handler = Arc::clone(&self.handler);
+        if Arc::strong_count(&handler) <= 1 + MAX_RUNNING {
+            let run = move || handler.get().map(|handler| answer(handler(&call)));
+            drop(thread::Builder::new().name("peer-call".into()).spawn(run));
+        }
+    }
+
+    /// Returns the receiver of the answer to a call.
+    pub(super) fn begin(&self, id: BatchId) -> mpsc::Receiver<Vec<u8>> {
+        let (sender, receiver) = mpsc::channel();
+        self.waiting().insert(id, sender);
+        receiver
+    }
+
+    /// Ends a call, with its answer if it has one.
+    pub(super) fn end(&self, id: BatchId, answer: Option<Vec<u8>>) {
+        if let Some((sender, answer)) = self.waiting().remove(&id).zip(answer) {
+            // The caller may have just given up.
+            let _ = sender.send(answer);
+        }
+    }
+
+    /// Ends all calls without an answer, because the leader has changed.
+    pub(super) fn end_all(&self) {
+        self.waiting().clear();
+    }
+
+    /// No code panics while it holds the lock.
+    fn waiting(&self) -> MutexGuard<'_, BTreeMap<BatchId, mpsc::Sender<Vec<u8>>>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,93 @@
+//! Backups of a running cluster, and the logs of a new one that begin with a backup.
+//!
+//! A backup has the format of a snapshot, without sessions. Any server can save one: it commits an
+//! entry, and freezes its own state machine once it has applied that entry.
+
+use super::HandleError;
+use crate::config::{Config, random_id, random_log_id};
+use quorate_peers::forwarding::{
+    PendingBatch, Replicated, Requests, Router, SessionCommand, SessionReply, Sessions,
+};
+use quorate_runtime::{Client, StateMachine};
+use quorate_wal::{Owner, RealFiles, SnapshotReader, Wal, WalError, save_snapshot};
+use std::io::{self, ErrorKind, Write};
+use std::path::Path;
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// How often a backup looks whether its entry is committed and applied.
+const POLL: Duration = Duration::from_millis(5);
+
+/// The number of bits that are left for the sessions of a restored cluster. Small ids need less
+/// space in the log.
+const SESSION_BITS: u32 = 24;
+
+/// Returns the id after which the sessions of a restored cluster begin. It is random, so no session
+/// of the old cluster is valid there.
+pub fn last_session_of_backup() -> u64 {
+    random_id() >> SESSION_BITS
+}
+
+/// Saves a state with every write that was acknowledged before the call.
+pub(super) fn save<M: Replicated>(
+    client: &Client<Sessions<M>>,
+    mut router: Router<M>,
+    path: &Path,
+) -> Result<(), HandleError> {
+    let unusable = |why: &str| HandleError::Refused(format!("{}: {why}", path.display()));
+    if path.exists() && !path.is_file() {
+        return Err(unusable("expected a regular file, which is replaced"));
+    }
+    let barrier = commit_barrier(&mut router)?;
+    let deadline = Instant::now() + router.timeout();
+    let freeze =
+        |state: &Sessions<M>| state.has_registered(barrier).then(|| state.machine().freeze());
+    let frozen = loop {
+        match client.read_machine(freeze).flatten() {
+            Some(frozen) => break frozen,
+            None if Instant::now() < deadline => thread::sleep(POLL),
+            None => return Err(HandleError::Unavailable("this server has not caught up".into())),
+        }
+    };
+    let no_snapshots = "the state machine has no snapshots; implement `freeze` and `read`";
+    let mut frozen = frozen.ok_or_else(|| HandleError::Refused(no_snapshots.into()))?;
+    let last_id = last_session_of_backup();
+    let write =
+        &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
+    save_snapshot(&RealFiles, path, write).map(drop).map_err(|error| unusable(&error.to_string()))
+}
+
+/// Commits the only entry that needs no command of the application: a new session. Returns its id.
+fn commit_barrier<M: Replicated>(router: &mut Router<M>) -> Result<u64, HandleError> {
+    let register = Requests::Writes(vec![SessionCommand::Register]);
+    let mut batch = PendingBatch::start(register, 0, Instant::now(), router);
+    loop {
+        router.submit();
+        match batch.poll(Instant::now(), router).and_then(|mut results| results.pop()) {
+            Some(Ok(SessionReply::Registered(id))) => return Ok(id),
+            Some(result) => {
+                let why = result.err().map(|error| format!(": {error}")).unwrap_or_default();
+                return Err(HandleError::Unavailable(format!("the cluster commits no entry{why}")));
+            }
+            None => thread::sleep(POLL),
+        }
+    }
+}
+
+/// Creates a log that begins with a backup, if the state machine can read it.
+pub(crate) fn restore<M: Replicated>(config: &Config, path: &Path) -> Result<(), WalError> {
+    let unreadable = |source| WalError::Io { doing: "restore it", path: path.into(), source };
+    let open = || SnapshotReader::open(RealFiles, path.into());
+    // The bytes are copied as they are. The initial members must begin with equal ones, and a second
+    // `freeze` might order them differently.
+    let mut copy = |out: &mut dyn Write| io::copy(&mut open()?, out).map(drop);
+    copy(&mut io::sink()).map_err(unreadable)?;
+    if let Err(error) = Sessions::<M>::read(&mut open().map_err(unreadable)?) {
+        let why = format!("it is intact, but this state machine cannot read it: {error}");
+        return Err(unreadable(io::Error::new(ErrorKind::InvalidData, why)));
+    }
+    let owner = Owner { cluster: config.cluster.clone(), server: config.id };
+    let Config { data, log: options, .. } = config;
+    Wal::<M::Command>::restore(RealFiles, data, &owner, random_log_id(), *options, &mut copy)
+        .map(drop)
+}

@@ -1,0 +1,280 @@
+//! The asynchronous handle of a replica.
+//!
+//! Its futures only wait for other threads, so they run on any executor. `dispatcher` routes writes
+//! and reads. `changes` and `backup` block, so each of their calls has a thread of its own.
+
+pub(crate) mod backup;
+mod changes;
+mod dispatcher;
+mod error;
+
+pub use error::HandleError;
+
+use crate::linked_server::LinkedServer;
+use crate::log_messages;
+use crate::operator::Operation;
+use changes::Changes;
+use dispatcher::{DispatcherThread, Inbox, SHUT_DOWN, Write, shut_down};
+use quorate_core::Index;
+use quorate_peers::encoding::{MAX_REQUEST, read_back};
+use quorate_peers::forwarding::{PeerLinks, Replicated, RequestError, Router, Sessions};
+use quorate_runtime::mailbox::Mailbox;
+use quorate_runtime::{Client, Error, Problem, Status, describe_removal};
+use std::future::poll_fn;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::task::Poll;
+use std::time::Duration;
+use std::{fmt, io, thread};
+
+/// The receiver of the result of a write or a read. It has none if the dispatcher has panicked.
+type Pending<R> = Result<oneshot::Receiver<Result<R, RequestError>>, RequestError>;
+
+/// A handle to a [`Replica`](crate::Replica), for any executor. It is cheap to clone.
+///
+/// Dropping a future is safe. A write, backup or stop that has begun may still take effect, and a
+/// membership change ends after its current step.
+///
+/// The server runs until [`Handle::stop`], or until the replica and all its handles are dropped.
+pub struct Handle<M: Replicated>(Arc<Shared<M>>);
+
+struct Shared<M: Replicated> {
+    client: Client<Sessions<M>>,
+    links: Arc<PeerLinks<Sessions<M>>>,
+    /// The time limit of a request.
+    timeout: Duration,
+    mailbox: Arc<Mailbox<Inbox<M>>>,
+    is_stopping: AtomicBool,
+    /// The dispatcher, and its result once it has been joined.
+    thread: Mutex<Option<DispatcherThread>>,
+    ended: OnceLock<Result<(), Error>>,
+    /// Held during a backup, because two with the same path would share their unfinished file.
+    backup: Mutex<()>,
+}
+
+impl<M: Replicated> Handle<M> {
+    /// Replicates a command and applies it, on any server of the cluster. If the leader fails, the
+    /// next one gets the command. It takes effect only once, and ends within the request timeout.
+    ///
+    /// # Errors
+    /// There is no reply. The error tells whether the command had an effect.
+    pub async fn write(&self, command: M::Command) -> Result<M::Reply, HandleError> {
+        let result = match self.submit_write(&command) {
+            Ok(receiver) => receiver.await.unwrap_or(Err(RequestError::InDoubt)),
+            Err(error) => Err(error),
+        };
+        result.map_err(|error| self.classify(HandleError::of(error, true)))
+    }
+
+    /// Answers a query from the latest state, with every write that was acknowledged before the
+    /// call.
+    ///
+    /// # Errors
+    /// There is no reply.
+    pub async fn read(&self, query: M::Query) -> Result<M::Reply, HandleError> {
+        let result = match self.submit_read(query) {
+            Ok(receiver) => receiver.await.unwrap_or_else(|_| Err(shut_down())),
+            Err(error) => Err(error),
+        };
+        result.map_err(|error| self.classify(HandleError::of(error, false)))
+    }
+
+    /// Returns the current status of this server.
+    pub fn status(&self) -> Status {
+        self.0.client.status()
+    }
+
+    /// Returns the current problems of this server and, on a leader, those of its followers.
+    pub fn problems(&self) -> Vec<Problem> {
+        self.0.client.problems()
+    }
+
+    /// Waits until the status of this server satisfies a condition, and returns that status. The
+    /// condition sees only the latest status, so it can miss a state that passes quickly.
+    ///
+    /// # Errors
+    /// [`HandleError::Stopped`], if the server stops before the condition holds.
+    pub async fn wait(
+        &self,
+        mut holds: impl FnMut(&Status) -> bool,
+    ) -> Result<Status, HandleError> {
+        poll_fn(|context| {
+            let status = self.0.client.watch_status(context.waker());
+            match &status.stopped {
+                _ if holds(&status) => Poll::Ready(Ok(status)),
+                Some(why) => Poll::Ready(Err(HandleError::Stopped(why.to_string()))),
+                None => Poll::Pending,
+            }
+        })
+        .await
+    }
+
+    /// Completes a membership change or a leadership transfer, on any server of the cluster. Returns
+    /// the index at which the cluster is as requested.
+    ///
+    /// # Errors
+    /// The change is not possible, or is [`Unfinished`](HandleError::Unfinished) after twelve request
+    /// timeouts. After any error, the steps that were already taken stay.
+    pub async fn change(&self, operation: Operation) -> Result<Index, HandleError> {
+        self.on_thread("change", move |handle, is_abandoned| {
+            let Shared { client, links, timeout, .. } = &*handle.0;
+            let changes =
+                Changes { client: client.clone(), links: Arc::clone(links), timeout: *timeout };
+            changes.complete(&operation, is_abandoned)
+        })
+        .await
+    }
+
+    /// Saves the state to a file, on any server of the cluster. It includes every write that was
+    /// acknowledged before the call. An existing file is replaced once the new one is durable.
+    /// [`Replica::restore`](crate::Replica::restore) begins a new cluster with it.
+    ///
+    /// # Errors
+    /// The cluster commits nothing, the state machine has no snapshots, or the file cannot be written.
+    pub async fn backup(&self, path: impl AsRef<Path>) -> Result<(), HandleError> {
+        let path = path.as_ref().to_owned();
+        let saved = self.on_thread("backup", move |handle, _| {
+            let _only = handle.0.backup.lock().unwrap_or_else(PoisonError::into_inner);
+            backup::save(&handle.0.client, handle.router(|_| {}), &path)
+        });
+        saved.await.map_err(|error| self.classify(error))
+    }
+
+    /// Hands over if this server leads, completes all requests, and stops the server. Its directory
+    /// and its port are free afterwards.
+    ///
+    /// # Errors
+    /// [`HandleError::Stopped`], if the server had failed before.
+    pub async fn stop(&self) -> Result<(), HandleError> {
+        self.on_thread("stop", |handle, _| {
+            handle.0.client.hand_over();
+            handle.shut_down().map_err(|error| match error {
+                Error::Stopped { reason } => HandleError::Stopped(reason.to_string()),
+                other => HandleError::Stopped(other.to_string()),
+            })
+        })
+        .await
+    }
+
+    /// Runs blocking work on a new thread. Its second argument tells whether the future was dropped.
+    async fn on_thread<T: Send + 'static>(
+        &self,
+        name: &str,
+        work: impl FnOnce(Handle<M>, &dyn Fn() -> bool) -> Result<T, HandleError> + Send + 'static,
+    ) -> Result<T, HandleError> {
+        let ((sender, receiver), handle) = (oneshot::channel(), self.clone());
+        let run = move || {
+            // The handle is gone before the caller continues, so dropping the replica then stops it.
+            let result = work(handle, &|| sender.is_closed());
+            let _ = sender.send(result);
+        };
+        let spawned = thread::Builder::new().name(name.into()).spawn(run);
+        spawned.map_err(|error| HandleError::Unavailable(format!("no thread starts: {error}")))?;
+        receiver.await.unwrap_or_else(|_| Err(HandleError::Refused(format!("the {name} panicked"))))
+    }
+
+    /// Names the real cause of a temporary error, if this server takes no requests any more.
+    fn classify(&self, error: HandleError) -> HandleError {
+        let HandleError::Unavailable(_) = error else { return error };
+        let (status, is_stopping) = (self.status(), self.0.is_stopping.load(Ordering::Relaxed));
+        let stopped = status.stopped.as_deref().or(is_stopping.then_some(SHUT_DOWN));
+        stopped.map(String::from).or(describe_removal(&status)).map_or(error, HandleError::Stopped)
+    }
+}
+
+/// What a replica needs for its blocking calls.
+impl<M: Replicated> Handle<M> {
+    /// Takes over a server, and starts the threads for its requests and its log messages.
+    pub(crate) fn start(server: LinkedServer<M>) -> io::Result<Handle<M>> {
+        let (client, links) = (server.client().clone(), Arc::clone(server.links()));
+        changes::serve(client.clone(), &links);
+        let (timeout, monitor) = (server.timeout(), log_messages::watch(client.clone(), &links)?);
+        let (mailbox, thread) = dispatcher::start(server, monitor)?;
+        Ok(Handle(Arc::new(Shared {
+            client,
+            links,
+            timeout,
+            mailbox,
+            is_stopping: AtomicBool::new(false),
+            thread: Mutex::new(Some(thread)),
+            ended: OnceLock::new(),
+            backup: Mutex::new(()),
+        })))
+    }
+
+    /// Submits a command as the other servers will decode it, so that all apply the same value.
+    pub(crate) fn submit_write(&self, command: &M::Command) -> Pending<M::Reply> {
+        let refuse = |error| RequestError::refused(format_args!("the command {error}"));
+        let (command, size) = read_back(command, MAX_REQUEST).map_err(refuse)?;
+        let (answer, receiver) = oneshot::channel();
+        self.push(|inbox| inbox.writes.push(Write { command, size, answer })).map(|()| receiver)
+    }
+
+    pub(crate) fn submit_read(&self, query: M::Query) -> Pending<M::Reply> {
+        let (answer, receiver) = oneshot::channel();
+        self.push(|inbox| inbox.reads.push((query, answer))).map(|()| receiver)
+    }
+
+    fn push(&self, fill: impl FnOnce(&mut Inbox<M>)) -> Result<(), RequestError> {
+        if self.0.is_stopping.load(Ordering::Relaxed) {
+            return Err(shut_down());
+        }
+        self.0.mailbox.push(fill).map_err(|_| shut_down())
+    }
+
+    pub(crate) fn client(&self) -> &Client<Sessions<M>> {
+        &self.0.client
+    }
+
+    pub(crate) fn links(&self) -> &Arc<PeerLinks<Sessions<M>>> {
+        &self.0.links
+    }
+
+    pub(crate) fn router(&self, wake: impl Fn(usize) + Send + Sync + 'static) -> Router<M> {
+        Router::new(self.0.client.clone(), Arc::clone(&self.0.links), self.0.timeout, wake)
+    }
+
+    /// Returns whether no other handle keeps the server running.
+    pub(crate) fn is_last(&self) -> bool {
+        Arc::strong_count(&self.0) == 1
+    }
+
+    /// Completes all requests, and waits until the server has stopped.
+    pub(crate) fn shut_down(&self) -> Result<(), Error> {
+        self.0.begin_shutdown();
+        let join = || {
+            let thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let panicked = Err(Error::Stopped { reason: "a request has panicked".into() });
+            thread.and_then(|thread| thread.join().ok()).unwrap_or(panicked)
+        };
+        self.0.ended.get_or_init(join).clone()
+    }
+}
+
+impl<M: Replicated> Shared<M> {
+    fn begin_shutdown(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
+        // A closed mailbox means that the dispatcher has ended already.
+        let _ = self.mailbox.push(|inbox| inbox.is_stopping = true);
+    }
+}
+
+impl<M: Replicated> Drop for Shared<M> {
+    /// Does not wait, because an executor or a thread of the server may drop the last handle.
+    fn drop(&mut self) {
+        self.begin_shutdown();
+    }
+}
+
+impl<M: Replicated> Clone for Handle<M> {
+    fn clone(&self) -> Handle<M> {
+        Handle(Arc::clone(&self.0))
+    }
+}
+
+impl<M: Replicated> fmt::Debug for Handle<M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Handle").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,60 @@
+//! The log messages of a server, through `tracing`. `quorate serve` uses the same ones.
+//!
+//! Elections and connections arrive as events. Everything else is polled.
+
+mod connections;
+mod elections;
+mod membership;
+mod monitor;
+mod rate_limit;
+
+pub(crate) use connections::connection_log;
+pub use connections::{PORT_INTERVAL, log_connection, log_opened, log_refusal, progress_log};
+pub use elections::EventLog;
+pub use monitor::{Monitor, POLL};
+pub use rate_limit::RateLimit;
+
+use quorate_core::ServerId;
+use quorate_peers::forwarding::{PeerLinks, Replicated};
+use quorate_runtime::Client;
+use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Instant;
+use std::{io, thread};
+use tracing::Span;
+
+/// Returns a list like `n1, n2`.
+pub fn names(servers: impl IntoIterator<Item = ServerId>) -> String {
+    servers.into_iter().map(|id| id.to_string()).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns the span of a replica's messages. It has the highest level, so no filter drops it alone.
+pub(crate) fn span(server: ServerId) -> Span {
+    tracing::error_span!("replica", %server)
+}
+
+/// Logs the events and the status of a server on a new thread, until the result is dropped.
+pub(crate) fn watch<M: Replicated>(
+    client: Client<M>,
+    links: &Arc<PeerLinks<M>>,
+) -> io::Result<mpsc::Sender<()>> {
+    let ((stop, stopped), links) = (mpsc::channel(), Arc::clone(links));
+    let run = move || {
+        let _entered = span(client.status().id).entered();
+        let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
+        loop {
+            let is_ended = stopped.recv_timeout(POLL) != Err(RecvTimeoutError::Timeout);
+            let ((events, lost), status) = (client.take_logged_events(), client.status());
+            log.write(&events, lost);
+            // A shutdown that began meanwhile is no failure.
+            if is_ended || stopped.try_recv() == Err(mpsc::TryRecvError::Disconnected) {
+                return tracing::info!("stops");
+            }
+            if !monitor.update(&status, &client.problems(), &links.duplicates(Instant::now())) {
+                return;
+            }
+        }
+    };
+    thread::Builder::new().name("monitor".into()).spawn(run)?;
+    Ok(stop)
+}

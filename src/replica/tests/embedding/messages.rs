@@ -1,0 +1,53 @@
+//! What a replica tells its operator.
+
+use crate::application::{Counter, Data, Older};
+use crate::{block_on, configs, id, open_all};
+use quorate_replica::{Problem, Replica};
+use quorate_support::wait_until;
+use std::fs::{self, File};
+use std::thread;
+use std::time::Duration;
+
+#[test]
+fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
+    let mut configs = configs("messages", 2);
+    configs.iter_mut().for_each(|config| config.timing.request_timeout = Duration::from_secs(2));
+    let path = crate::folder("messages.log");
+    fs::create_dir_all(crate::folder("")).expect("writable");
+    tracing_subscriber::fmt().with_writer(File::create(&path).expect("writable")).init();
+    let logs = |words: &str| {
+        wait_until(words, || fs::read_to_string(&path).is_ok_and(|text| text.contains(words)));
+    };
+    let (first, second) = (configs[0].clone(), configs[1].clone());
+    let newer = thread::spawn(|| Replica::open(first, Counter::default()));
+    logs(
+        "replica{server=n1}: quorate_replica::log_messages::connections: bootstraps the cluster messages",
+    );
+    logs(&format!("cannot connect to n2 at {}", second.listen));
+    let older = Replica::open(second, Older).expect("it opens");
+    let newer = newer.join().expect("no panic").expect("it opens");
+    logs("leads in term");
+    // The log messages take no events from the application.
+    assert!(older.client().wait_events().is_some_and(|(events, _)| !events.is_empty()));
+    let is_reported =
+        |problem: &Problem| matches!(problem, Problem::Undecodable { peer, .. } if *peer == id(1));
+    wait_until("the problem is reported", || {
+        assert!(block_on(newer.handle().write(Data::Text("new".into()))).is_err());
+        older.client().problems().iter().any(is_reported)
+    });
+    logs("messages of n1 cannot be decoded");
+}
+
+#[test]
+fn errors_name_the_settings_of_a_program() {
+    let mut configs = configs("errors", 1);
+    let error = |config: &quorate_replica::Config| {
+        Replica::open(config.clone(), Older).map(drop).expect_err("it is refused").to_string()
+    };
+    configs[0].create = false;
+    fs::create_dir_all(&configs[0].data).expect("writable");
+    assert!(error(&configs[0]).contains("with `Config::create` or `Config::join`"));
+    configs[0].create = true;
+    open_all::<Counter>(&configs)[0].write(Data::Text("new".into())).expect("it leads");
+    assert!(error(&configs[0]).contains("the file is intact, but another program"));
+}
