@@ -138,6 +138,18 @@ const RAFT_RS_LINES: &[Line] = &[
     },
 ];
 
+/// The job queue is another workspace, so that the test command does not build axum.
+const JOB_QUEUE: &str = "--manifest-path=tests/job-queue/Cargo.toml";
+const JOB_QUEUE_FOLDER: &[(&str, &str)] = &[("CARGO_TARGET_DIR", "target/job-queue")];
+const JOB_QUEUE_LINES: &[Line] = &[
+    line(&["cargo", "fmt", JOB_QUEUE, "--check"]),
+    Line {
+        words: &["cargo", "clippy", JOB_QUEUE, "--all-targets", "--locked", "--", "-D", "warnings"],
+        environment: JOB_QUEUE_FOLDER,
+    },
+    Line { words: &["cargo", "test", JOB_QUEUE, "--locked"], environment: JOB_QUEUE_FOLDER },
+];
+
 /// Compares the store with a Redis server.
 const REDIS_TEST: &[&str] =
     &["cargo", "test", "--workspace", "--locked", "--test", "redis", "--", "--ignored"];
@@ -248,6 +260,11 @@ pub(crate) const CI: &[Step] = &[
     Step { name: "tests", needs: &[CARGO], work: Work::Call(test_programs::slow) },
     Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[SEARCH_LOOM]) },
     Step { name: "examples", needs: &[CARGO, GIT], work: Work::Call(previous::examples) },
+    Step {
+        name: "job-queue",
+        needs: &[CARGO, RUSTFMT, CLIPPY],
+        work: Work::Lines(JOB_QUEUE_LINES),
+    },
     Step { name: "seeds", needs: &[CARGO], work: Work::Lines(&[SEEDS]) },
     Step {
         name: "small-disk",
