@@ -149,8 +149,10 @@ fn commands_without_memory_are_refused_in_time_and_have_no_effect() {
     let set = format!("SET k {}", "v".repeat(100_000));
     assert_eq!(client.ask(&set), Value::OK);
     assert!(!fails(&last_reply(&mut client, &format!("MULTI; {set}1")), ""));
-    stalled.send(&encode(&set)[..99_000]);
+    // After a large reply, each command of this connection needs as much memory for its own.
     let mut probe = cluster.connect(0);
+    assert!(!fails(&probe.ask("GET k"), ""));
+    stalled.send(&encode(&set)[..99_000]);
     wait_until("the turn is taken", || fails(&probe.ask("GET k"), "TRYAGAIN"));
     // Later reads rely on this command, so it is never refused.
     probe.send(&encode("READWRITE"));
