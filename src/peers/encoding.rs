@@ -98,7 +98,7 @@ fn the_largest_command_fits_into_a_frame_with_any_envelope() {
         (BatchId { incarnation: most, number: most }, Requests::Writes(vec![command]));
     let packets: [Packet<_, (), ()>; 2] = [
         Packet::Protocol(Envelope { from, to, term, message }),
-        Packet::ForwardWithin { from, to, batch, requests, allowance: most },
+        Packet::Forward { from, to, batch, requests },
     ];
     let config = crate::Config::new(crate::testing::identity(&[server], server, 1), Vec::new());
     for packet in packets {

@@ -5,7 +5,7 @@
 //! with serializable commands, queries and replies.
 //!
 //! # Reading order
-//! 1. `Packet`: the messages between servers.
+//! 1. `Packet`: the messages between servers. `envelopes`: the newer ones inside them.
 //! 2. [`Sessions`]: a state machine that executes a retried command only once.
 //! 3. `reply_batch`: collects the results of a batch of requests. `allowance` bounds their memory.
 //! 4. `table`: the batches that the leader executes for this server.
@@ -16,6 +16,7 @@
 
 mod allowance;
 mod calls;
+mod envelopes;
 mod links;
 mod own_session;
 mod packet;

@@ -79,6 +79,7 @@ impl<R> Forwarded<R> {
         are_writes: bool,
         replies: &Arc<ReplyBatch<R>>,
         is_refused: bool,
+        allowance: Option<u64>,
         is_connected: impl Fn(ServerId) -> bool,
     ) -> Result<(BatchId, Option<ServerId>), RequestError> {
         let mut table = self.lock();
@@ -86,7 +87,7 @@ impl<R> Forwarded<R> {
             return Err(RequestError::NotLeader);
         }
         let sent_to = table.leader.filter(|leader| !is_refused && is_connected(*leader));
-        let id = table.new_id();
+        let id = table.new_id().with_allowance(allowance);
         table.batches.insert(id, Batch { replies: Arc::clone(replies), are_writes, sent_to });
         Ok((id, sent_to))
     }
