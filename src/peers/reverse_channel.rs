@@ -8,8 +8,8 @@
 //! The frames are ordinary packets. A dialer that reads them says so in its hello, so other
 //! releases never see one.
 
+use crate::encoding::size_of_encoding;
 use crate::message::{self, Overtaking, PeerMessage};
-use postcard::ser_flavors::Size;
 use quorate_core::{Round, ServerId, Term};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -69,9 +69,8 @@ impl ReverseChannels {
 
     /// Appends a packet in one frame. Returns whether there is room for it.
     fn append<P: PeerMessage>(&self, pending: &mut Pending, packet: &P) -> bool {
-        let size = || postcard::serialize_with_flavor(packet, Size::default());
         let is_appended = pending.frames.len() < MAX_UNSENT
-            && size().is_ok_and(|size: usize| size < MAX_FRAME)
+            && size_of_encoding(packet).is_ok_and(|size| size < MAX_FRAME)
             && message::encode(&mut pending.frames, MAX_FRAME, packet).is_ok();
         self.has_frames.fetch_or(is_appended, Ordering::SeqCst);
         is_appended

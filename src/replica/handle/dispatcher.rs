@@ -7,8 +7,8 @@ use crate::linked_server::LinkedServer;
 use quorate_peers::forwarding::{
     PendingBatch, Replicated, RequestError, Requests, Router, SessionCommand, SessionReply,
 };
-use quorate_runtime::Error;
 use quorate_runtime::mailbox::{Content, Mailbox};
+use quorate_runtime::{Error, SHUT_DOWN};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, OnceLock};
@@ -204,6 +204,3 @@ impl<M: Replicated> Drop for Dispatcher<M> {
 pub(super) fn shut_down() -> RequestError {
     Error::Stopped { reason: SHUT_DOWN.into() }.into()
 }
-
-/// The reason why a server has stopped on request.
-pub(super) const SHUT_DOWN: &str = "it was shut down";

@@ -103,6 +103,9 @@ fn a_panic_in_a_query_fails_only_that_read() {
         assert!(is_refused(&result, "the query panicked: asked to"), "{result:?}");
     }
     assert!(replicas.iter().all(|replica| replica.read(SUM) == Ok(SUM)));
+    let failed =
+        |replica: &Replica<Counter>| replica.client().status().metrics.requests.reads.timed_out;
+    wait_until("the reads are counted", || replicas.iter().map(failed).sum::<u64>() >= 3);
 }
 
 #[test]

@@ -4,6 +4,7 @@ mod application;
 mod boundary;
 mod handle;
 mod messages;
+mod older_leader;
 
 use quorate_replica::{Config, Replica, Replicated, ServerId};
 use quorate_support::{free_ports, wait_for};
