@@ -4,8 +4,10 @@ use crate::Checkable;
 use crate::failure::{Fault, Finding};
 use quorate_core::Index;
 use quorate_runtime::sync::Mutex;
+use quorate_runtime::sync::panic_text;
 use quorate_runtime::{Frozen, StateMachine};
 use std::io::{self, Read};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 /// The distance between the indices of two snapshots.
@@ -74,6 +76,12 @@ impl<M: Checkable> Observed<M> {
     }
 }
 
+/// Turns a panic in a snapshot into an error. The runtime would catch it, and merely try again.
+fn without_panic<T>(work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+    let result = catch_unwind(AssertUnwindSafe(work));
+    result.unwrap_or_else(|panic| Err(io::Error::other(panic_text(panic.as_ref()))))
+}
+
 impl<M: Checkable> StateMachine for Observed<M> {
     type Command = M::Command;
     type Query = M::Query;
@@ -104,7 +112,7 @@ impl<M: Checkable> StateMachine for Observed<M> {
         );
         Some(Box::new(move |out| {
             writeln!(out, "{}", indices.join(" "))?;
-            frozen(out).inspect_err(|error| {
+            without_panic(|| frozen(out)).inspect_err(|error| {
                 journal.lock().note(Fault::Snapshot, format!("it cannot be written: {error}"));
             })
         }))
@@ -116,7 +124,8 @@ impl<M: Checkable> StateMachine for Observed<M> {
         io::BufRead::read_line(&mut data, &mut line)?;
         let restored_at = Vec::from_iter(line.split_whitespace().flat_map(str::parse).map(Index));
         let last_index = *restored_at.last().ok_or(io::ErrorKind::UnexpectedEof)?;
-        Ok(Observed { machine: M::read(&mut data), last_index, restored_at, owner: None })
+        let machine = without_panic(|| M::read(&mut data));
+        Ok(Observed { machine, last_index, restored_at, owner: None })
     }
 
     fn replace(&mut self, mut state: Observed<M>) -> Observed<M> {

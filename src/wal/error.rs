@@ -166,6 +166,12 @@ impl WalError {
         }
     }
 
+    /// Returns whether an intact record has commands that this program cannot decode.
+    #[doc(hidden)]
+    pub fn is_of_another_program(&self) -> bool {
+        matches!(self, WalError::Corrupt { found, .. } if found.starts_with(OTHER_COMMANDS))
+    }
+
     /// Returns the file and the fault, without the remedy. That is meant for a server, so a program
     /// that only reads a log names its own.
     pub fn fault(&self) -> String {
@@ -234,7 +240,7 @@ impl WalError {
             }
             WalError::Format { found, supported, .. } if found < supported => OLDER,
             WalError::Format { .. } | WalError::UnknownRecord { .. } => NEWER,
-            WalError::Corrupt { found, .. } if found.starts_with(OTHER_COMMANDS) => OTHER_PROGRAM,
+            _ if self.is_of_another_program() => OTHER_PROGRAM,
             WalError::Corrupt { .. } | WalError::MissingSegment { .. } => REPLACE,
             WalError::Discontinuous { .. } => "this is a bug: please report it",
             WalError::Encoding { .. } => "use a type that serde can encode without field names",

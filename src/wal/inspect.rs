@@ -10,7 +10,7 @@ use crate::error::WalError;
 use crate::files::Files;
 use crate::format::{BatchKind, Place, SegmentHeader};
 use crate::identity::Identity;
-use crate::record::{Compaction, OTHER_COMMANDS, Record, Write};
+use crate::record::{Compaction, Record, Write};
 use crate::recovery::{check_beginning, check_end, check_numbers, corrupt, records, unreadable};
 use crate::replay::Replay;
 use crate::scan::{ScannedBatch, scan};
@@ -123,10 +123,11 @@ fn examine<C: DeserializeOwned, F: Files>(
     inspection.note(complete);
     if inspection.is_foreign {
         writeln!(out, "the commands are those of another program, or of a newer release")?;
-    } else {
-        let complete = check_beginning(&inspection.directory, &contents, &inspection.replay);
-        inspection.note(complete);
+        // The record of a snapshot may lie in a batch that does not decode.
+        inspection.replay.lacks_beginning = !contents.has_snapshots;
     }
+    let complete = check_beginning(&inspection.directory, &contents, &inspection.replay);
+    inspection.note(complete);
     for name in contents.temporary {
         writeln!(out, "{name}: not finished, will be removed")?;
     }
@@ -195,7 +196,7 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
                 self.note(Err(error));
             }
             Err(error) => {
-                writeln!(out, "{name}: {} bytes, DAMAGED: {error}", bytes.len())?;
+                writeln!(out, "{name}: {} bytes, DAMAGED: {}", bytes.len(), error.fault())?;
                 self.note(Err(error));
             }
         }
@@ -232,9 +233,7 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
         }
         let records = match records::<C, F>(&self.directory, found) {
             Ok(records) => records,
-            Err(WalError::Corrupt { found, .. })
-                if self.may_be_foreign && found.starts_with(OTHER_COMMANDS) =>
-            {
+            Err(error) if self.may_be_foreign && error.is_of_another_program() => {
                 self.is_foreign = true;
                 return writeln!(out, "             intact, with commands of another program");
             }

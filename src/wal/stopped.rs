@@ -48,6 +48,7 @@ impl<C: DeserializeOwned> StoppedLog<C> {
         // A missing segment explains the damage that the next one shows.
         let damage = match check_numbers(&directory, &contents).and(read) {
             Ok(()) => None,
+            Err(error) if error.is_of_another_program() => return Err(error),
             Err(
                 error @ (WalError::Corrupt { .. }
                 | WalError::MissingSegment { .. }

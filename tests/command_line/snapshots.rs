@@ -7,6 +7,7 @@ use quorate_runtime::StateMachine;
 use quorate_server::{Machine, SharedStore};
 use quorate_wal::{RealFiles, save_snapshot};
 use std::fs;
+use std::path::PathBuf;
 
 /// Saves a store with some keys.
 fn save(session: &Session, file: &str, keys: u8) {
@@ -62,19 +63,27 @@ impl StateMachine for Notes {
     fn query(&self, (): &()) {}
 }
 
-#[test]
-fn the_log_of_another_program_is_damaged_only_if_its_checksums_fail() {
-    let mut session = Session::new("foreign-log");
+/// Lets that program write its log, and returns the directory.
+fn write_notes(session: &Session, notes: &[String]) -> PathBuf {
     let (id, data) = (ServerId::new(1).expect("not zero"), session.directory.join("n1"));
     let mut config = Config::new("notes", id, &data, "127.0.0.1:0");
     (config.create, config.log.segment_bytes) = (true, 1 << 20);
     config.timing.request_timeout = quorate_support::TIMEOUT;
     let replica = Replica::open(config, Notes).expect("it opens");
+    notes.iter().for_each(|note| replica.write(note.clone()).expect("it leads"));
+    data
+}
+
+#[test]
+fn the_log_of_another_program_is_damaged_only_if_its_checksums_fail() {
+    let mut session = Session::new("foreign-log");
     let notes = ["a note that is longer than the store has kinds of commands", "second", "third"];
-    notes.iter().for_each(|note| replica.write((*note).into()).expect("it leads"));
-    drop(replica);
+    let data = write_notes(&session, &notes.map(String::from));
     let log = session.run("log n1");
     assert!(log.code == Some(0) && log.stdout.contains("of another program"), "{}", log.stdout);
+    // An empty store is no rescue of that program's data.
+    let restore = session.run("restore n1 --accept-damage --id 1 --cluster notes --data new");
+    assert!(restore.code == Some(65) && restore.stderr.contains("another program"));
 
     let mut bytes = fs::read(data.join("segment-00000001.wal")).expect("a segment");
     let second = bytes.windows(6).position(|word| word == b"second").expect("it was written");
@@ -82,6 +91,16 @@ fn the_log_of_another_program_is_damaged_only_if_its_checksums_fail() {
     session.write("n1/segment-00000001.wal", &bytes);
     let log = session.run("log n1");
     assert!(log.code == Some(65) && log.stdout.contains("DAMAGED"), "{}", log.stdout);
+}
+
+#[test]
+fn the_log_of_another_program_needs_its_first_segment() {
+    let mut session = Session::new("foreign-segments");
+    let data = write_notes(&session, &["note".repeat(200_000), "more".repeat(200_000)]);
+    assert_eq!(session.run("log n1").code, Some(0));
+    fs::remove_file(data.join("segment-00000001.wal")).expect("a segment");
+    let log = session.run("log n1");
+    assert!(log.code == Some(65) && log.stdout.contains(": missing;"), "{}", log.stdout);
 }
 
 #[test]

@@ -19,6 +19,7 @@ const JSON_REPLY: u8 = 5;
 const STALE_CACHE: u8 = 6;
 const APPLY_PANICS: u8 = 7;
 const QUERY_PANICS: u8 = 8;
+const SNAPSHOT_PANICS: u8 = 9;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 struct Put {
@@ -69,7 +70,10 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
 
     fn freeze(&self) -> Option<Frozen> {
         let state = (self.numbers.clone(), if BUG == FORGETS_A_FIELD { 0 } else { self.last });
-        Some(Box::new(move |out| Ok(serde_json::to_writer(out, &state)?)))
+        Some(Box::new(move |out| {
+            assert!(BUG != SNAPSHOT_PANICS, "no string");
+            Ok(serde_json::to_writer(out, &state)?)
+        }))
     }
 
     fn read(data: &mut dyn Read) -> io::Result<Self> {
@@ -101,6 +105,7 @@ fn each_bug_is_found_and_named() {
     for (result, fault, words) in [
         (check::<FORGETS_A_FIELD>(seeds()), Fault::Snapshot, "restored from a snapshot at index"),
         (check::<UNREADABLE_SNAPSHOT>(seeds()), Fault::Snapshot, "cannot be read"),
+        (check::<SNAPSHOT_PANICS>(seeds()), Fault::Snapshot, "cannot be written: no string"),
         (check::<HASH_ORDER>(seeds()), Fault::Nondeterminism, "\n  expected Number("),
         (check::<SKIPPED_FIELD>(seeds()), Fault::Encoding, "note: true } decodes as"),
         (

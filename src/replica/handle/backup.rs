@@ -54,7 +54,12 @@ pub(super) fn save<M: Replicated>(
     let last_id = last_session_of_backup();
     let write =
         &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
-    save_snapshot(&RealFiles, path, write).map(drop).map_err(|error| unusable(&error.to_string()))
+    save_snapshot(&RealFiles, path, write).map(drop).map_err(|error| match error.kind() {
+        ErrorKind::NotFound | ErrorKind::NotADirectory | ErrorKind::PermissionDenied => {
+            unusable(&error.to_string())
+        }
+        _ => HandleError::Unavailable(format!("{}: {error}", path.display())),
+    })
 }
 
 /// Commits the only entry that needs no command of the application: a new session. Returns its id.

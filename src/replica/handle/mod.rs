@@ -11,7 +11,7 @@ mod error;
 pub use error::HandleError;
 
 use crate::linked_server::LinkedServer;
-use crate::log_messages;
+use crate::log_messages::Watch;
 use crate::operator::Operation;
 use changes::Changes;
 use dispatcher::{DispatcherThread, Inbox, Write, shut_down};
@@ -132,6 +132,7 @@ impl<M: Replicated> Handle<M> {
     ///
     /// # Errors
     /// The cluster commits nothing, the state machine has no snapshots, or the file cannot be written.
+    /// The path then has the earlier file, or a whole new one that may not be durable.
     pub async fn backup(&self, path: impl AsRef<Path>) -> Result<(), HandleError> {
         let path = path.as_ref().to_owned();
         let saved = self.on_thread("backup", move |handle, _| {
@@ -189,7 +190,7 @@ impl<M: Replicated> Handle<M> {
     pub(crate) fn start(server: LinkedServer<M>) -> io::Result<Handle<M>> {
         let (client, links) = (server.client().clone(), Arc::clone(server.links()));
         changes::serve(client.clone(), &links);
-        let (timeout, monitor) = (server.timeout(), log_messages::watch(client.clone(), &links)?);
+        let (timeout, monitor) = (server.timeout(), Watch::start(client.clone(), &links)?);
         let (mailbox, thread) = dispatcher::start(server, monitor)?;
         Ok(Handle(Arc::new(Shared {
             client,

@@ -17,10 +17,11 @@ pub use rate_limit::RateLimit;
 use quorate_core::ServerId;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_runtime::Client;
+use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread::{self, JoinHandle};
 use std::time::Instant;
-use std::{io, thread};
 use tracing::Span;
 
 /// Returns a list like `n1, n2`.
@@ -33,28 +34,43 @@ pub(crate) fn span(server: ServerId) -> Span {
     tracing::error_span!("replica", %server)
 }
 
-/// Logs the events and the status of a server on a new thread, until the result is dropped.
-pub(crate) fn watch<M: Replicated>(
-    client: Client<M>,
-    links: &Arc<PeerLinks<M>>,
-) -> io::Result<mpsc::Sender<()>> {
-    let ((stop, stopped), links) = (mpsc::channel(), Arc::clone(links));
-    let run = move || {
-        let _entered = span(client.status().id).entered();
-        let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
-        loop {
-            let is_ended = stopped.recv_timeout(POLL) != Err(RecvTimeoutError::Timeout);
-            let ((events, lost), status) = (client.take_logged_events(), client.status());
-            log.write(&events, lost);
-            // A shutdown that began meanwhile is no failure.
-            if is_ended || stopped.try_recv() == Err(mpsc::TryRecvError::Disconnected) {
-                return tracing::info!("stops");
+/// The thread that logs the events and the status of a server. Dropping this waits for its last lines.
+pub(crate) struct Watch {
+    stop: mpsc::Sender<()>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Watch {
+    pub(crate) fn start<M: Replicated>(
+        client: Client<M>,
+        links: &Arc<PeerLinks<M>>,
+    ) -> io::Result<Watch> {
+        let ((stop, stopped), links) = (mpsc::channel(), Arc::clone(links));
+        let run = move || {
+            let _entered = span(client.status().id).entered();
+            let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
+            loop {
+                let is_ended = stopped.recv_timeout(POLL) != Err(RecvTimeoutError::Timeout);
+                let ((events, lost), status) = (client.take_logged_events(), client.status());
+                log.write(&events, lost);
+                let duplicates = links.duplicates(Instant::now());
+                if !monitor.update(&status, &client.problems(), &duplicates) {
+                    return;
+                }
+                if is_ended {
+                    return tracing::info!("stops");
+                }
             }
-            if !monitor.update(&status, &client.problems(), &links.duplicates(Instant::now())) {
-                return;
-            }
-        }
-    };
-    thread::Builder::new().name("monitor".into()).spawn(run)?;
-    Ok(stop)
+        };
+        let thread = thread::Builder::new().name("monitor".into()).spawn(run)?;
+        Ok(Watch { stop, thread: Some(thread) })
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        // Both fail only if the thread has ended already.
+        let _ = self.stop.send(());
+        let _ = self.thread.take().map(JoinHandle::join);
+    }
 }

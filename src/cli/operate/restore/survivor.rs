@@ -115,6 +115,9 @@ fn unusable(error: &WalError) -> Failure {
         WalError::Format { .. } | WalError::UnknownRecord { .. } => {
             return Failure::new(Exit::BadData, error);
         }
+        _ if error.is_of_another_program() => {
+            (Exit::BadData, "another program wrote this intact log; restore a backup with that one")
+        }
         _ => (Exit::BadData, LEAVE_OUT),
     };
     Failure::new(exit, format_args!("{}; {remedy}", error.fault()))

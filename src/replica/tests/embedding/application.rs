@@ -26,6 +26,7 @@ pub(crate) enum Data {
     ReplyFlat,
     ReplyLarge,
     Panic,
+    Fatal,
 }
 
 impl Data {
@@ -61,6 +62,7 @@ impl StateMachine for Counter {
             Data::ReplyFlat => Data::flat(),
             Data::ReplyLarge => Data::Text("x".repeat(7 << 20)),
             Data::Panic => panic!("asked to"),
+            Data::Fatal => panic!("fatal"),
             _ => Data::Number(self.0),
         }
     }

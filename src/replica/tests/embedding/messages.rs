@@ -36,6 +36,12 @@ fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
         older.client().problems().iter().any(is_reported)
     });
     logs("messages of n1 cannot be decoded");
+    // A program that ends right after a failure still learns its cause.
+    let failing = open_all::<Counter>(&crate::configs("fatal", 1)).remove(0);
+    assert!(failing.write(Data::Fatal).is_err());
+    drop(failing);
+    let text = fs::read_to_string(&path).expect("readable");
+    assert!(text.contains("has stopped by itself: it panicked: fatal"), "{text}");
 }
 
 #[test]
