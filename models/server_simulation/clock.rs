@@ -46,18 +46,59 @@ pub(crate) fn unix_time(now: Time) -> u64 {
     1_000_000_000_000 + now / MILLISECOND
 }
 
+/// NTP slews a clock by one part in this many. That is the default limit of chrony.
+pub(crate) const SLEW: Time = 12;
+
+/// A period in which NTP slews the system clock and the monotonic clock of a machine.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Slew {
+    pub(crate) start: Time,
+    pub(crate) length: Time,
+    /// 1 if the clocks run faster, and -1 if they run slower.
+    pub(crate) sign: i64,
+}
+
+impl Slew {
+    /// Returns how far it has moved the clocks ahead, in nanoseconds.
+    pub(crate) fn at(self, now: Time) -> i64 {
+        self.sign * (now.saturating_sub(self.start).min(self.length) / SLEW) as i64
+    }
+
+    /// Returns the time that a monotonic clock with this drift shows.
+    pub(crate) fn shown(self, speed: Speed, now: Time) -> Duration {
+        Duration::from_nanos((speed.shown(now).as_nanos() as Time).saturating_add_signed(self.at(now)))
+    }
+
+    /// Returns a time at which that clock has just reached this reading.
+    pub(crate) fn time(self, speed: Speed, shown: Duration) -> Time {
+        let unslewed = speed.time(shown);
+        let (mut early, mut late) = (unslewed.saturating_sub(self.length), unslewed + self.length);
+        while early < late {
+            match early.midpoint(late) {
+                middle if self.shown(speed, middle) < shown => early = middle + 1,
+                middle => late = middle,
+            }
+        }
+        late
+    }
+}
+
 /// The system clock of a machine. Offsets are in milliseconds.
 #[derive(Clone, Copy)]
 pub(crate) struct SystemClock {
     pub(crate) offset: i64,
     /// The offset of a wrong clock, and the time at which it is corrected.
     pub(crate) wrong: (i64, Time),
+    /// A run has at most one slew on each machine.
+    pub(crate) slew: Slew,
 }
 
 impl SystemClock {
     /// Returns the time that the clock shows, in milliseconds since 1970.
     pub(crate) fn shown(self, now: Time) -> u64 {
-        let (wrong, until) = self.wrong;
+        let ((wrong, until), Slew { start, length, .. }) = (self.wrong, self.slew);
+        let slewed = if now < start + length { self.slew.at(now) / MILLISECOND as i64 } else { 0 };
+        let wrong = wrong + slewed;
         unix_time(now).saturating_add_signed(if now < until { wrong } else { self.offset })
     }
 }

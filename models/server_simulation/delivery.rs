@@ -147,7 +147,7 @@ impl World {
         let is_open = machine.is_serving && !machine.is_off && !machine.is_unplugged;
         let streams = is_open.then(|| self.network.connect([CLIENTS, home]));
         let [ours, theirs] = streams.map_or([None, None], |both| both.map(Some));
-        let shown = machine.around.speed.shown(self.now);
+        let shown = machine.around.shown(self.now);
         let server = machine.process.as_mut().and_then(Process::server);
         if let (Some(server), Some(theirs)) = (server, theirs) {
             let from = ([192, 168, 0, client as u8], 40_000).into();

@@ -1,7 +1,7 @@
 //! A simulated machine: one server, and the faults that currently affect it.
 
 use crate::address::{address, machine_of, server_id};
-use crate::clock::{Instants, MAX_DRIFT, MAX_OFFSET, STEPPING_DRIFT, Speed, SystemClock, Time};
+use crate::clock::{Instants, MAX_DRIFT, MAX_OFFSET, STEPPING_DRIFT, Slew, Speed, SystemClock, Time};
 use crate::network::Network;
 use crate::plan::{Fault, FaultKind, Plan};
 use crate::process::{Process, Surroundings};
@@ -66,9 +66,9 @@ impl Machine {
         let mut random = fastrand::Rng::with_seed(plan.seed ^ ((number as u64 + 1) << 40));
         let drift = plan.drifts.get(number).copied();
         let drift = drift.unwrap_or_else(|| random.i32(-MAX_DRIFT..=MAX_DRIFT));
-        // A new server can take any place.
+        // Any server can lead, and a new one can take any place.
         let may_step = plan.faults.iter().any(|fault| {
-            fault.kind == FaultKind::WrongClock
+            fault.kind == FaultKind::SlewedClock || fault.kind == FaultKind::WrongClock
                 && (fault.server == number || number >= plan.servers)
         });
         let drift = if may_step { drift / (MAX_DRIFT / STEPPING_DRIFT) } else { drift };
@@ -84,7 +84,7 @@ impl Machine {
                 network: network.clone(),
                 snapshots: snapshots.clone(),
                 speed: Speed(drift),
-                system_clock: SystemClock { offset, wrong: (0, 0) },
+                system_clock: SystemClock { offset, wrong: (0, 0), slew: Slew::default() },
                 instants,
                 owners: [(); 2].map(|()| network.wires().add_owner()),
                 sync: plan.sync,

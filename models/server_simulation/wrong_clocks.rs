@@ -1,7 +1,7 @@
-//! Disturbs the cluster clock: sets the system clock of one server wrong, or pauses a server.
+//! Disturbs the cluster clock: sets or slews the clocks of one server, or pauses a server.
 
-use crate::clock::{STEPPING_DRIFT, Time};
-use crate::doubts::INTERVAL;
+use crate::clock::{MILLISECOND, SLEW, STEPPING_DRIFT, Slew, Time};
+use crate::doubts::{INTERVAL, MAX_AGE};
 use crate::plan::{Fault, FaultKind, PAUSES, SECOND};
 use crate::random::between;
 use crate::violation::Violation;
@@ -23,6 +23,15 @@ impl World {
         let (error, is_behind) = (between(random, 100.0, YEAR), random.bool());
         let offset = if is_behind { -error } else { error } as i64;
         self.set_clock_wrong(fault.server, offset, self.now + fault.length);
+    }
+
+    /// Sets a system clock as wrong as NTP can correct within the fault.
+    pub(crate) fn begin_slew(&mut self, Fault { server, length, .. }: Fault) {
+        let (sign, start) = (if self.machines[server].random.bool() { 1 } else { -1 }, self.now);
+        self.machines[server].around.system_clock.slew = Slew { start, length, sign };
+        self.set_clock_wrong(server, -sign * (length / SLEW / MILLISECOND) as i64, start + length);
+        // The slew widens the range of each answer, as long as that counts.
+        self.clocks.note_delay(start..start + length, MAX_AGE / SLEW);
     }
 
     /// Moves the system clock of a machine by some milliseconds, until `end`.
@@ -80,6 +89,15 @@ mod tests {
         let (mut world, leader) = started(Plan { rate: 50, ..calm_plan() });
         begin(&mut world, FaultKind::Stutter, leader, 2);
         world.run(world.now + 3 * SECOND, |_| false).expect("no violation");
+        world.run_to_the_end().expect("no violation");
+    }
+
+    #[test]
+    fn a_slew_of_the_leader_ends_no_key_early() {
+        let (mut world, leader) = started(Plan { rate: 150, drifts: vec![0; 3], ..calm_plan() });
+        begin(&mut world, FaultKind::SlewedClock, leader, 5);
+        world.run(world.now + 5 * SECOND, |_| false).expect("no violation");
+        assert_ne!(world.machines[leader].around.system_clock.slew.at(world.now), 0);
         world.run_to_the_end().expect("no violation");
     }
 

@@ -7,7 +7,7 @@
 //! turn have arrived, and before it writes any. So each reading is on the safe side of its frame,
 //! wherever the thread pauses.
 
-use crate::clocks::{ClockReading, Clocks};
+use crate::clocks::{ClockReading, Clocks, MAX_AGE};
 use crate::frame::{self, FrameError};
 use quorate_core::ServerId;
 use serde::{Deserialize, Serialize};
@@ -37,6 +37,8 @@ pub(crate) struct ClockExchange {
     started: Instant,
     /// The time of the last question, or `None` if the next one is due.
     asked: Option<ClockReading>,
+    /// The clocks at each question whose answer can still count. A question has no room for a slew.
+    recent: Vec<ClockReading>,
     /// The last question of each peer in this turn.
     questions: BTreeMap<ServerId, Question>,
     /// The last answer of each peer in this turn: when it was asked, and its system clock.
@@ -46,7 +48,7 @@ pub(crate) struct ClockExchange {
 impl ClockExchange {
     pub(crate) fn new(incarnation: u64, started: Instant) -> ClockExchange {
         let (questions, answers) = (BTreeMap::new(), BTreeMap::new());
-        ClockExchange { incarnation, started, asked: None, questions, answers }
+        ClockExchange { incarnation, started, asked: None, recent: Vec::new(), questions, answers }
     }
 
     /// Asks in this turn, because a connection has opened. A round trip needs both connections.
@@ -68,8 +70,8 @@ impl ClockExchange {
         match (answer, self.started.checked_add(question.uptime)) {
             (None, _) => _ = self.questions.insert(peer, question),
             (Some(time), Some(monotonic)) if question.incarnation == self.incarnation => {
-                let asked = ClockReading { monotonic, system: question.system };
-                self.answers.insert(peer, (asked, time));
+                let asked = self.recent.iter().find(|asked| asked.monotonic == monotonic);
+                self.answers.extend(asked.map(|asked| (peer, (*asked, time))));
             }
             // An earlier start of this server has asked.
             (Some(_), _) => {}
@@ -102,6 +104,8 @@ impl ClockExchange {
         let mut own = Vec::new();
         if self.is_due(now) {
             self.asked = Some(now);
+            self.recent.retain(|asked| now.monotonic < asked.monotonic + MAX_AGE);
+            self.recent.push(now);
             let uptime = now.monotonic.saturating_duration_since(self.started);
             let question = Question { incarnation: self.incarnation, uptime, system: now.system };
             append(&mut own, question, None);
@@ -147,7 +151,7 @@ mod tests {
         let ([me, peer], start) = ([1, 2].map(|id| ServerId::new(id).unwrap()), Instant::now());
         let at = |time| {
             let system = Duration::from_millis(time);
-            ClockReading { monotonic: start + system, system }
+            ClockReading { monotonic: start + system, system, slew: 0 }
         };
         let bounds = ClockBounds { earliest: 130, latest: 231 };
         for (incarnation, expected) in [(1, bounds), (2, ClockBounds::UNKNOWN)] {
@@ -156,6 +160,7 @@ mod tests {
             let mut clocks = Clocks::new(me);
             clocks.follow(Configuration::new([me, peer].into_iter().collect()).unwrap());
             deliver(&asker.end_turn(at(100), &mut clocks)(peer), me, &mut other);
+            let _ = receiver.end_turn(at(100), &mut clocks);
             deliver(&other.end_turn(at(130), &mut Clocks::new(peer))(me), peer, &mut receiver);
             let _ = receiver.end_turn(at(200), &mut clocks);
             assert_eq!(clocks.bounds(at(200)), expected);

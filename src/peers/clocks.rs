@@ -4,8 +4,9 @@
 //! less the difference between two right clocks.
 //!
 //! **The assumptions.** A majority of the voters has had right system clocks for [`MAX_AGE`]. On
-//! each server, the monotonic clock or the system clock measures an interval to within 0.1 %. So
-//! the first may stand still while the machine is suspended, or the second may be set.
+//! each server, the monotonic clock or the system clock measures an interval to within 0.1 %, with
+//! or without the slew that NTP has applied to both. So the first may stand still while the machine
+//! is suspended, or the second may be set, and NTP may slew both at any rate.
 //!
 //! **The argument.**
 //! 1. A peer reads its clock after this server has asked, and before the answer arrives. If that
@@ -31,9 +32,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The time after its question for which an answer counts.
-const MAX_AGE: Duration = Duration::from_secs(3);
+pub(crate) const MAX_AGE: Duration = Duration::from_secs(3);
 
-/// A measured interval may be wrong by one part in this many. NTP slews a clock by half as much.
+/// A measured interval may be wrong by one part in this many, which is far more than a quartz is.
 const DRIFT: u32 = 1000;
 
 /// A reading of the two clocks of this server. The thread may have paused between them.
@@ -43,13 +44,16 @@ pub struct ClockReading {
     pub monotonic: Instant,
     /// The system clock, as the time since 1970.
     pub system: Duration,
+    /// How far NTP has slewed both clocks ahead, in nanoseconds. Only differences have a meaning.
+    pub slew: i64,
 }
 
 impl ClockReading {
     /// Reads the clocks of the operating system.
     pub fn now() -> ClockReading {
         let system = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        ClockReading { monotonic: Instant::now(), system }
+        let monotonic = Instant::now();
+        ClockReading { monotonic, system, slew: slew_at(monotonic) }
     }
 
     /// Returns the system clock in milliseconds since 1970.
@@ -62,8 +66,33 @@ impl ClockReading {
         let monotonic = self.monotonic.saturating_duration_since(earlier.monotonic);
         let system = self.system.saturating_sub(earlier.system);
         let (low, high) = (monotonic.min(system), monotonic.max(system));
+        // A slew may correct an offset, or a bad quartz. So the range has the time with and without it.
+        let slew = Duration::from_nanos(self.slew.abs_diff(earlier.slew));
+        let (low, high) = match self.slew > earlier.slew {
+            true => (low.saturating_sub(slew), high),
+            false => (low, high.saturating_add(slew)),
+        };
         Range { low: low - low / DRIFT, high: high.saturating_add(high / (DRIFT - 1)) }
     }
+}
+
+/// Returns the lead of the monotonic clock over `CLOCK_MONOTONIC_RAW`, plus a constant. Linux slews
+/// all other clocks, and chrony lets it do so by up to one twelfth.
+#[cfg(target_os = "linux")]
+fn slew_at(monotonic: Instant) -> i64 {
+    use rustix::time::{ClockId, clock_gettime};
+    static ORIGIN: std::sync::OnceLock<Instant> = std::sync::OnceLock::new();
+    let raw = Duration::try_from(clock_gettime(ClockId::MonotonicRaw)).unwrap_or_default();
+    // Another thread may have set the origin after this one has read its clock.
+    let origin = *ORIGIN.get_or_init(|| monotonic);
+    let [ahead, behind] = [monotonic - origin, origin - monotonic + raw].map(|time| time.as_nanos() as i64);
+    ahead - behind
+}
+
+/// On macOS, the monotonic clock is not slewed.
+#[cfg(not(target_os = "linux"))]
+fn slew_at(_: Instant) -> i64 {
+    0
 }
 
 /// The bounds of the true time, in milliseconds since 1970.

@@ -184,6 +184,12 @@ impl<D: Dial> EventLoop<D> {
         self.local.unix_time = Some(unix_time);
     }
 
+    /// Sets the [slew](ClockReading::slew) of the clocks for the next turn.
+    #[doc(hidden)]
+    pub fn set_slew(&mut self, slew: i64) {
+        self.local.slew = slew;
+    }
+
     /// Handles messages and events, and drains `messages`. Adds packets and events to `received`.
     pub fn turn<P: PeerMessage>(
         &mut self,
@@ -212,10 +218,10 @@ impl<D: Dial> EventLoop<D> {
 
     /// Ends a turn that has begun at `now`. `read_again` returns the clocks at its end.
     fn exchange_clocks(&mut self, now: Instant, read_again: fn(ClockReading) -> ClockReading) {
-        let Local { me, unix_time: Some(time), clock_exchange, .. } = &mut self.local else {
+        let Local { me, unix_time: Some(time), slew, clock_exchange, .. } = &mut self.local else {
             return;
         };
-        let begun = ClockReading { monotonic: now, system: Duration::from_millis(*time) };
+        let begun = ClockReading { monotonic: now, system: Duration::from_millis(*time), slew: *slew };
         if me.version >= EXCHANGE_VERSION && clock_exchange.has_work(begun) {
             let frames_for = clock_exchange.end_turn(read_again(begun), &mut self.peers.clocks());
             for accepted in self.accepted.iter_mut().flatten() {

@@ -22,6 +22,8 @@ pub(crate) struct Local {
     pub(crate) cluster: Option<Arc<ClusterStatus>>,
     /// The system clock in this turn, in milliseconds since 1970.
     pub(crate) unix_time: Option<u64>,
+    /// See [`ClockReading::slew`](crate::ClockReading::slew).
+    pub(crate) slew: i64,
     pub(crate) clock_exchange: ClockExchange,
     /// The index of a committed configuration without this server, if a peer has named one.
     removed_at: Option<Index>,
@@ -45,6 +47,7 @@ impl Local {
             conflict: None,
             cluster: None,
             unix_time: None,
+slew: 0,
             removed_at: None,
             newest: BTreeMap::new(),
             superseded: VecDeque::new(),

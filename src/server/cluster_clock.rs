@@ -7,7 +7,7 @@ use crate::state_machine::Machine;
 use quorate_peers::forwarding::PeerLinks;
 use quorate_peers::{ClockBounds, ClockReading};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The first version of the cluster with two bounds, and with refusals in the log.
 pub(crate) const BOUNDED: u16 = 3;
@@ -16,8 +16,8 @@ pub(crate) const BOUNDED: u16 = 3;
 /// below it, because an answer counts for only 3 s.
 pub(crate) const MAX_WIDTH: Duration = Duration::from_secs(10);
 
-/// The monotonic clock and the system clock of a simulated machine.
-pub(crate) type ManualTime = Arc<Mutex<(Instant, u64)>>;
+/// The clocks of a simulated machine.
+pub(crate) type ManualTime = Arc<Mutex<ClockReading>>;
 
 /// The cluster clock, as one server knows it.
 #[derive(Clone)]
@@ -31,8 +31,7 @@ impl ClusterClock {
     /// Reads the clocks of this server.
     pub(crate) fn own(&self) -> ClockReading {
         let Some(time) = &self.manual else { return ClockReading::now() };
-        let (monotonic, system) = *time.lock().unwrap_or_else(PoisonError::into_inner);
-        ClockReading { monotonic, system: Duration::from_millis(system) }
+*time.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the bounds at a version of the cluster. Before [`BOUNDED`], both are one estimate,

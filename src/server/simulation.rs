@@ -12,6 +12,7 @@ use crate::quota::{MemoryLimit, Quota};
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_kv::Store;
+use quorate_peers::ClockReading;
 use quorate_peers::forwarding::{PeerLinks, Router};
 use quorate_peers::network::Event;
 use quorate_peers::socket::{Readiness, Sockets};
@@ -20,7 +21,7 @@ use quorate_runtime::simulation::ManualServer;
 use quorate_runtime::{Budget, Client, Clock, Config, Limits, Parts, Share, StartError, Storage};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// A server whose components run only when the caller drives them. Dropping it simulates a crash.
 pub struct ManualKvServer<S: Storage<Command = LogCommand>, N: Sockets> {
@@ -69,7 +70,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let (id, limits, timeout) = (config.id, config.limits, config.timing.request_timeout);
         let store = machine.machine().clone();
         let (links, transport) = PeerLinks::new(id, incarnation, connect, observer);
-        let time = Arc::new(Mutex::new((now, 0)));
+        let time = Arc::new(Mutex::new(ClockReading { monotonic: now, system: Duration::ZERO, slew: 0 }));
         let cluster = ClusterClock { links: Arc::clone(&links), manual: Some(Arc::clone(&time)) };
         let memory = Arc::new(MemoryLimit::default());
         let quota = Quota::new(store.clone(), Arc::clone(&memory));
@@ -105,7 +106,14 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
     /// Sets the clocks of the machine for all components. `unix_time` is in milliseconds since
     /// 1970. Without this call, they keep the time at which clients were last served.
     pub fn set_time(&mut self, now: Instant, unix_time: u64) {
-        *self.time.lock().unwrap_or_else(PoisonError::into_inner) = (now, unix_time);
+        let mut time = self.time.lock().unwrap_or_else(PoisonError::into_inner);
+        (time.monotonic, time.system) = (now, Duration::from_millis(unix_time));
+    }
+
+    /// Sets the [slew](ClockReading::slew) of these clocks.
+    #[doc(hidden)]
+    pub fn set_slew(&mut self, slew: i64) {
+        self.time.lock().unwrap_or_else(PoisonError::into_inner).slew = slew;
     }
 
     /// Sets the quota of the store in bytes. The default is 0, which is none.

@@ -20,12 +20,13 @@ fn after(start: ClockReading, monotonic: u64, system: i64) -> ClockReading {
     ClockReading {
         monotonic: start.monotonic + Duration::from_millis(monotonic),
         system: Duration::from_millis(start.unix_time().saturating_add_signed(system)),
+..start
     }
 }
 
 /// Returns what the first of `count` voters knows if the first servers show these times.
 fn known(count: usize, times: &[u64]) -> (Clocks, ClockReading) {
-    let now = ClockReading { monotonic: Instant::now(), system: Duration::from_millis(times[0]) };
+    let now = ClockReading { monotonic: Instant::now(), system: Duration::from_millis(times[0]), slew: 0 };
     let mut clocks = Clocks::new(id(0));
     clocks.follow(voters(count));
     for (peer, time) in times.iter().enumerate().skip(1) {
@@ -100,6 +101,21 @@ fn one_of_the_own_clocks_may_stand_still_or_be_set() {
         for now in set.into_iter().chain([suspended]) {
             assert!(contains(clocks.bounds(now), NOW + passed), "{now:?}");
         }
+    }
+}
+
+#[test]
+fn any_slew_of_the_own_clocks_only_widens_the_bounds() {
+    let mut random = fastrand::Rng::with_seed(1);
+    for _ in 0..1000 {
+        let (clocks, start) = known(3, &[NOW + 3000, NOW, NOW]);
+        let (awake, suspended) = (random.u64(..2000), random.u64(..2) * random.u64(..900));
+        let slew = random.i64(-100..=100) * awake as i64 / 1000;
+        let monotonic = awake.saturating_add_signed(slew);
+        let moved = after(start, monotonic, (monotonic + suspended) as i64);
+        let bounds = clocks.bounds(ClockReading { slew: slew * 1_000_000, ..moved });
+        assert!(contains(bounds, NOW + awake + suspended), "{awake} {suspended} {slew}");
+        assert!(bounds.width().as_millis() as u64 <= slew.unsigned_abs() + suspended + 8);
     }
 }
 
