@@ -66,7 +66,9 @@ impl Slew {
 
     /// Returns the time that a monotonic clock with this drift shows.
     pub(crate) fn shown(self, speed: Speed, now: Time) -> Duration {
-        Duration::from_nanos((speed.shown(now).as_nanos() as Time).saturating_add_signed(self.at(now)))
+        Duration::from_nanos(
+            (speed.shown(now).as_nanos() as Time).saturating_add_signed(self.at(now)),
+        )
     }
 
     /// Returns a time at which that clock has just reached this reading.

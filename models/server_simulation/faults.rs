@@ -151,7 +151,9 @@ impl World {
             }
             FaultKind::CutLink { peer, .. } => return peer != server,
             FaultKind::SlowLinks => return self.slow_links.is_none(),
-            FaultKind::WrongClock | FaultKind::SlewedClock => return self.tolerates_wrong_clock(server),
+            FaultKind::WrongClock | FaultKind::SlewedClock => {
+                return self.tolerates_wrong_clock(server);
+            }
             // The original must be able to answer in time.
             FaultKind::Copy => self.is_calm_for(2 * SECOND) && self.plan.loss == 0,
             _ => true,
@@ -186,7 +188,7 @@ impl World {
             // These excuse no server, and other faults can come on top.
             FaultKind::SlowLinks => self.begin_slow_links(fault),
             FaultKind::WrongClock => self.begin_wrong_clock(fault),
-FaultKind::SlewedClock => self.begin_slew(fault),
+            FaultKind::SlewedClock => self.begin_slew(fault),
             FaultKind::Copy => self.begin_copy(fault),
             FaultKind::CutLink { peer, is_two_way } => self.begin_cut(fault, peer, is_two_way),
             _ => self.begin_fault_of_machine(fault)?,
@@ -234,7 +236,7 @@ FaultKind::SlewedClock => self.begin_slew(fault),
             FaultKind::RolledBackDisk => self.copy_disk(server),
             FaultKind::SlowLinks
             | FaultKind::WrongClock
-| FaultKind::SlewedClock
+            | FaultKind::SlewedClock
             | FaultKind::Copy
             | FaultKind::CutLink { .. } => {
                 unreachable!("{fault} has no machine")

@@ -1,7 +1,9 @@
 //! A simulated machine: one server, and the faults that currently affect it.
 
 use crate::address::{address, machine_of, server_id};
-use crate::clock::{Instants, MAX_DRIFT, MAX_OFFSET, STEPPING_DRIFT, Slew, Speed, SystemClock, Time};
+use crate::clock::{
+    Instants, MAX_DRIFT, MAX_OFFSET, STEPPING_DRIFT, Slew, Speed, SystemClock, Time,
+};
 use crate::network::Network;
 use crate::plan::{Fault, FaultKind, Plan};
 use crate::process::{Process, Surroundings};
@@ -68,8 +70,9 @@ impl Machine {
         let drift = drift.unwrap_or_else(|| random.i32(-MAX_DRIFT..=MAX_DRIFT));
         // Any server can lead, and a new one can take any place.
         let may_step = plan.faults.iter().any(|fault| {
-            fault.kind == FaultKind::SlewedClock || fault.kind == FaultKind::WrongClock
-                && (fault.server == number || number >= plan.servers)
+            fault.kind == FaultKind::SlewedClock
+                || fault.kind == FaultKind::WrongClock
+                    && (fault.server == number || number >= plan.servers)
         });
         let drift = if may_step { drift / (MAX_DRIFT / STEPPING_DRIFT) } else { drift };
         let offset = random.i64(-MAX_OFFSET..=MAX_OFFSET);

@@ -292,8 +292,9 @@ impl fmt::Display for Conflict {
             ),
             Conflict::Replaced { server } => write!(
                 f,
-                "{server} has a new log and cannot take the place of the old one. The other servers \
-                 continue. Start this server with a new id and `Config::join`, and replace {server}: quorate \
+                "{server} has a new log and cannot take the place of the old one. Check the path \
+                 and the mount of its directory. If the old log is lost and a majority runs, start this \
+                 server with a new id, an empty directory and `Config::join`, and replace {server}: quorate \
                  member replace {} NEW=ADDRESS",
                 server.get()
             ),

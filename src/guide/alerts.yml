@@ -21,7 +21,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.job }} has {{ $value }} leaders, so several clusters accept writes.'
-          description: Compare `quorate member list` at each leader, and stop the servers of the unintended cluster.
+          description: Stop the clients, and back up both clusters, because each may have writes that the other lacks. Then stop the servers of the unintended one.
 
       # A leader has all committed entries [Ongaro14 §3.6]. The offset allows for scrapes at different times.
       - alert: QuorateCommittedEntriesLost
@@ -36,12 +36,40 @@ groups:
           description: This is expected after a restore. Otherwise stop the clients, check that the volumes are mounted, and see "Repair a cluster".
 
       # An election hides a disk that went back in time, so the alert outlasts the report.
-      - alert: QuorateProblem
-        expr: max_over_time(quorate_problems[15m]) > 0
+      - alert: QuorateDataAtRisk
+        expr: max_over_time(quorate_data_problems[15m]) > 0
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} has reported a problem in the last 15 minutes.'
-          description: Read `quorate status --all` and the log of the server. Replace a server whose disk went back in time, even if it has caught up.
+          summary: '{{ $labels.instance }} has reported a problem that can lose data, in the last 15 minutes.'
+          description: Save a backup, and restart no server. Then read `quorate status --all` and the log of the server. Replace a server whose disk went back in time, even if it has caught up.
+
+      # count_values turns the index into a label. Servers reach an index at different times, so the alert outlasts the comparison.
+      - alert: QuorateDataDiffer
+        expr: |
+          max_over_time(
+            max by (job) (
+              stddev by (job, index) (
+                quorate_store_checksum
+                * on (job, instance) group_left (index)
+                count_values by (job, instance) ("index", quorate_store_checksum_index > 0)
+              ) > 0
+            )[15m:1m]
+          )
+        labels: { severity: critical }
+        annotations:
+          summary: 'The servers of {{ $labels.job }} have different data at the same index.'
+          description: Keep your earlier backups. `quorate status --check` shows the checksums. See "Repair a cluster".
+
+      # One failover does not last three minutes in a window of two.
+      - alert: QuorateRequestsTimeOut
+        expr: |
+          sum by (job, kind) (increase(quorate_requests_total{outcome=~"in_doubt|timed_out"}[2m]))
+          / sum by (job, kind) (increase(quorate_requests_total{outcome=~"done|in_doubt|timed_out"}[2m])) > 0.1
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the {{ $labels.kind }} requests of {{ $labels.job }} time out.'
+          description: Check the disks and the links with `quorate status --all`. Keep --request-timeout above four syncs.
 
       - alert: QuorateWritesRefused
         expr: increase(quorate_requests_total{kind="write", outcome="out_of_space"}[5m]) > 0
@@ -65,6 +93,13 @@ groups:
         annotations:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
           description: Start or replace the server. If it runs, read its log and the scrape error in Prometheus.
+
+      - alert: QuorateProblem
+        expr: max_over_time(quorate_problems[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has reported a problem in the last 15 minutes.'
+          description: Read `quorate status --all` and the log of the server.
 
       - alert: QuorateServerNotReady
         expr: quorate_ready == 0 unless quorate_removed == 1

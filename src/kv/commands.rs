@@ -4,7 +4,7 @@ use crate::access::Right;
 use crate::connection_commands as connection;
 use crate::connection_state::{ConnectionState, Host};
 use crate::expiry_commands as expiry;
-use crate::parse::{self, Parsed, Problem, Typed, argument, shown};
+use crate::parse::{self, ClientRequest, Parsed, Problem, Typed, argument, shown};
 use crate::request::Question;
 use crate::resp::{Request, Value};
 use crate::session_commands as session;
@@ -15,6 +15,9 @@ use crate::{Command, Limits, Query, client_command, info, member_commands, subco
 use std::mem;
 
 mod description;
+
+pub use compat::parse;
+mod compat;
 
 /// A command that clients can send.
 pub struct ClientCommand {
@@ -42,6 +45,8 @@ enum Parser {
     Watch,
     /// For commands about the connection or the server.
     Local(fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Parsed, Problem>),
+    /// For commands that can be a [`Task`](crate::Task).
+    Task(fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Typed, Problem>),
 }
 
 const fn read(
@@ -144,7 +149,7 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("config", -2, connection::config),
     local("info", -1, info::info),
     local("role", 1, info::role),
-    local("member", -2, member_commands::member),
+    ClientCommand { name: "member", arity: -2, parser: Parser::Task(member_commands::member) },
     local("transfer", -1, member_commands::transfer),
 ];
 
@@ -171,12 +176,13 @@ const READ_ONLY: Problem =
 
 /// Parses a request of a client, and checks that the client may send it. Commands about the
 /// connection change its state. `now` is the clock of the server, in milliseconds since 1970.
-pub fn parse(
+#[doc(hidden)]
+pub fn parse_request(
     request: &Request<'_>,
     state: &mut ConnectionState,
     host: &dyn Host,
     now: u64,
-) -> Parsed {
+) -> ClientRequest {
     state.update_access(host);
     state.transaction.has_executed = false;
     let parsed = match state.transaction.queued() {
@@ -191,12 +197,13 @@ pub fn parse(
         Ok(_) => READ_ONLY,
         Err(problem) => problem,
     };
-    Parsed::Reply(Value::Error(problem.text))
+    ClientRequest::Plain(Parsed::Reply(Value::Error(problem.text)))
 }
 
 /// Converts a request to the types that servers carry.
-fn seal(typed: Typed, now: u64) -> Parsed {
-    match typed {
+fn seal(typed: Typed, now: u64) -> ClientRequest {
+    ClientRequest::Plain(match typed {
+        Typed::Task(task) => return ClientRequest::Task(task),
         Typed::Plain(parsed) => parsed,
         Typed::Time => Parsed::Reply(parse::time_reply(now)),
         Typed::Write(extension) => Parsed::Write(extension.at(now)),
@@ -205,7 +212,7 @@ fn seal(typed: Typed, now: u64) -> Parsed {
             question.set_clock(now);
             Parsed::Read(question.into())
         }
-    }
+    })
 }
 
 /// Returns whether a client with this right, who has logged in, may send a request.
@@ -215,7 +222,7 @@ fn is_permitted(typed: &Typed, right: Right) -> bool {
         | Typed::Read(_)
         | Typed::LoggedRead(_)
         | Typed::Time => true,
-        Typed::Plain(_) | Typed::Write(_) => right == Right::Write,
+        Typed::Plain(_) | Typed::Write(_) | Typed::Task(_) => right == Right::Write,
     }
 }
 
@@ -295,6 +302,7 @@ fn parse_command(
         Parser::Once => session::once(request, |request| parse_write(request, state, now)),
         Parser::Local(run) => run(state, request, host),
         Parser::Typed(parse) => return parse(request, &state.limits),
+        Parser::Task(parse) => return parse(state, request, host),
         Parser::Exec => return transactions::exec(state, host, now),
         Parser::Watch => return transactions::watch(state, request),
     };
@@ -323,12 +331,12 @@ fn parse_write(
         Parser::Timed(parse) => Typed::Plain(parse(request, &state.limits, now)?),
         Parser::Typed(parse) => parse(request, &state.limits)?,
         Parser::Exec => return Ok(transactions::take(state)?.into_command(now)),
-        Parser::Read(_) | Parser::Once | Parser::Watch | Parser::Local(_) => {
+        Parser::Read(_) | Parser::Once | Parser::Watch | Parser::Local(_) | Parser::Task(_) => {
             return Err(session::NOT_A_WRITE);
         }
     };
     match seal(typed, now) {
-        Parsed::Write(command) => Ok(command),
+        ClientRequest::Plain(Parsed::Write(command)) => Ok(command),
         _ => Err(session::NOT_A_WRITE),
     }
 }

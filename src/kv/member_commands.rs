@@ -7,6 +7,7 @@
 //! | `MEMBER PROMOTE 4` | n4 becomes a voter |
 //! | `MEMBER REPLACE 3 4=HOST:PORT` | n4 catches up as a learner, and then replaces n3 as a voter |
 //! | `MEMBER REMOVE 3` | n3 leaves the cluster |
+//! | `MEMBER REMOVE 4 IFLEARNER` | the same, but it is refused if n4 has a vote |
 //! | `MEMBER MOVE 3=HOST:PORT` | n3 has a new address |
 //! | `TRANSFER 2` | n2 becomes the leader |
 //! | `TRANSFER` | any other server becomes the leader |
@@ -53,7 +54,7 @@
 
 use crate::command::MemberCommand;
 use crate::connection_state::{ConnectionState, Host};
-use crate::parse::{Parsed, Problem, argument, is, shown, wrong_number};
+use crate::parse::{Parsed, Problem, Task, Typed, argument, is, shown, wrong_number};
 use crate::resp::{Request, Value};
 
 const USAGE: &str = "ERR MEMBER: expected LIST, ADD 4=HOST:PORT, PROMOTE 4, REPLACE 3 4=HOST:PORT, \
@@ -64,9 +65,12 @@ pub(crate) fn member(
     _: &mut ConnectionState,
     request: &Request<'_>,
     host: &dyn Host,
-) -> Result<Parsed, Problem> {
+) -> Result<Typed, Problem> {
     let (name, first) = (argument(request, 1), argument(request, 2));
     let is_named = |word: &str| is(name, word);
+    if is_named("remove") && request.len() == 4 && is(argument(request, 3), "iflearner") {
+        return Ok(Typed::Task(Task::RemoveLearner(server(first)?)));
+    }
     let arguments = match () {
         () if is_named("list") => 2,
         () if is_named("replace") => 4,
@@ -78,9 +82,9 @@ pub(crate) fn member(
     }
     if is_named("list") {
         let lines = host.members().into_iter().map(Value::bulk);
-        return Ok(Parsed::Reply(Value::Array(lines.collect())));
+        return Ok(Typed::Plain(Parsed::Reply(Value::Array(lines.collect()))));
     }
-    Ok(Parsed::Member(match () {
+    Ok(Typed::Plain(Parsed::Member(match () {
         () if is_named("add") => {
             let (id, address) = at_address(first)?;
             MemberCommand::Add(id, address)
@@ -95,7 +99,7 @@ pub(crate) fn member(
             let (id, address) = at_address(argument(request, 3))?;
             MemberCommand::Replace(server(first)?, id, address)
         }
-    }))
+    })))
 }
 
 /// `TRANSFER [server]`.

@@ -36,9 +36,28 @@ pub enum Parsed {
     Quit(Value),
 }
 
-/// A parsed request, before `commands::parse` seals it as a [`Parsed`].
+/// A parsed request. Unlike the released [`Parsed`], this type can grow.
+#[derive(Clone, PartialEq, Debug)]
+pub enum ClientRequest {
+    /// A request that all releases know.
+    Plain(Parsed),
+    /// A request for which the server takes several steps of its own.
+    Task(Task),
+}
+
+/// A request that a connection executes alone, after all earlier ones.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Task {
+    /// A membership change or leadership transfer.
+    Member(MemberCommand),
+    /// Removes a server only if it has no vote: `MEMBER REMOVE id IFLEARNER`.
+    RemoveLearner(u32),
+}
+
+/// A parsed request, before `commands::parse_request` seals it as a [`ClientRequest`].
 pub(crate) enum Typed {
     Plain(Parsed),
+    Task(Task),
     Write(Extension),
     Read(Question),
     /// A transaction without writes that goes through the log.

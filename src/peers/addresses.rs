@@ -26,6 +26,9 @@ pub struct Announcement {
     pub reached_at: Vec<String>,
     /// Whether this server is connected to the peer at the address in its settings.
     pub is_reached_as_configured: bool,
+    /// The address of the peer in the settings of this server.
+    #[doc(hidden)]
+    pub configured: Option<String>,
     /// The start of the server that makes this announcement.
     #[doc(hidden)]
     pub incarnation: u64,

@@ -85,7 +85,8 @@ fn slew_at(monotonic: Instant) -> i64 {
     let raw = Duration::try_from(clock_gettime(ClockId::MonotonicRaw)).unwrap_or_default();
     // Another thread may have set the origin after this one has read its clock.
     let origin = *ORIGIN.get_or_init(|| monotonic);
-    let [ahead, behind] = [monotonic - origin, origin - monotonic + raw].map(|time| time.as_nanos() as i64);
+    let [ahead, behind] =
+        [monotonic - origin, origin - monotonic + raw].map(|time| time.as_nanos() as i64);
     ahead - behind
 }
 

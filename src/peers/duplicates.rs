@@ -119,14 +119,15 @@ impl Duplicates {
         let own = self.own.iter().map(|OwnRefusal { original, .. }| {
             format!(
                 "this process is refused, because another one ran as {me} at {original} first; stop \
-                 this one; to copy a cluster, use `quorate restore`"
+                 this one; if the other one runs from a copy, stop both, and replace {me}; to copy a \
+                 cluster, use `quorate restore`"
             )
         });
         let running = self.heard.iter().filter(|(_, last)| now < **last + MAX_SILENCE);
         let others = running.map(|((id, host, address), _)| {
             format!(
                 "a second process runs as {id} on the host {host}, and announces {address}; stop \
-                 the one that logs a refusal"
+                 the one that logs a refusal; if that is the original, stop both, and replace {id}"
             )
         });
         own.chain(others).collect()

@@ -221,7 +221,8 @@ impl<D: Dial> EventLoop<D> {
         let Local { me, unix_time: Some(time), slew, clock_exchange, .. } = &mut self.local else {
             return;
         };
-        let begun = ClockReading { monotonic: now, system: Duration::from_millis(*time), slew: *slew };
+        let begun =
+            ClockReading { monotonic: now, system: Duration::from_millis(*time), slew: *slew };
         if me.version >= EXCHANGE_VERSION && clock_exchange.has_work(begun) {
             let frames_for = clock_exchange.end_turn(read_again(begun), &mut self.peers.clocks());
             for accepted in self.accepted.iter_mut().flatten() {

@@ -47,7 +47,7 @@ impl Local {
             conflict: None,
             cluster: None,
             unix_time: None,
-slew: 0,
+            slew: 0,
             removed_at: None,
             newest: BTreeMap::new(),
             superseded: VecDeque::new(),

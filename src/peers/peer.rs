@@ -159,6 +159,7 @@ impl<S> Peer<S> {
             is_advertised: answer.is_advertised,
             reached_at: vec![answer.address.clone()],
             is_reached_as_configured: book.is_configured(&answer.address),
+            configured: book.configured.clone(),
             incarnation: answer.incarnation,
         })
     }

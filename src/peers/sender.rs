@@ -193,6 +193,7 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
             addresses: me.member.addresses.clone(),
             is_advertised: self.peers.is_advertised,
             reached_at: connected.filter_map(|peer| peer.addresses().dials.clone()).collect(),
+            configured: None,
             is_reached_as_configured: false,
             incarnation: me.incarnation,
         };

@@ -111,7 +111,8 @@ impl AddressHistory {
             (is_unnamed(*id) && self.overrides.replaces(*id, address)).then(|| {
                 format!(
                     "does not look for {id} at {address}, because the addresses in the settings have \
-                     changed; if {id} does not connect, name its address in `Config::peers`"
+                     changed; if {id} does not connect, name its address in `Config::peers`, without \
+                     `Config::join`"
                 )
             })
         };

@@ -8,6 +8,7 @@
 //! example behind NAT. Such an address stays while the server answers there, unless the server
 //! advertises another one. Asking at an address blocks, so the keeper has a thread of its own.
 
+use crate::wrong_addresses::WrongAddresses;
 use quorate_core::{Member, ServerId};
 use quorate_peers::addresses::{Announcement, is_loopback, is_wildcard, with_peer_address};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
@@ -47,8 +48,9 @@ impl AddressKeeper {
     ) -> io::Result<AddressKeeper> {
         let (stop, stopped) = mpsc::channel();
         let run = move || {
-            let mut choices = BTreeMap::new();
+            let (mut choices, mut wrong) = (BTreeMap::new(), WrongAddresses::default());
             while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                wrong.update(&client, &links);
                 if let Some(change) = next_change(&client, &links, &mut choices) {
                     // If the leader cannot take the step now, the next comparison repeats it.
                     let _ = client.change(change);

@@ -72,6 +72,7 @@ mod operator;
 mod replica;
 #[doc(hidden)]
 pub mod startup;
+mod wrong_addresses;
 
 pub use config::Config;
 #[doc(hidden)]

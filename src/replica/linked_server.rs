@@ -7,8 +7,8 @@ use quorate_peers::forwarding::{PacketOf, PeerLinks, PeerTransport, Replicated, 
 use quorate_peers::mesh::MeshThread;
 use quorate_peers::network::Connect;
 use quorate_runtime::{
-    Client, Clock, Config, Error, Proposer, Recorder, Recovered, Server, StartError, StateMachine,
-    Storage,
+    Client, Clock, Config, Error, Proposer, Recorder, Recovered, Server, StartFailure,
+    StateMachine, Storage,
 };
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,7 +54,7 @@ impl<M: Replicated> LinkedServer<M> {
         config: Config,
         parts: Parts<M, S, K>,
         proposer: Option<Box<dyn Proposer<Sessions<M>>>>,
-    ) -> Result<LinkedServer<M>, StartError>
+    ) -> Result<LinkedServer<M>, StartFailure>
     where
         S: Storage<Command = CommandOf<M>>,
         K: Clock,
@@ -65,7 +65,7 @@ impl<M: Replicated> LinkedServer<M> {
         let machine = Sessions::new(machine);
         let parts =
             quorate_runtime::Parts { machine, storage, recovered, transport, clock, recorder };
-        let server = Server::start_with(config, parts, proposer)?;
+        let server = Server::try_start(config, parts, proposer)?;
         links.serve(server.client());
         let _addresses = AddressKeeper::start(server.client(), Arc::clone(&links))?;
         Ok(LinkedServer { server, links, timeout, _addresses })

@@ -76,8 +76,8 @@ impl fmt::Display for MembershipError {
                 write!(
                     f,
                     "peer: with this server {}; expected {founders}, the initial members; \
-                     configure these servers. To use others, remove the logs of all servers, and \
-                     create them again",
+                     configure these servers. To use others, and only if no server of this cluster has \
+                     started, remove the logs of all servers, and create them again",
                     named.join(", ")
                 )
             }

@@ -79,6 +79,23 @@ pub enum OperatorRequest {
     Transfer(Successor),
 }
 
+/// A request as the driver gets it. Unlike the released types, this one can grow.
+pub(crate) enum Step {
+    Change(MemberChange),
+    /// Removes a server only if it has no vote.
+    RemoveLearner(ServerId),
+    Transfer(Successor),
+}
+
+impl From<OperatorRequest> for Step {
+    fn from(request: OperatorRequest) -> Step {
+        match request {
+            OperatorRequest::Change(change) => Step::Change(change),
+            OperatorRequest::Transfer(successor) => Step::Transfer(successor),
+        }
+    }
+}
+
 /// A callback for the outcome of a request. If the server stops first, it receives an error.
 pub(crate) struct Answer(Option<Box<dyn FnOnce(ChangeResult) + Send>>);
 
@@ -204,6 +221,22 @@ pub fn check_replacement(voters: ServerSet, old: ServerId, new: ServerId) -> Res
         return Err(format!(
             "{new} already has a vote, so the cluster would lose a voter and survive fewer \
              failures; replace {old} by a new server"
+        ));
+    }
+    Ok(())
+}
+
+/// Checks the condition of a removal that is meant for a learner.
+///
+/// # Errors
+/// The server has a vote. The text names the remedy.
+#[doc(hidden)]
+pub fn check_no_vote(id: ServerId, has_vote: bool) -> Result<(), String> {
+    if has_vote {
+        return Err(format!(
+            "{id} has a vote, so it stays; to keep the number of voters, use member replace {} \
+             NEW=ADDRESS",
+            id.get()
         ));
     }
     Ok(())

@@ -32,17 +32,6 @@ pub enum Error {
     },
 }
 
-/// The end of the reason with which a server stops if it does not know the version of its cluster.
-pub(crate) const NEWER_RELEASE: &str = "start a newer release";
-
-impl Error {
-    /// Returns whether the server has stopped for a reason that a restart cannot cure.
-    #[doc(hidden)]
-    pub fn needs_repair(&self) -> bool {
-        matches!(self, Error::Stopped { reason } if reason.ends_with(NEWER_RELEASE))
-    }
-}
-
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -5,6 +5,7 @@
 //! serves many writes. A write is reported only when it is durable. After a failure, the log writer
 //! reports nothing but the failure.
 
+use crate::cause::{Cause, Stop};
 use crate::combiner::Combiner;
 use crate::inbox::DiskReport;
 use crate::machine::StateMachine;
@@ -132,13 +133,15 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> LogWriter<M, S> {
     fn call_storage(&mut self, call: impl FnOnce(&mut Self) -> Result<(), StorageError>) -> bool {
         let reason = match catch_unwind(AssertUnwindSafe(|| call(self))) {
             Ok(Ok(())) => return true,
-            Ok(Err(error)) => format!("the storage failed: {error}"),
-            Err(panic) => format!("the storage panicked: {}", panic_text(panic.as_ref())),
+            Ok(Err(error)) => Stop::new(Cause::System, format!("the storage failed: {error}")),
+            Err(panic) => Stop::new(
+                Cause::Panic,
+                format!("the storage panicked: {}", panic_text(panic.as_ref())),
+            ),
         };
         // Further writes are neither performed nor kept.
         self.queue.close();
-        let reason: Arc<str> = Arc::from(reason);
-        if self.driver.report_failure(Arc::clone(&reason)).is_err() {
+        if self.driver.report_failure(reason.clone()).is_err() {
             // The driver has already ended and cannot publish the reason.
             self.status.stop(&reason);
         }

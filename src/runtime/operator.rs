@@ -2,11 +2,11 @@
 //! publishes.
 
 use crate::changes::{
-    Answer, ChangeError, ChangeProgress, ChangeResult, MemberChange, OperatorRequest,
+    Answer, ChangeError, ChangeProgress, ChangeResult, MemberChange, Step, check_no_vote,
     check_version, next_membership,
 };
 use crate::cluster_status::ClusterStatus;
-use crate::error::{Error, NEWER_RELEASE};
+use crate::error::Error;
 use crate::problem::Problem;
 use crate::transport::{Delivery, Origin};
 use quorate_core::{
@@ -109,7 +109,7 @@ impl OperatorState {
     pub(crate) fn plan<C>(
         &self,
         state: &State<C>,
-        request: OperatorRequest,
+        request: Step,
         problems: &[Problem],
     ) -> Result<Input<C>, ChangeResult> {
         let hint = state.leader_hint();
@@ -117,10 +117,13 @@ impl OperatorState {
             return Err(Err(Error::NotLeader { hint }.into()));
         }
         match request {
-            OperatorRequest::Change(change) => self.plan_change(state, &change, problems),
-            OperatorRequest::Transfer(successor) => {
-                plan_transfer(state, successor, self.commits[0], problems)
+            Step::Change(change) => self.plan_change(state, &change, problems),
+            Step::RemoveLearner(id) => {
+                let has_vote = self.membership(state).configuration.has_voter(id);
+                check_no_vote(id, has_vote).map_err(|why| Err(ChangeError::Refused(why)))?;
+                self.plan_change(state, &MemberChange::Remove(id), problems)
             }
+            Step::Transfer(successor) => plan_transfer(state, successor, self.commits[0], problems),
         }
     }
 
@@ -214,7 +217,7 @@ impl OperatorState {
         (theirs > self.version).then(|| {
             format!(
                 "the cluster has version {theirs}, and this release knows only version {}; \
-                 {NEWER_RELEASE}",
+                 start a newer release",
                 self.version
             )
         })

@@ -27,8 +27,9 @@ use crate::config::Config;
 use crate::log_writer::LogWriter;
 use crate::machine::StateMachine;
 use crate::proposer::Proposer;
-use crate::server::{Assembly, Parts, StartError, assemble};
+use crate::server::{Assembly, Parts, assemble};
 use crate::snapshots::{Job, RunJob};
+use crate::start_error::StartError;
 use crate::status::StatusWatch;
 use crate::storage::{Storage, StorageError};
 use crate::sync::Mutex;
@@ -97,9 +98,9 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> ManualServer<M, S> {
 
     /// Runs one batch of the driver. Returns the reason if the server has stopped.
     pub fn run_driver(&mut self) -> Option<Arc<str>> {
-        let reason = self.combiner.run_batch()?;
-        self.combiner.end(&reason, &self.status);
-        Some(reason)
+        let stop = self.combiner.run_batch()?;
+        self.combiner.end(&stop, &self.status);
+        Some(stop.text)
     }
 
     /// Reads the state machine, unless the server has stopped.

@@ -1,5 +1,6 @@
 //! The status that a server publishes to other threads.
 
+use crate::cause::{Cause, Stop};
 use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
 use crate::events::{EventQueue, ServerEvent};
@@ -270,9 +271,14 @@ struct Inner {
     logged_events: EventQueue,
     /// The tasks that wait for the next status.
     watchers: Vec<Waker>,
+    /// The problems that the driver has found.
     problems: Vec<Problem>,
+    /// The problem of the files, and those of the addresses. Other threads find them.
+    file_problem: Option<Problem>,
+    address_problems: Vec<Problem>,
     leader_view: LeaderView,
     has_joined: bool,
+    stop_cause: Option<Cause>,
 }
 
 impl StatusWatch {
@@ -283,6 +289,9 @@ impl StatusWatch {
             logged_events: EventQueue::default(),
             watchers: Vec::new(),
             problems: Vec::new(),
+            file_problem: None,
+            address_problems: Vec::new(),
+            stop_cause: None,
             leader_view: LeaderView::default(),
             has_joined: false,
         };
@@ -307,9 +316,11 @@ impl StatusWatch {
         self.inner.lock().logged_events.take()
     }
 
-    /// Returns a copy of the problems.
+    /// Returns a copy of the problems. That of the files comes first, because it forbids the restart
+    /// that would cure others.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        self.inner.lock().problems.clone()
+        let Inner { file_problem, problems, address_problems, .. } = &*self.inner.lock();
+        file_problem.iter().chain(problems).chain(address_problems).copied().collect()
     }
 
     pub(crate) fn leader_view(&self) -> LeaderView {
@@ -325,7 +336,15 @@ impl StatusWatch {
         self.inner.lock().has_joined = true;
     }
 
-    /// Replaces the problems.
+    pub(crate) fn publish_file_problem(&self, problem: Option<Problem>) {
+        self.inner.lock().file_problem = problem;
+    }
+
+    pub(crate) fn publish_address_problems(&self, problems: Vec<Problem>) {
+        self.inner.lock().address_problems = problems;
+    }
+
+    /// Replaces the problems that the driver has found.
     pub(crate) fn publish_problems(&self, problems: Vec<Problem>) {
         self.inner.lock().problems = problems;
     }
@@ -350,10 +369,11 @@ impl StatusWatch {
     }
 
     /// Publishes the reason why the server has stopped. It then neither leads nor follows anyone.
-    pub(crate) fn stop(&self, reason: &Arc<str>) {
+    pub(crate) fn stop(&self, reason: &Stop) {
         let mut inner = self.inner.lock();
+        inner.stop_cause = Some(reason.cause);
         let Status { stopped, role, leader, followers, .. } = &mut inner.status;
-        (*stopped, *role, *leader) = (Some(Arc::clone(reason)), RoleName::Follower, None);
+        (*stopped, *role, *leader) = (Some(Arc::clone(&reason.text)), RoleName::Follower, None);
         followers.clear();
         let watchers = mem::take(&mut inner.watchers);
         drop(inner);
@@ -364,6 +384,10 @@ impl StatusWatch {
     /// Returns the reason why the server has stopped, if it has.
     pub(crate) fn stopped(&self) -> Option<Arc<str>> {
         self.inner.lock().status.stopped.clone()
+    }
+
+    pub(crate) fn stop_cause(&self) -> Option<Cause> {
+        self.inner.lock().stop_cause
     }
 
     /// Waits for events, and takes them with the number of those that were dropped. Returns `None`

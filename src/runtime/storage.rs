@@ -5,6 +5,7 @@
 //! failed sync, the content of the disk is unknown, and a repeated sync can succeed without the
 //! data \[Rebello20\]. An error therefore stops the server.
 
+use crate::scrub::Scrub;
 use crate::snapshot_store::SnapshotStore;
 use quorate_core::{Log, ServerId, Snapshot, Term, Write};
 use std::error::Error;
@@ -42,6 +43,12 @@ pub trait Storage: Send + 'static {
 
     /// Returns the files of the snapshots, if this storage has any.
     fn snapshots(&self) -> Option<Arc<dyn SnapshotStore>> {
+        None
+    }
+
+    /// Returns a reader that looks for damage in the files of this storage, on a thread of its own.
+    #[doc(hidden)]
+    fn scrubber(&self) -> Option<Box<dyn Scrub>> {
         None
     }
 

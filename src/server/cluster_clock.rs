@@ -31,7 +31,7 @@ impl ClusterClock {
     /// Reads the clocks of this server.
     pub(crate) fn own(&self) -> ClockReading {
         let Some(time) = &self.manual else { return ClockReading::now() };
-*time.lock().unwrap_or_else(PoisonError::into_inner)
+        *time.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the bounds at a version of the cluster. Before [`BOUNDED`], both are one estimate,

@@ -25,10 +25,12 @@ pub(crate) struct PendingCommand {
 }
 
 impl PendingCommand {
-    /// Executes a command on a new thread. `wake` is called when the reply is ready.
+    /// Executes a command on a new thread. `if_learner` restricts a removal to a server without a vote.
+    /// `wake` is called when the reply is ready.
     pub(crate) fn start(
         registry: &Arc<ClientRegistry>,
         command: MemberCommand,
+        if_learner: bool,
         wake: impl FnOnce() + Send + 'static,
     ) -> PendingCommand {
         let Some(running) = Running::begin(registry) else {
@@ -38,7 +40,7 @@ impl PendingCommand {
         let slot = Arc::clone(&reply);
         let thread = thread::Builder::new().name("operator".into());
         let spawned = thread.spawn(move || {
-            let value = execute(&running.0, &command);
+            let value = execute(&running.0, &command, if_learner);
             drop(running);
             *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);
             wake();
@@ -83,14 +85,18 @@ fn try_again(why: &str) -> Value {
 }
 
 /// Takes the next step of a command.
-fn execute(registry: &ClientRegistry, command: &MemberCommand) -> Value {
+fn execute(registry: &ClientRegistry, command: &MemberCommand, if_learner: bool) -> Value {
     let server = &registry.server;
     let Some(operation) = operation(command) else {
         return Value::Error("ERR server 0: expected a number from 1".into());
     };
     let operator = Operator::new(server.client.clone(), Arc::clone(&server.links));
     let before = server.client.status().cluster.membership.configuration;
-    match operator.execute(&operation) {
+    let result = match operation {
+        Operation::Remove(id) if if_learner => server.client.remove_learner(id),
+        _ => operator.execute(&operation),
+    };
+    match result {
         Ok(ChangeProgress::Done(index)) => {
             let warning = missing_voters(registry, &operation).unwrap_or_default();
             Value::Simple(format!("DONE {}{warning}", done(&operation, index)).into())

@@ -70,7 +70,8 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let (id, limits, timeout) = (config.id, config.limits, config.timing.request_timeout);
         let store = machine.machine().clone();
         let (links, transport) = PeerLinks::new(id, incarnation, connect, observer);
-        let time = Arc::new(Mutex::new(ClockReading { monotonic: now, system: Duration::ZERO, slew: 0 }));
+        let time =
+            Arc::new(Mutex::new(ClockReading { monotonic: now, system: Duration::ZERO, slew: 0 }));
         let cluster = ClusterClock { links: Arc::clone(&links), manual: Some(Arc::clone(&time)) };
         let memory = Arc::new(MemoryLimit::default());
         let quota = Quota::new(store.clone(), Arc::clone(&memory));

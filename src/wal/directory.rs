@@ -34,7 +34,7 @@ pub(crate) struct Contents {
     pub(crate) has_snapshots: bool,
 }
 
-fn segment_name(number: u64) -> String {
+pub(crate) fn segment_name(number: u64) -> String {
     format!("segment-{number:08}.wal")
 }
 

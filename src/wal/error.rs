@@ -141,8 +141,8 @@ const OTHER_PROGRAM: &str = "the file is intact, but another program or another 
 
 /// The remedy for damage.
 const REPLACE: &str = "keep this server stopped, and replace it by a new server: \
-    `quorate member replace`; without a majority, begin a new cluster from the remaining directories: \
-    `quorate restore`; never start it from an older copy or an empty directory, which could lose \
+    `quorate member replace`; if a majority is lost forever, stop all servers for good, and begin a new \
+    cluster from their directories: `quorate restore`; never start it from an older copy or an empty directory, which could lose \
     acknowledged writes; `quorate log DIR` shows the readable part";
 
 impl WalError {
@@ -231,7 +231,7 @@ impl WalError {
                  this server, `quorate member replace`"
             }
             WalError::AlreadyInitialised { .. } => {
-                "start without `Config::create`, or choose another directory"
+                "start without `Config::create`; another directory would begin a new, empty cluster"
             }
             WalError::Locked { .. } => "stop the other server, or choose another directory",
             WalError::Foreign { .. } => {
@@ -258,7 +258,7 @@ impl fmt::Display for WalError {
 
 /// The error numbers ENFILE and EMFILE, which have no [`io::ErrorKind`]. They are the same on Linux,
 /// macOS and the BSDs.
-const TOO_MANY_FILES: [i32; 2] = [23, 24];
+pub(crate) const TOO_MANY_FILES: [i32; 2] = [23, 24];
 
 /// Returns the remedy for an error of the operating system.
 fn hint(error: &io::Error) -> &'static str {

@@ -57,6 +57,10 @@ pub trait Files: Clone + Send + Sync + 'static {
     /// Hints that these bytes will be read soon, so that the system can read ahead.
     fn read_ahead(&self, _path: &Path, _offset: u64, _length: u64) {}
 
+    /// Drops a file from the page cache, so that the next reads reach the disk.
+    #[doc(hidden)]
+    fn uncache(&self, _path: &Path) {}
+
     /// Creates an empty file that only its owner can read and write. Replaces an existing one.
     ///
     /// # Errors
@@ -195,6 +199,13 @@ impl Files for RealFiles {
             // This is only a hint. If it fails, the bytes are read on demand.
             let _ = fadvise(file, offset, length.try_into().ok(), Advice::WillNeed);
         }
+    }
+
+    #[cfg(target_os = "linux")]
+    fn uncache(&self, path: &Path) {
+        use rustix::fs::{Advice, fadvise};
+        // If this fails, the cached bytes are read, as at a restart of the process.
+        let _ = File::open(path).map(|file| fadvise(file, 0, None, Advice::DontNeed));
     }
 
     fn create(&self, path: &Path) -> io::Result<File> {

@@ -146,8 +146,9 @@ pub(crate) struct BatchHeader {
     content_sum: u32,
 }
 
-fn content_sum(log: LogId, number: u64, content: &[u8]) -> u32 {
-    crc32c::crc32c_append(identity_sum(log, crc32c::crc32c(content)), &number.to_le_bytes())
+/// Returns the checksum of a batch whose content has this CRC32C.
+fn content_sum(log: LogId, number: u64, content: u32) -> u32 {
+    crc32c::crc32c_append(identity_sum(log, content), &number.to_le_bytes())
 }
 
 impl BatchHeader {
@@ -157,7 +158,8 @@ impl BatchHeader {
         let (header, content) = batch.split_at_mut(HEADER);
         let length = content.len() as u64;
         header[..4].copy_from_slice(&kind.magic());
-        header[4..8].copy_from_slice(&content_sum(log, number, content).to_le_bytes());
+        header[4..8]
+            .copy_from_slice(&content_sum(log, number, crc32c::crc32c(content)).to_le_bytes());
         header[8..16].copy_from_slice(&number.to_le_bytes());
         header[16..24].copy_from_slice(&length.to_le_bytes());
         let sum = place.sum(identity_sum(log, crc32c::crc32c(&header[..24])));
@@ -175,6 +177,16 @@ impl BatchHeader {
     /// Reads the header at the beginning of `bytes`, the rest of a segment. Returns `None` if there
     /// is no header, or the batch does not fit.
     pub(crate) fn decode(bytes: &[u8], place: Place, log: LogId) -> Option<BatchHeader> {
+        BatchHeader::decode_within(bytes, bytes.len() as u64, place, log)
+    }
+
+    /// Reads a header like [`BatchHeader::decode`], if `rest` bytes of the segment are left.
+    pub(crate) fn decode_within(
+        bytes: &[u8],
+        rest: u64,
+        place: Place,
+        log: LogId,
+    ) -> Option<BatchHeader> {
         let magic = part(bytes, 0);
         let kind = BatchKind::ALL.into_iter().find(|kind| kind.magic() == magic)?;
         let sum = place.sum(identity_sum(log, crc32c::crc32c(bytes.get(..24)?)));
@@ -187,7 +199,7 @@ impl BatchHeader {
             number: u64::from_le_bytes(part(bytes, 8)),
             length: u64::from_le_bytes(part(bytes, 16)),
         };
-        let room = bytes.len() as u64 - SECTOR.min(bytes.len() as u64);
+        let room = rest.saturating_sub(SECTOR);
         let fits = match kind {
             BatchKind::Records => header.length <= room && header.extent() <= room,
             BatchKind::Seal | BatchKind::Closing => header.length == 0,
@@ -197,6 +209,11 @@ impl BatchHeader {
 
     /// Returns whether the content matches the checksum.
     pub(crate) fn is_of(&self, content: &[u8], log: LogId) -> bool {
+        self.has_sum(crc32c::crc32c(content), log)
+    }
+
+    /// Returns the same for a content with this CRC32C.
+    pub(crate) fn has_sum(&self, content: u32, log: LogId) -> bool {
         self.content_sum == content_sum(log, self.number, content)
     }
 

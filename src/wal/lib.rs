@@ -51,6 +51,7 @@ mod recovery;
 mod removal;
 mod replay;
 mod scan;
+mod scrub;
 mod snapshot_file;
 mod snapshots;
 mod stopped;

@@ -201,8 +201,8 @@ impl<F: Files> SnapshotReader<F> {
         match self.last() {
             Some(_) => {
                 "a leader saves a new snapshot when a follower needs this one; if a server does not \
-                 start, replace it: `quorate member replace`; without a majority, give the other \
-                 directories or a backup to `quorate restore`"
+                 start, replace it: `quorate member replace`; if a majority is lost forever, stop all \
+                 servers for good, and give their directories or a backup to `quorate restore`"
             }
             None => "use another backup, or make a new one with `quorate backup`",
         }

@@ -7,7 +7,7 @@ use crate::files::Files;
 use crate::recovery::Recovered;
 use crate::wal::Wal;
 use quorate_core::{Snapshot, Write};
-use quorate_runtime::{SnapshotStore, Storage, StorageError};
+use quorate_runtime::{Scrub, SnapshotStore, Storage, StorageError};
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -28,6 +28,10 @@ impl<C: Serialize + 'static, F: Files> Storage for Wal<C, F> {
 
     fn snapshots(&self) -> Option<Arc<dyn SnapshotStore>> {
         Some(Arc::new(self.snapshot_files()))
+    }
+
+    fn scrubber(&self) -> Option<Box<dyn Scrub>> {
+        Some(Box::new(self.new_scrubber()))
     }
 
     fn record_snapshot(&mut self, snapshot: &Snapshot) -> Result<(), StorageError> {

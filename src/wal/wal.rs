@@ -27,6 +27,7 @@ use crate::options::Options;
 use crate::record::{Compaction, put_base, put_founding, put_snapshot, put_started, put_write};
 use crate::recovery::{Recovered, recover};
 use crate::removal::Removal;
+use crate::scrub::{DAY, Extent, Scrubber, SharedExtent};
 use crate::snapshots::SnapshotFiles;
 use quorate_core::{Founders, Index, LogId, LogPosition, Snapshot, Term, Write};
 use quorate_runtime::WriteData;
@@ -36,6 +37,7 @@ use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::marker::PhantomData;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// The write-ahead log of one server, open and locked. `C` is the type of the commands.
 ///
@@ -59,6 +61,9 @@ pub struct Wal<C, F: Files = RealFiles> {
     limit: u64,
     /// The removal of older ones.
     removal: Removal,
+    /// The files that the next start needs, and the time between two passes of a scrubber.
+    extent: SharedExtent,
+    scrub_interval: Duration,
     /// The memory of the last batch, for reuse.
     buffer: Vec<u8>,
     /// The first failure.
@@ -83,6 +88,18 @@ impl<C, F: Files> Wal<C, F> {
     /// Returns the directory.
     pub fn directory(&self) -> &Path {
         &self.directory.path
+    }
+
+    /// Sets how often the server rereads its files. The default is once a day.
+    #[doc(hidden)]
+    pub fn set_scrub_interval(&mut self, interval: Duration) {
+        self.scrub_interval = interval;
+    }
+
+    pub(crate) fn new_scrubber(&self) -> Scrubber<F> {
+        let Directory { files, path } = &self.directory;
+        let directory = Directory { files: files.clone(), path: path.clone() };
+        Scrubber::new(directory, self.identity.log, self.extent.clone(), self.scrub_interval)
     }
 
     /// Seals the last batch, unless it is sealed. Call this after 10 ms without a write, and before
@@ -187,6 +204,10 @@ impl<C, F: Files> Wal<C, F> {
     fn add(&mut self, kind: BatchKind, batch: &mut Vec<u8>) -> Result<(), WalError> {
         self.write_batch(kind, batch)?;
         let extent = batch.len() as u64;
+        let Segment { number, end, .. } = self.current;
+        self.extent.change(|files| {
+            (files.last_segment, files.last_batch, files.end) = (number, Some(end), end + extent)
+        });
         self.current.end += extent;
         self.next_batch += 1;
         self.bytes += extent;
@@ -287,8 +308,7 @@ impl<C: Serialize, F: Files> Wal<C, F> {
         self.append_batch(batch)?;
         self.base.bounds = bounds;
         let installed = writes.iter().rev().find_map(|write| write.snapshot.as_ref());
-        let removed =
-            installed.map_or(Ok(()), |snapshot| self.remove_segments(snapshot.last.index));
+        let removed = installed.map_or(Ok(()), |snapshot| self.remove_segments(snapshot.last));
         self.keep_failure(removed)
     }
 
@@ -336,7 +356,16 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
             lock => lock?,
         };
         let opened = recover(&directory, owner)?;
+        let extent = SharedExtent::new(Extent {
+            snapshot: opened.recovered.log.snapshot().last,
+            first_segment: opened.segments.front().map_or(1, |segment| segment.number),
+            last_segment: opened.current.number,
+            last_batch: None,
+            end: opened.current.end,
+        });
         let mut wal = Wal {
+            extent,
+            scrub_interval: DAY,
             directory,
             identity: opened.identity,
             options,
@@ -399,7 +428,7 @@ impl<C, F: Files> Wal<C, F> {
             self.keep_failure(begun)?;
         }
         self.append_batch(batch)?;
-        let removed = self.remove_segments(snapshot.last.index);
+        let removed = self.remove_segments(snapshot.last);
         self.keep_failure(removed)
     }
 
@@ -419,14 +448,16 @@ impl<C, F: Files> Wal<C, F> {
         self.segments.iter().rposition(|segment| segment.after <= index).unwrap_or(0)
     }
 
-    /// Removes the segments that a snapshot up to this index covers.
-    fn remove_segments(&mut self, index: Index) -> Result<(), WalError> {
+    /// Removes the segments that a recorded snapshot covers.
+    fn remove_segments(&mut self, last: LogPosition) -> Result<(), WalError> {
         let mut old = Vec::new();
-        let covered = self.covered_segments(index);
+        let covered = self.covered_segments(last.index);
         for segment in self.segments.drain(..covered) {
             old.push(self.directory.segment(segment.number));
             self.bytes -= segment.bytes;
         }
+        let first = self.segments.front().map_or(self.current.number, |segment| segment.number);
+        self.extent.change(|files| (files.snapshot, files.first_segment) = (last, first));
         self.removal.start(&self.directory, old)
     }
 }

@@ -43,6 +43,45 @@ tests:
         exp_samples:
           - { labels: '{alertname="QuorateCommittedEntriesLost", job="quorate-a", instance="db1"}', value: 1 }
 
+  - name: QuorateDataAtRisk
+    interval: 1m
+    input_series:
+      - { series: 'quorate_data_problems{job="quorate-a", instance="db1"}', values: 0x4 1 0x24 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="QuorateDataAtRisk", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateDataDiffer
+    interval: 1m
+    input_series:
+      - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db1"}', values: 700x4 1500x25 }
+      - { series: 'quorate_store_checksum{job="quorate-a", instance="db1"}', values: 11x4 4294967295x25 }
+      - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db2"}', values: 700x4 1500x25 }
+      - { series: 'quorate_store_checksum{job="quorate-a", instance="db2"}', values: 11x4 4294967295x25 }
+      - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db3"}', values: 700x4 1500x25 }
+      - { series: 'quorate_store_checksum{job="quorate-a", instance="db3"}', values: 11x4 4294967294x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 4m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="QuorateDataDiffer", job="quorate-a"}', value: 1 }
+
+  - name: QuorateRequestsTimeOut
+    interval: 1m
+    input_series:
+      - { series: 'quorate_requests_total{job="quorate-a", instance="db1", kind="write", outcome="done"}', values: 0+100x4 401+1x25 }
+      - { series: 'quorate_requests_total{job="quorate-a", instance="db1", kind="write", outcome="in_doubt"}', values: 0x4 16+16x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 7m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="QuorateRequestsTimeOut", job="quorate-a"}', value: 1 }
+
   - name: QuorateProblem
     interval: 1m
     input_series:

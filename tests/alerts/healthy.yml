@@ -10,6 +10,14 @@ tests:
       - { series: 'quorate_role{job="quorate-a", instance="db1", role="follower"}', values: 0x60 }
       - { series: 'quorate_ready{job="quorate-a", instance="db1"}', values: 1x60 }
       - { series: 'quorate_problems{job="quorate-a", instance="db1"}', values: 0x60 }
+      - { series: 'quorate_data_problems{job="quorate-a", instance="db1"}', values: 0x60 }
+      # db2 reaches the second index later, and db3 has no checksum.
+      - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db1"}', values: 700x9 1500x50 }
+      - { series: 'quorate_store_checksum{job="quorate-a", instance="db1"}', values: 4294967295x9 4000000001x50 }
+      - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db2"}', values: 700x19 1500x40 }
+      - { series: 'quorate_store_checksum{job="quorate-a", instance="db2"}', values: 4294967295x19 4000000001x40 }
+      - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db3"}', values: 0x60 }
+      - { series: 'quorate_store_checksum{job="quorate-a", instance="db3"}', values: 0x60 }
       - { series: 'quorate_removed{job="quorate-a", instance="db1"}', values: 0x60 }
       - { series: 'quorate_last_index{job="quorate-a", instance="db1"}', values: 900000+60000x60 }
       - { series: 'quorate_commit_index{job="quorate-a", instance="db1"}', values: 900000+60000x60 }
@@ -89,5 +97,15 @@ tests:
       - { series: 'quorate_peer_connected{job="quorate-a", instance="db2", peer="n1"}', values: 1x9 0 0 1x18 }
       - { series: 'quorate_step_downs_total{job="quorate-a", instance="db2", reason="handed_over"}', values: 0+1x6 6x23 }
       - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="out_of_space"}', values: 0x14 50x15 }
+      - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="done"}', values: 0+1x30 }
+      - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="in_doubt"}', values: 0x9 64x20 }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 30m, exp_samples: [] }
+
+  - name: a stall of one follower is not critical
+    interval: 1m
+    input_series:
+      - { series: 'quorate_problems{job="quorate-a", instance="db2"}', values: 0x4 1 0x24 }
+      - { series: 'quorate_data_problems{job="quorate-a", instance="db2"}', values: 0x30 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{severity="critical"}[2h])', eval_time: 30m, exp_samples: [] }

@@ -64,6 +64,7 @@ fn commands_of_the_guide_change_the_membership() {
             for (id, Ports { peers, clients }) in (1..).zip(&cluster.ports) {
                 word = word.replace(&format!("10.0.0.{id}:7379"), &format!("127.0.0.1:{peers}"));
                 word = word.replace(&format!("10.0.0.{id}:6379"), &format!("127.0.0.1:{clients}"));
+                word = word.replace(&format!("10.0.0.{id}:8080"), "127.0.0.1:0");
             }
             if word == "orders" { "test".into() } else { word }
         };
@@ -73,6 +74,7 @@ fn commands_of_the_guide_change_the_membership() {
         let words_here = words.iter().enumerate().filter(|(place, _)| needs(place));
         let arguments: Vec<String> = words_here.map(|(_, word)| local(word)).collect();
         if words[0] == "serve" {
+            assert!(words.iter().any(|word| word == "--http-listen"), "no alert would watch it");
             let mut command = HARNESS.command();
             started.push(Process(command.args(&arguments).spawn().expect("started")));
             let port = cluster.ports.last().expect("ports").clients;

@@ -9,6 +9,7 @@ mod faults;
 mod full_disk;
 mod guide;
 mod harness;
+mod latent_faults;
 mod limits;
 mod load;
 mod log_lines;

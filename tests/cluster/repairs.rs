@@ -31,7 +31,7 @@ fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// Changes a bit at the first occurrence of a text in each file with this extension.
-fn damage(directory: &Path, extension: &str, text: &str) {
+pub(crate) fn damage(directory: &Path, extension: &str, text: &str) {
     let mut count = 0;
     for (path, mut content) in files(directory) {
         let offset = content.windows(text.len()).position(|bytes| bytes == text.as_bytes());
@@ -59,8 +59,8 @@ fn output(command: &mut Command) -> String {
     String::from_utf8(output.stdout).expect("valid UTF-8")
 }
 
-/// Replaces a stopped server, and returns the index of the new one.
-fn replace(cluster: &mut Cluster, old: usize) -> usize {
+/// Replaces a server, and returns the index of the new one.
+pub(crate) fn replace(cluster: &mut Cluster, old: usize) -> usize {
     let new = cluster.join();
     cluster.wait_for_line(new, "serves clients");
     complete(cluster, &format!("MEMBER REPLACE {} {}", old + 1, cluster.server_at(new)));

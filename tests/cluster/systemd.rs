@@ -58,10 +58,17 @@ impl Machines {
         let file = self.0.directory.join(self.localize(machine, "/etc/quorate/server.toml"));
         fs::write(file, settings).expect("written");
         for line in self.localize(machine, &adapt(block(heading, "sh"))).lines() {
+            if let Some(backup) = line.strip_prefix("sudo -u quorate quorate restore ") {
+                assert!(backup.starts_with("disk-"), "the user cannot read {backup}");
+            }
             let line = line.trim_start_matches("sudo -u quorate ").trim_end_matches(" < /dev/null");
             match &line.split(' ').collect::<Vec<_>>()[..] {
                 ["install", "-d", "-o", "quorate", path] => {
                     fs::create_dir_all(self.0.directory.join(path)).expect("created");
+                }
+                ["install", "-m", "600", "-o", "quorate", from, to] => {
+                    fs::copy(self.0.directory.join(from), self.0.directory.join(to))
+                        .expect("copied");
                 }
                 ["systemctl", "enable", "--now", "quorate"]
                 | ["systemctl", "restart", "quorate"] => {

@@ -49,10 +49,11 @@ fn is_documented(series: &str, matchers: &str) -> bool {
     matchers.split_terminator(',').all(|matcher| {
         let (label, value) = matcher.trim().split_once('=').expect("a label and a value");
         let label = label.trim_end_matches('!').to_owned();
-        let value = value.trim_matches('"').to_owned();
-        let is_listed = values
-            .iter()
-            .any(|row| code(&row[0]).contains(&label) && code(&row[1]).contains(&value));
+        let is_listed = value.trim_start_matches('~').trim_matches('"').split('|').all(|value| {
+            values.iter().any(|row| {
+                code(&row[0]).contains(&label) && code(&row[1]).contains(&value.to_owned())
+            })
+        });
         match label.as_str() {
             // Prometheus adds these.
             "job" | "instance" => true,

@@ -5,7 +5,7 @@
 //! files.
 //!
 //! Later runs reuse the authority. They renew the certificates of the servers they name, and issue
-//! certificates to new ones. Passwords are left unchanged. No certificate outlasts the authority,
+//! certificates to new ones. Passwords are left unchanged, and a new server gets the users of the others. No certificate outlasts the authority,
 //! whose own certificate is renewed if its file is missing.
 
 use crate::cli::operate::operator::read_password;
@@ -114,6 +114,7 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
     authority.issue(&operator, vec![operator_name(cluster)], *days)?;
     let password = password(&operator.join("password"))?;
     let mut text = format!("{}: keep it secret, it can add servers\n", shown(&authority.folder));
+    let known_users = users_files(directory)?;
     for CertifiedServer { id, hosts } in servers {
         let folder = directory.join(id.to_string());
         let name = certified_name(*id, cluster);
@@ -128,8 +129,7 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
             .map_err(|why| Failure::new(Exit::Failed, why))?;
         let users = folder.join(USERS);
         if !users.exists() {
-            let hash = hexadecimal(digest(&SHA256, password.as_bytes()).as_ref());
-            write(&users, &format!("# NAME RIGHT SHA256-OF-PASSWORD\noperator write {hash}\n"))?;
+            write_users(&users, &known_users, &password)?;
         }
         let (folder, host) = (shown(&folder), &hosts[0]);
         text += &format!("{folder}: copy it to {host}, for quorate serve --credentials\n");
@@ -138,6 +138,41 @@ pub(crate) fn run(arguments: &CertificatesArguments) -> Result<Exit, Failure> {
     text += &format!("{operator}: for your commands, with QUORATE_CREDENTIALS={word}\n");
     print(&text)?;
     Ok(Exit::Holds)
+}
+
+/// Returns the path and the content of the users file of each server in a directory.
+fn users_files(directory: &Path) -> Result<Vec<(PathBuf, String)>, Failure> {
+    let folders = fs::read_dir(directory).map_err(|error| failed(directory, &error))?.flatten();
+    let is_server = |name: &str| name.starts_with('n') && server(name).is_ok();
+    let folders = folders.filter(|folder| folder.file_name().to_str().is_some_and(is_server));
+    let mut files: Vec<PathBuf> =
+        folders.map(|folder| folder.path().join(USERS)).filter(|file| file.exists()).collect();
+    cold_sort(&mut files, PathBuf::clone);
+    files.into_iter().map(|file| Ok((file.clone(), AUTHORITY_FILE.read_lossy(&file)?))).collect()
+}
+
+/// Writes the users of a new server: those of the others if their files agree, or else only the
+/// operator. The files on the servers may have changed since, so it tells the operator.
+fn write_users(file: &Path, others: &[(PathBuf, String)], password: &str) -> Result<(), Failure> {
+    let hash = hexadecimal(digest(&SHA256, password.as_bytes()).as_ref());
+    let operator = format!("# NAME RIGHT SHA256-OF-PASSWORD\noperator write {hash}\n");
+    let Some((first, users)) = others.first() else { return write(file, &operator) };
+    let (content, warning) = match others.iter().find(|(_, other)| other != users) {
+        None => (
+            users,
+            format!("is a copy of {}; if the running servers have other users,", shown(first)),
+        ),
+        Some((other, _)) => (
+            &operator,
+            format!("has only the operator, because {} and {} differ;", shown(first), shown(other)),
+        ),
+    };
+    write(file, content)?;
+    note(&format!(
+        "quorate: warning: {} {warning} replace it by the file of a running server",
+        shown(file)
+    ));
+    Ok(())
 }
 
 /// The authority that signs all certificates of a cluster.

@@ -3,17 +3,21 @@
 //! The leader may run an earlier release, which accepts a server that is too old, and a replacement
 //! that only removes a voter. So the program makes these checks too.
 
+use crate::cli::operate::client::Facts;
 use crate::cli::operate::members::{Members, names};
 use crate::cli::operate::operator::OperatorCredentials;
 use crate::cli::shell::text::count;
 use crate::cli::shell::values::ServerAt;
 use quorate_core::{Membership, ServerId, ServerSet};
 use quorate_peers::introduction::{ask, visitor};
-use quorate_runtime::{check_replacement, check_version};
+use quorate_runtime::{check_no_vote, check_replacement, check_version};
 use std::time::Duration;
 
 /// The time in which the peer port of a new server must answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The first version whose servers know `MEMBER REMOVE id IFLEARNER`.
+const CONDITION_VERSION: u16 = 4;
 
 /// The purpose of a command.
 #[derive(Clone, Copy)]
@@ -36,6 +40,8 @@ pub(crate) struct MemberChecks<'a> {
     voters: ServerSet,
     /// The server that the command adds, until it may have a vote.
     removable: Option<ServerId>,
+    /// Whether a leader has taken a step without checking its condition.
+    was_unguarded: bool,
 }
 
 impl<'a> MemberChecks<'a> {
@@ -45,7 +51,7 @@ impl<'a> MemberChecks<'a> {
             _ => None,
         };
         let (version, voters) = (Membership::FIRST_VERSION, ServerSet::EMPTY);
-        MemberChecks { intent, version, voters, removable }
+        MemberChecks { intent, version, voters, removable, was_unguarded: false }
     }
 
     /// Checks that the request may go to a server with this list. `leads` is false for a follower,
@@ -68,12 +74,8 @@ impl<'a> MemberChecks<'a> {
                 self.check_release(members, new.id, &new.address)
             }
             // A voter never becomes a learner again, so the list of a follower is enough.
-            Intent::RemoveLearner(id) if has_vote(id) => Err(format!(
-                "{id} has a vote, so it stays; to keep the number of voters, use member replace {} \
-                 NEW=ADDRESS",
-                id.get()
-            )),
-            Intent::Remove | Intent::RemoveLearner(_) | Intent::KeepMembers => Ok(()),
+            Intent::RemoveLearner(id) => check_no_vote(id, has_vote(id)),
+            Intent::Remove | Intent::KeepMembers => Ok(()),
         }
     }
 
@@ -99,14 +101,30 @@ impl<'a> MemberChecks<'a> {
         }
     }
 
-    /// Notes that the leader has begun a step from this list. If the new server is on it, the step
-    /// gives that server its vote.
-    pub(crate) fn note_step(&mut self, before: &Members) {
+    /// Returns the word with which a server checks the condition of the command itself, if it can.
+    pub(crate) fn condition(&self, facts: &Facts) -> Option<&'static str> {
+        let version = facts.get("newest_cluster_version")?.parse::<u16>().ok()?;
+        (matches!(self.intent, Intent::RemoveLearner(_)) && version >= CONDITION_VERSION)
+            .then_some("IFLEARNER")
+    }
+
+    /// Returns the warning for a removal whose condition only this program has checked.
+    pub(crate) fn warning(&self) -> Option<&'static str> {
+        self.was_unguarded.then_some(
+            "quorate: warning: the leader runs an older release, so --if-learner was checked only \
+             before the request; count the voters with quorate member list",
+        )
+    }
+
+    /// Notes that the leader has begun a step from this list, with or without a condition. If the new
+    /// server is on the list, the step gives that server its vote.
+    pub(crate) fn note_step(&mut self, before: &Members, had_condition: bool) {
+        self.was_unguarded |= matches!(self.intent, Intent::RemoveLearner(_)) && !had_condition;
         self.removable = self.removable.filter(|id| before.server(&id.to_string()).is_none());
     }
 
-    /// Returns the command that undoes the steps so far, if there is one. It refuses if the leader
-    /// lists the new server with a vote just before the request.
+    /// Returns the command that undoes the steps so far, if there is one. It refuses once the new
+    /// server has a vote.
     pub(crate) fn undo(&self, at: &str) -> Option<String> {
         Some(format!("quorate member remove {} --if-learner --at {at}", self.removable?.get()))
     }
@@ -145,15 +163,29 @@ mod tests {
         let (old, new) =
             (ServerId::new(1).expect("an id"), server_at("2=127.0.0.1:1").expect("valid"));
         let mut checks = MemberChecks::new(Intent::Replace(old, &new));
-        checks.note_step(&list("voter"));
+        checks.note_step(&list("voter"), false);
         assert!(checks.undo("6379").is_some());
-        checks.note_step(&list("voter learner"));
+        checks.note_step(&list("voter learner"), false);
         assert_eq!(checks.undo("6379"), None);
         for intent in [Intent::Replace(old, &new), Intent::Add(&new)] {
             let mut resumed = MemberChecks::new(intent);
             assert_eq!(resumed.check(&list("outgoing voter"), true), Ok(()));
             assert_eq!(resumed.undo("6379"), None);
         }
+    }
+
+    #[test]
+    fn an_older_leader_gets_no_condition_and_causes_a_warning() {
+        let mut checks = MemberChecks::new(Intent::RemoveLearner(ServerId::new(2).expect("an id")));
+        let facts = |version: &str| [("newest_cluster_version".into(), version.into())].into();
+        assert_eq!(
+            ["", "3", "4"].map(|version| checks.condition(&facts(version))),
+            [None, None, Some("IFLEARNER")]
+        );
+        checks.note_step(&list("voter learner"), true);
+        assert_eq!(checks.warning(), None);
+        checks.note_step(&list("voter learner"), false);
+        assert!(checks.warning().is_some());
     }
 
     #[test]

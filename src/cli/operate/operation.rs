@@ -140,9 +140,11 @@ impl Servers {
         if let Err(why) = checks.check(&contact.members, leads) {
             return Ok(Answer::Refused(why));
         }
-        let answer = contact.request(words).and_then(Answer::of).map_err(Miss::Silent)?;
+        let condition = checks.condition(&contact.facts);
+        let words: Vec<&str> = words.iter().copied().chain(condition).collect();
+        let answer = contact.request(&words).and_then(Answer::of).map_err(Miss::Silent)?;
         if matches!(answer, Answer::Step(_)) {
-            checks.note_step(&contact.members);
+            checks.note_step(&contact.members, condition.is_some());
         }
         Ok(answer)
     }
@@ -184,6 +186,7 @@ impl Operation<'_> {
         let mut checks = MemberChecks::new(self.intent);
         let ended = self.repeat(&mut progress, &mut checks);
         progress.end();
+        checks.warning().into_iter().for_each(note);
         let text = ended?;
         print(&format!("{text}\n"))?;
         if let Some(tolerance) = checks.tolerance() {

@@ -2,10 +2,10 @@
 //!
 //! Equal stores write equal bytes. `src/guide/reference_formats.md` specifies them.
 
-use super::Store;
 use super::compat::Changes;
 use super::removals::{Generations, Removals, Rows};
 use super::watches::Tracking;
+use super::{Store, Stored};
 use crate::{Bytes, Thresholds};
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -68,14 +68,7 @@ impl Store {
         for number in [self.changed, self.last_size, now, count] {
             out.write_all(&number.to_le_bytes())?;
         }
-        for (place, stored) in self.values.iter() {
-            for bytes in [&place.key, &stored.value] {
-                out.write_all(&(bytes.len() as u64).to_le_bytes())?;
-                out.write_all(bytes)?;
-            }
-            let deadline = stored.deadline().unwrap_or(0);
-            out.write_all(&deadline.to_le_bytes())?;
-        }
+        self.values.iter().try_for_each(|(place, stored)| write_key(&place.key, stored, out))?;
         match &self.tracking {
             Tracking::Off => Ok(()),
             Tracking::Buckets(changes) => write_changes(changes, out),
@@ -88,6 +81,20 @@ impl Store {
                     .try_for_each(|(_, stored)| out.write_all(&stored.change.to_le_bytes()))
             }
         }
+    }
+
+    /// Writes what clients can read: each key that has not expired, its value and its deadline.
+    ///
+    /// Unlike a snapshot, these bytes depend only on the meaning of the commands. So they are equal on
+    /// servers of different releases and with different settings, and must never change.
+    ///
+    /// # Errors
+    /// If the output fails.
+    #[doc(hidden)]
+    pub fn write_content(&self, out: &mut dyn Write) -> io::Result<()> {
+        let now = self.deadlines.now();
+        let mut living = self.values.iter().filter(|(_, stored)| !stored.has_expired(now));
+        living.try_for_each(|(place, stored)| write_key(&place.key, stored, out))
     }
 
     /// Reads the data of a snapshot.
@@ -123,6 +130,14 @@ impl Store {
             Some(_) => Err(io::Error::new(ErrorKind::InvalidData, "more data than keys")),
         }
     }
+}
+
+fn write_key(key: &Bytes, stored: &Stored, out: &mut dyn Write) -> io::Result<()> {
+    for bytes in [key, &stored.value] {
+        out.write_all(&(bytes.len() as u64).to_le_bytes())?;
+        out.write_all(bytes)?;
+    }
+    out.write_all(&stored.deadline().unwrap_or(0).to_le_bytes())
 }
 
 fn write_removals(removals: &Removals, out: &mut dyn Write) -> io::Result<()> {

@@ -20,13 +20,17 @@ fn after(start: ClockReading, monotonic: u64, system: i64) -> ClockReading {
     ClockReading {
         monotonic: start.monotonic + Duration::from_millis(monotonic),
         system: Duration::from_millis(start.unix_time().saturating_add_signed(system)),
-..start
+        ..start
     }
 }
 
 /// Returns what the first of `count` voters knows if the first servers show these times.
 fn known(count: usize, times: &[u64]) -> (Clocks, ClockReading) {
-    let now = ClockReading { monotonic: Instant::now(), system: Duration::from_millis(times[0]), slew: 0 };
+    let now = ClockReading {
+        monotonic: Instant::now(),
+        system: Duration::from_millis(times[0]),
+        slew: 0,
+    };
     let mut clocks = Clocks::new(id(0));
     clocks.follow(voters(count));
     for (peer, time) in times.iter().enumerate().skip(1) {

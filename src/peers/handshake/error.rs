@@ -75,8 +75,9 @@ impl fmt::Display for Refusal {
             Refusal::Damaged => write!(f, "the hello is damaged"),
             Refusal::Cluster { theirs, ours } => write!(
                 f,
-                "cluster {theirs:?} there, {ours:?} here; give all servers of a cluster the same name, and \
-                 each cluster its own; a new name needs an empty directory"
+                "cluster {theirs:?} there, {ours:?} here; correct the address, or give all servers of a \
+                 cluster the same name, and each cluster its own; a new name needs an empty directory, \
+                 so never rename a server that has data"
             ),
             Refusal::WrongServer { expected, actual } => write!(
                 f,
@@ -105,7 +106,8 @@ impl fmt::Display for Refusal {
             Refusal::Conflict(conflict) => write!(f, "{conflict}"),
             Refusal::Superseded(server) => write!(
                 f,
-                "a later start of {server} has connected since; two processes run as {server}, stop one"
+                "a later start of {server} has connected since; two processes run as {server}; stop both, \
+                 and replace {server}"
             ),
         }
     }

@@ -24,7 +24,7 @@ impl AddressHistory {
                 None => io::Error::new(
                     ErrorKind::InvalidData,
                     "it is damaged, or a newer release wrote it; name the current address of each \
-                     other server in `Config::peers`, and delete this file",
+                     other server in `Config::peers`, without `Config::join`, and delete this file",
                 ),
             },
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::default()),

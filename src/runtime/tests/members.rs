@@ -126,6 +126,25 @@ fn a_server_is_replaced_while_the_cluster_runs() {
 }
 
 #[test]
+fn the_removal_of_a_learner_spares_a_voter() {
+    let mut cluster = Cluster::start(1);
+    for number in [2, 3] {
+        cluster.start_server(number, |config| config);
+        cluster.complete(&MemberChange::Add(member(number)));
+    }
+    cluster.complete(&MemberChange::Promote(id(2)));
+    let refused = cluster.ask(|leader| leader.remove_learner(id(2)));
+    assert!(
+        matches!(&refused, Err(ChangeError::Refused(why)) if why.contains("n2 has a vote")),
+        "{refused:?}"
+    );
+    wait_until("the learner is removed", || {
+        matches!(cluster.ask(|leader| leader.remove_learner(id(3))), Ok(ChangeProgress::Done(_)))
+    });
+    assert_eq!(cluster.voters(1), [1, 2]);
+}
+
+#[test]
 fn impossible_changes_are_refused_with_a_remedy() {
     let cluster = Cluster::start(1);
     let at = |number, address: &str| {

@@ -366,6 +366,10 @@ impl Host for ClientRegistry {
         let lost = self.server.links.status().into_iter().filter(|peer| !peer.is_connected);
         let lost: Vec<String> = lost.map(|peer| peer.peer.to_string()).collect();
         fields.push(("unconnected".to_owned(), lost.join(",")));
+        let checksums = self.server.store.checksums().into_iter();
+        let checksums: Vec<String> =
+            checksums.map(|(index, sum)| format!("{index}={sum:08x}")).collect();
+        fields.push(("store_checksums".to_owned(), checksums.join(",")));
         fields
     }
 

@@ -8,10 +8,13 @@ use quorate_peers::forwarding::{RequestError, RequestResult, SessionReply};
 const MAX_REPLY: usize = 4 * 1024 * 1024;
 
 const UNKNOWN_SESSION: &str = "NOSESSION there is no such session, so this copy of the command had no effect; an earlier \
-                               copy may have had one; read, and begin a new session with SESSION";
+                               copy may have had one; begin a new session with SESSION, in \
+                               which a retry can apply the write twice";
 const OUTDATED: &str = "ERR the reply to this command was confirmed or is over a limit, so it is \
                         no longer kept; this copy had no effect; an earlier copy may have had one; \
-                        read before sending it again";
+                        sending it with a new number can apply the write twice";
+const IN_DOUBT: &str = "INDOUBT the write may still take effect, even after a later read; a retry can \
+                        apply it twice, unless both copies use ONCE with the same session and number";
 
 /// Returns the result of a read whose reply does not fit into the budget.
 pub(super) fn over_budget() -> RequestResult<SessionReply<Reply>> {
@@ -33,11 +36,11 @@ pub(super) fn write_result(
         Ok(SessionReply::UnknownSession) => UNKNOWN_SESSION.into(),
         Ok(SessionReply::Outdated) => OUTDATED.into(),
         Err(error @ RequestError::OutOfSpace(_)) => {
-            format!("OOM {error}; the command had no effect")
+            format!("OOM {error}; this attempt had no effect")
         }
         Err(RequestError::TooLarge(size)) => too_large(size),
-        Err(error @ RequestError::InDoubt) => format!("INDOUBT {error}; read before retrying"),
-        Err(error) => format!("TRYAGAIN {error}; the command had no effect"),
+        Err(RequestError::InDoubt) => IN_DOUBT.into(),
+        Err(error) => format!("TRYAGAIN {error}; this attempt had no effect"),
     };
     resp::write_error(out, &text);
 }
@@ -59,4 +62,16 @@ fn too_large(size: usize) -> String {
     format!(
         "ERR a reply of {size} bytes is over the limit of {MAX_REPLY} bytes; ask for fewer keys"
     )
+}
+
+#[test]
+fn no_error_after_which_a_write_may_have_an_effect_suggests_a_plain_retry() {
+    for result in
+        [Err(RequestError::InDoubt), Ok(SessionReply::UnknownSession), Ok(SessionReply::Outdated)]
+    {
+        let mut out = Vec::new();
+        write_result(result, Protocol::Resp2, &mut out);
+        let text = String::from_utf8_lossy(&out);
+        assert!(text.contains(" twice") && !text.contains("; read"), "{text}");
+    }
 }

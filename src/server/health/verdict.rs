@@ -3,6 +3,7 @@
 
 use super::watchdog::{Findings, has_applied_its_term};
 use crate::cluster_clock::unix_time;
+use crate::options::with_options;
 use crate::state_machine::Machine;
 use quorate_core::ServerId;
 use quorate_peers::forwarding::PeerLinks;
@@ -67,9 +68,15 @@ impl Health {
         runtime.count() + self.processes.len()
     }
 
+    /// Returns the number of problems through which acknowledged writes can be lost.
+    pub(crate) fn data_faults(&self) -> usize {
+        let duplicates = self.processes.iter().filter(|problem| *problem != HUNG);
+        self.runtime.iter().filter(|problem| problem.endangers_data()).count() + duplicates.count()
+    }
+
     /// Returns all problems.
     pub(crate) fn problems(&self) -> Vec<String> {
-        let runtime = self.runtime.iter().map(Problem::to_string);
+        let runtime = self.runtime.iter().map(with_options);
         let clocks = self.fast_clocks().map(|(_, text)| text);
         runtime.chain(self.processes.iter().cloned()).chain(clocks).collect()
     }
@@ -134,6 +141,7 @@ fn a_fast_clock_is_a_problem_but_a_late_sample_is_not() {
     let expected =
         "the clock of n3 is 31536000.0 s ahead of this server's clock; run NTP on all servers";
     assert_eq!(health.problems(), [expected]);
-    let runtime = vec![Problem::NeedsSnapshot, Problem::DiskHung];
-    assert_eq!(Health { runtime, ..health }.faults(), 1);
+    let runtime = vec![Problem::NeedsSnapshot, Problem::DiskHung, Problem::FilesMissing];
+    let health = Health { runtime, processes: vec![HUNG.into(), "two processes".into()], ..health };
+    assert_eq!((health.faults(), health.data_faults()), (4, 2));
 }

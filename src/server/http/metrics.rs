@@ -10,7 +10,7 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
-use quorate_core::ServerSet;
+use quorate_core::{Index, ServerSet};
 use quorate_kv::{Host, Usage};
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{
@@ -25,6 +25,7 @@ pub(super) fn text(watcher: &Watcher) -> Result<String, fmt::Error> {
     registry.register_collector(Box::new(HealthMetrics {
         health: watcher.health(),
         keys: watcher.registry.store_gauges.read(&watcher.registry.server.store).keys,
+        checksum: watcher.registry.server.store.checksums().first().copied(),
         usage: watcher.registry.usage(),
         quota_refusals: watcher.registry.server.memory.refused(),
     }));
@@ -254,6 +255,7 @@ impl Metrics {
 struct HealthMetrics {
     health: Health,
     keys: u64,
+    checksum: Option<(Index, u32)>,
     usage: Usage,
     quota_refusals: u64,
 }
@@ -268,6 +270,14 @@ impl Collector for HealthMetrics {
             "The number of problems in /status, except wrong clocks and a snapshot in transit.",
             health.faults() as u64,
         )?;
+        let help = "The number of those problems through which acknowledged writes can be lost.";
+        out.gauge("data_problems", help, health.data_faults() as u64)?;
+        let (index, checksum) = self.checksum.unwrap_or_default();
+        let help =
+            "The checksum of all keys, values and deadlines at quorate_store_checksum_index.";
+        out.gauge("store_checksum", help, checksum.into())?;
+        let help = "The index of the last checksum of the store, or 0 if it has none yet.";
+        out.gauge("store_checksum_index", help, index.0)?;
         out.gauge("keys", "Keys in the store, including expired ones not yet freed.", self.keys)?;
         let help = "The resident memory of the process, or its peak on systems without /proc.";
         out.gauge_with_unit("resident_memory", help, Unit::Bytes, self.usage.memory as f64)?;

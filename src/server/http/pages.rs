@@ -43,7 +43,7 @@ pub(super) fn page(path: &str, format: Format, watcher: Option<&Watcher>) -> Res
         "/readyz" => verdict(watcher.health().readiness),
         "/status" => {
             let status = status(&watcher.report(), &watcher.health().problems());
-            let text = format!("{:#}\n", with_cluster_id(status, watcher));
+            let text = format!("{:#}\n", with_checksum(with_cluster_id(status, watcher), watcher));
             Response::new(OK, "application/json", text)
         }
         "/metrics" => match metrics::text(watcher) {
@@ -140,6 +140,14 @@ fn with_cluster_id(mut status: Value, watcher: &Watcher) -> Value {
     let me = watcher.registry.server.links.identity();
     status["cluster"]["id"] = json!(me.as_ref().and_then(|me| me.cluster_id()));
     status["cluster"]["name"] = json!(me.map(|me| me.cluster));
+    status
+}
+
+/// Adds the last checksum of the store to the state of a server.
+fn with_checksum(mut status: Value, watcher: &Watcher) -> Value {
+    let last = watcher.registry.server.store.checksums().first().copied();
+    status["snapshot"]["checksum_index"] = json!(last.map(|(index, _)| index.0));
+    status["snapshot"]["checksum"] = json!(last.map(|(_, checksum)| format!("{checksum:08x}")));
     status
 }
 

@@ -10,6 +10,7 @@ mod meaning;
 mod real;
 mod records;
 mod restore;
+mod scrub;
 mod small_disk;
 mod snapshots;
 mod stopped;

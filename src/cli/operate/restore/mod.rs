@@ -53,7 +53,7 @@ pub(crate) fn run(arguments: &RestoreArguments) -> Result<Exit, Failure> {
     }
     let (report, next) = match &sources[..] {
         [file] if file.is_file() => (restore_file(file, arguments)?, "the same file"),
-        _ => (restore_survivors(arguments)?, "this file or the same directories"),
+        _ => (restore_survivors(arguments)? + OLD_SERVERS, "this file or the same directories"),
     };
     print(&format!(
         "{report}{id} begins with it; restore {next} for each initial member of {cluster}, and then \
@@ -61,6 +61,9 @@ pub(crate) fn run(arguments: &RestoreArguments) -> Result<Exit, Failure> {
     ))?;
     Ok(Exit::Holds)
 }
+
+/// If a majority of them returned, two clusters would accept writes.
+const OLD_SERVERS: &str = "never start a server of the old cluster again\n";
 
 /// Checks that a source is the only file, or a directory that the new log leaves unchanged.
 fn check_source(source: &Path, arguments: &RestoreArguments) -> Result<(), Failure> {

@@ -10,6 +10,7 @@ use quorate_peers::event_loop::FoundingError;
 use quorate_peers::mesh;
 use quorate_replica::OpenError;
 use quorate_replica::membership::MembershipError;
+use quorate_runtime::{Cause, StartFailure};
 use quorate_server::{StartError, with_options};
 use quorate_wal::WalError;
 use std::io::ErrorKind;
@@ -44,22 +45,28 @@ pub(super) fn not_connected(error: OpenError) -> Result<Exit, Failure> {
 }
 
 /// Returns the failure of a server whose runtime does not start.
-pub(super) fn not_started(error: StartError) -> Failure {
-    let needs_repair = matches!(&error, StartError::Replica(error) if error.needs_repair());
-    Failure::new(if needs_repair { Exit::BadData } else { Exit::Failed }, error)
+pub(super) fn not_started(failure: StartFailure<StartError>) -> Failure {
+    Failure::new(exit_of(failure.cause), failure.error)
 }
 
 /// Returns the failure of a server that has stopped by itself.
-pub(super) fn stopped(id: ServerId, error: &quorate_runtime::Error) -> Failure {
-    let exit = if error.needs_repair() { Exit::BadData } else { Exit::Failed };
-    Failure::new(exit, format_args!("{id}: {error}"))
+pub(super) fn stopped(
+    id: ServerId,
+    cause: Option<Cause>,
+    error: &quorate_runtime::Error,
+) -> Failure {
+    Failure::new(cause.map_or(Exit::Failed, exit_of), format_args!("{id}: {error}"))
+}
+
+fn exit_of(cause: Cause) -> Exit {
+    if cause.needs_repair() { Exit::BadData } else { Exit::Failed }
 }
 
 #[test]
-fn a_restart_may_cure_a_failed_disk_but_not_an_old_release() {
+fn a_restart_may_cure_a_failed_disk_but_not_an_old_release_whatever_the_text_is() {
     let id = ServerId::new(1).expect("not zero");
-    let exit =
-        |reason: &str| stopped(id, &quorate_runtime::Error::Stopped { reason: reason.into() }).exit;
-    assert_eq!(exit("the storage failed: no space left on device"), Exit::Failed);
-    assert_eq!(exit("the cluster has version 3; start a newer release"), Exit::BadData);
+    let error = quorate_runtime::Error::Stopped { reason: "start a newer release".into() };
+    let exits = [Cause::System, Cause::Panic, Cause::UnknownVersion]
+        .map(|cause| stopped(id, Some(cause), &error).exit);
+    assert_eq!(exits, [Exit::Failed, Exit::Failed, Exit::BadData]);
 }

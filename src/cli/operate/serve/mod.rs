@@ -187,11 +187,12 @@ fn serve(
         stop.try_recv().is_ok()
     };
     let log = progress_log(&config, monitor::connection_log(clients.strangers.clone()));
-    let connected =
+    let mut connected =
         match startup.connect(ports.peers, settings.announced(&addresses), log, is_stopped) {
             Ok(connected) => connected,
             Err(error) => return failures::not_connected(error),
         };
+    connected.wal.set_scrub_interval(settings.scrub_interval);
     let client_port = client_port.map_or_else(|| listen("client-listen", &clients_at), Ok)?;
     tracing::info!(
         "quorate {} serves clients on {clients_at}, servers on {} and http on {}, with its log in {}",
@@ -255,7 +256,8 @@ fn watch(
     monitor::watch(&node, max_memory, credentials, stop);
     tracing::info!("stops");
     node.client().hand_over();
-    node.shutdown().map_err(|error| failures::stopped(id, &error))?;
+    let client = node.client().clone();
+    node.shutdown().map_err(|error| failures::stopped(id, client.stop_cause(), &error))?;
     // The last lines tell whether the server has handed over. A panic has been reported.
     let _ = events.join();
     Ok(())

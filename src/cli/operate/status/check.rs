@@ -1,5 +1,6 @@
 //! The verdict of `quorate status --check`: whether any one server may be stopped now.
 
+use super::checksums::difference;
 use super::reply::{Reply, committed};
 use crate::cli::operate::client::info;
 use crate::cli::operate::known_cluster::Contact;
@@ -13,6 +14,9 @@ const POLL: Duration = Duration::from_millis(50);
 
 /// Returns the first reason why the cluster of `named` is not healthy, with its remedy.
 pub(super) fn obstacle(named: &Contact, replies: &[Reply]) -> Option<String> {
+    if let Some(why) = difference(&named.members, replies) {
+        return Some(why);
+    }
     // A learner that lags may not know all voters.
     if let Some(why) = named.facts.get("not_ready") {
         return Some(format!("{} reports: {why}", named.name()));

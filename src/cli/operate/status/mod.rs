@@ -1,6 +1,7 @@
 //! `quorate status`: shows the state of a running server, or of its whole cluster.
 
 mod check;
+mod checksums;
 mod overview;
 mod reply;
 

@@ -10,7 +10,7 @@ use super::read_ahead::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
 use quorate_kv::resp::{Request, Value};
-use quorate_kv::{ConnectionState, Parsed, Reply};
+use quorate_kv::{ClientRequest, ConnectionState, Parsed, Reply};
 use quorate_peers::forwarding::{ALLOWANCE_VERSION, RequestResult, SessionReply, USUAL_ALLOWANCE};
 use quorate_peers::socket::Stream;
 use quorate_peers::weigh;
@@ -34,7 +34,7 @@ const READS_WITHOUT_ALLOWANCE: usize = 64;
 const RECHECK: Duration = Duration::from_millis(100);
 
 const NO_MEMORY: &str =
-    "TRYAGAIN other requests fill the memory of this server; the command had no effect";
+    "TRYAGAIN other requests fill the memory of this server; this attempt had no effect";
 
 /// The memory of a command or a batch, in bytes.
 #[derive(Clone, Copy, Default)]
@@ -86,10 +86,10 @@ impl Holdings {
     }
 
     /// Notes the command that was parsed.
-    pub(super) fn on_parsed(&mut self, request: &Parsed) {
+    pub(super) fn on_parsed(&mut self, request: &ClientRequest) {
         self.has_used_turn = self.charge.has_turn();
         self.command.allowance = match request {
-            Parsed::Write(command) if !command.may_return_values() => 0,
+            ClientRequest::Plain(Parsed::Write(command)) if !command.may_return_values() => 0,
             _ => self.expected,
         };
     }
