@@ -105,4 +105,5 @@ guide! {
     run_as_a_service,
     simulate_whole_servers,
     tour,
+    wait_for_a_change,
 }

@@ -139,13 +139,15 @@ impl World {
         self.check_recovery(healed_at)?;
         self.complete_change()?;
         self.has_load = false;
-        self.run(self.now + self.plan.request_timeout + REQUEST_DELAY, |world| {
+        // A script reads before it writes, and a wait lasts up to 2 s.
+        self.run(self.now + 2 * (self.plan.request_timeout + SECOND) + REQUEST_DELAY, |world| {
             world.clients.iter().all(|client| client.pending.is_empty())
         })?;
         self.compare_acknowledged_writes()?;
         let is_decided = self.recorder.check(&self.clock_errors())?;
         self.is_undecided = !is_decided;
         self.check_clock_refusals()?;
+        self.check_waits()?;
         self.flush_in_some_runs()?;
         for client in &mut self.clients {
             client.leave(self.now, &mut self.recorder);

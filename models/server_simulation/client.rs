@@ -53,6 +53,8 @@ pub(crate) struct Client {
     pub(crate) planned_at: Time,
     /// The time since which no request has succeeded, if one was sent.
     pub(crate) waits_since: Option<Time>,
+    /// The timeout of its last WAITWATCH. Until then, it waits by its own choice.
+    pub(crate) blocked_until: Time,
     /// The time of the last reply.
     pub(crate) replied_at: Time,
     /// The time of the last success.
@@ -92,6 +94,7 @@ impl Client {
             next_at: 0,
             planned_at: Time::MAX,
             waits_since: None,
+            blocked_until: 0,
             replied_at: 0,
             served_at: 0,
             undecided: None,
@@ -196,7 +199,7 @@ impl Client {
                 let why = format!("after {} ms: {call:?}", waited / MILLISECOND);
                 self.undecided = Some((why, sent));
             }
-            self.replied_at = now;
+            (self.replied_at, self.blocked_until) = (now, self.blocked_until.min(now));
             // A server answers ECHO and MULTI alone, so that is no sign of a working cluster.
             let (is_local, is_status) = (call.is_local(), matches!(call, Call::Status(_)));
             // The quota refuses a write by a committed entry, so that reply is such a sign.
@@ -214,6 +217,18 @@ impl Client {
 
     /// Sends one request, or a few at once.
     pub(crate) fn send(&mut self, now: Time, recorder: &mut Recorder) {
+        if self.pending.is_empty()
+            && let Some((call, words)) =
+                recorder.transactions.wait(self.number, &mut self.random, now)
+        {
+            self.blocked_until = now + call.timeout().unwrap_or(0);
+            self.request(call, &words, now);
+            self.flush();
+        }
+        if self.pending.front().is_some_and(|(call, _)| call.timeout().is_some()) {
+            self.next_at = now + self.pause.min(RETRY);
+            return;
+        }
         let count = if self.random.u8(..10) == 0 { self.random.usize(2..6) } else { 1 };
         for _ in 0..count {
             for (call, words) in recorder.next_calls(self.number, &mut self.random, now) {

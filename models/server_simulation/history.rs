@@ -19,6 +19,7 @@ impl Recorder {
         let mut recorder = Recorder::default();
         (recorder.longest, recorder.patience) = (plan.longest_value(), plan.patience());
         (recorder.transactions.is_enabled, recorder.pipelines.is_enabled) = (true, true);
+        recorder.transactions.has_scripts = true;
         recorder
     }
 }

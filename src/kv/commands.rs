@@ -4,14 +4,14 @@ use crate::access::Right;
 use crate::connection_commands as connection;
 use crate::connection_state::{ConnectionState, Host};
 use crate::expiry_commands as expiry;
-use crate::parse::{self, ClientRequest, Parsed, Problem, Typed, argument, shown};
+use crate::parse::{self, ClientRequest, Parsed, Problem, Task, Typed, argument, shown};
 use crate::request::Question;
 use crate::resp::{Request, Value};
 use crate::session_commands as session;
 use crate::set_command;
 use crate::transaction_state::{NOT_ALLOWED, TransactionState};
 use crate::transactions;
-use crate::{Command, Limits, Query, client_command, info, member_commands, subcommands};
+use crate::{Command, Limits, Query, client_command, info, member_commands, scripts, subcommands};
 use std::mem;
 
 mod description;
@@ -45,7 +45,7 @@ enum Parser {
     Watch,
     /// For commands about the connection or the server.
     Local(fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Parsed, Problem>),
-    /// For commands that can be a [`Task`](crate::Task).
+    /// For commands that can be a [`Task`].
     Task(fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Typed, Problem>),
 }
 
@@ -89,6 +89,14 @@ const fn local(
     ClientCommand { name, arity, parser: Parser::Local(parser) }
 }
 
+const fn task(
+    name: &'static str,
+    arity: i32,
+    parser: fn(&mut ConnectionState, &Request<'_>, &dyn Host) -> Result<Typed, Problem>,
+) -> ClientCommand {
+    ClientCommand { name, arity, parser: Parser::Task(parser) }
+}
+
 /// All commands. Frequent commands come first, because the search is linear.
 pub static COMMANDS: &[ClientCommand] = &[
     read("get", 2, parse::get),
@@ -119,12 +127,16 @@ pub static COMMANDS: &[ClientCommand] = &[
     timed("psetex", 4, expiry::psetex),
     timed("getex", -2, expiry::getex),
     ClientCommand { name: "once", arity: -5, parser: Parser::Once },
+    task("evalsha", -3, scripts::evalsha),
+    task("eval", -3, scripts::eval),
     local("session", 1, session::register),
     local("multi", 1, transactions::multi),
     ClientCommand { name: "exec", arity: 1, parser: Parser::Exec },
     ClientCommand { name: "watch", arity: -2, parser: Parser::Watch },
     local("unwatch", 1, transactions::unwatch),
     local("discard", 1, transactions::discard),
+    task("waitwatch", 2, transactions::waitwatch),
+    task("script", -2, scripts::script),
     write("unlink", -2, parse::del),
     timed("getdel", 2, expiry::getdel),
     typed("type", 2, parse::key_type),
@@ -149,7 +161,7 @@ pub static COMMANDS: &[ClientCommand] = &[
     local("config", -2, connection::config),
     local("info", -1, info::info),
     local("role", 1, info::role),
-    ClientCommand { name: "member", arity: -2, parser: Parser::Task(member_commands::member) },
+    task("member", -2, member_commands::member),
     local("transfer", -1, member_commands::transfer),
 ];
 
@@ -221,6 +233,7 @@ fn is_permitted(typed: &Typed, right: Right) -> bool {
         Typed::Plain(Parsed::Reply(_) | Parsed::Read(_) | Parsed::Quit(_))
         | Typed::Read(_)
         | Typed::LoggedRead(_)
+        | Typed::Task(Task::Wait(_))
         | Typed::Time => true,
         Typed::Plain(_) | Typed::Write(_) | Typed::Task(_) => right == Right::Write,
     }
@@ -341,6 +354,24 @@ fn parse_write(
     }
 }
 
+/// Parses a command that a script executes, at the time of its store. It has no connection.
+pub(crate) fn parse_in_script(
+    request: &Request<'_>,
+    limits: &Limits,
+    now: u64,
+) -> Result<Typed, Problem> {
+    let command = find(request)?;
+    let parsed = match command.parser {
+        Parser::Read(parse) => parse(request, limits).map(Parsed::Read),
+        Parser::Write(parse) => parse(request, limits).map(Parsed::Write),
+        Parser::Timed(parse) => parse(request, limits, now),
+        Parser::Typed(parse) => return parse(request, limits),
+        _ if command.name == "select" => connection::select_database(request),
+        _ => Err(format!("ERR '{}' is not allowed in a script", command.name).into()),
+    };
+    parsed.map(Typed::Plain)
+}
+
 /// Finds the command of a request, and checks its arity.
 fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
     let name = argument(request, 0);
@@ -355,11 +386,9 @@ fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
 /// The maximum number of bytes of a command that an error echoes.
 const MAX_SHOWN: usize = 128;
 
-/// The commands of Redis for scripts.
-const FOR_SCRIPTS: [&str; 8] =
-    ["eval", "evalsha", "eval_ro", "evalsha_ro", "script", "fcall", "fcall_ro", "function"];
-const NO_SCRIPTS: &str = "scripts are not supported; use SET or DELEX with IFEQ, or WATCH and \
-                          MULTI; the guide \"Lock a resource\" has recipes for locks";
+/// The commands of Redis for scripts that this store lacks.
+const FOR_SCRIPTS: [&str; 5] = ["eval_ro", "evalsha_ro", "fcall", "fcall_ro", "function"];
+const NO_SCRIPTS: &str = "functions and read-only scripts are not supported; use EVAL";
 
 /// Returns the same error as Redis, with the command name and the first arguments. A command for
 /// scripts gets the remedy instead.

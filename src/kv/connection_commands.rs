@@ -52,6 +52,11 @@ pub(crate) fn reset(state: &mut ConnectionState, _: &Request<'_>, host: &dyn Hos
 }
 
 pub(crate) fn select(_: &mut ConnectionState, request: &Request<'_>, _: &dyn Host) -> Result {
+    select_database(request)
+}
+
+/// The same without a connection.
+pub(crate) fn select_database(request: &Request<'_>) -> Result {
     match parse_integer(argument(request, 1)) {
         Some(0) => reply(Value::OK),
         Some(_) => Err("ERR DB index is out of range".into()),

@@ -59,7 +59,7 @@ pub(crate) fn info(
     };
     let sections = [
         ("Server", server(&info)),
-        ("Clients", clients(&info)),
+        ("Clients", clients(&info, usage)),
         ("Memory", memory(usage)),
         ("Persistence", vec![line("loading", 0), line("aof_enabled", 1)]),
         ("Stats", stats(&info, usage)),
@@ -101,12 +101,11 @@ fn health(host: &dyn Host) -> Vec<Line> {
     fields.map(|(name, text)| (name, text.replace(char::is_control, " "))).collect()
 }
 
-/// The store has no blocking commands.
-fn clients(info: &Info) -> Vec<Line> {
+fn clients(info: &Info, usage: Usage) -> Vec<Line> {
     vec![
         line("connected_clients", info.clients.now),
         line("maxclients", info.clients.limit),
-        line("blocked_clients", 0),
+        line("blocked_clients", usage.waiting),
     ]
 }
 

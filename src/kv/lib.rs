@@ -36,6 +36,8 @@ mod pattern;
 mod reply;
 mod request;
 pub mod resp;
+#[doc(hidden)]
+pub mod scripts;
 mod session_commands;
 mod set_command;
 mod store;
@@ -64,6 +66,8 @@ pub use store::Execution;
 pub use store::Store;
 pub use thresholds::Thresholds;
 pub use usage::{ClientTimes, Usage};
+#[doc(hidden)]
+pub use watch_state::Watched;
 
 /// The configuration for property tests, which generates the same cases in every run.
 #[cfg(test)]

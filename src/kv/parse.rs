@@ -5,8 +5,10 @@
 use crate::pattern::MAX_PATTERN;
 use crate::request::Question;
 use crate::resp::{Request, Value, parse_integer};
+use crate::scripts::ScriptCommand;
 use crate::{Bytes, Command, Condition, Extension, Limits, MemberCommand, Query};
 use std::borrow::Cow;
+use std::time::Duration;
 
 /// A parsed request.
 #[derive(Clone, PartialEq, Debug)]
@@ -52,6 +54,10 @@ pub enum Task {
     Member(MemberCommand),
     /// Removes a server only if it has no vote: `MEMBER REMOVE id IFLEARNER`.
     RemoveLearner(u32),
+    /// EVAL, EVALSHA or SCRIPT.
+    Script(ScriptCommand),
+    /// Waits at most this long for a change of the watched keys: WAITWATCH.
+    Wait(Duration),
 }
 
 /// A parsed request, before `commands::parse_request` seals it as a [`ClientRequest`].

@@ -1,4 +1,4 @@
-//! The transaction of a connection: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
+//! The transaction of a connection: MULTI, EXEC, DISCARD, WATCH, UNWATCH and WAITWATCH.
 //!
 //! The connection queues the commands after MULTI, and EXEC sends them as one. So a transaction is
 //! one log entry, is forwarded and retried like any write, and has no effect if the connection is
@@ -8,13 +8,14 @@
 
 use crate::connection_state::{ConnectionState, Host};
 use crate::encoded::ListWriter;
-use crate::parse::{self, Parsed, Problem, Typed};
+use crate::parse::{self, NOT_AN_INTEGER, Parsed, Problem, Task, Typed};
 use crate::request::{Marked, Question};
-use crate::resp::{Protocol, Request, Value};
+use crate::resp::{Protocol, Request, Value, parse_integer};
 use crate::transaction_state::{Queue, TransactionState};
-use crate::watch_state::WatchState;
+use crate::watch_state::{WatchState, Watched};
 use crate::{Command, Transaction};
 use std::mem;
+use std::time::Duration;
 
 const EARLIER_ERRORS: Problem =
     Problem::new("EXECABORT Transaction discarded because of previous errors.");
@@ -29,6 +30,10 @@ const MAX_QUERY_KEYS: usize = 10_000;
 /// The bytes by which watched keys may make a transaction exceed the limit of a command. It must
 /// still fit into a frame of 8 MiB, behind 1 MiB of pipelined commands.
 const ROOM_FOR_WATCHES: usize = 2560 * 1024;
+
+/// The longest wait in milliseconds, and the maximum number of its keys.
+const MAX_WAIT: i64 = 60_000;
+const MAX_AWAITED_KEYS: usize = 1000;
 
 pub(crate) fn multi(
     state: &mut ConnectionState,
@@ -91,7 +96,7 @@ impl Exec {
 /// Ends the transaction of a connection.
 pub(crate) fn take(state: &mut ConnectionState) -> Result<Exec, Problem> {
     let queue = state.transaction.queue.take().ok_or("ERR EXEC without MULTI")?;
-    let mut watches = mem::take(&mut state.transaction).watches;
+    let watches = mem::take(&mut state.transaction).watches;
     if queue.has_failed {
         return Err(EARLIER_ERRORS);
     }
@@ -99,9 +104,8 @@ pub(crate) fn take(state: &mut ConnectionState) -> Result<Exec, Problem> {
         return Err(FAILED_WATCH);
     }
     state.transaction.has_executed = true;
-    let buckets = mem::take(&mut watches.buckets).into_iter().collect();
     let limit = state.limits.command.saturating_add(ROOM_FOR_WATCHES);
-    let keys = watches.into_guards(limit.saturating_sub(queue.steps.len()));
+    let Watched { keys, buckets } = watches.into_watched(limit.saturating_sub(queue.steps.len()));
     Ok(Exec { keys, buckets, queue, protocol: state.protocol })
 }
 
@@ -123,6 +127,38 @@ pub(crate) fn unwatch(
 ) -> Result<Parsed, Problem> {
     state.transaction.watches = WatchState::default();
     Ok(Parsed::Reply(Value::OK))
+}
+
+/// `WAITWATCH milliseconds`. The WATCH before it may have no reply yet.
+pub(crate) fn waitwatch(
+    _: &mut ConnectionState,
+    request: &Request<'_>,
+    _: &dyn Host,
+) -> Result<Typed, Problem> {
+    match parse_integer(parse::argument(request, 1)).ok_or(NOT_AN_INTEGER)? {
+        time @ 1..=MAX_WAIT => {
+            Ok(Typed::Task(Task::Wait(Duration::from_millis(time.unsigned_abs()))))
+        }
+        _ => Err(format!("ERR WAITWATCH: expected 1 to {MAX_WAIT} milliseconds").into()),
+    }
+}
+
+impl ConnectionState {
+    /// Ends the watch for a WAITWATCH, after all earlier commands have their replies.
+    ///
+    /// # Errors
+    /// The reply, if there is nothing to wait for. As with EXEC, the watch has ended too.
+    #[doc(hidden)]
+    pub fn end_watch(&mut self) -> Result<Watched, Value> {
+        let watches = mem::take(&mut self.transaction.watches);
+        let why = match watches.len() {
+            _ if !watches.is_complete() => "a WATCH on this connection has failed".into(),
+            0 => "this connection watches no key, for example because it was opened again".into(),
+            1..=MAX_AWAITED_KEYS => return Ok(watches.into_watched(usize::MAX)),
+            _ => format!("it can wait for at most {MAX_AWAITED_KEYS} keys"),
+        };
+        Err(Value::Error(format!("ERR WAITWATCH: {why}; send WATCH, and read the keys").into()))
+    }
 }
 
 #[cfg(test)]

@@ -16,6 +16,8 @@ pub struct Usage {
     pub quota: u64,
     /// The number of commands that clients have sent since the start.
     pub commands: u64,
+    /// The number of clients in WAITWATCH.
+    pub waiting: u64,
 }
 
 /// The times of a connection in seconds, for CLIENT LIST.

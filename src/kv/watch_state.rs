@@ -9,9 +9,9 @@
 //! A connection may watch any number of keys, but EXEC must fit into a log entry. So it keeps the
 //! first keys whole and the others as hashes. If even those do not fit, EXEC watches the whole store.
 
-use crate::Bytes;
 use crate::request::{Answer, Guard, Marked, Marks};
 use crate::store::hash_of;
+use crate::{Bytes, Query, Transaction};
 use postcard::ser_flavors::Size;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -43,6 +43,37 @@ pub(crate) struct WatchState {
     is_refused: bool,
     /// The estimated memory of the unanswered keys in bytes.
     key_memory: usize,
+}
+
+/// The keys of a watch that has ended, with their state at its beginning.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Watched {
+    pub(crate) keys: Marked,
+    /// At version 2, the buckets of the keys instead.
+    pub(crate) buckets: Vec<(u16, u64)>,
+}
+
+impl Watched {
+    /// Returns the number of keys. It is at least one for a wait.
+    #[expect(clippy::len_without_is_empty, reason = "no caller gets an empty one")]
+    pub fn len(&self) -> usize {
+        self.keys.len() + self.buckets.len()
+    }
+
+    /// Returns the estimated memory in bytes.
+    pub fn memory(&self) -> usize {
+        let bytes = |(guard, _): &(Guard, u64)| {
+            if let Guard::Key { key, .. } = guard { key.len() } else { 0 }
+        };
+        self.keys.iter().map(bytes).sum::<usize>() + self.len() * OVERHEAD
+    }
+
+    /// Returns an empty transaction, which commits unless a key has changed.
+    pub fn query(&self) -> Query {
+        Transaction { watched: self.buckets.clone(), steps: Vec::new() }
+            .into_read(self.keys.clone())
+            .into()
+    }
 }
 
 fn memory_of(key: &Bytes) -> usize {
@@ -117,16 +148,22 @@ impl WatchState {
         }
     }
 
-    /// Returns the guards for an EXEC that has room for this many bytes of them.
-    pub(crate) fn into_guards(self, room: usize) -> Marked {
+    /// Returns the number of keys whose WATCH has succeeded.
+    pub(crate) fn len(&self) -> usize {
+        self.guards.len() + self.buckets.len()
+    }
+
+    /// Ends the watch, for an EXEC that has room for this many bytes of guards.
+    pub(crate) fn into_watched(self, room: usize) -> Watched {
         let guards: Marked = self.guards.into_iter().collect();
         let size: usize =
             postcard::serialize_with_flavor(&guards, Size::default()).unwrap_or_default();
-        if guards.len() < MAX_GUARDS && size <= room {
+        let keys = if guards.len() < MAX_GUARDS && size <= room {
             guards
         } else {
             self.fallback.into_iter().collect()
-        }
+        };
+        Watched { keys, buckets: self.buckets.into_iter().collect() }
     }
 
     fn is_next(&self, keys: &[Bytes]) -> bool {

@@ -219,6 +219,12 @@ impl<S: Stream> Socket<S> {
         }
     }
 
+    /// Returns whether the receiving side is known to end after the bytes that have arrived.
+    #[doc(hidden)]
+    pub fn is_ending(&self) -> bool {
+        self.is_ending
+    }
+
     /// Ends the receiving side. Bytes that have arrived can still be read.
     pub fn end_reading(&mut self) {
         self.stream.end_reading();

@@ -9,6 +9,7 @@ use crate::kv_server::Environment;
 use crate::metrics::Watcher;
 use crate::proposer::StoreProposer;
 use crate::quota::{MemoryLimit, Quota};
+use crate::scripts::Scripts;
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_kv::Store;
@@ -82,6 +83,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let (runtime, client) = ManualServer::start_with(config, parts, Some(Box::new(proposer)))?;
         links.serve(client.clone());
         let server = Server {
+            scripts: Scripts::new(true),
             id,
             client: client.clone(),
             links: Arc::clone(&links),

@@ -29,6 +29,7 @@ mod remedies;
 mod repairs;
 mod replacements;
 mod restarts;
+mod scripts;
 mod security;
 mod service;
 mod slow_links;

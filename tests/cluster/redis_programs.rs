@@ -188,19 +188,38 @@ impl Helper {
 #[test]
 #[ignore = "needs Python with the library redis-py"]
 fn redis_py_works_with_both_protocol_versions() {
-    let python = std::env::var("QUORATE_REDIS_PY").expect("QUORATE_REDIS_PY is set");
-    let checks = run_script("redis_py", Command::new(python), "redis_py.py", &ONE_LEADER);
+    let checks = run_script("redis_py", python(), "redis_py.py", &ONE_LEADER);
     assert!(checks > 200, "only {checks} checks");
+}
+
+#[test]
+#[ignore = "needs Python with the libraries redis-py and limits"]
+fn redis_py_locks_waits_and_limits_rates() {
+    assert_eq!(run_script("python_locks", python(), "locks.py", &[]), 8);
+}
+
+fn python() -> Command {
+    Command::new(std::env::var("QUORATE_REDIS_PY").expect("QUORATE_REDIS_PY is set"))
 }
 
 #[test]
 #[ignore = "needs Node.js with the library ioredis"]
 fn ioredis_works_with_its_defaults() {
+    assert_eq!(run_script("ioredis", node(), "ioredis.js", &[]), 14);
+}
+
+#[test]
+#[ignore = "needs Node.js with ioredis and the libraries for locks"]
+fn ioredis_locks_and_limits_rates() {
+    assert_eq!(run_script("node_locks", node(), "locks.cjs", &[]), 12);
+}
+
+fn node() -> Command {
     let libraries = std::env::var("QUORATE_IOREDIS").expect("QUORATE_IOREDIS is set");
     let libraries = std::path::absolute(libraries).expect("a path");
     let mut node = Command::new("node");
     node.env("NODE_PATH", libraries);
-    assert_eq!(run_script("ioredis", node, "ioredis.js", &[]), 14);
+    node
 }
 
 /// Runs a script as a client of a cluster. Returns the number of its checks.

@@ -121,7 +121,7 @@ def refusals(client, prefix):
     check(error(client.set, "k" * 70_000, "v"), "a key of 70000 bytes is over the limit of 65536 bytes")
     check(error(client.set, key, "v" * 1_100_000), "a value of 1100000 bytes is over the limit of 1048576 bytes")
     check(error(client.set, key, "v" * 5_000_000), "the command is over the limit of 4194304 bytes")
-    check("use SET or DELEX with IFEQ" in error(client.register_script("return 1")), True)
+    check("does not exist" in error(client.register_script("return os.time()")), True)
     check(client.get(key), b"abc")
 
 

@@ -3,7 +3,7 @@
 use super::{COMMANDS, ClientCommand};
 use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{Parsed, Problem, SYNTAX, argument, is};
-use crate::resp::{Request, Value};
+use crate::resp::{Request, Value, parse_integer};
 use crate::session_commands::INNER;
 use crate::subcommands::{self, Subcommand};
 use crate::{client_command, connection_commands};
@@ -20,6 +20,8 @@ enum Keys {
     Pairs,
     /// The keys are those of the command inside ONCE.
     Inner,
+    /// Their number precedes them, as in EVAL.
+    Counted,
 }
 
 /// The maximum number of names in a request, which bounds the size of the reply.
@@ -75,7 +77,11 @@ static ROWS: &[Row] = &[
     Row("exec", &[], Keys::None, "transactions", "Executes a transaction."),
     Row("multi", LOCAL, Keys::None, "transactions", "Begins a transaction."),
     Row("unwatch", LOCAL, Keys::None, "transactions", "Forgets the watched keys."),
+    Row("waitwatch", &["blocking"], Keys::None, "transactions", "Waits until a watched key changes."),
     Row("watch", &[], Keys::All, "transactions", "Makes the next EXEC depend on keys."),
+    Row("eval", WRITE, Keys::Counted, "scripting", "Executes a Lua script."),
+    Row("evalsha", WRITE, Keys::Counted, "scripting", "Executes a Lua script by its SHA-1."),
+    Row("script", LOCAL, Keys::None, "scripting", "Loads, finds and forgets scripts."),
     Row("auth", LOGIN, Keys::None, "connection", "Logs in."),
     Row("client", LOCAL, Keys::None, "connection", "Names and lists connections."),
     Row("echo", LOCAL, Keys::None, "connection", "Returns its argument."),
@@ -108,7 +114,7 @@ const SINCE: &[(&str, &str)] = &[
     ("2.0.0", "append config discard setex"),
     ("2.2.0", "persist strlen unwatch watch"),
     ("2.4.0", "client"),
-    ("2.6.0", "pexpire pexpireat psetex pttl time"),
+    ("2.6.0", "eval evalsha pexpire pexpireat psetex pttl script time"),
     ("2.8.0", "scan"),
     ("2.8.12", "role"),
     ("2.8.13", "command"),
@@ -229,13 +235,16 @@ fn describe(
     parts: Vec<Value>,
 ) -> Value {
     let (first, last, step) = match keys {
-        Keys::None | Keys::Inner => (0, 0, 0),
+        Keys::None | Keys::Inner | Keys::Counted => (0, 0, 0),
         Keys::First => (1, 1, 1),
         Keys::All => (1, -1, 1),
         Keys::Pairs => (1, -1, 2),
     };
     let specification = (first > 0).then(|| key_specification(flags == WRITE, last, step));
-    let flags = flags.iter().copied().chain((keys == Keys::Inner).then_some("movablekeys"));
+    let flags = flags
+        .iter()
+        .copied()
+        .chain(matches!(keys, Keys::Inner | Keys::Counted).then_some("movablekeys"));
     Value::Array(vec![
         Value::bulk(name),
         Value::Integer(arity.into()),
@@ -273,20 +282,25 @@ fn keys_of(mut request: Option<Request<'_>>) -> Result {
     loop {
         let outer = request.ok_or(INVALID)?;
         let (command, Row(_, _, keys, ..)) = find(argument(&outer, 0)).ok_or(INVALID)?;
-        let (count, step) = match keys {
+        let (first, count, step) = match keys {
             Keys::None => return Err("ERR The command has no key arguments".into()),
             _ if !command.accepts(outer.len()) => {
                 return Err("ERR Invalid number of arguments specified for command".into());
             }
-            Keys::First => (1, 1),
-            Keys::All => (usize::MAX, 1),
-            Keys::Pairs => (usize::MAX, 2),
+            Keys::First => (1, 1, 1),
+            Keys::All => (1, usize::MAX, 1),
+            Keys::Pairs => (1, usize::MAX, 2),
+            Keys::Counted => {
+                let count =
+                    parse_integer(argument(&outer, 2)).and_then(|count| count.try_into().ok());
+                (3, count.ok_or("ERR Invalid arguments specified for command")?, 1)
+            }
             Keys::Inner => {
                 request = outer.inner(INNER);
                 continue;
             }
         };
-        let keys = outer.iter().skip(1).step_by(step).take(count);
+        let keys = outer.iter().skip(first).step_by(step).take(count);
         return Ok(Value::Array(keys.map(|key| Value::Bulk(key.to_vec())).collect()));
     }
 }

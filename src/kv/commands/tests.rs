@@ -374,10 +374,10 @@ fn commands_describe_themselves() {
 }
 
 #[test]
-fn scripts_are_refused_with_the_remedy() {
-    for line in ["EVAL return 0", "evalsha 0123 1 k", "script load return", "fcall f 0"] {
+fn functions_are_refused_with_the_remedy() {
+    for line in ["EVAL_RO return 0", "function load x", "fcall f 0"] {
         let error = answer(&words(line));
-        assert!(error.starts_with("-ERR unknown command") && error.contains("IFEQ"), "{error}");
+        assert!(error.starts_with("-ERR unknown command") && error.contains("use EVAL"), "{error}");
     }
 }
 

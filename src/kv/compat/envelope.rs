@@ -20,7 +20,7 @@
 use crate::command::{MAX_LISTED, MAX_SCANNED};
 use crate::encoded::{ListReader, ListWriter};
 use crate::request::{Answer, Marked, Question, Step, StepReply, Transaction};
-use crate::resp::{self, Protocol};
+use crate::resp::{self, Protocol, Value};
 use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -277,6 +277,26 @@ impl Reply {
             Some(answer) => answer.write(protocol, out),
             None => self.write_plain(protocol, out),
         }
+    }
+
+    /// Returns whether a transaction with this reply has committed, or has found a watched key changed.
+    ///
+    /// # Errors
+    /// The error for the client, if it has done neither.
+    #[doc(hidden)]
+    pub fn has_committed(&self) -> Result<bool, Value> {
+        match self.open() {
+            Some(Answer::Executed(_)) => Ok(true),
+            Some(Answer::Aborted) => Ok(false),
+            other => Err(Reply::from(other.unwrap_or(Answer::OldVersion)).to_value()),
+        }
+    }
+
+    /// Returns the reply as a client of RESP2 gets it.
+    pub(crate) fn to_value(&self) -> Value {
+        let mut encoded = Vec::new();
+        self.write(Protocol::Resp2, &mut encoded);
+        resp::decode(&encoded).ok().flatten().map_or(Value::Null, |(value, _)| value)
     }
 
     fn content(&self) -> Option<&Bytes> {

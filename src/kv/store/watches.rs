@@ -14,7 +14,7 @@ use super::compat::{Changes, bucket};
 use super::removals::{Generations, Removals};
 use super::{Place, Store, Stored, hash_of};
 use crate::request::{Answer, Guard, Marks};
-use crate::{Bytes, Transaction};
+use crate::{Bytes, Transaction, Watched};
 
 /// The number of keys up to which FLUSHDB records each removal. It is part of the meaning of the
 /// log.
@@ -57,6 +57,20 @@ impl Store {
                 Answer::Marks(Marks { since: self.last_change, living: self.living(), keys })
             }
         }
+    }
+
+    /// Returns whether this store shows that a watched key has changed. One that is older than the
+    /// watch shows nothing.
+    #[doc(hidden)]
+    pub fn has_changed_since(&self, Watched { keys, buckets }: &Watched) -> bool {
+        let transaction = Transaction { watched: buckets.clone(), steps: Vec::new() };
+        keys.iter().all(|(_, since)| *since <= self.last_change)
+            && !(self.are_buckets_unchanged(&transaction) && self.are_keys_unchanged(keys))
+    }
+
+    /// Returns the number of the last change.
+    pub(crate) fn last_change(&self) -> u64 {
+        self.last_change
     }
 
     /// Returns the number of keys that have not expired.

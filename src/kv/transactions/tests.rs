@@ -271,7 +271,7 @@ fn guards_that_do_not_fit_become_one_for_the_store_at_the_first_watch() {
     for (line, is_aborted) in [("GET a", false), ("SET a 2", true), ("DEL a", true)] {
         let mut server = Server::new();
         server.ask(&format!("SET a 1; WATCH a; {line}; WATCH b"));
-        let guards = server.states[0].transaction.watches.clone().into_guards(9);
+        let guards = server.states[0].transaction.watches.clone().into_watched(9).keys;
         assert!(matches!(guards[..], [(Guard::Store { living: 1 }, _)]), "{guards:?}");
         let exec = Transaction { watched: Vec::new(), steps: Vec::new() }.into_write(guards);
         let answer = server.store.apply(&exec.at(NOW)).open();

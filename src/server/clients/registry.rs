@@ -8,6 +8,7 @@ use crate::cluster_clock::ClusterClock;
 use crate::health::{Findings, Health, StoreGauges};
 use crate::member_list::MemberList;
 use crate::quota::MemoryLimit;
+use crate::scripts::Scripts;
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
@@ -43,6 +44,7 @@ pub(crate) struct Server {
     pub(crate) clock: ClusterClock,
     pub(crate) stale: StaleReads,
     pub(crate) memory: Arc<MemoryLimit>,
+    pub(crate) scripts: Scripts,
     /// The client address.
     pub(crate) address: SocketAddr,
 }
@@ -54,6 +56,8 @@ pub(crate) struct Counters {
     pub(crate) refused: AtomicU64,
     pub(crate) timed_out: AtomicU64,
     pub(crate) commands: AtomicU64,
+    /// The clients in WAITWATCH.
+    pub(crate) waiting: AtomicU64,
     /// The number of operator commands in progress.
     pub(crate) operators: AtomicUsize,
 }
@@ -346,6 +350,7 @@ impl Host for ClientRegistry {
         usage.store = self.store_gauges.read(&self.server.store).bytes;
         usage.quota = self.server.memory.effective();
         usage.commands = self.counters.commands.load(Ordering::Relaxed);
+        usage.waiting = self.counters.waiting.load(Ordering::Relaxed);
         usage
     }
 

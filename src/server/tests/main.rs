@@ -7,6 +7,8 @@ mod expiry;
 mod forwarding;
 mod health;
 mod memory;
+mod scripts;
 mod time;
 mod transactions;
 mod users;
+mod waits;

@@ -1,21 +1,11 @@
 //! Tests transactions, sessions and stale reads on three servers on loopback.
 
-use crate::common::{Cluster, Connection, encode, wait_until};
+use crate::common::{Cluster, Connection, has_prefix, pipeline, wait_until};
 use quorate_kv::resp::Value;
-
-/// Sends commands as one pipeline, and returns their replies.
-fn pipeline<const N: usize>(connection: &mut Connection, lines: [&str; N]) -> [Value; N] {
-    connection.send(&lines.map(encode).concat());
-    lines.map(|_| connection.receive().expect("it answers"))
-}
 
 fn session(connection: &mut Connection) -> i64 {
     let Value::Integer(id) = connection.ask("SESSION") else { panic!("no session") };
     id
-}
-
-fn has_prefix(reply: &Value, prefix: &str) -> bool {
-    matches!(reply, Value::Error(text) if text.starts_with(prefix))
 }
 
 #[test]

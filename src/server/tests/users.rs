@@ -34,6 +34,20 @@ fn code(value: &Value) -> &str {
 }
 
 #[test]
+fn only_a_user_who_may_write_reaches_lua() {
+    let (cluster, _) = start();
+    let mut connection = cluster.connect(0);
+    for (login, expected) in [("AUTH report two", "NOPERM"), ("AUTH app one", "OK")] {
+        assert_eq!(connection.ask(login), Value::OK);
+        for line in ["EVAL return 0", "SCRIPT LOAD return", "SCRIPT FLUSH"] {
+            assert_eq!(code(&connection.ask(line)), expected, "{line}");
+        }
+        assert_eq!(connection.ask("WATCH k"), Value::OK);
+        assert_eq!(connection.ask("WAITWATCH 1"), Value::Integer(0));
+    }
+}
+
+#[test]
 fn pipelined_commands_follow_their_login() {
     let (cluster, _) = start();
     let mut connection = cluster.connect(0);

@@ -75,9 +75,9 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                checks their numbers of states with 1, 2 and 4 processes
   bench-cluster
                measures three servers on this machine, beside etcd and Redis; parts: load,
-               failover, in minutes; or by name: tls, embedding, snapshots, endurance; or compares two
-               binaries of quorate in alternating pairs; parts: set, get, million, limited, failover,
-               memory
+               failover, in minutes; or by name: tls, embedding, waiters, snapshots, endurance; or
+               compares two binaries of quorate in alternating pairs; parts: set, get, million, limited,
+               failover, memory
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
   reproduce    lists the published results, or measures `all` or some of them and compares them with

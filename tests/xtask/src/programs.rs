@@ -82,25 +82,32 @@ pub(crate) const OPENSSL: Program = Program {
     install: "install openssl with the system's package manager",
 };
 
-/// The library redis-py in a virtual environment in `target`. Some systems need a package to create
-/// virtual environments.
+/// The libraries redis-py and limits in a virtual environment in `target`. Some systems need a
+/// package to create virtual environments.
 pub(crate) const REDIS_PY: Program = Program {
-    name: "the Python library redis-py",
+    name: "the Python library redis-py or limits",
     probe: &[
         "target/redis-py/bin/python",
         "-c",
-        "import redis; assert redis.__version__ == '8.1.0'",
+        "import limits, redis; assert (limits.__version__, redis.__version__) == ('5.8.0', '8.1.0')",
     ],
     package: Some("python3-venv"),
-    install: "python3 -m venv target/redis-py && target/redis-py/bin/pip install redis==8.1.0",
+    install: "python3 -m venv target/redis-py && \
+              target/redis-py/bin/pip install redis==8.1.0 limits==5.8.0",
 };
 
-/// The library ioredis in a folder of `target`.
+/// The library ioredis and libraries for locks in a folder of `target`.
 pub(crate) const IOREDIS: Program = Program {
-    name: "the Node.js library ioredis",
-    probe: &["sh", "-c", "npm ls --silent --prefix target/ioredis ioredis@6.2.0"],
+    name: "the Node.js library ioredis or a library for locks",
+    probe: &[
+        "sh",
+        "-c",
+        "cmp tests/cluster/package.json target/ioredis/package.json && \
+         cd target/ioredis && npm ls --silent",
+    ],
     package: None,
-    install: "mkdir -p target/ioredis && npm install --prefix target/ioredis ioredis@6.2.0",
+    install: "mkdir -p target/ioredis && cp tests/cluster/package.json target/ioredis && \
+              npm install --prefix target/ioredis",
 };
 
 /// Tests the alert rules. Debian 12 has it in the package `prometheus`, whose installation would

@@ -154,6 +154,10 @@ const JOB_QUEUE_LINES: &[Line] = &[
 const REDIS_TEST: &[&str] =
     &["cargo", "test", "--workspace", "--locked", "--test", "redis", "--", "--ignored"];
 
+/// Compares scripts with those on a Redis server.
+const REDIS_SCRIPTS_TEST: &[&str] =
+    &["cargo", "test", "--workspace", "--locked", "--test=cluster", "--", "--ignored", "scripts::"];
+
 /// Runs redis-cli and redis-benchmark as clients of a cluster.
 const REDIS_TOOLS_TEST: &[&str] = &[
     "cargo",
@@ -281,7 +285,11 @@ pub(crate) const CI: &[Step] = &[
         needs: &[CARGO, MOUNT, PS],
         work: Work::Lines(&[line(WITHOUT_PROC)]),
     },
-    Step { name: "redis", needs: &[CARGO, REDIS], work: Work::Lines(&[line(REDIS_TEST)]) },
+    Step {
+        name: "redis",
+        needs: &[CARGO, REDIS],
+        work: Work::Lines(&[line(REDIS_TEST), line(REDIS_SCRIPTS_TEST)]),
+    },
     Step {
         name: "redis-tools",
         needs: &[CARGO, REDIS_TOOLS],

@@ -11,6 +11,7 @@
 //! it public API. So it does no I/O, reads no clock, and imports nothing from its own crate.
 
 mod pipelines;
+mod scripts;
 mod transactions;
 
 pub(crate) use transactions::ClockErrors;
@@ -82,6 +83,11 @@ pub(crate) enum Call {
 }
 
 impl Call {
+    /// Returns the timeout, if this is a WAITWATCH.
+    pub(crate) fn timeout(&self) -> Option<Time> {
+        if let Call::Transaction(call) = self { call.timeout() } else { None }
+    }
+
     /// Returns whether a server answers without the others.
     pub(crate) fn is_local(&self) -> bool {
         matches!(self, Call::Echo(_)) || matches!(self, Call::Pipeline(call) if call.is_local())

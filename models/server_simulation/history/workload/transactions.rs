@@ -3,10 +3,13 @@
 //! Transactions and single commands share two values and a counter. A client often watches the
 //! values, sends other requests for a while, and then executes a transaction.
 //!
+//! A script is a transaction without a watch, and a WAITWATCH is an empty transaction with one.
+//!
 //! Other keys are *leases*: clients set them with a deadline, and then read, increment or persist
 //! them. No request that is sent after a deadline may see the key. A request that is under way may,
 //! so each lease is checked on its own.
 
+use super::scripts::script;
 use super::{
     Anomaly, Call, Calls, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Time, may_grow, search,
     text,
@@ -18,6 +21,7 @@ use quorate_linearizability::transactions::{
 };
 use quorate_linearizability::{History, OperationId};
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 const MILLISECOND: Time = 1_000_000;
 
@@ -62,6 +66,17 @@ enum CallKind {
         /// Whether it may abort only if a watched key has changed.
         is_exact: bool,
     },
+    Wait {
+        watch: OperationId,
+        is_exact: bool,
+        timeout: Time,
+    },
+}
+
+impl TransactionCall {
+    pub(super) fn timeout(self) -> Option<Time> {
+        if let CallKind::Wait { timeout, .. } = self.kind { Some(timeout) } else { None }
+    }
 }
 
 /// The last WATCH on a connection.
@@ -161,7 +176,11 @@ pub(crate) struct TransactionRecorder {
     pub(crate) history: History<Request, Response>,
     /// Whether all servers have transactions and exact expiry. Release 59e9f2e has neither.
     pub(crate) is_enabled: bool,
+    /// Whether all servers have scripts.
+    pub(crate) has_scripts: bool,
     pub(crate) exact_watches: ExactWatches,
+    /// For each WAITWATCH with a reply, its WATCH, and the time from its request to that reply.
+    waits: Vec<(OperationId, Range<Time>)>,
     /// The time at which a read was sent that has found each key, for the last such reply.
     found: BTreeMap<Bytes, Time>,
     watches: BTreeMap<u64, OpenWatch>,
@@ -187,6 +206,7 @@ impl TransactionRecorder {
         if kind >= 13 && watched.is_none() {
             return vec![self.watch(client, random, now)];
         }
+        let is_script = self.has_scripts && random.u8(..4) == 0;
         // Each EXEC ends the watch, so a transaction on a lease would join it to the watched keys.
         let is_lease = kind < 8 || kind == 10 && watched.is_none();
         let (is_multi, lease) = (kind >= 10, format!("lease{epoch}:{}", random.u8(..2)));
@@ -199,7 +219,7 @@ impl TransactionRecorder {
             }
         }
         let Draft { steps, words, deadlines, .. } = draft;
-        let open = if is_multi { self.watches.remove(&client) } else { None };
+        let open = if is_multi && !is_script { self.watches.remove(&client) } else { None };
         let watch = open.as_ref().and_then(|open| self.confirmed(open));
         let id = self.history.invoke(client, Request::Execute(watch, steps), now);
         let is_exact = is_lease && self.is_enabled;
@@ -207,6 +227,9 @@ impl TransactionRecorder {
             self.leases.push(Lease { id, deadline, time_to_live, is_exact });
         }
         let call = |kind| Call::Transaction(TransactionCall { id, kind });
+        if is_script {
+            return vec![(call(CallKind::Exec { watch: None, is_exact: false }), script(&words))];
+        }
         if !is_multi {
             return words.into_iter().map(|words| (call(CallKind::Single), words)).collect();
         }
@@ -229,6 +252,42 @@ impl TransactionRecorder {
         self.watches.insert(client, OpenWatch { id, epoch, exact: self.exact_watches });
         let words = ["WATCH".into()].into_iter().chain(keys.iter().cloned()).collect();
         (Call::Transaction(TransactionCall { id, kind: CallKind::Watch }), words)
+    }
+
+    /// Returns a WAITWATCH, if the client has a confirmed watch. It must have no other request.
+    pub(crate) fn wait(
+        &mut self,
+        client: u64,
+        random: &mut fastrand::Rng,
+        now: Time,
+    ) -> Option<(Call, Vec<String>)> {
+        let watch = self.confirmed(self.watches.get(&client)?).filter(|_| random.u8(..8) == 0)?;
+        let open = self.watches.remove(&client)?;
+        let milliseconds = if random.u8(..4) == 0 { 2000 } else { random.u64(1..50) };
+        let id = self.history.invoke(client, Request::Execute(Some(watch), Vec::new()), now);
+        let kind = CallKind::Wait {
+            watch: open.id,
+            is_exact: self.is_exact(&open),
+            timeout: milliseconds * MILLISECOND,
+        };
+        Some((
+            Call::Transaction(TransactionCall { id, kind }),
+            vec!["WAITWATCH".into(), milliseconds.to_string()],
+        ))
+    }
+
+    /// Returns the times for which clients have waited although a change of their keys was acknowledged.
+    pub(crate) fn delays(&self) -> impl Iterator<Item = Range<Time>> {
+        self.waits.iter().filter_map(|(watch, wait)| {
+            let watch = self.history.get(*watch)?;
+            let (Request::Watch(Watch { keys, .. }), Some((since, _))) = (&watch.op, &watch.completed) else { return None };
+            let is_set = |step: &Step| matches!(step, Step::Basic(basic::Request::Set(key, _)) if keys.contains(key));
+            let changes = self.history.operations().filter_map(|(_, write)| match (&write.op, &write.completed) {
+                (Request::Execute(_, steps), Some((at, Response::Committed(_)))) if write.invoked > *since && steps.iter().any(is_set) => Some(*at),
+                _ => None,
+            });
+            Some(changes.min()?.max(wait.start)..wait.end)
+        })
     }
 
     /// Returns the keys of a watch, if the server has confirmed it.
@@ -316,7 +375,20 @@ impl TransactionRecorder {
         if self.has_failed_watch(call) && self.exact_watches != ExactWatches::None {
             return Err(format!("EXEC was answered with {reply:?}, although its WATCH has failed"));
         }
+        if let CallKind::Wait { watch, timeout, .. } = call.kind {
+            self.waits.push((watch, operation.invoked..now));
+            // The timer of a server may be a tenth too fast.
+            if reply == Value::Integer(0) && now - operation.invoked < timeout / 8 * 7 {
+                return Err("WAITWATCH has returned 0 before its timeout".into());
+            }
+        }
         let response = match (call.kind, &operation.op, reply) {
+            (CallKind::Wait { .. }, _, Value::Integer(0)) => Response::Committed(Vec::new()),
+            (CallKind::Wait { is_exact: true, .. }, _, Value::Integer(1)) => Response::Aborted,
+            (CallKind::Wait { .. }, _, Value::Integer(1)) => {
+                self.fail(call, false);
+                return Ok(());
+            }
             (CallKind::Watch, _, Value::Simple(_)) => Response::Done,
             (CallKind::Exec { is_exact: true, .. }, _, Value::Null) => Response::Aborted,
             (CallKind::Exec { watch: Some(_), .. }, _, Value::Null) => {

@@ -207,7 +207,7 @@ fn serve(
     let clock = SystemClock::new().with_leader_patience(patience);
     let node = KvServer::start_connected(
         runtime,
-        clients,
+        (clients, settings.scripts),
         client_port,
         connected,
         clock,

@@ -7,6 +7,7 @@
 //! a client that has given up could see it take effect much later.
 
 use super::read_ahead::Overflow;
+use super::tasks::RunningTask;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
 use quorate_kv::resp::{Request, Value};
@@ -33,7 +34,7 @@ const READS_WITHOUT_ALLOWANCE: usize = 64;
 /// The interval at which a connection looks whether others need the memory that it holds idly.
 const RECHECK: Duration = Duration::from_millis(100);
 
-const NO_MEMORY: &str =
+pub(super) const NO_MEMORY: &str =
     "TRYAGAIN other requests fill the memory of this server; this attempt had no effect";
 
 /// The memory of a command or a batch, in bytes.
@@ -105,6 +106,19 @@ impl Holdings {
         }
     }
 
+    /// Notes that a task holds the results now.
+    pub(super) fn hand_over_results(&mut self) {
+        self.results = 0;
+    }
+
+    /// Notes a batch of a task that has run for this long, with its size and number of requests.
+    pub(super) fn on_task_batch(&mut self, size: u64, count: usize, waited: Duration) {
+        if count > 0 {
+            self.batch = Cost { requests: REQUEST + size, allowance: count as u64 * self.expected };
+            (self.waited, self.has_used_turn) = (waited, self.charge.has_turn());
+        }
+    }
+
     /// Ends the wait of a command. Returns its share of the request timeout: at most half, so that
     /// the command still has time to succeed.
     pub(super) fn end_wait(&mut self, timeout: Duration) -> Duration {
@@ -160,7 +174,13 @@ impl<S: Stream> Connection<S> {
     fn holding(&self) -> u64 {
         let Holdings { command, batch, results, .. } = &self.memory;
         let requests = command.requests + command.allowance + batch.requests + batch.allowance;
-        (self.requests.held() + self.socket.unwritten()) as u64 + requests + results
+        let task = self.task.as_ref().map_or(0, RunningTask::size);
+        (self.requests.held() + self.socket.unwritten()) as u64 + requests + results + task
+    }
+
+    /// Returns whether a task may take a step that needs this much memory, and then send a batch.
+    pub(super) fn admit_step(&mut self, bytes: u64, context: &mut LoopContext) -> bool {
+        self.admit(bytes + REQUEST + 2 * self.memory.expected, context)
     }
 
     /// Returns whether the connection may grow by this many bytes. If not, it waits at the gate.

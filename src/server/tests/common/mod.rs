@@ -170,6 +170,19 @@ pub(crate) fn encode(line: &str) -> Vec<u8> {
     out
 }
 
+/// Sends commands as one pipeline, and returns their replies.
+pub(crate) fn pipeline<const N: usize>(
+    connection: &mut Connection,
+    lines: [&str; N],
+) -> [Value; N] {
+    connection.send(&lines.map(encode).concat());
+    lines.map(|_| connection.receive().expect("it answers"))
+}
+
+pub(crate) fn has_prefix(reply: &Value, prefix: &str) -> bool {
+    matches!(reply, Value::Error(text) if text.starts_with(prefix))
+}
+
 pub(crate) fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !holds() {

@@ -25,6 +25,7 @@ mod servers;
 mod snapshots;
 mod tls;
 mod usage;
+mod waiters;
 mod watch;
 
 use crate::figure::HEADER;
@@ -38,11 +39,12 @@ type Measure = fn(&Path, Scale, &mut Summary);
 /// A part of the benchmark, with its name.
 type Part = (&'static str, Measure);
 
-const PARTS: [Part; 6] = [
+const PARTS: [Part; 7] = [
     ("load", |directory, _, summary| measure_load(directory, summary)),
     ("failover", |directory, _, summary| failover::measure(directory, summary)),
     ("tls", |directory, _, summary| tls::measure(directory, summary)),
     ("embedding", |directory, _, summary| embedding::measure(directory, summary)),
+    ("waiters", |directory, _, summary| waiters::measure(directory, summary)),
     ("snapshots", snapshots::measure),
     ("endurance", endurance::measure),
 ];

@@ -187,7 +187,13 @@ impl Servers {
 
     /// Returns the client port of the leader.
     pub(super) fn leader_port(&self) -> Result<u16, String> {
-        Ok(self.cluster.ports[self.leader()?.index].clients)
+        self.port_at(0)
+    }
+
+    /// Returns the client port of the server that is `offset` places after the leader.
+    pub(super) fn port_at(&self, offset: usize) -> Result<u16, String> {
+        let ports = &self.cluster.ports;
+        Ok(ports[(self.leader()?.index + offset) % ports.len()].clients)
     }
 
     /// Connects clients to the server that is `offset` places after the leader.
@@ -196,8 +202,7 @@ impl Servers {
         offset: usize,
         clients: usize,
     ) -> Result<Box<dyn Transport>, String> {
-        let ports = &self.cluster.ports;
-        let port = ports[(self.leader()?.index + offset) % ports.len()].clients;
+        let port = self.port_at(offset)?;
         if self.system == System::Etcd {
             return Ok(Box::new(Etcd::connect(port)?));
         }

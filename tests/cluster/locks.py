@@ -1,0 +1,120 @@
+"""Tests the lock of redis-py, the library limits, and the guide's recipes for waiting.
+
+The arguments, the requests and the last line are as in redis_py.py.
+"""
+
+import contextlib
+import pathlib
+import signal
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import limits
+import redis
+from redis.exceptions import LockNotOwnedError
+from redis_py import request
+
+KILLS = 2
+PAGE = pathlib.Path(__file__).parents[2] / "src/guide/wait_for_a_change.md"
+pool = ThreadPoolExecutor(4)
+
+
+def wait_until(holds):
+    while not holds():
+        time.sleep(0.001)
+
+
+def uses_lock(port):
+    client = redis.Redis(port=port)
+    first, second = (client.lock("alone", timeout=100) for _ in range(2))
+    assert first.acquire() and not second.acquire(blocking=False)
+    assert first.extend(100) and client.ttl("alone") > 150
+    assert first.reacquire() and client.ttl("alone") <= 101
+    client.pexpire("alone", 1)
+    assert second.acquire()
+    for late in (first.reacquire, lambda: first.extend(1), first.release):
+        with contextlib.suppress(LockNotOwnedError):
+            late()
+            raise AssertionError("a client has used an expired lock")
+    second.release()
+    assert not client.exists("alone")
+
+
+def limits_rate(port):
+    storage = limits.storage.storage_from_string(f"redis://127.0.0.1:{port}")
+    limiter, limit = limits.strategies.FixedWindowRateLimiter(storage), limits.parse("5/hour")
+    assert sum(pool.map(lambda _: limiter.hit(limit, str(port)), range(8))) == 5
+    assert limiter.get_window_stats(limit, str(port)).reset_time > time.time() + 3000
+    limiter.clear(limit, str(port))
+    assert limiter.hit(limit, str(port))
+
+
+def follows_and_waits(port):
+    client, recipes = redis.Redis(port=port), {}
+    for block in PAGE.read_text().split("```python")[1:]:
+        exec(block.split("```")[0], recipes)
+
+    def once_blocked(action):
+        wait_until(lambda: client.info("clients")["blocked_clients"] == 1)
+        action()
+
+    with contextlib.closing(recipes["follow"](client, f"config:{port}")) as values:
+        assert next(values) is None
+        pool.submit(once_blocked, lambda: client.set(f"config:{port}", "new"))
+        assert next(filter(None, values)) == b"new"
+    holder, waiter = (client.lock("awaited", timeout=100) for _ in range(2))
+    assert holder.acquire()
+    pool.submit(once_blocked, lambda: client.pexpire("awaited", 50))
+    recipes["wait_for"](client, waiter)
+    assert not holder.owned()
+    waiter.release()
+
+
+def repeat(call, *arguments):
+    """Repeats an idempotent call until its server runs again."""
+    while True:
+        with contextlib.suppress(redis.ConnectionError):
+            return call(*arguments)
+
+
+def counter_stays_exact(ports):
+    """Increments a counter with GET and SET on each server, while leaders are killed."""
+    done, over = [], []
+
+    def increment(client):
+        while not over:
+            lock = client.lock("lock:counter", timeout=10)
+            repeat(lock.acquire)
+            repeat(client.set, "counter", int(repeat(client.get, "counter") or 0) + 1)
+            done.append(1)
+            # After a lost connection, the library sends the release again, and that finds no lock.
+            with contextlib.suppress(LockNotOwnedError, redis.ConnectionError):
+                lock.release()
+
+    def progress():
+        goal = len(done) + 30
+        wait_until(lambda: len(done) >= goal or any(worker.done() for worker in workers))
+
+    workers = [pool.submit(increment, redis.Redis(port=port)) for port in ports]
+    for _ in range(KILLS):
+        progress()
+        request("kill the leader")
+        request("restart the killed server")
+    progress()
+    over.append(True)
+    for worker in workers:
+        worker.result()
+    assert int(redis.Redis(port=ports[0]).get("counter")) == len(done)
+
+
+def main(ports):
+    signal.alarm(120)
+    checks = [(check, port) for port in ports[:2] for check in (uses_lock, follows_and_waits)]
+    checks += [(limits_rate, port) for port in ports] + [(counter_stays_exact, ports)]
+    for check, argument in checks:
+        check(argument)
+    print("passed", len(checks))
+
+
+main([int(port) for port in sys.argv[1:]])
