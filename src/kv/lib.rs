@@ -36,6 +36,7 @@ mod pattern;
 mod reply;
 mod request;
 pub mod resp;
+mod script_command;
 #[doc(hidden)]
 pub mod scripts;
 mod session_commands;

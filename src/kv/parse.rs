@@ -5,7 +5,7 @@
 use crate::pattern::MAX_PATTERN;
 use crate::request::Question;
 use crate::resp::{Request, Value, parse_integer};
-use crate::scripts::ScriptCommand;
+use crate::script_command::ScriptCommand;
 use crate::{Bytes, Command, Condition, Extension, Limits, MemberCommand, Query};
 use std::borrow::Cow;
 use std::time::Duration;

@@ -16,13 +16,13 @@
 
 mod workspace;
 
+pub use crate::script_command::{ScriptCall, ScriptCommand, ScriptSource};
 pub use workspace::Workspace;
 
 use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{self, NOT_AN_INTEGER, Problem, Task, Typed, argument, is, shown, wrong_number};
-use crate::request::{Question, Step};
 use crate::resp::{Request, parse_integer};
-use crate::{Bytes, Limits, Query, Transaction};
+use crate::{Bytes, Limits};
 
 /// The maximum length of the text of a script, in bytes.
 const MAX_TEXT: usize = 16 * 1024;
@@ -32,68 +32,6 @@ const MAX_KEYS: usize = 100;
 
 /// The length of a SHA-1 in hexadecimal digits.
 const SHA1: usize = 40;
-
-/// A command for scripts.
-#[derive(Clone, PartialEq, Debug)]
-pub enum ScriptCommand {
-    /// EVAL or EVALSHA.
-    Call(ScriptCall),
-    /// SCRIPT LOAD, with the text.
-    Load(Vec<u8>),
-    /// SCRIPT EXISTS, with SHA-1 digests in lower case.
-    Exists(Vec<String>),
-    /// SCRIPT FLUSH.
-    Flush,
-}
-
-/// The text of a script, or its SHA-1 in lower case.
-#[derive(Clone, PartialEq, Debug)]
-pub enum ScriptSource {
-    /// EVAL.
-    Text(Vec<u8>),
-    /// EVALSHA.
-    Digest(String),
-}
-
-/// One call of a script.
-#[derive(Clone, PartialEq, Debug)]
-pub struct ScriptCall {
-    /// The script.
-    pub source: ScriptSource,
-    /// `KEYS`: the only keys that it may use.
-    pub keys: Vec<Bytes>,
-    /// `ARGV`.
-    pub arguments: Vec<Bytes>,
-    limits: Limits,
-}
-
-impl ScriptCall {
-    /// Returns the queries of step 1, in their order. A script without keys needs none.
-    pub fn reads(&self) -> Vec<Query> {
-        let read = |key: &Bytes| {
-            let (key, in_seconds) = (key.clone(), false);
-            let lifetime = Query::TimeToLive { key: key.clone(), now: 0, in_seconds };
-            [Query::Get(key.clone()), Query::ExpiryTime { key, in_seconds }, lifetime]
-                .map(Step::Read)
-        };
-        let steps = self.distinct_keys().iter().flat_map(read).collect();
-        let values = Question::Transaction(Transaction { watched: Vec::new(), steps });
-        match self.keys.is_empty() {
-            true => Vec::new(),
-            false => vec![Question::Watch(self.distinct_keys()).into(), values.into()],
-        }
-    }
-
-    fn distinct_keys(&self) -> Vec<Bytes> {
-        let is_first = |(place, key): &(usize, &Bytes)| !self.keys[..*place].contains(key);
-        self.keys.iter().enumerate().filter(is_first).map(|(_, key)| key.clone()).collect()
-    }
-
-    /// Returns the estimated memory of its keys and arguments, in bytes.
-    pub fn size(&self) -> usize {
-        self.keys.iter().chain(&self.arguments).map(|word| word.len() + size_of::<Bytes>()).sum()
-    }
-}
 
 /// `EVAL script numkeys [key ...] [argument ...]`.
 pub(crate) fn eval(

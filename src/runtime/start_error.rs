@@ -2,7 +2,8 @@
 
 use crate::cause::Cause;
 use crate::config::InvalidConfig;
-use std::{fmt, io};
+use std::fmt;
+use std::io;
 
 /// The reason why a server cannot start.
 #[derive(Debug)]

@@ -3,11 +3,11 @@
 //! That transaction writes the final state of each key, and does not repeat the commands. A command
 //! could have another effect a moment later, for example `INCR` after a deadline that is about to pass.
 
-use super::ScriptCall;
 use crate::commands::parse_in_script;
 use crate::parse::{Parsed, Problem, Typed, check_length, shown, time_reply};
 use crate::request::{Answer, Guard, Question, Step, StepReply};
 use crate::resp::{Request, Value};
+use crate::script_command::ScriptCall;
 use crate::watch_state::{WatchState, Watched};
 use crate::{
     Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension, Limits, Query,

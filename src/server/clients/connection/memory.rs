@@ -7,7 +7,6 @@
 //! a client that has given up could see it take effect much later.
 
 use super::read_ahead::Overflow;
-use super::tasks::RunningTask;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
 use quorate_kv::resp::{Request, Value};
@@ -174,7 +173,7 @@ impl<S: Stream> Connection<S> {
     fn holding(&self) -> u64 {
         let Holdings { command, batch, results, .. } = &self.memory;
         let requests = command.requests + command.allowance + batch.requests + batch.allowance;
-        let task = self.task.as_ref().map_or(0, RunningTask::size);
+        let task = self.task.as_ref().map_or(0, |task| task.size());
         (self.requests.held() + self.socket.unwritten()) as u64 + requests + results + task
     }
 
