@@ -217,7 +217,10 @@ impl World {
             }
             if let Some((call, sent)) = client.pending.front() {
                 // The server may execute the requests of a client one after the other.
-                let since = (*sent).max(client.replied_at).max(machine.disturbed_at);
+                let since = (*sent)
+                    .max(client.replied_at)
+                    .max(client.blocked_until)
+                    .max(machine.disturbed_at);
                 if self.now > since + self.plan.request_timeout + REQUEST_DELAY {
                     let why = format!(
                         "client {number} waits for {} since {:.3} s: {call:?}",

@@ -9,6 +9,7 @@ use crate::violation::{
 };
 use workload::Anomaly;
 
+pub(crate) use workload::transactions::STRIDE;
 pub(crate) use workload::{
     Call, ClockErrors, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Recorder,
 };

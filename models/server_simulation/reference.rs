@@ -3,9 +3,11 @@
 
 use crate::clock::Time;
 use crate::committed::CommittedLog;
+use crate::history::STRIDE;
 use crate::quota::QuotaCheck;
 use crate::thresholds::Thresholds;
 use quorate_core::Index;
+use quorate_kv::resp::parse_integer;
 use quorate_kv::{Bytes, Command, Query, Reply, Store};
 use quorate_peers::forwarding::{SessionReply, Sessions};
 use quorate_runtime::StateMachine;
@@ -33,13 +35,24 @@ pub(crate) struct Reference {
 pub(crate) struct ReferenceStore {
     pub(crate) store: Store,
     written: Option<(Index, Bytes)>,
+    /// Whether that command is a transaction that has aborted. A script then writes the value again.
+    has_aborted: bool,
+}
+
+/// Returns whether a script has computed this value of a key: a count, or that of a key which it
+/// deletes again. Unlike the values of clients, these repeat.
+fn is_computed(key: &[u8], value: &[u8]) -> bool {
+    let is_count = parse_integer(value).is_some_and(|number| number % STRIDE as i64 != 0);
+    value.is_empty() || is_count && (key.starts_with(b"total") || key.starts_with(b"lease"))
 }
 
 /// Returns a value that a command writes, unless a condition prevents it.
 fn written_value(command: &Command) -> Option<Bytes> {
     match (command, command.extension()) {
         (_, Some(extension)) => extension.transaction()?.commands().find_map(written_value),
-        (Command::Set { value, .. } | Command::SetExpiring { value, .. }, _) => Some(value.clone()),
+        (Command::Set { key, value, .. } | Command::SetExpiring { key, value, .. }, _) => {
+            (!is_computed(key, value)).then(|| value.clone())
+        }
         (Command::SetMany(pairs), _) => pairs.first().map(|(_, value)| value.clone()),
         _ => None,
     }
@@ -52,7 +65,9 @@ impl StateMachine for ReferenceStore {
 
     fn apply(&mut self, index: Index, command: &Command) -> Reply {
         self.written = written_value(command).map(|value| (index, value));
-        self.store.apply(command)
+        let reply = self.store.apply(command);
+        self.has_aborted = self.written.is_some() && reply.has_committed() == Ok(false);
+        reply
     }
 
     fn query(&self, query: &Query) -> Reply {
@@ -63,7 +78,8 @@ impl StateMachine for ReferenceStore {
 impl Reference {
     pub(crate) fn new(thresholds: &Thresholds) -> Reference {
         let store = Store::new().with_thresholds(thresholds.store);
-        let machine = thresholds.with_sessions(ReferenceStore { store, written: None });
+        let machine =
+            thresholds.with_sessions(ReferenceStore { store, written: None, has_aborted: false });
         let mut earlier = BTreeMap::new();
         earlier.insert(Index::ZERO, machine.clone());
         Reference {
@@ -94,11 +110,15 @@ impl Reference {
             if matches!(reply, SessionReply::UnknownSession | SessionReply::Outdated) {
                 self.forgotten_at = Some(entry.committed_at);
             }
-            if let Some((index, value)) = &self.machine.machine().written
-                && *index == self.applied
-                && let Some(first) = self.written.insert(value.clone(), *index)
-            {
-                self.repeated.get_or_insert((first, *index));
+            let ReferenceStore { written, has_aborted, .. } = self.machine.machine();
+            let Some((index, value)) = written.as_ref().filter(|(at, _)| *at == self.applied)
+            else {
+                continue;
+            };
+            if let Some(first) = self.written.get(value) {
+                self.repeated.get_or_insert((*first, *index));
+            } else if !has_aborted {
+                self.written.insert(value.clone(), *index);
             }
         }
     }

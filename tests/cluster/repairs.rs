@@ -133,7 +133,7 @@ fn unusable_survivors_are_refused_with_a_remedy() {
     assert_refused(restore(&[&data], &other, 0), 73, &["choose another directory"]);
 
     damage(&data, "wal", "second");
-    assert_refused(old.command(0), 65, &["without a majority", "`quorate restore`"]);
+    assert_refused(old.command(0), 65, &["if a majority is lost forever", "`quorate restore`"]);
     refused(&[&data], 65, "add --accept-damage");
     let report = output(restore(&[&data], &new, 0).arg("--accept-damage"));
     assert!(report.starts_with("DAMAGED: ") && report.contains("may be lost"), "{report}");

@@ -53,7 +53,7 @@ fn one_command_line_bootstraps_restarts_and_replaces_servers() {
         let code = cluster.servers[index].take().expect("it was started").wait().code();
         let lines = cluster.lines(index);
         assert_eq!(code, Some(65), "{lines}");
-        assert!(lines.contains("Start this server with a new id and --join"), "{lines}");
+        assert!(lines.contains("with a new id, an empty directory and --join"), "{lines}");
         assert_eq!(lines.matches("serves clients").count(), 1, "{lines}");
     }
 

@@ -96,8 +96,13 @@ fn commands_have_their_names_and_arities() {
 
 #[test]
 fn error_prefixes_are_those_of_the_source() {
-    let paths =
-        ["src/kv", "src/server/clients", "src/server/operator.rs", "src/server/proposer.rs"];
+    let paths = [
+        "src/kv",
+        "src/server/clients",
+        "src/server/operator.rs",
+        "src/server/proposer.rs",
+        "src/server/scripts/mod.rs",
+    ];
     let source = paths.map(|path| source::files(path).concat()).concat();
     let steps = PAGE.names("step").into_iter().map(|reply| first_word(&reply));
     let documented = PAGE.names("prefix").into_iter().chain(steps);

@@ -12,7 +12,7 @@
 
 mod pipelines;
 mod scripts;
-mod transactions;
+pub(crate) mod transactions;
 
 pub(crate) use transactions::ClockErrors;
 

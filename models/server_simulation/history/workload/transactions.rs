@@ -26,7 +26,7 @@ use std::ops::Range;
 const MILLISECOND: Time = 1_000_000;
 
 /// The distance between two written numbers. Increments lead to none of the others.
-const STRIDE: u64 = 100_000;
+pub(crate) const STRIDE: u64 = 100_000;
 
 /// For the first epochs, the suffix that puts the counter into the same bucket as the first value.
 /// At cluster version 2, WATCH cannot tell such keys apart: their SipHash ends in the same 16 bits.
