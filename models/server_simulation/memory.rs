@@ -12,6 +12,9 @@ const WITHOUT_COMMANDS: u64 = 200;
 /// The unit in which a connection buffers its input, in bytes.
 const CHUNK: u64 = 64 * 1024;
 
+/// The number of reads in a batch below cluster version 4, where no allowance limits their replies.
+const READS_WITHOUT_ALLOWANCE: usize = 64;
+
 /// The name of a share, its used bytes, and their bound.
 type Use = (&'static str, u64, u64);
 
@@ -20,6 +23,8 @@ impl World {
     pub(crate) fn check_shares(&mut self, number: usize) -> Result<(), Violation> {
         let Some(budget) = self.thresholds.budget else { return Ok(()) };
         let clients = self.plan.clients as u64;
+        let old_replies =
+            self.plan.upgrade_at.map_or(0, |_| READS_WITHOUT_ALLOWANCE * self.plan.longest_value());
         let Some(process) = &mut self.machines[number].process else { return Ok(()) };
         let now = process.server().map_or(0, |server| server.client().memory().log());
         let before = std::mem::replace(&mut process.log_memory, now);
@@ -31,7 +36,11 @@ impl World {
                 ("a log that still takes commands", extended, budget.log + budget.unapplied),
                 ("forwarded requests", memory.forwarded.used(), budget.requests),
                 // Each connection keeps the rest of one small read after its turn.
-                ("requests", requests.used(), budget.requests + clients * SMALL_REQUEST / 2),
+                (
+                    "requests",
+                    requests.used(),
+                    budget.requests + clients * (SMALL_REQUEST / 2 + old_replies as u64),
+                ),
                 (
                     "buffered input",
                     input as u64,
