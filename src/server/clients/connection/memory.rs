@@ -110,11 +110,11 @@ impl Holdings {
         self.results = 0;
     }
 
-    /// Notes a batch of a task that has run for this long, with its size and number of requests.
-    pub(super) fn on_task_batch(&mut self, size: u64, count: usize, waited: Duration) {
+    /// Notes a batch of a task, with its size and number of requests.
+    pub(super) fn on_task_batch(&mut self, size: u64, count: usize) {
         if count > 0 {
             self.batch = Cost { requests: REQUEST + size, allowance: count as u64 * self.expected };
-            (self.waited, self.has_used_turn) = (waited, self.charge.has_turn());
+            (self.waited, self.has_used_turn) = (Duration::ZERO, self.charge.has_turn());
         }
     }
 

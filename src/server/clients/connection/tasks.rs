@@ -17,7 +17,7 @@ use quorate_peers::socket::{Next, Stream};
 use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 const WAIT_ENDED: &str = "TRYAGAIN the wait has ended early, because the connection closes or the server needs its \
                           memory; send WATCH again, and read the keys";
@@ -235,9 +235,12 @@ impl<S: Stream> Connection<S> {
     /// Starts the batch of the task, if it has one of this size. Returns whether it has.
     fn send_for_task(&mut self, size: usize, context: &mut LoopContext) -> bool {
         let Some(task) = &self.task else { return false };
-        let waited: Duration = context.now - task.begun;
-        self.memory.on_task_batch(size as u64, self.batch.len(), waited);
-        self.start_batch(self.protocol, context)
+        let spent = (context.now - task.begun).min(context.router.timeout());
+        self.memory.on_task_batch(size as u64, self.batch.len());
+        let has_started = self.start_batch(self.protocol, context);
+        // All batches of a script share one request timeout.
+        self.pending.iter_mut().for_each(|batch| batch.shorten(spent));
+        has_started
     }
 
     /// Waits at the gate, or ends the task if that has taken too long.
