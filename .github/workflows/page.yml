@@ -1,4 +1,4 @@
-# Publishes the explorer with GitHub Pages, so that a link is enough to try it. It needs two settings of the repository:
+# Publishes the explorer, and the guide below it in book/, with GitHub Pages. It needs two settings of the repository:
 # Pages > Source "GitHub Actions", and the variable PUBLISH_PAGE with the value true.
 name: page
 
@@ -30,6 +30,8 @@ jobs:
           rustup override set 1.95
       - name: Build the page
         run: cargo xtask page
+      - name: Build the book
+        run: cargo xtask book
       - uses: actions/upload-pages-artifact@v5
         with:
           path: target/page

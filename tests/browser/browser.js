@@ -49,7 +49,7 @@ export async function explore(...files) {
 /**
  * Opens a page. Every error in its console fails the test, unless `expected` matches it.
  */
-export async function openPage(address, { expected, ...options } = {}) {
+export async function openPage(address, { expected, ready = ".servers", ...options } = {}) {
   const context = await browser.newContext({
     viewport: { width: 1440, height: 900 },
     reducedMotion: "reduce",
@@ -61,7 +61,7 @@ export async function openPage(address, { expected, ...options } = {}) {
     if (message.type() === "error" && !expected?.test(message.text())) assert.fail(message.text());
   });
   await page.goto(address);
-  await page.waitForSelector(".servers");
+  await page.waitForSelector(ready);
   return page;
 }
 

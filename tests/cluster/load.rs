@@ -55,8 +55,6 @@ struct LoadState {
     recorder: Mutex<Recorder>,
     is_over: AtomicBool,
     is_paused: AtomicBool,
-    /// The latencies of answered requests.
-    latencies: Mutex<Vec<Duration>>,
     acknowledged: AtomicU64,
     /// The number of writes that a server has left in doubt.
     in_doubt: AtomicU64,
@@ -98,7 +96,6 @@ impl Load {
             recorder: Mutex::default(),
             is_over: AtomicBool::new(false),
             is_paused: AtomicBool::new(false),
-            latencies: Mutex::default(),
             acknowledged: AtomicU64::new(0),
             in_doubt: AtomicU64::new(0),
             exact_since: AtomicU64::new(u64::MAX),
@@ -144,15 +141,6 @@ impl Load {
     /// Lets no client send a further request, or all of them continue.
     pub(crate) fn pause(&self, is_paused: bool) {
         self.shared.is_paused.store(is_paused, Ordering::Relaxed);
-    }
-
-    /// Returns the latencies of the requests that were answered since the last call, in ascending
-    /// order.
-    pub(crate) fn take_latencies(&self) -> Vec<Duration> {
-        let mut latencies =
-            std::mem::take(&mut *self.shared.latencies.lock().expect("not poisoned"));
-        latencies.sort_unstable();
-        latencies
     }
 
     /// Waits for this number of further acknowledged writes.
@@ -317,25 +305,21 @@ impl LoadClient {
         let shared = &self.shared;
         let Some(client) = &mut self.client else { return shared.recorder().give_up(call) };
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let sent = Instant::now();
         let Ok(reply) = client.request(&words) else {
             shared.recorder().give_up(call);
             self.client = None;
             return;
         };
-        let (latency, now) = (sent.elapsed(), shared.now());
+        let now = shared.now();
         if let Value::Error(why) = &reply {
             // The workload allows this error, but no test fills a log.
             assert!(!why.starts_with("OOM "), "{words:?}: {why}");
             shared.in_doubt.fetch_add(u64::from(why.starts_with("INDOUBT ")), Ordering::Relaxed);
         }
         let is_write = matches!(call, Call::Shared(_)) && !matches!(words[0], "GET" | "MGET");
-        // A server answers ECHO and MULTI alone, so their latency says nothing about the cluster.
-        let is_alone = matches!(call, Call::Echo(_) | Call::Status(_));
         let outcome = shared.recorder().complete(call, reply, now);
-        if outcome.unwrap_or_else(|anomaly| panic!("{anomaly:?}")) && !is_alone {
+        if outcome.unwrap_or_else(|anomaly| panic!("{anomaly:?}")) {
             shared.acknowledged.fetch_add(u64::from(is_write), Ordering::Relaxed);
-            shared.latencies.lock().expect("not poisoned").push(latency);
         }
     }
 }

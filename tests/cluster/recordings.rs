@@ -21,15 +21,6 @@ pub(crate) fn audit(cluster: &Cluster) -> (Option<i32>, String) {
     (output.status.code(), String::from_utf8(text).expect("UTF-8"))
 }
 
-/// Audits the recordings of a cluster. Returns the report, which may be incomplete.
-pub(crate) fn audit_report(cluster: &Cluster) -> serde_json::Value {
-    let output = command(&cluster.recordings()).args(["--format", "json"]).output();
-    let output = output.expect("it runs");
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(matches!(output.status.code(), Some(0 | 2)), "the audit of the recordings: {text}");
-    serde_json::from_str(&text).expect("JSON")
-}
-
 #[test]
 fn recordings_are_audited_and_damage_is_refused() {
     let mut cluster = HARNESS.with_failover().prepare("recordings", 3, &[]);

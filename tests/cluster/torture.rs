@@ -16,7 +16,6 @@ mod certificates;
 mod endurance;
 mod faults;
 mod greedy_clients;
-mod journal;
 mod memory;
 mod upgrades;
 
@@ -24,7 +23,6 @@ use crate::harness::HARNESS;
 use crate::load::{Load, LoadOptions};
 use crate::recordings::audit;
 use faults::FaultSchedule;
-use journal::Journal;
 use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
 use quorate_support::{Cluster, wait_until};
@@ -59,8 +57,6 @@ pub(crate) struct Torture {
     rounds: u32,
     /// The directory of the small file system.
     small_disk: Option<PathBuf>,
-    /// The journal of an endurance run.
-    journal: Option<Journal>,
 }
 
 /// The checked history of all clients.
@@ -91,7 +87,7 @@ fn torture_of_any_length() {
 
 /// Runs at least for this time, and until each fault has occurred.
 fn torture(seed: u64, length: Duration) {
-    let mut torture = Torture::begin(seed, None, None);
+    let mut torture = Torture::begin(seed, None);
     let mut schedule = FaultSchedule::new(torture.small_disk.is_some());
     while torture.start.elapsed() < length || !schedule.is_complete() {
         torture.round(&mut schedule);
@@ -102,7 +98,7 @@ fn torture(seed: u64, length: Duration) {
 impl Torture {
     /// Starts the servers and the clients. Servers of the previous release are not recorded,
     /// because the audit repeats steps of this one.
-    fn begin(seed: u64, previous: Option<&Path>, journal: Option<Journal>) -> Torture {
+    fn begin(seed: u64, previous: Option<&Path>) -> Torture {
         let mut cluster = HARNESS.with_failover().prepare(&format!("torture_{seed}"), 3, OPTIONS);
         cluster.use_proxies(seed);
         cluster.is_recorded = previous.is_none();
@@ -143,7 +139,6 @@ impl Torture {
             longest,
             rounds,
             small_disk,
-            journal,
         }
     }
 
@@ -151,14 +146,10 @@ impl Torture {
         self.load.as_ref().expect("a running load")
     }
 
-    /// Prints an event with the time and the number of acknowledged writes. The journal groups
-    /// events by their kind.
-    fn say(&self, kind: &str, what: &str) {
+    /// Prints an event with the time and the number of acknowledged writes.
+    fn say(&self, what: &str) {
         let (seconds, written) = (self.start.elapsed().as_secs_f64(), self.load().acknowledged());
         println!("{seconds:7.1} s {written:8} written  {what}");
-        if let Some(journal) = &self.journal {
-            journal.event(kind, what);
-        }
     }
 
     /// Injects one or two faults, repairs them, and waits for the recovery.
@@ -167,13 +158,13 @@ impl Torture {
         self.leader = self.cluster.leader();
         let fault = schedule.next(&mut self.random);
         if fault.is_exclusive() {
-            self.say("faults", &format!("{fault}"));
+            self.say(&format!("{fault}"));
             self.run_exclusive(fault);
         } else {
             let other = if self.random.bool() { schedule.second(&mut self.random) } else { None };
             let lasts = Duration::from_millis(self.random.u64(300..2500));
             let both = other.map(|other| format!(", and {other}")).unwrap_or_default();
-            self.say("faults", &format!("{fault}{both}, for {} ms", lasts.as_millis()));
+            self.say(&format!("{fault}{both}, for {} ms", lasts.as_millis()));
             other.into_iter().for_each(|other| self.inject(other));
             self.inject(fault);
             // The load continues during the fault.
@@ -197,7 +188,6 @@ impl Torture {
         self.load().wait_for(30);
         self.longest = self.longest.max(start.elapsed());
         self.assert_all_run();
-        self.sample();
     }
 
     fn assert_all_run(&mut self) {
@@ -210,7 +200,12 @@ impl Torture {
 
     /// Stops the clients, and checks their history and the recordings of all servers.
     fn end(mut self) {
-        let CheckedHistory { operations, unknown, kept } = self.check_history();
+        let history = self.check_history();
+        self.audit(history);
+    }
+
+    /// Stops the servers, and audits their recordings. An incomplete audit is a failure.
+    fn audit(mut self, CheckedHistory { operations, unknown, kept }: CheckedHistory) {
         self.kill_all();
         let (code, report) = audit(&self.cluster);
         println!("{report}");
@@ -232,7 +227,7 @@ impl Torture {
 
     /// Stops the clients, and checks their history and the data of each server.
     fn check_history(&mut self) -> CheckedHistory {
-        self.say("checks", "the clients end");
+        self.say("the clients end");
         let record = self.load.take().expect("a running load").end();
         record.write(&self.history()).expect("written");
         // After a restart, all reads come from the disks.

@@ -72,6 +72,7 @@ fn must_say(run: &Run, code: i32, parts: &[&str]) {
 #[test]
 fn several_processes_have_the_same_results() {
     let mut session = Session::new("processes");
+    must_equal_memory(&mut session, "--processes 1 --threads 2");
     must_equal_memory(&mut session, "--processes 2 --threads 2");
     must_equal_memory(&mut session, "--processes 4 --threads 1");
 }

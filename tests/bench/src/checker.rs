@@ -1,7 +1,7 @@
 //! Runs `quorate check` as a process, so that memory and CPU time belong to one check.
 
 use crate::child;
-use quorate_models::{BOUNDS, Bounds, Counts};
+use quorate_models::{BOUNDS, Bounds};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -22,18 +22,12 @@ pub(crate) struct Checker {
 /// The result of a check, and its cost.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Checked {
-    pub(crate) counts: Counts,
     /// The length of the longest path.
     pub(crate) depth: u64,
-    pub(crate) seconds: f64,
     /// The maximum resident memory in bytes, if the system reports it.
     pub(crate) peak_memory: Option<u64>,
     /// The CPU time of all threads, if the system reports it.
     pub(crate) cpu_seconds: Option<f64>,
-    /// The bytes that the processes of a search on disk have sent.
-    pub(crate) sent_bytes: Option<u64>,
-    /// False if the time limit stopped the search.
-    pub(crate) is_complete: bool,
 }
 
 /// Returns the target directory that contains this program.
@@ -45,14 +39,10 @@ fn target_directory() -> Result<PathBuf, String> {
 
 /// Builds the command `quorate` as a release, and returns its path.
 pub(crate) fn build_command() -> Result<PathBuf, String> {
-    build_with("default")
-}
-
-fn build_with(feature: &str) -> Result<PathBuf, String> {
     let target = target_directory()?;
     let mut cargo = Command::new("cargo");
     cargo.args(["build", "--quiet", "--release", "--locked", "--package", "quorate"]);
-    cargo.args(["--bin", "quorate", "--features", feature, "--target-dir"]).arg(&target);
+    cargo.args(["--bin", "quorate", "--target-dir"]).arg(&target);
     cargo.arg("--manifest-path").arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.toml"));
     // `cargo run` describes this package in variables. They would make build scripts run again.
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
@@ -73,12 +63,7 @@ impl Checker {
         Ok(Checker { program: build_command()? })
     }
 
-    /// Builds a program that can search in several processes.
-    pub(crate) fn build_distributed() -> Result<Checker, String> {
-        Ok(Checker { program: build_with("distributed")? })
-    }
-
-    /// Runs `quorate check`. All properties must hold, in all states or until the time limit.
+    /// Runs `quorate check`. All properties must hold in all states.
     pub(crate) fn check(&self, arguments: &[String]) -> Result<Checked, String> {
         let line = format!("quorate check {}", arguments.join(" "));
         eprintln!("-- {line}");
@@ -95,37 +80,15 @@ impl Checked {
     fn parse(report: &str, cpu_seconds: Option<f64>) -> Result<Checked, String> {
         let report: Value = serde_json::from_str(report)
             .map_err(|error| format!("report: {error}; expected a JSON object"))?;
-        let missing = |name: &str| format!("report: no number {name:?}");
-        let integer = |name: &str| report[name].as_u64().ok_or_else(|| missing(name));
         let text = |name: &str| report[name].as_str().unwrap_or_default().to_owned();
         let (verdict, stopped_by) = (text("verdict"), text("stopped_by"));
-        let is_complete = verdict == EXHAUSTED;
-        if !is_complete && !stopped_by.starts_with("the time limit") {
+        if verdict != EXHAUSTED {
             let by = if stopped_by.is_empty() { stopped_by } else { format!(" by {stopped_by}") };
             return Err(format!("verdict {verdict:?}{by}; expected {EXHAUSTED:?}"));
         }
-        Ok(Checked {
-            counts: Counts { distinct: integer("distinct")?, generated: integer("generated")? },
-            depth: integer("depth")?,
-            seconds: report["seconds"].as_f64().ok_or_else(|| missing("seconds"))?,
-            peak_memory: report["peak_memory_bytes"].as_u64(),
-            cpu_seconds,
-            sent_bytes: report["sent_bytes"].as_u64(),
-            is_complete,
-        })
+        let depth = report["depth"].as_u64().ok_or("report: no number \"depth\"")?;
+        Ok(Checked { depth, peak_memory: report["peak_memory_bytes"].as_u64(), cpu_seconds })
     }
-
-    /// Returns an error if the time limit stopped the search.
-    pub(crate) fn complete(self) -> Result<Checked, String> {
-        let seconds = self.seconds;
-        let complete = self.is_complete.then_some(self);
-        complete.ok_or_else(|| format!("stopped by the time limit after {seconds:.0} s"))
-    }
-}
-
-/// Returns flags that set all bounds, and so replace those of any model.
-pub(crate) fn all_flags(bounds: &Bounds) -> Vec<String> {
-    BOUNDS.iter().flat_map(|bound| [format!("--{}", bound.flag), bound.show(bounds)]).collect()
 }
 
 /// Returns the flags whose values differ from other bounds.
@@ -136,8 +99,8 @@ pub(crate) fn differing_flags(bounds: &Bounds, others: &Bounds) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Checked, all_flags, differing_flags};
-    use quorate_models::{BOUNDS, Bounds, Counts};
+    use super::{Checked, differing_flags};
+    use quorate_models::Bounds;
 
     fn report(verdict: &str, stopped_by: &str) -> String {
         format!(
@@ -147,23 +110,9 @@ mod tests {
     }
 
     #[test]
-    fn reports_of_complete_and_stopped_searches_are_valid() {
-        let checked = Checked::parse(&report("exhausted", "null"), Some(0.25));
-        let expected = Checked {
-            counts: Counts { distinct: 5, generated: 7 },
-            depth: 3,
-            seconds: 0.5,
-            peak_memory: Some(4_096),
-            cpu_seconds: Some(0.25),
-            sent_bytes: None,
-            is_complete: true,
-        };
-        assert_eq!(checked, Ok(expected.clone()));
-        assert_eq!(expected.clone().complete(), Ok(expected.clone()));
-        let stopped =
-            Checked::parse(&report("incomplete", "\"the time limit of 9 s\""), Some(0.25));
-        assert_eq!(stopped, Ok(Checked { is_complete: false, ..expected }));
-        assert!(stopped.and_then(Checked::complete).is_err());
+    fn the_report_of_a_complete_search_has_its_cost() {
+        let expected = Checked { depth: 3, peak_memory: Some(4_096), cpu_seconds: Some(0.25) };
+        assert_eq!(Checked::parse(&report("exhausted", "null"), Some(0.25)), Ok(expected));
     }
 
     #[test]
@@ -173,23 +122,17 @@ mod tests {
         assert_eq!(violated, "verdict \"violated\"; expected \"exhausted\"");
         let memory = error(&report("incomplete", "\"the memory limit of 9 MiB\""));
         assert!(memory.contains("by the memory limit of 9 MiB"), "{memory}");
-        let without = error(&report("exhausted", "null").replace("\"seconds\"", "\"hours\""));
-        assert_eq!(without, "report: no number \"seconds\"");
+        let without = error(&report("exhausted", "null").replace("depth", "width"));
+        assert_eq!(without, "report: no number \"depth\"");
         assert!(error("quorate: model").ends_with("expected a JSON object"));
     }
 
     #[test]
-    fn parsed_flags_restore_the_bounds() {
+    fn only_differing_flags_are_listed() {
         let bounds = Bounds { servers: 2, crashes: 4, refinement: true, ..Bounds::LEAST };
         assert_eq!(
             differing_flags(&bounds, &Bounds::LEAST),
             ["--servers 2", "--crashes 4", "--refinement yes"]
         );
-        let mut read = Bounds::LEAST;
-        for pair in all_flags(&bounds).chunks(2) {
-            let bound = BOUNDS.iter().find(|bound| pair[0] == format!("--{}", bound.flag));
-            bound.expect("a known flag").parse(&mut read, &pair[1]).expect("a valid value");
-        }
-        assert_eq!(read, bounds);
     }
 }

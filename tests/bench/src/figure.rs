@@ -1,6 +1,5 @@
 //! Measured figures and their targets.
 
-use crate::numbers::{grouped, two_digits};
 use std::fmt;
 
 /// The header of the printed columns.
@@ -98,15 +97,6 @@ impl Figure {
         goal.target.map(|target| goal.is_reached(self.judged(goal), target))
     }
 
-    /// Returns the row of the figure in MEASUREMENTS.md, with the judged value.
-    pub(crate) fn row(&self) -> String {
-        let value = self.goal.map_or(self.best_and_median().0, |goal| self.judged(goal));
-        let is_count = self.unit.is_empty() && value.fract() == 0.0;
-        let value = if is_count { grouped(value as u64) } else { two_digits(value) };
-        let result = format!("{value} {}", self.unit);
-        format!("| {} | {} |", self.name, result.trim_end())
-    }
-
     /// Returns the value that must reach the target.
     fn judged(&self, goal: Goal) -> f64 {
         let (best, median) = self.best_and_median();
@@ -195,17 +185,6 @@ mod tests {
     fn counts_have_no_decimals() {
         let count = Figure { rounds: vec![3_348_361.0], unit: "", ..figure(None) };
         assert_eq!(words(&count), "x 3348361 3348361");
-    }
-
-    #[test]
-    fn rows_contain_the_judged_value_and_no_target() {
-        assert_eq!(figure(None).row(), "| x | 1.0 us |");
-        let goal = Goal::at_most(4_008.0).aiming_at(0.3);
-        assert_eq!(figure(Some(goal)).row(), "| x | 1.0 us |");
-        assert_eq!(figure(Some(goal.by_median())).row(), "| x | 2.0 us |");
-        let count = |value, goal| Figure { rounds: vec![value], unit: "", ..figure(goal) }.row();
-        assert_eq!(count(0.0, Some(Goal::at_most(0.0))), "| x | 0 |");
-        assert_eq!([count(12.0, None), count(4.123, None)], ["| x | 12 |", "| x | 4.1 |"]);
     }
 
     #[test]

@@ -1,85 +1,128 @@
-//! Benchmarks, each with a target.
+//! The benchmarks of `cargo xtask reproduce`, and the table of `cargo xtask models`.
 //!
-//! A target is an order of magnitude that any recent machine reaches. Each line contains the best
-//! and the median round, and the ratio to the target. To find a few percent, use a profiler.
-//!
-//! Four options run the command `quorate` as a process:
-//! - `--check` measures the exhaustive check, and its searches in this process;
-//! - `--processes` measures the same in several processes;
-//! - `--cluster` measures three servers under load and during failovers;
-//! - `--models` writes the cost of each named model into `models/README.md`.
-//!
-//! Tests run all benchmarks with tiny sizes.
+//! A benchmark prints the best and the median round of each figure, and its target if it has one.
+//! It compares nothing with the documents, whose figures belong to one machine.
 
-mod check;
 mod checker;
 mod child;
-mod clients;
 mod cluster;
-mod covering;
 mod figure;
-mod log;
-mod models;
 mod named;
 mod numbers;
-mod operations;
-mod processes;
 mod readme;
 mod replay;
 mod scratch;
-mod simulation;
+mod searches;
 mod summary;
-mod three_servers;
 mod trace;
 
-use figure::Figure;
+use cluster::{Scale, embedding, endurance, failover, snapshots, tls, waiters};
+use scratch::ScratchDirectory;
+use std::path::Path;
 use std::process::ExitCode;
 use summary::Summary;
 
-struct Benchmark {
-    name: &'static str,
-    run: fn() -> Result<Vec<Figure>, String>,
-}
+/// The name of a benchmark, and the function that runs it in an empty directory.
+type Benchmark = (&'static str, fn(&Path, Scale, &mut Summary));
 
-const BENCHMARKS: &[Benchmark] = &[
-    Benchmark { name: "core", run: operations::measure },
-    Benchmark { name: "clients", run: clients::measure },
-    Benchmark { name: "small", run: models::measure },
-    Benchmark { name: "log", run: log::measure },
-    Benchmark { name: "simulation", run: simulation::measure },
-    Benchmark { name: "replay", run: replay::measure },
-    Benchmark { name: "trace", run: trace::measure },
+/// All benchmarks. `all` leaves out the last, which takes 90 minutes.
+const BENCHMARKS: [Benchmark; 10] = [
+    ("load", |directory, _, summary| cluster::measure_load(directory, summary)),
+    ("failover", |directory, _, summary| failover::measure(directory, summary)),
+    ("tls", |directory, _, summary| tls::measure(directory, summary)),
+    ("embedding", |directory, _, summary| embedding::measure(directory, summary)),
+    ("waiters", |directory, _, summary| waiters::measure(directory, summary)),
+    ("snapshots", snapshots::measure),
+    ("searches", |_, _, summary| summary.add("searches", searches::measure())),
+    ("replay", |_, _, summary| summary.add("replay", replay::measure())),
+    ("trace", |_, _, summary| summary.add("trace", trace::measure())),
+    ("endurance", endurance::measure),
 ];
 
+const USAGE_ERROR: u8 = 64;
+
 fn main() -> ExitCode {
-    let wanted: Vec<String> = std::env::args().skip(1).collect();
-    match wanted.split_first() {
-        Some((option, parts)) if option == "--check" => return ExitCode::from(check::run(parts)),
-        Some((option, parts)) if option == "--cluster" => {
-            return ExitCode::from(cluster::run(parts));
-        }
-        Some((option, names)) if option == "--models" => return ExitCode::from(named::run(names)),
-        Some((option, names)) if option == "--processes" => {
-            return ExitCode::from(processes::run(names));
-        }
-        // A process of `--cluster embedding`.
+    ExitCode::from(run(&Vec::from_iter(std::env::args().skip(1))))
+}
+
+/// Returns the exit code: 3 if a measurement failed, and 64 for an unknown name or option.
+fn run(arguments: &[String]) -> u8 {
+    let summary = match arguments.split_first() {
+        Some((option, names)) if option == "--models" => return named::run(names),
+        // A process of the benchmark `embedding`.
         Some((option, words)) if option == "--replica" => {
-            let served =
-                cluster::embedding::serve(words).inspect_err(|why| eprintln!("replica: {why}"));
-            return served.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS);
+            let served = embedding::serve(words).inspect_err(|why| eprintln!("replica: {why}"));
+            return served.is_err().into();
         }
-        _ => (),
-    }
-    let names: Vec<&str> = BENCHMARKS.iter().map(|benchmark| benchmark.name).collect();
-    if let Some(unknown) = wanted.iter().find(|name| !names.contains(&name.as_str())) {
-        eprintln!("benchmark: {unknown:?}; expected one of {}", names.join(", "));
-        return ExitCode::from(64);
-    }
-    let is_wanted = |name: &str| wanted.is_empty() || wanted.iter().any(|wanted| wanted == name);
-    println!("{}", figure::HEADER);
+        Some((first, rest)) if first == "binaries" => cluster::compare_binaries(rest),
+        _ => parse(arguments).map(|(benchmarks, scale)| measure(&benchmarks, scale)),
+    };
+    let summary = summary.inspect_err(|why| eprintln!("reproduce: {why}"));
+    summary.map_or(USAGE_ERROR, |summary| summary.finish())
+}
+
+fn measure(benchmarks: &[Benchmark], scale: Scale) -> Summary {
     let mut summary = Summary::default();
-    for benchmark in BENCHMARKS.iter().filter(|benchmark| is_wanted(benchmark.name)) {
-        summary.add(benchmark.name, (benchmark.run)());
+    for (name, measure) in benchmarks {
+        println!("\n{}", figure::HEADER);
+        match ScratchDirectory::new(&format!("reproduce-{name}")) {
+            Ok(directory) => measure(directory.path(), scale, &mut summary),
+            Err(error) => summary.add(name, Err(error)),
+        }
     }
-    ExitCode::from(summary.finish())
+    summary
+}
+
+/// Returns the benchmarks to run, and the scale of the long ones.
+fn parse(arguments: &[String]) -> Result<(Vec<Benchmark>, Scale), String> {
+    let (mut chosen, mut scale) = (Vec::new(), Scale { megabytes: 1_000, minutes: 90 });
+    let names = BENCHMARKS.map(|(name, _)| name).join(", ");
+    let expected = format!("expected all, {names}, or binaries OLD NEW");
+    let mut arguments = arguments.iter();
+    while let Some(word) = arguments.next() {
+        let mut number = || {
+            let text = arguments.next().map_or("", String::as_str);
+            let number = text.parse().ok().filter(|number| (1..=10_000).contains(number));
+            number.ok_or_else(|| format!("{word} {text:?}; expected a number up to 10000"))
+        };
+        match (word.as_str(), BENCHMARKS.iter().find(|(name, _)| name == word)) {
+            (_, Some(benchmark)) => chosen.push(*benchmark),
+            ("all", _) => chosen.extend(&BENCHMARKS[..BENCHMARKS.len() - 1]),
+            ("--megabytes", _) => scale.megabytes = number()?,
+            ("--minutes", _) => scale.minutes = number()? as u64,
+            _ => return Err(format!("{word:?}; {expected}")),
+        }
+    }
+    if chosen.is_empty() { Err(expected) } else { Ok((chosen, scale)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Scale, USAGE_ERROR, parse, run};
+
+    fn words(line: &str) -> Vec<String> {
+        line.split_whitespace().map(String::from).collect()
+    }
+
+    #[test]
+    fn unknown_names_and_options_are_usage_errors() {
+        let names =
+            ["", "laod", "--minutes", "endurance --minutes x", "--megabytes 0", "all --agian"];
+        let pairs = ["binaries /bin/sh", "binaries /bin/sh /", "binaries /bin/sh /bin/sh load"];
+        for line in names.into_iter().chain(pairs) {
+            assert_eq!(run(&words(line)), USAGE_ERROR, "{line}");
+        }
+    }
+
+    #[test]
+    fn all_is_what_the_measurements_publish() {
+        let (all, _) = parse(&words("all")).expect("valid");
+        let document = include_str!("../../../MEASUREMENTS.md");
+        for (name, _) in &all {
+            assert!(document.contains(&format!("`cargo xtask reproduce {name}`")), "{name}");
+        }
+        let (long, scale) = parse(&words("endurance --minutes 5 --megabytes 20")).expect("valid");
+        assert!(all.iter().all(|(name, _)| *name != long[0].0));
+        assert_eq!(scale, Scale { megabytes: 20, minutes: 5 });
+    }
 }

@@ -6,8 +6,7 @@
 //! from the initial state. All searches must find their recorded counts.
 
 use crate::checker::{COUNT_CHANGED, Checked, Checker};
-use crate::readme::{Cost, Usage, costs, introduction, recorded, render, row};
-use crate::summary::prints_rows;
+use crate::readme::{Cost, Usage, costs, introduction, recorded, render};
 use quorate_models::{NAMED, Named};
 use std::path::PathBuf;
 
@@ -24,7 +23,7 @@ const FAILED: u8 = 1;
 const USAGE_ERROR: u8 = 64;
 
 /// Measures the named models, or all of them. Returns the exit code. The file keeps the known costs
-/// of all other models. `cargo xtask reproduce` gets the rows instead of a new file.
+/// of all other models.
 pub(crate) fn run(wanted: &[String]) -> u8 {
     let known: Vec<&str> = NAMED.iter().map(|named| named.name).collect();
     if let Some(unknown) = wanted.iter().find(|name| !known.contains(&name.as_str())) {
@@ -53,7 +52,6 @@ fn write(wanted: &[String]) -> Result<bool, String> {
     let is_wanted = |named: &&Named| wanted.is_empty() || wanted.iter().any(|n| n == named.name);
     for named in NAMED.iter().filter(is_wanted) {
         match measure(&checker, named) {
-            Ok(cost) if prints_rows() => print!("{}", row(named, Some(&cost))),
             Ok(cost) => drop(costs.insert(named.name.to_owned(), cost)),
             Err(error) => {
                 eprintln!("{}: {error}", named.name);
@@ -64,11 +62,9 @@ fn write(wanted: &[String]) -> Result<bool, String> {
     if wanted.is_empty() && others == 0 {
         changed.iter().for_each(|name| println!("{}", how_to_record(name)));
     }
-    if !prints_rows() {
-        let text = render(introduction, &costs);
-        std::fs::write(&file, text).map_err(|error| format!("{NAME}: {error}"))?;
-        println!("{NAME}: written");
-    }
+    let text = render(introduction, &costs);
+    std::fs::write(&file, text).map_err(|error| format!("{NAME}: {error}"))?;
+    println!("{NAME}: written");
     Ok(changed.is_empty() && others == 0)
 }
 
@@ -93,7 +89,7 @@ fn measure(checker: &Checker, named: &Named) -> Result<Cost, String> {
     let check = |search: &[&str]| {
         let arguments: Vec<String> =
             [&[name][..], search].concat().into_iter().map(String::from).collect();
-        checker.check(&arguments).and_then(Checked::complete)
+        checker.check(&arguments)
     };
     let usage = |search: &[&str]| -> Result<Usage, String> {
         let Checked { cpu_seconds, peak_memory, .. } = check(search)?;

@@ -90,11 +90,11 @@ fn cost_in(line: &str) -> Option<(String, Cost)> {
 pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
     let mut out = format!(
         "{introduction}\n\n## States and costs\n\n\
-         `cargo xtask reproduce models` repeats this table.\n\n"
+         `cargo xtask models` measures this table.\n\n"
     );
     out.push_str(
-        "| model | distinct states | kept states | sets of servers | depth | CPU ± 50 % \
-         | memory ± 20 % |\n|---|---|---|---|---|---|---|\n",
+        "| model | distinct states | stored states | combinations | depth | CPU | memory |\n\
+         |---|---|---|---|---|---|---|\n",
     );
     for named in NAMED {
         out.push_str(&row(named, costs.get(named.name)));
@@ -112,7 +112,7 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
 }
 
 /// Returns the row of a model in the table.
-pub(crate) fn row(named: &Named, cost: Option<&Cost>) -> String {
+fn row(named: &Named, cost: Option<&Cost>) -> String {
     let measured = cost.cloned().unwrap_or_else(|| Cost::new(None, None)).0;
     format!("| {} | {} | {} |\n", link(named.name), counts(named).join(" | "), measured.join(" | "))
 }

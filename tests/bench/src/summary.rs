@@ -8,12 +8,6 @@ use std::fmt::Display;
 /// The exit code after a failed measurement.
 const NOT_RUN: u8 = 3;
 
-/// Returns whether `cargo xtask reproduce` runs this program. It reads each result as a row of the
-/// document that has published the result.
-pub(crate) fn prints_rows() -> bool {
-    std::env::var_os("QUORATE_ROWS").is_some()
-}
-
 #[derive(Default)]
 pub(crate) struct Summary {
     met: usize,
@@ -27,8 +21,7 @@ impl Summary {
         match figures {
             Ok(figures) => {
                 for figure in figures {
-                    let row = prints_rows().then(|| figure.row());
-                    println!("{}", row.unwrap_or_else(|| figure.to_string()));
+                    println!("{figure}");
                     match figure.is_met() {
                         Some(true) => self.met += 1,
                         Some(false) => self.missed += 1,

@@ -13,7 +13,7 @@ impl Torture {
     /// Stops all servers, and starts them with certificates. A server with certificates and one
     /// without refuse each other, so they cannot restart one after another.
     pub(super) fn begin_tls(&mut self) {
-        self.say("certificates", "restart all servers with certificates");
+        self.say("restart all servers with certificates");
         self.certify(0..3);
         (0..3).for_each(|index| self.cluster.stop(index));
         (0..3).for_each(|index| self.cluster.start_server(index, &[]));
@@ -25,7 +25,7 @@ impl Torture {
     /// Gives all servers new certificates while they run. Then all connections close, because only
     /// new ones use them.
     pub(super) fn renew_certificates(&mut self) {
-        self.say("certificates", "new certificates for all servers");
+        self.say("new certificates for all servers");
         let changes = |torture: &Torture, index| {
             torture.cluster.lines(index).matches("uses changed certificates").count()
         };

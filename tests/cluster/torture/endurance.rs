@@ -1,4 +1,4 @@
-//! Endurance: runs clusters one after another for a given time, and keeps a journal.
+//! Endurance: runs clusters one after another for a given time.
 //!
 //! The previous release bootstraps each cluster. Its servers are upgraded and downgraded, begin to
 //! use certificates, endure each fault, and are replaced, always under the same load. Then the
@@ -6,20 +6,14 @@
 //! continue with a backup.
 //!
 //! A cluster lives for a quarter of an hour, because its checks need the whole history in memory.
-//! An interrupted run loses no more than this time.
 
 use super::faults::FaultSchedule;
-use super::journal::Journal;
-use super::{CheckedHistory, Torture, number, setting};
+use super::{Torture, number, setting};
 use crate::backups::{assert_equal_data, backup, restore};
 use crate::harness::HARNESS;
-use crate::recordings::audit_report;
 use crate::replacements::replace;
 use quorate_kv::resp;
 use quorate_support::wait_until;
-use serde_json::{Value, json};
-use std::fs;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
@@ -30,37 +24,20 @@ const LIFE: u64 = 15;
 /// The number of faults between two renewals of all certificates.
 const RENEWAL: u32 = 8;
 
-/// The time between two samples, if nothing happens.
-const INTERVAL: Duration = Duration::from_secs(5);
-
 #[test]
 #[ignore = "runs for any time: cargo xtask endurance"]
 fn endurance_of_any_length() {
     let (minutes, first) = (number("QUORATE_MINUTES"), number("QUORATE_SEED"));
     let previous = setting("QUORATE_PREVIOUS");
-    let journal = Journal::open(Path::new(&setting("QUORATE_JOURNAL")));
     let lives = minutes.div_ceil(LIFE);
     let length = Duration::from_secs(60 * minutes / lives);
-    for seed in first..first + lives {
-        journal.write("begin", json!({ "cluster": seed }));
-        let live = || live(seed, length, Path::new(&previous), &journal);
-        match catch_unwind(AssertUnwindSafe(live)) {
-            Ok(result) => journal.write("end", result),
-            Err(panic) => {
-                let text = panic.downcast_ref::<String>().map(String::as_str);
-                let text = text.or(panic.downcast_ref::<&str>().copied());
-                journal
-                    .write("end", json!({ "failure": text.unwrap_or("a panic without a text") }));
-                resume_unwind(panic);
-            }
-        }
-    }
+    (first..first + lives).for_each(|seed| live(seed, length, Path::new(&previous)));
     println!("ENDURANCE PASSED: {lives} clusters");
 }
 
-/// Runs one cluster from its bootstrap to its backup. Returns the results for the journal.
-fn live(seed: u64, length: Duration, previous: &Path, journal: &Journal) -> Value {
-    let mut torture = Torture::begin(seed, Some(previous), Some(journal.clone()));
+/// Runs one cluster from its bootstrap to its backup.
+fn live(seed: u64, length: Duration, previous: &Path) {
+    let mut torture = Torture::begin(seed, Some(previous));
     torture.upgrade(previous);
     torture.begin_tls();
     let mut schedule = FaultSchedule::new(torture.small_disk.is_some());
@@ -69,48 +46,25 @@ fn live(seed: u64, length: Duration, previous: &Path, journal: &Journal) -> Valu
         if fault.is_multiple_of(RENEWAL) {
             torture.renew_certificates();
         }
-        torture.rest_until(length * fault / schedule.len());
+        // The load continues without faults.
+        thread::sleep((length * fault / schedule.len()).saturating_sub(torture.start.elapsed()));
     }
     torture.replace_all();
-    let CheckedHistory { operations, unknown, kept } = torture.check_history();
+    let history = torture.check_history();
     torture.wait_for_expiries();
     let data = assert_equal_data(&torture.cluster, &torture.members);
     let file = torture.cluster.directory.with_file_name("endurance.backup");
     backup(&torture.cluster, torture.members[0], &file);
-    torture.kill_all();
-    let report = audit_report(&torture.cluster);
-    let steps = report["servers"].as_array().into_iter().flatten();
-    let steps: u64 = steps.filter_map(|server| server["inputs"].as_u64()).sum();
-    let result = json!({
-        "operations": operations,
-        "unknown": unknown,
-        "kept": kept,
-        "faults": torture.rounds,
-        "recovery": torture.longest.as_secs_f64(),
-        "audit": report["verdict"],
-        "steps": steps,
-    });
-    let _ = fs::remove_dir_all(&torture.cluster.directory);
     // Only one cluster runs at a time.
-    drop(torture);
-    journal.event("backups", "restore the backup in a new cluster");
+    torture.audit(history);
     let mut restored = HARNESS.with_failover().prepare("endurance_restored", 3, &[]);
     (0..3).for_each(|index| restore(&restored, index, &file));
     (0..3).for_each(|index| restored.start_server(index, &[]));
     restored.leader();
     assert!(assert_equal_data(&restored, &[0, 1, 2]) == data, "the backup has other data");
-    result
 }
 
 impl Torture {
-    /// Lets the load run without faults until this time after the start.
-    fn rest_until(&self, end: Duration) {
-        while let Some(rest) = end.checked_sub(self.start.elapsed()) {
-            thread::sleep(rest.min(INTERVAL));
-            self.sample();
-        }
-    }
-
     /// Waits until no key has a deadline, so that the data no longer changes.
     fn wait_for_expiries(&self) {
         for index in self.members {
@@ -129,7 +83,7 @@ impl Torture {
         for place in 0..3 {
             let old = self.members[place];
             let (is_dead, state) = if place == 1 { (false, "running") } else { (true, "dead") };
-            self.say("members", &format!("replace n{}, which is {state}", old + 1));
+            self.say(&format!("replace n{}, which is {state}", old + 1));
             let new = self.cluster.ports.len();
             self.certify(new..new + 1);
             let load = self.load.as_ref().expect("a running load");

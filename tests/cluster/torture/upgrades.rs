@@ -25,7 +25,7 @@ const AGAIN: [&str; 2] = ["TRYAGAIN", "INDOUBT"];
 #[ignore = "needs the program of the previous release: cargo xtask upgrade"]
 fn servers_are_upgraded_and_downgraded_under_load() {
     let previous = setting("QUORATE_PREVIOUS");
-    let mut torture = Torture::begin(1, Some(Path::new(&previous)), None);
+    let mut torture = Torture::begin(1, Some(Path::new(&previous)));
     torture.upgrade(Path::new(&previous));
     torture.end();
     commands_check_who_answers("who_answered", Some(Path::new(&previous)));
@@ -258,7 +258,7 @@ impl Torture {
         sessions: &mut Vec<i64>,
     ) {
         for index in 0..3 {
-            self.say("upgrades", &format!("{what} n{}", index + 1));
+            self.say(&format!("{what} n{}", index + 1));
             self.cluster.stop(index);
             match program {
                 Some(program) => self.cluster.programs.insert(index, program.to_owned()),

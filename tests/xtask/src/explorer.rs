@@ -5,7 +5,7 @@ use crate::programs::{CARGO, CHROMIUM, NODE, PLAYWRIGHT, WEB_ASSEMBLY};
 use crate::step::{Step, Work};
 
 /// Runs node with the arguments in `$0`, beside copies of the tests and their libraries.
-const NODE_SCRIPT: &str = "cp tests/browser/*.js target/browser && \
+pub(crate) const NODE_SCRIPT: &str = "cp tests/browser/*.js target/browser && \
                            CHROMIUM=$(command -v chromium) node $0";
 
 const ENVIRONMENT: &[(&str, &str)] =

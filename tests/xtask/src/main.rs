@@ -6,12 +6,11 @@
 mod alerts;
 mod api;
 mod artifacts;
-mod bench;
+mod book;
 mod commands;
 mod coq;
 mod coverage;
 mod cross_check;
-mod endurance;
 mod explorer;
 mod fuzz;
 mod install;
@@ -25,6 +24,7 @@ mod programs;
 mod proofs;
 mod readers;
 mod release;
+mod replaced;
 mod reproduce;
 mod step;
 mod steps;
@@ -42,21 +42,19 @@ const USAGE: &str = "\
 Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask install [STEP...]
        cargo xtask mutants [NAME...]
-       cargo xtask bench [NAME...]
-       cargo xtask bench-check [PART...]
-       cargo xtask bench-processes [MODEL...]
-       cargo xtask bench-cluster [compare OLD NEW] [PART...]
        cargo xtask models [NAME...]
        cargo xtask compare [MODEL...]
-       cargo xtask reproduce [RESULT...] [--again] [--update]
+       cargo xtask reproduce NAME... [--megabytes N] [--minutes N]
+       cargo xtask reproduce binaries OLD NEW [PART...]
        cargo xtask coverage
        cargo xtask torture [--minutes N] [--seed S] [--memory]
        cargo xtask upgrade
-       cargo xtask endurance [--minutes N] [--continue]
+       cargo xtask endurance [--minutes N] [--seed S]
        cargo xtask fuzz [TARGET...] [--minutes N]
        cargo xtask proofs
        cargo xtask cross-check [--refuted N] [--seed S] [--prover FILE]
        cargo xtask page
+       cargo xtask book
        cargo xtask picture
        cargo xtask package
        cargo xtask archive
@@ -67,36 +65,25 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                and skips what has passed since the last edit, unless --again is given
   install      installs the system packages and Rust components for all steps, or the named ones
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
-  bench        runs all benchmarks, or the named ones
-  bench-check  measures the exhaustive check, with stateright as a reference; parts: largest,
-               searches, deep, rates, invariants
-  bench-processes
-               compares a check in two processes with one in one process; with models or `all`,
-               checks their numbers of states with 1, 2 and 4 processes
-  bench-cluster
-               measures three servers on this machine, beside etcd and Redis; parts: load,
-               failover, in minutes; or by name: tls, embedding, waiters, snapshots, endurance; or
-               compares two binaries of quorate in alternating pairs; parts: set, get, million, limited,
-               failover, memory
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
-  reproduce    lists the published results, or measures `all` or some of them and compares them with
-               the documents; continues an interrupted run, or measures --again; --update writes the
-               new numbers into the documents
+  reproduce    measures and prints the figures of MEASUREMENTS.md: all, or load, failover, tls,
+               embedding, waiters, snapshots, searches, replay, trace; endurance writes for 90
+               minutes; binaries compares two builds of quorate; tests/bench/README.md has the methods
   coverage     finds the lines of the protocol that the quick checks do not run; models/unreached.txt
                must explain them; minutes
   torture      injects faults into three servers under load; default: 5 minutes, seed 1;
                --memory gives them a memory limit and greedy clients
   upgrade      upgrades and downgrades servers under load; tests/previous_release names the commit of
                the previous release, which is built first
-  endurance    combines faults, upgrades, replaced servers and backups, and prints the sums and
-               the verdict; default: 90 minutes; --continue adds to the last journal
+  endurance    combines faults, upgrades, replaced servers and backups; default: 90 minutes, seed 1
   fuzz         runs the fuzzer; default: all targets, 10 minutes each
   proofs       proves the protocol with five seeds of z3; minutes
   cross-check  tries generated mutants of the core until the model checker has refuted N of them;
                the proof of the core must prove none of these; default: 60, seed 1; continues an
                interrupted run; --prover names an existing build of the proof; needs cargo-mutants
   page         makes target/page/index.html: the explorer without a server, as one file
+  book         makes target/page/book: the guide with a search; fetches mdBook
   picture      makes the pictures of the README, with Chromium and node
   package      installs the command from the packages of all crates; minutes
   archive      makes target/archive/quorate-VERSION-TARGET.tar.gz: the command for this system
@@ -106,12 +93,12 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
 Exit code: 0 all passed; 1 a failure; 3 no failure, but a program is missing; 64 usage error.
 ";
 
-const COMMANDS: &str = "test, install, mutants, bench, bench-check, bench-processes, bench-cluster, \
-     models, compare, reproduce, coverage, torture, upgrade, endurance, fuzz, proofs, cross-check, \
-     page, picture, package, archive, notes";
+const COMMANDS: &str = "test, install, mutants, models, compare, reproduce, coverage, torture, \
+     upgrade, endurance, fuzz, proofs, cross-check, page, book, picture, package, archive, notes";
 
 /// The commands without arguments.
-const ALONE: [&str; 7] = ["coverage", "upgrade", "proofs", "page", "picture", "package", "archive"];
+const ALONE: [&str; 8] =
+    ["coverage", "upgrade", "proofs", "page", "book", "picture", "package", "archive"];
 
 /// The exit code of a usage error.
 const USAGE_ERROR: u8 = 64;
@@ -123,18 +110,19 @@ fn main() -> ExitCode {
 
 /// Runs one command and returns its exit code.
 fn run(arguments: &[String]) -> u8 {
+    if let Some(advice) = replaced::advice(arguments) {
+        eprintln!("{advice}");
+        return USAGE_ERROR;
+    }
     match arguments.split_first() {
         Some((command, names)) if command == "test" => test_command::run(names),
         Some((command, names)) if command == "install" => test_command::install(names),
         Some((command, names)) if command == "mutants" => mutants::run(names),
-        Some((command, names)) if command == "bench" => bench::run(names),
-        Some((command, parts)) if command == "bench-check" => bench::check(parts),
-        Some((command, models)) if command == "bench-processes" => bench::processes(models),
-        Some((command, options)) if command == "bench-cluster" => bench::cluster(options),
         Some((command, [])) if command == "coverage" => coverage::run(),
         Some((command, [])) if command == "upgrade" => previous::upgrade().report(),
         Some((command, [])) if command == "proofs" => proofs::run(),
         Some((command, [])) if command == "page" => explorer::PAGE.run().report(),
+        Some((command, [])) if command == "book" => book::BOOK.run().report(),
         Some((command, [])) if command == "picture" => explorer::PICTURE.run().report(),
         Some((command, [])) if command == "package" => release::PACKAGE.run().report(),
         Some((command, [])) if command == "archive" => release::ARCHIVE.run().report(),
@@ -143,11 +131,11 @@ fn run(arguments: &[String]) -> u8 {
             eprintln!("{command}: {:?}; expected no arguments", names.join(" "));
             USAGE_ERROR
         }
-        Some((command, names)) if command == "models" => bench::models(names),
-        Some((command, names)) if command == "compare" => bench::compare(names),
+        Some((command, names)) if command == "models" => reproduce::models(names),
+        Some((command, names)) if command == "compare" => reproduce::compare(names),
         Some((command, arguments)) if command == "reproduce" => reproduce::run(arguments),
         Some((command, arguments)) if command == "torture" => torture::run(arguments),
-        Some((command, arguments)) if command == "endurance" => endurance::run(arguments),
+        Some((command, arguments)) if command == "endurance" => torture::endurance(arguments),
         Some((command, arguments)) if command == "fuzz" => fuzz::run(arguments),
         Some((command, arguments)) if command == "cross-check" => cross_check::run(arguments),
         Some((command, [])) if command == "help" || command == "--help" => {
@@ -197,9 +185,9 @@ mod tests {
             "cross-check --prover",
             "page x",
             "picture x",
-            "reproduce no_such_result",
+            "book x",
+            "bench",
             "reproduce models/no_such_model",
-            "reproduce all --agian",
             "package x",
             "archive x",
             "notes",

@@ -28,7 +28,6 @@ use crate::USAGE_ERROR;
 use crate::commands::forget_package;
 use crate::passed::Passed;
 use crate::programs::{CARGO, GIT};
-use crate::reproduce::prints_rows;
 use crate::tally::{NotRun, Tally};
 use crate::workspace_root;
 use matrix::{CheckResult, MutationResult};
@@ -103,7 +102,7 @@ const POSSIBILITIES: [&str; 2] = ["Recoverability", "TransferCompletes"];
 const SAMPLE: [&str; 1] = ["acknowledge_before_durable"];
 
 /// `cargo xtask mutants [NAME...]`: runs the named mutations, or all of them, and updates the kill
-/// matrix, or prints its rows for `cargo xtask reproduce`. Returns the exit code.
+/// matrix. Returns the exit code.
 pub(crate) fn run(wanted: &[String]) -> u8 {
     let patches = match patch::read_all(&workspace_root().join(FOLDER)) {
         Ok(patches) => patches,
@@ -117,7 +116,7 @@ pub(crate) fn run(wanted: &[String]) -> u8 {
     let is_wanted = |patch: &&Patch| wanted.is_empty() || wanted.contains(&patch.name);
     let chosen: Vec<&Patch> = patches.iter().filter(is_wanted).collect();
     let (mut tally, rows) = run_patches("mutations", &chosen, &BUILDS, &Passed::default());
-    if !rows.is_empty() && !prints_rows() {
+    if !rows.is_empty() {
         let page = workspace_root().join(FOLDER).join(PAGE);
         match matrix::write(&page, &rows, &patches) {
             Ok(()) => println!("updated {}", page.display()),
@@ -251,11 +250,6 @@ impl Runner {
         }
         if let (Ok(_), Some(why)) = (&result, patch.why_not_killed()) {
             println!("   {why}");
-        }
-        if prints_rows()
-            && let Ok(result) = &result
-        {
-            println!("{}", matrix::line(patch, Some(result)));
         }
         result.ok()
     }

@@ -1,4 +1,4 @@
-//! Numbers, as the summaries of endurance and fuzzing show them.
+//! Numbers, as the summary of fuzzing shows them.
 
 /// Returns a whole number with commas.
 pub(crate) fn grouped(number: f64) -> String {

@@ -189,6 +189,16 @@ pub(crate) const SEMVER_CHECKS: Program = Program {
               cargo install --locked --root target/tools cargo-semver-checks@0.51.0",
 };
 
+/// Builds the book. Optimising it would take far longer than its work.
+pub(crate) const MDBOOK: Program = Program {
+    name: "mdBook",
+    probe: &["sh", "-c", "target/tools/bin/mdbook --version | grep -F v0.5.4"],
+    package: None,
+    install: "CARGO_PROFILE_RELEASE_OPT_LEVEL=0 CARGO_PROFILE_RELEASE_LTO=off \
+              cargo install --locked --root target/tools mdbook@0.5.4 \
+              --no-default-features --features search",
+};
+
 /// The standard library for programs in WebAssembly.
 pub(crate) const WEB_ASSEMBLY: Program = Program {
     name: "the Rust target wasm32-wasip1",

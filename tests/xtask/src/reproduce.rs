@@ -1,96 +1,46 @@
-//! `cargo xtask reproduce`: measures published results again, and compares them.
-//!
-//! The documents list the results and their tolerances. The command of a result prints its rows as
-//! they stand in the document, so one comparison fits all of them. Measured rows are kept until the
-//! code changes, and an interrupted run continues after them.
+//! `cargo xtask reproduce`, `models` and `compare`: measurements in release mode. They are no tests.
 
-mod document;
-mod job;
-mod record;
-mod results;
-
-use crate::tally::Tally;
-use crate::version::{CODE, version};
+use crate::commands::forget_package;
 use crate::{USAGE_ERROR, workspace_root};
-use job::{Job, in_words};
-use results::{Published, RESULTS};
+use std::process::Command;
 
-pub(crate) use document::prints_rows;
+/// The program that measures. Its arguments follow.
+const BENCH: &[&str] = &["--package", "quorate-bench", "--features=etcd", "--"];
 
-/// The option that forgets the measured rows.
-const AGAIN: &str = "--again";
-/// The option that writes measured rows into the documents.
-const UPDATE: &str = "--update";
+/// Compares the modes of the exhaustive check. The names of models follow.
+const COMPARE: &[&str] = &["--package", "quorate-models", "--example", "compare", "--"];
 
-/// Lists all results, or measures the named ones. Returns the exit code: 1 if a number has left its
-/// tolerance, 3 if a program is missing, and 64 for an unknown name or option.
+/// The exit code of a benchmark that could not measure all figures.
+const NOT_RUN: u8 = 3;
+
+/// `cargo xtask reproduce`: runs the named benchmarks, and prints their figures. Returns the exit code.
 pub(crate) fn run(arguments: &[String]) -> u8 {
-    let (options, names): (Vec<&str>, Vec<&str>) =
-        arguments.iter().map(String::as_str).partition(|word| word.starts_with('-'));
-    let version = version("reproduce", &workspace_root(), CODE);
-    let known = version.as_deref().unwrap_or_default();
-    let folder = workspace_root().join("target").join("reproduce");
-    let jobs = RESULTS.iter().map(|result| Job::read(result, &folder, known));
-    let mut jobs: Vec<Job> = match jobs.collect() {
-        Ok(jobs) => jobs,
-        Err(why) => {
-            eprintln!("{why}");
-            return 1;
-        }
-    };
-    if let Err(why) = check_arguments(&options, &names, &jobs) {
-        eprintln!("{why}");
-        return USAGE_ERROR;
-    }
-    if names.is_empty() {
-        println!("{}", list(&jobs));
-        return 0;
-    }
-    let tally = match version {
-        Ok(_) => {
-            jobs.iter_mut().for_each(|job| job.choose(&names, options.contains(&AGAIN)));
-            measure(&mut jobs, options.contains(&UPDATE))
-        }
-        Err(not_run) => Tally { not_run: vec![not_run], ..Tally::default() },
-    };
-    println!("{}", tally.summary());
-    tally.exit_code()
+    run_release(BENCH, arguments)
 }
 
-fn check_arguments(options: &[&str], names: &[&str], jobs: &[Job]) -> Result<(), String> {
-    if let Some(option) = options.iter().find(|option| ![AGAIN, UPDATE].contains(*option)) {
-        return Err(format!("option: {option:?}; expected {AGAIN} or {UPDATE}"));
-    }
-    match names.iter().find(|name| !jobs.iter().any(|job| job.has(name))) {
-        None => Ok(()),
-        Some(name) => {
-            let known = RESULTS.iter().map(|result| result.name).collect::<Vec<_>>().join(", ");
-            Err(format!("result: {name:?}; expected all, {known}, or a row such as models/small"))
+/// `cargo xtask models`: measures the named models, or all of them, and writes `models/README.md`.
+/// Returns the exit code.
+pub(crate) fn models(names: &[String]) -> u8 {
+    run_release(&[BENCH, &["--models"]].concat(), names)
+}
+
+/// `cargo xtask compare`: compares both modes of the exhaustive check. Returns the exit code: 1 if
+/// they reach different states.
+pub(crate) fn compare(names: &[String]) -> u8 {
+    run_release(COMPARE, names)
+}
+
+fn run_release(program: &[&str], arguments: &[String]) -> u8 {
+    let mut command = Command::new("cargo");
+    command.args(["run", "--quiet", "--release", "--locked"]).args(program).args(arguments);
+    forget_package(&mut command);
+    match command.current_dir(workspace_root()).status().map(|status| status.code()) {
+        Ok(Some(0)) => 0,
+        Ok(Some(code)) if [USAGE_ERROR, NOT_RUN].map(i32::from).contains(&code) => code as u8,
+        Ok(_) => 1,
+        Err(error) => {
+            eprintln!("cargo: {error}");
+            1
         }
     }
 }
-
-/// Returns a table of the results with their expected time.
-fn list(jobs: &[Job]) -> String {
-    let mut out = format!("{:<10} {:>10}  {:<10}  document\n", "result", "time left", "measured");
-    for job in jobs {
-        let Published { name, document, .. } = job.published;
-        let (time, measured) = (in_words(job.minutes_left()), job.progress());
-        out += &format!("{name:<10} {time:>10}  {measured:<10}  {document}\n");
-    }
-    out + "\nTo measure them: cargo xtask reproduce all, or some names"
-}
-
-/// Measures missing rows, and compares all rows with the documents or writes them there.
-fn measure(jobs: &mut [Job], is_update: bool) -> Tally {
-    for index in 0..jobs.len() {
-        let later = jobs[index + 1..].iter().map(Job::minutes_left).sum();
-        jobs[index].measure(later);
-    }
-    let mut tally = Tally::default();
-    jobs.iter_mut().for_each(|job| tally.add(job.compare(is_update)));
-    tally
-}
-
-#[cfg(test)]
-mod tests;

@@ -6,7 +6,7 @@ use crate::programs::{
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
-use crate::{alerts, api, coq, explorer, mutants, previous, proofs, readers, test_programs};
+use crate::{alerts, api, book, coq, explorer, mutants, previous, proofs, readers, test_programs};
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
 const LINT_FOLDER: (&str, &str) = ("CARGO_TARGET_DIR", "target/clippy");
@@ -300,6 +300,7 @@ pub(crate) const CI: &[Step] = &[
     alerts::STEP,
     explorer::BROWSER,
     explorer::STANDALONE,
+    book::STEP,
     Step { name: "proofs", needs: &[CARGO, Z3, CVC5], work: Work::Jobs(proofs::LINES) },
     Step { name: "coq", needs: &[COQ], work: Work::Call(coq::run) },
     Step { name: "core-proof", needs: &[CARGO, Z3], work: Work::Lines(proofs::OF_THE_CORE) },

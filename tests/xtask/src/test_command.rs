@@ -5,7 +5,7 @@ use crate::programs::WEB_ASSEMBLY;
 use crate::step::Step;
 use crate::steps::{self, CI, FULL, INDEPENDENT, QUICK};
 use crate::tally::Tally;
-use crate::version::{ALL_FILES, version};
+use crate::version::version;
 use crate::{USAGE_ERROR, install, workspace_root};
 use std::fmt::Write;
 use std::panic::resume_unwind;
@@ -84,8 +84,7 @@ impl Selection {
         if !self.resumes {
             return Ok(Passed::default());
         }
-        let current =
-            || version(ALL_OPTION, &workspace_root(), ALL_FILES).map_err(|not_run| not_run.why);
+        let current = || version(ALL_OPTION, &workspace_root()).map_err(|not_run| not_run.why);
         Passed::open(&workspace_root().join(PASSED), current, |part| self.keeps(part))
             .map_err(|error| format!("{PASSED}: {error}"))
     }

@@ -1,11 +1,12 @@
-//! `cargo xtask torture`: runs the fault injection of `tests/cluster` for any time and with any
-//! seed. The commands for upgrades and endurance run related tests in the same way.
+//! `cargo xtask torture` and `endurance`: run the fault injection of `tests/cluster` for any time and
+//! with any seed. The command for upgrades runs a related test in the same way.
 //!
 //! If this process may mount a small file system, the disk of one server also becomes full.
 
 use crate::programs::MOUNT;
 use crate::tally::{NotRun, Tally};
-use crate::{USAGE_ERROR, commands};
+use crate::{USAGE_ERROR, commands, previous};
+use std::path::PathBuf;
 use std::process::Command;
 
 /// Runs the test whose name follows.
@@ -23,9 +24,9 @@ struct Options {
     is_memory: bool,
 }
 
-/// Parses `--minutes N --seed S --memory`. The default is five minutes with seed 1.
-fn parse(arguments: &[String]) -> Result<Options, String> {
-    let mut options = Options { minutes: 5, seed: 1, is_memory: false };
+/// Parses `--minutes N --seed S --memory`. The default is these minutes with seed 1.
+fn parse(arguments: &[String], minutes: u64) -> Result<Options, String> {
+    let mut options = Options { minutes, seed: 1, is_memory: false };
     let mut arguments = arguments.iter();
     while let Some(flag) = arguments.next() {
         let value = match flag.as_str() {
@@ -50,14 +51,10 @@ fn parse(arguments: &[String]) -> Result<Options, String> {
 /// Runs the test. Returns the exit code: 1 after a failure, 3 if it passed without a small disk,
 /// and 64 for a usage error.
 pub(crate) fn run(arguments: &[String]) -> u8 {
-    let options = match parse(arguments) {
+    let Options { minutes, seed, is_memory } = match parse(arguments, 5) {
         Ok(options) => options,
-        Err(error) => {
-            eprintln!("{error}; try cargo xtask help");
-            return USAGE_ERROR;
-        }
+        Err(error) => return refuse(&error),
     };
-    let Options { minutes, seed, is_memory } = options;
     let settings = [("QUORATE_MINUTES", minutes.to_string()), ("QUORATE_SEED", seed.to_string())];
     let (test, flag) = match is_memory {
         true => ("memory::no_client_aborts_a_server_with_default_settings", " --memory"),
@@ -68,6 +65,30 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
         println!("to repeat: cargo xtask torture --minutes {minutes} --seed {seed}{flag}");
     }
     code
+}
+
+/// Runs clusters with faults, upgrades, new certificates, replaced servers and backups. Returns the
+/// same exit codes.
+pub(crate) fn endurance(arguments: &[String]) -> u8 {
+    let (minutes, seed) = match parse(arguments, 90) {
+        Ok(Options { minutes: minutes @ 1.., seed, is_memory: false }) => (minutes, seed),
+        Ok(_) => return refuse("endurance: expected --minutes N from 1, or --seed S"),
+        Err(error) => return refuse(&error),
+    };
+    let run = |program: PathBuf| {
+        let settings = [
+            ("QUORATE_MINUTES", minutes.to_string()),
+            ("QUORATE_SEED", seed.to_string()),
+            (previous::PROGRAM, program.display().to_string()),
+        ];
+        run_test("endurance::endurance_of_any_length", &settings)
+    };
+    previous::build("endurance").map_or_else(|failure| failure, run).report()
+}
+
+fn refuse(error: &str) -> u8 {
+    eprintln!("{error}; try cargo xtask help");
+    USAGE_ERROR
 }
 
 /// Runs a test with these environment variables.
@@ -114,8 +135,8 @@ mod tests {
 
     #[test]
     fn options_are_parsed_in_any_order() {
-        let options = |line: &str| parse(&line.split(' ').map(String::from).collect::<Vec<_>>());
-        assert_eq!(parse(&[]), Ok(Options { minutes: 5, seed: 1, is_memory: false }));
+        let options = |line: &str| parse(&line.split(' ').map(String::from).collect::<Vec<_>>(), 5);
+        assert_eq!(parse(&[], 5), Ok(Options { minutes: 5, seed: 1, is_memory: false }));
         assert_eq!(
             options("--seed 7 --memory --minutes 30"),
             Ok(Options { minutes: 30, seed: 7, is_memory: true })

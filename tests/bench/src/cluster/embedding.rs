@@ -132,7 +132,7 @@ impl Drop for Replicas {
     }
 }
 
-pub(super) fn measure(directory: &Path, summary: &mut Summary) {
+pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     summary.add("embedding", rounds(directory).map(|rounds| figures(&rounds)));
 }
 

@@ -14,7 +14,7 @@ const LINES: u32 = 90;
 const GROWTH: f64 = 1.1;
 
 /// Fills three servers, and writes for the given time.
-pub(super) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
+pub(crate) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
     let measured = start(directory, scale.data())
         .and_then(|servers| run(Watch::connect(&servers, scale.data())?, scale));
     let figures = measured.map(|(disk, growth)| {

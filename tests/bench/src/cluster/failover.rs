@@ -35,7 +35,7 @@ pub(super) enum Fault {
 }
 
 /// Measures each fault on new servers.
-pub(super) fn measure(directory: &Path, summary: &mut Summary) {
+pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     let default = Options::default();
     let short_timeouts = Options { has_short_timeouts: true, ..default };
     let proxies = Options { has_proxies: true, ..default };

@@ -4,22 +4,12 @@ use super::load::{Latencies, Operation, Sample};
 use super::rounds::{CLIENTS, Rounds};
 use super::servers::System;
 use crate::figure::{Figure, Goal};
-use crate::numbers::two_digits;
 use std::fmt::Write as _;
 
 /// The median latency of writes by one client, in milliseconds.
 const SET_LATENCY: Goal = Goal::at_most(0.45).by_median();
 /// The writes of 64 clients, in thousands per second.
 const SET_RATE: Goal = Goal::at_least(25.0).by_median();
-
-/// A value of a load, with its name and unit.
-type Quantity = (&'static str, &'static str, fn(&Latencies) -> f64);
-
-const QUANTITIES: [Quantity; 3] = [
-    ("rate", "k/s", Latencies::rate),
-    ("p50", "ms", |latencies| latencies.percentile(50)),
-    ("p99", "ms", |latencies| latencies.percentile(99)),
-];
 
 /// A row of a table: the rounds of one system, or of disks alone.
 struct Row<'a> {
@@ -90,29 +80,6 @@ impl Rounds {
                 let (name, rate, costs) = (row.name, median(rates), row.costs);
                 let _ =
                     writeln!(out, "  {name:<16}{rate:>9.1}{range:>19}{p50:>9.2}{p99:>9.2}{costs}");
-            }
-        }
-        out
-    }
-
-    /// Returns the rows of MEASUREMENTS.md: medians with a column for each number of clients.
-    pub(super) fn document(&self) -> String {
-        let mut out = String::new();
-        for operation in [Operation::Set, Operation::Get] {
-            let columns = [0, 1, 2].map(|clients| self.rows(operation, clients));
-            let mut write = |label: String, unit: &str, values: &dyn Fn(&[Row<'_>]) -> Vec<f64>| {
-                let cell = |rows: &Vec<_>| format!("{} {unit}", two_digits(median(values(rows))));
-                let cells = columns.each_ref().map(cell).join(" | ");
-                let _ = writeln!(out, "| {}, {label} | {cells} |", name_of(operation));
-            };
-            for (index, Row { name, .. }) in columns[0].iter().enumerate() {
-                for (what, unit, value) in QUANTITIES {
-                    write(format!("{name}: {what}"), unit, &|rows| rows[index].values(value));
-                }
-                if index > 0 && columns[0][0].name == System::Quorate.name() {
-                    let label = format!("quorate / {name}: rate");
-                    write(label, "x", &|rows| rows[0].relative_to(&rows[index]));
-                }
             }
         }
         out
@@ -244,15 +211,5 @@ mod tests {
             "disks alone 80.0 80.0 to 80.0 1.00 1.00"
         );
         assert!(!tables.split("GET, 1 client").nth(1).expect("a title").contains("disks alone"));
-    }
-
-    #[test]
-    fn documents_have_a_column_for_each_number_of_clients() {
-        let document = rounds([20_000, 40_000], [40_000, 50_000]).document();
-        let rows: Vec<&str> = document.lines().collect();
-        assert_eq!(rows[0], "| SET, quorate: rate | 40 k/s | 40 k/s | 40 k/s |");
-        assert_eq!(rows[6], "| SET, quorate / redis: rate | 0.80 x | 0.80 x | 0.80 x |");
-        assert_eq!(rows[8], "| SET, disks alone: p50 | 1.0 ms | 1.0 ms | 1.0 ms |");
-        assert_eq!(rows.len(), 3 * (3 + 2) + (2 + 1));
     }
 }

@@ -30,7 +30,7 @@ const PARTS: [(&str, Part); 4] = [
 ];
 
 /// Fills three servers, and measures all parts on them.
-pub(super) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
+pub(crate) fn measure(directory: &Path, scale: Scale, summary: &mut Summary) {
     match start(directory, scale.data()) {
         Ok(mut servers) => {
             for (name, part) in PARTS {

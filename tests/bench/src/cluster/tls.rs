@@ -16,7 +16,7 @@ const CLIENTS: usize = 64;
 const ROUNDS: usize = 10;
 const TIME: Duration = Duration::from_millis(1_500);
 
-pub(super) fn measure(directory: &Path, summary: &mut Summary) {
+pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     summary.add("tls", rounds(directory).map(|rounds| figures(&rounds)));
 }
 

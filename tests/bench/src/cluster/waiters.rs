@@ -16,7 +16,7 @@ const CHANGES: u64 = 21;
 /// The time of a load. It includes two of the checks that each waiter makes once a second.
 const TIME: Until = Until::Time(Duration::from_secs(2));
 
-pub(super) fn measure(directory: &Path, summary: &mut Summary) {
+pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     summary.add("waiters", figures(directory));
 }
 

@@ -14,9 +14,9 @@ const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The size of the data, and the duration of the endurance test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Scale {
-    pub(super) megabytes: usize,
-    pub(super) minutes: u64,
+pub(crate) struct Scale {
+    pub(crate) megabytes: usize,
+    pub(crate) minutes: u64,
 }
 
 impl Scale {

@@ -182,7 +182,7 @@ pub(crate) fn page(
 }
 
 /// Returns the row of a mutation in the page.
-pub(crate) fn line(patch: &Patch, result: Option<&MutationResult>) -> String {
+fn line(patch: &Patch, result: Option<&MutationResult>) -> String {
     let cells = &row(patch, result)[FROM_PATCH..in_page(header(patch)).len()];
     format!("{}{} |", row_begin(patch), cells.join(" | "))
 }

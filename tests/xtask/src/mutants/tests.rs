@@ -358,3 +358,25 @@ fn only_patches_that_fail_alone_are_broken() {
     assert_eq!(never, Err("without a patch: error".into()));
     fs::remove_dir_all(folder).unwrap();
 }
+
+/// Each bug in the table of properties is found by a property of its row.
+#[test]
+fn mutations_in_the_table_of_properties_violate_them() {
+    fn cells(line: &str) -> Option<Vec<&str>> {
+        Some(line.strip_prefix('|')?.strip_suffix('|')?.split('|').map(str::trim).collect())
+    }
+    let read = |page: &str| std::fs::read_to_string(crate::workspace_root().join(page)).unwrap();
+    let (properties, mutations) = (read("ASSURANCE.md"), read("models/mutants/README.md"));
+    let mut count = 0;
+    for row in properties.lines().filter_map(cells) {
+        let [names, .., mutants] = row[..] else { continue };
+        for mutant in mutants.split('`').skip(1).step_by(2).filter(|_| row.len() == 6) {
+            let found = mutations.lines().find(|line| line.starts_with(&format!("| [`{mutant}`]")));
+            let found = found.and_then(cells).unwrap_or_else(|| panic!("no mutation {mutant}"));
+            let is_found = names.split(", ").any(|name| found[4..].contains(&name));
+            assert!(is_found, "{mutant}: violates {:?} instead of {names}", &found[4..]);
+            count += 1;
+        }
+    }
+    assert!(count > 10, "found only {count} mutations; the columns have changed");
+}
