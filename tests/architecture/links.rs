@@ -2,12 +2,6 @@
 
 use crate::source::{File, line_of};
 
-/// The prefixes of absolute links into this repository.
-const REPOSITORY: [&str; 2] = [
-    "https://github.com/quorate/quorate/blob/main/",
-    "https://github.com/quorate/quorate/tree/main/",
-];
-
 /// Checks the links of all pages. `exists` says whether there is a file or folder at a path.
 pub(crate) fn check(pages: &[File], exists: impl Fn(&str) -> bool) -> Vec<String> {
     let mut complaints = Vec::new();
@@ -34,12 +28,11 @@ fn check_link(
     exists: impl Fn(&str) -> bool,
 ) -> Option<String> {
     let (target, anchor) = link.split_once('#').unwrap_or((link, ""));
-    let path = match REPOSITORY.iter().find_map(|prefix| target.strip_prefix(prefix)) {
-        Some(path) => resolve("", path),
+    let path = match target {
         // Other sites, and rustdoc paths such as `crate::guide`.
-        None if target.contains(':') => return None,
-        None if target.is_empty() => Some(from.to_owned()),
-        None => resolve(from, target),
+        _ if target.contains(':') => return None,
+        "" => Some(from.to_owned()),
+        _ => resolve(from, target),
     };
     let Some(path) = path.filter(|path| exists(path)) else {
         return Some("no such file; correct the link".into());
@@ -65,8 +58,7 @@ fn resolve(from: &str, target: &str) -> Option<String> {
     Some(parts.join("/"))
 }
 
-/// Returns the targets of inline links, reference definitions and bare links into the repository,
-/// with their positions.
+/// Returns the targets of inline links and reference definitions, with their positions.
 fn links(prose: &str) -> Vec<(usize, &str)> {
     let is_definition = |at: usize| {
         let line = prose[..at].rsplit('\n').next().unwrap_or_default().trim_start();
@@ -77,17 +69,9 @@ fn links(prose: &str) -> Vec<(usize, &str)> {
     let marked = inline.chain(definitions).map(|(at, mark)| {
         prose.len() - prose[at + mark.len()..].trim_start_matches([' ', '\n', '<']).len()
     });
-    let bare = REPOSITORY.iter().flat_map(|prefix| prose.match_indices(prefix)).map(|(at, _)| at);
-    let mut starts: Vec<usize> = marked.chain(bare).collect();
-    starts.sort_unstable();
-    starts.dedup();
-    let link = |at: usize| {
-        let link = prose[at..].split([' ', '\n', ')', '>', '"']).next().unwrap_or_default();
-        // A bare link can end a sentence.
-        let is_absolute = link.contains(':');
-        (at, if is_absolute { link.trim_end_matches(['.', ',', ';', ':']) } else { link })
-    };
-    starts.into_iter().map(link).collect()
+    let link =
+        |at: usize| (at, prose[at..].split([' ', '\n', ')', '>', '"']).next().unwrap_or_default());
+    marked.map(link).collect()
 }
 
 /// Returns the anchors that GitHub gives to the headings of a page.
@@ -161,8 +145,6 @@ fn broken_links_are_found() {
         "[x](#title)",
         "[x](../README.md#comment)",
         "[x](../README.md#title-2)",
-        "[x](https://github.com/quorate/quorate/blob/main/b.rs)",
-        "See https://github.com/quorate/quorate/blob/main/README.md#other.",
         "A lone ` here.\n\n[x](c.md) and `code`",
     ] {
         assert_eq!(complaints(bad).len(), 1, "{bad}: {:?}", complaints(bad));
@@ -177,7 +159,6 @@ fn working_links_and_code_are_accepted() {
         "[x](b.rs#L3), [y](./a.md), [z](../docs/) and [w](/README.md)",
         "[x]: ../README.md#set-and-so-on",
         "# Here\n[x](#here) [y](../README.md#title-1)",
-        "See https://github.com/quorate/quorate/blob/main/docs/b.rs.",
         "[x](https://example.org/c.md) [y](crate::guide)",
         "`[x](c.md)` and ``a ` [x](c.md)``\n````text\n```\n[x](c.md)\n````",
         "As in [x]: no definition.\n[^note]: A footnote.",

@@ -15,8 +15,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// The page of the manual that specifies the format.
-const FORMAT: &str =
-    concat!(env!("CARGO_PKG_REPOSITORY"), "/blob/main/src/guide/reference_traces.md");
+const FORMAT: &str = "src/guide/reference_traces.md";
 
 pub(crate) fn run(
     files: &[PathBuf],
