@@ -1,12 +1,12 @@
-//! Leader-follower replication (Raft): proved, exhaustively checked, and ready to run.
+//! Leader-follower replication (Raft): proved safe, model-checked within bounds, and ready to run.
 //!
 //! In each term, at most one server is leader. It alone takes client requests and replicates them.
 //! A write counts when a majority holds it durably. `quorate` is a reference implementation of this
 //! pattern: the protocol is one pure function, and model checker, simulation and real servers all
 //! call it.
 //!
-//! The [manual](guide) has guides and the reference. To read the code, begin with the
-//! [tour](guide::tour).
+//! The [manual](guide) has guides and the reference. Its links work in the repository, and in the
+//! book of `cargo xtask book`. To read the code, begin with the [tour](guide::tour).
 //!
 //! # Libraries
 //! This package is the command `quorate`. Without its feature `servers`, it only checks and proves
@@ -49,22 +49,12 @@ mod deprecated;
 pub use deprecated::*;
 
 /// Declares the module `guide`, with one submodule for each page in `src/guide`.
-///
-/// A page links to another with the label of its name, which it defines as `NAME.md` for GitHub.
-/// This macro defines each label again before the page, and in Markdown the first definition wins.
 macro_rules! guide {
     ($($page:ident,)*) => {
-        guide!(concat!(
-            "[README]: crate::guide\n",
-            $("[", stringify!($page), "]: crate::guide::", stringify!($page), "\n",)*
-            "\n",
-        ) => $($page)*);
-    };
-    ($links:expr => $($page:ident)*) => {
-        #[doc = concat!($links, include_str!("guide/README.md"))]
+        #[doc = include_str!("guide/README.md")]
         pub mod guide {
             $(
-                #[doc = concat!($links, include_str!(concat!("guide/", stringify!($page), ".md")))]
+                #[doc = include_str!(concat!("guide/", stringify!($page), ".md"))]
                 pub mod $page {}
             )*
         }

@@ -20,7 +20,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use verify::explore::FetchStatus;
 
-/// Leader-follower replication (Raft): proved, exhaustively checked, and ready to run
+/// Leader-follower replication (Raft): proved safe, model-checked within bounds, and ready to run
 #[derive(Parser)]
 #[command(name = "quorate", version, arg_required_else_help = true, max_term_width = 100)]
 #[command(args_override_self = true, after_help = EXIT_CODES)]

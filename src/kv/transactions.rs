@@ -4,7 +4,8 @@
 //! one log entry, is forwarded and retried like any write, and has no effect if the connection is
 //! lost before EXEC. A transaction without writes is one query.
 //!
-//! WATCH is a linearizable read of a mark for each key, which EXEC carries back.
+//! WATCH is a linearizable read of a *mark* for each key, which EXEC carries back. The mark lets
+//! the store tell whether the key has changed since: see `store::watches`.
 
 use crate::connection_state::{ConnectionState, Host};
 use crate::encoded::ListWriter;

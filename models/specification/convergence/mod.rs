@@ -18,6 +18,20 @@
 //! logs. The limits on timers make each infinite path fair, so a violation is simply a cycle. The
 //! same graph decides the temporal formulas of users.
 //!
+//! # Terms
+//! - A *start* is an initial state of this search: the servers of a reachable state of the model,
+//!   at the moment when the network becomes calm.
+//! - An *exchange* is the sequence of steps that one expired timer causes. It ends when no message
+//!   or write can finish any more. Each edge of the graph is an exchange.
+//! - A *world* is the state of the cluster between two exchanges, without its election timers. Each
+//!   node of the graph is a world together with the ages of these timers.
+//! - The *marks* of an exchange say which election timers it has started, and whether it counts
+//!   against the property.
+//! - A *trail* lists the steps of an exchange. It is recorded only to build a counterexample.
+//! - The *player* is the successor function: it runs the exchanges that can follow a world. Each
+//!   thread has its own.
+//! - A *place* is the index of a server in its cluster: 0 for n1.
+//!
 //! # Reading order
 //! `network`, `premises`, `starts`, `steps`, `world`, `graph`, `schedules`, `lasso`, `worker`, then
 //! `search`.

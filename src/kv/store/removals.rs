@@ -6,8 +6,8 @@
 //! record keeps only the greatest number.
 //!
 //! A WATCH that is older than this number must abort, and so would every retry of a slow client.
-//! The aborted transaction therefore *pins* its missing keys. They get rows that removals of other
-//! keys do not displace, so the retry is exact.
+//! The aborted transaction therefore [pins](super::watches) its missing keys, which makes the
+//! retry exact.
 
 use imbl::OrdMap;
 use std::mem;

@@ -2,10 +2,14 @@
 //!
 //! Comparing values would miss a key that changes and changes back, and watches in the replicated
 //! state would outlive their connections. So the store numbers its changes, and each key carries
-//! the number of its last one. WATCH returns a *mark* for each key, which EXEC carries back: the
-//! number of changes so far, and whether the key exists.
+//! the number of its last one. A *mark* is what WATCH has seen of a key: the number of the store's
+//! last change, and whether the key exists. The connection keeps the marks, and EXEC carries them
+//! back to the store.
 //!
-//! That is exact for an existing key. Only a missing key needs the record of [`Removals`].
+//! That is exact for an existing key. A missing key may have been created and removed meanwhile, so
+//! it needs the bounded record of [`Removals`]. A transaction aborts if that record no longer
+//! reaches back to its WATCH. It then *pins* its missing keys: they get rows in the record that
+//! removals of other keys do not displace, so that the retry does not abort for the same reason.
 //!
 //! If the keys are too large for EXEC, a [`Guard`] stands for a set of keys. Without a numbered
 //! change such a set can only shrink, so its size reveals each deletion and expiry.

@@ -101,7 +101,7 @@ fn describe(progress: &Progress, recorded: Option<u64>) -> String {
 }
 
 /// Describes the progress of a covering search. It has no estimate of the remaining time, because
-/// the number of kept states can fall.
+/// the number of stored states can fall.
 fn describe_covering(
     progress: &Progress,
     counts: &CoveringCounts,
@@ -112,7 +112,9 @@ fn describe_covering(
     let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
     let [kept, rate, sets] = [counts.greatest, rate as u64, counts.server_sets].map(grouped);
     let elapsed = seconds(progress.elapsed);
-    format!("{elapsed}: {kept}{of} states kept, {rate} a second, {sets} sets of servers{used}")
+    format!(
+        "{elapsed}: {kept}{of} states stored, {rate} a second, {sets} combinations of server states{used}"
+    )
 }
 
 /// Describes the progress of a calm search that has run for some time.

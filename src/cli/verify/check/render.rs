@@ -61,7 +61,7 @@ fn in_short(bounds: &Bounds) -> String {
 /// Says which count differs from the recorded one.
 pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
     let (what, found) = match outcome.changed_sets {
-        Some(sets) => ("sets of servers", sets),
+        Some(sets) => ("combinations of server states", sets),
         None => ("states", outcome.report.counts.distinct),
     };
     format!("{} {what} are recorded, not {}", grouped(recorded), grouped(found))
@@ -149,7 +149,7 @@ impl Finished<'_> {
             None => count(quorate_specification::PROPERTIES.len(), "property").replace("ys", "ies"),
         }];
         if let Some(sets) = self.outcome.report.recoveries {
-            checks.push(format!("recovery from {} sets of servers", grouped(sets)));
+            checks.push(format!("recovery from {} combinations of server states", grouped(sets)));
         }
         if self.outcome.report.exercised.is_some() {
             checks.push("refinement of the abstract protocol".to_owned());
@@ -166,7 +166,7 @@ impl Finished<'_> {
         let (distinct, generated) = (grouped(distinct), grouped(generated));
         if let Some(counts) = self.outcome.covering {
             let sets = grouped(counts.server_sets);
-            return format!("{distinct} kept{recorded}; {sets} sets of servers");
+            return format!("{distinct} stored{recorded}; {sets} combinations of server states");
         }
         let counts = format!("{distinct} distinct{recorded}; {generated} generated");
         match self.outcome.depth {
@@ -177,9 +177,8 @@ impl Finished<'_> {
 
     /// Explains which states a covering search does not count.
     fn skipped(&self) -> String {
-        let text = "states that differ from a kept one only by fewer messages in flight, or by \
-                    fewer remaining faults and requests; they can do nothing that the kept one \
-                    cannot";
+        let text = "each state that a stored one covers: it differs only by fewer messages in flight, \
+                    or by fewer remaining faults and requests, so nothing else can happen in it";
         self.outcome.covering.map_or_else(String::new, |_| line("skipped", text))
     }
 

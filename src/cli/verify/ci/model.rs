@@ -118,6 +118,10 @@ mod tests {
         let context = Context::new("", Duration::from_secs(600), &request, &Stopper::default());
         let outcome = run(&model, &context);
         assert_eq!((outcome.kind, outcome.verdict), (Kind::Failed, "COUNT CHANGED"));
-        assert!(outcome.details.starts_with("7,829 sets of servers are recorded, not 4\n"));
+        assert!(
+            outcome
+                .details
+                .starts_with("7,829 combinations of server states are recorded, not 4\n")
+        );
     }
 }

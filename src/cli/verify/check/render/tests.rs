@@ -80,7 +80,8 @@ fn wrong_recorded_sets_of_servers_fail_the_check() {
     let bounds = Bounds { servers: 1, ..Bounds::LEAST };
     let line = "shipped-small --search dfs";
     let found = checked(line, &Named { bounds, required: &[], ..*model(line) });
-    let verdict = "COUNT CHANGED: no violation, but 7,829 sets of servers are recorded, not 4";
+    let verdict =
+        "COUNT CHANGED: no violation, but 7,829 combinations of server states are recorded, not 4";
     assert_eq!(found.verdict, verdict);
     assert_eq!(found.json["verdict"], "count changed");
 }
