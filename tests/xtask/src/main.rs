@@ -11,6 +11,7 @@ mod commands;
 mod coq;
 mod coverage;
 mod cross_check;
+mod endurance;
 mod explorer;
 mod fuzz;
 mod install;
@@ -135,7 +136,7 @@ fn run(arguments: &[String]) -> u8 {
         Some((command, names)) if command == "compare" => reproduce::compare(names),
         Some((command, arguments)) if command == "reproduce" => reproduce::run(arguments),
         Some((command, arguments)) if command == "torture" => torture::run(arguments),
-        Some((command, arguments)) if command == "endurance" => torture::endurance(arguments),
+        Some((command, arguments)) if command == "endurance" => endurance::run(arguments),
         Some((command, arguments)) if command == "fuzz" => fuzz::run(arguments),
         Some((command, arguments)) if command == "cross-check" => cross_check::run(arguments),
         Some((command, [])) if command == "help" || command == "--help" => {

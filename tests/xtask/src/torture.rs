@@ -1,12 +1,11 @@
-//! `cargo xtask torture` and `endurance`: run the fault injection of `tests/cluster` for any time and
-//! with any seed. The command for upgrades runs a related test in the same way.
+//! `cargo xtask torture`: runs the fault injection of `tests/cluster` for any time and with any
+//! seed. The commands for upgrades and endurance run related tests in the same way.
 //!
 //! If this process may mount a small file system, the disk of one server also becomes full.
 
 use crate::programs::MOUNT;
 use crate::tally::{NotRun, Tally};
-use crate::{USAGE_ERROR, commands, previous};
-use std::path::PathBuf;
+use crate::{USAGE_ERROR, commands};
 use std::process::Command;
 
 /// Runs the test whose name follows.
@@ -17,15 +16,15 @@ const TEST: &str = "cargo test --workspace --locked --test cluster -- \
 const PASSED: &str = " PASSED";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Options {
-    minutes: u64,
-    seed: u64,
+pub(crate) struct Options {
+    pub(crate) minutes: u64,
+    pub(crate) seed: u64,
     /// Whether the servers have a memory limit, and greedy clients.
-    is_memory: bool,
+    pub(crate) is_memory: bool,
 }
 
 /// Parses `--minutes N --seed S --memory`. The default is these minutes with seed 1.
-fn parse(arguments: &[String], minutes: u64) -> Result<Options, String> {
+pub(crate) fn parse(arguments: &[String], minutes: u64) -> Result<Options, String> {
     let mut options = Options { minutes, seed: 1, is_memory: false };
     let mut arguments = arguments.iter();
     while let Some(flag) = arguments.next() {
@@ -67,26 +66,8 @@ pub(crate) fn run(arguments: &[String]) -> u8 {
     code
 }
 
-/// Runs clusters with faults, upgrades, new certificates, replaced servers and backups. Returns the
-/// same exit codes.
-pub(crate) fn endurance(arguments: &[String]) -> u8 {
-    let (minutes, seed) = match parse(arguments, 90) {
-        Ok(Options { minutes: minutes @ 1.., seed, is_memory: false }) => (minutes, seed),
-        Ok(_) => return refuse("endurance: expected --minutes N from 1, or --seed S"),
-        Err(error) => return refuse(&error),
-    };
-    let run = |program: PathBuf| {
-        let settings = [
-            ("QUORATE_MINUTES", minutes.to_string()),
-            ("QUORATE_SEED", seed.to_string()),
-            (previous::PROGRAM, program.display().to_string()),
-        ];
-        run_test("endurance::endurance_of_any_length", &settings)
-    };
-    previous::build("endurance").map_or_else(|failure| failure, run).report()
-}
-
-fn refuse(error: &str) -> u8 {
+/// Prints a usage error, and returns its exit code.
+pub(crate) fn refuse(error: &str) -> u8 {
     eprintln!("{error}; try cargo xtask help");
     USAGE_ERROR
 }
