@@ -68,9 +68,11 @@ fn ratio(servers: &Servers, round: usize) -> Result<f64, String> {
         let waiters: Vec<_> = keys.iter().map(|key| waiter(port, key)).collect::<Result<_, _>>()?;
         rates[has_waiters] = run(servers, 64, Operation::Set, SMALL, TIME)?.latencies.rate();
         // All of them must have waited until now.
-        let info = quorate_support::info(port).and_then(|info| info.number("blocked_clients"));
-        if has_waiters == 1 && info != Some(waiters.len() as u64) {
-            return Err(format!("{info:?} clients wait"));
+        let field = format!("blocked_clients:{}\r\n", waiters.len());
+        let info =
+            connect(port)?.request(&["INFO", "clients"]).map_err(|error| error.to_string())?;
+        if !matches!(info, Value::Bulk(text) if text.ends_with(field.as_bytes())) {
+            return Err(format!("expected {} clients in WAITWATCH", waiters.len()));
         }
     }
     Ok(rates[1] / rates[0])
