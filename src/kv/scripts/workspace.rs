@@ -36,6 +36,8 @@ pub struct Workspace {
     lifetimes: BTreeSet<Bytes>,
     watched: Watched,
     limits: Limits,
+    /// A time that has surely come. That of `store` may be later, because lifetimes count from it.
+    earliest: u64,
     /// The reply to TIME, in milliseconds since 1970.
     clock: u64,
 }
@@ -90,7 +92,16 @@ impl Workspace {
         }
         let (since, lifetimes, watched) =
             (store.last_change(), BTreeSet::new(), watches.into_watched(usize::MAX));
-        Ok(Workspace { store, originals, since, lifetimes, watched, limits: call.limits, clock })
+        Ok(Workspace {
+            store,
+            originals,
+            since,
+            lifetimes,
+            watched,
+            limits: call.limits,
+            earliest,
+            clock,
+        })
     }
 
     /// Executes a command of the script. Returns `None` if its reply has more than `room` bytes.
@@ -126,7 +137,7 @@ impl Workspace {
         }
         let names_keys = !keys.is_empty();
         Ok(Ok(match typed {
-            Typed::Plain(Parsed::Write(command)) => self.write(&command),
+            Typed::Plain(Parsed::Write(command)) => self.write(command),
             Typed::Plain(Parsed::Read(query)) if names_keys => self.store.query(&query),
             Typed::Read(question @ Question::Type(_)) => self.store.query(&question.into()),
             _ => {
@@ -136,11 +147,19 @@ impl Workspace {
         }))
     }
 
-    fn write(&mut self, command: &Command) -> Reply {
+    fn write(&mut self, mut command: Command) -> Reply {
+        // Uncertain clocks may delay an expiry, but must not delete a key before its deadline.
+        if let Command::SetExpiring { deadline: Some(deadline), .. }
+        | Command::SetDeadline { deadline: Some(deadline), .. } = &mut command
+            && let Expiry::At(at) = &mut deadline.expiry
+            && *at > self.earliest
+        {
+            *at = (*at).max(self.store.time() + 1);
+        }
         let before = self.store.last_change();
-        let reply = self.store.apply(command);
+        let reply = self.store.apply(&command);
         if let Command::SetExpiring { key, deadline: Some(deadline), .. }
-        | Command::SetDeadline { key, deadline: Some(deadline), .. } = command
+        | Command::SetDeadline { key, deadline: Some(deadline), .. } = &command
             && self.store.last_change() > before
         {
             match deadline.expiry {

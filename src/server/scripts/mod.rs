@@ -130,12 +130,13 @@ impl Call {
         (self.call.size() + self.code.len() + reply) as u64
     }
 
-    /// Returns the further memory that its next step needs, in bytes.
-    pub(crate) fn memory(&self) -> u64 {
-        if matches!(self.stage, Stage::Reading) && self.limit > SMALL_MEMORY {
-            LARGE_RUN
-        } else {
-            0
+    /// Returns the further memory that its next step needs, in bytes. The step after a transaction
+    /// needs none, and must never be refused: the script may have taken effect.
+    pub(crate) fn memory(&self) -> Option<u64> {
+        match self.stage {
+            Stage::Committing(_) => None,
+            Stage::Reading if self.limit > SMALL_MEMORY => Some(LARGE_RUN),
+            Stage::New | Stage::Reading => Some(0),
         }
     }
 
@@ -147,7 +148,10 @@ impl Call {
             Stage::Committing(reply) => match replies.first().map(Reply::has_committed) {
                 Some(Ok(true)) => ScriptStep::Done(reply),
                 Some(Err(error)) => ScriptStep::Done(error),
-                _ if times.may_retry => ScriptStep::Read(self.call.reads()),
+                _ if times.may_retry => {
+                    self.stage = Stage::New;
+                    ScriptStep::Again
+                }
                 _ => ScriptStep::Done(Value::Error(CONFLICTS.into())),
             },
         }

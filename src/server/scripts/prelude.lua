@@ -21,7 +21,9 @@ keep_only(globals, { "ARGV", "KEYS", "math", "string", "table",
   "assert", "error", "ipairs", "next", "pairs", "select", "tonumber", "type", "unpack" })
 
 -- Repeating an empty string needs no memory, and a sparse table can have a huge length.
-function string.rep(piece, count) return piece == "" and piece or rep(piece, count) end
+function string.rep(piece, count, separator)
+  return piece == "" and (separator or "") == "" and "" or rep(piece, count, separator)
+end
 for name, shift in pairs { insert = table.insert, remove = table.remove } do
   table[name] = function(list, ...)
     if #list > 1e5 then error("the table is too long", 2) end

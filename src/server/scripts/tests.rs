@@ -37,6 +37,8 @@ struct Server {
     /// The number of those transactions, and the most memory that a script has asked for.
     transactions: usize,
     memory: u64,
+    /// The earlier bound of the true time.
+    earliest: u64,
 }
 
 impl Server {
@@ -47,6 +49,7 @@ impl Server {
             intruders: Vec::new(),
             transactions: 0,
             memory: 0,
+            earliest: NOW,
         }
     }
 
@@ -85,9 +88,9 @@ impl Server {
     fn complete(&mut self, mut call: super::Call) -> Value {
         let mut replies = Vec::new();
         loop {
-            self.memory = self.memory.max(call.memory());
+            self.memory = self.memory.max(call.memory().unwrap_or(0));
             let times = Times {
-                earliest: NOW,
+                earliest: self.earliest,
                 clock: NOW,
                 is_real: false,
                 may_retry: self.transactions < 5,
@@ -100,6 +103,7 @@ impl Server {
                 }
                 ScriptStep::Write(mut command) => {
                     self.intruders.pop().iter().for_each(|words| drop(self.ask(words)));
+                    assert_eq!(call.memory(), None, "no gate may hide the outcome");
                     self.transactions += 1;
                     command.set_clock(NOW);
                     replies = vec![self.store.apply(&command)];
@@ -221,6 +225,26 @@ fn a_script_over_a_limit_fails_even_if_it_catches_the_error() {
             .contains("compiling")
     );
     assert!(Server::new().error(&" ".repeat(16 << 10)).contains("over the limit of 16384 bytes"));
+}
+
+#[test]
+fn a_deadline_that_may_not_have_come_deletes_no_key() {
+    let mut server = Server { earliest: NOW - 2000, ..Server::new() };
+    server.ask(&["SET", "k", "1", "PX", "9000"]);
+    let expire = "redis.call('PEXPIREAT', 'k', ARGV[1]) return redis.call('EXISTS', 'k')";
+    for (deadline, exists) in [(NOW - 1999, 1), (NOW - 2000, 0)] {
+        assert_eq!(
+            server.ask(&["EVAL", expire, "1", "k", &deadline.to_string()]),
+            Value::Integer(exists)
+        );
+    }
+}
+
+#[test]
+fn the_guarded_rep_keeps_its_separator() {
+    let script = "return { ('a'):rep(3, ','), (''):rep(2, ','), (''):rep(1 << 60) }";
+    let expected = ["a,a,a", ",", ""].map(Value::bulk).to_vec();
+    assert_eq!(Server::new().ask(&["EVAL", script, "0"]), Value::Array(expected));
 }
 
 #[test]

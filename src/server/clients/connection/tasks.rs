@@ -137,7 +137,7 @@ impl<S: Stream> Connection<S> {
 
     fn advance_script(&mut self, context: &mut LoopContext) -> Option<Next> {
         let Some(RunningTask { kind: Kind::Script(call), .. }) = &self.task else { return None };
-        if !self.admit_step(call.memory(), context) {
+        if call.memory().is_some_and(|bytes| !self.admit_step(bytes, context)) {
             return self.wait_for_memory(context);
         }
         let task = self.task.as_mut()?;
