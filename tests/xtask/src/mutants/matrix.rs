@@ -200,11 +200,10 @@ pub(crate) fn agrees(text: &str, patches: &[Patch]) -> Result<(), String> {
     let begins: Vec<String> = patches.iter().map(row_begin).collect();
     let rows: Vec<&str> = text.lines().filter(|line| line.contains(".patch) |")).collect();
     for begin in &begins {
-        match rows.iter().find(|row| row.starts_with(begin.as_str())) {
+        match rows.iter().find_map(|row| row.strip_prefix(begin.as_str())) {
             None => return Err(format!("no row begins {begin:?}; run cargo xtask mutants")),
-            Some(row) if row.contains(NOT_KILLED) => return Err(format!("not killed: {row:?}")),
-            Some(row) if row.contains(NOT_RUN) => {
-                return Err(format!("{row:?}; run cargo xtask mutants"));
+            Some(result) if result.starts_with(NOT_KILLED) || result.starts_with(NOT_RUN) => {
+                return Err(format!("\"{begin}{result}\"; run cargo xtask mutants"));
             }
             Some(_) => {}
         }

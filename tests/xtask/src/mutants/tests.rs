@@ -263,6 +263,16 @@ fn the_page_contains_the_matrix_and_agrees_with_the_headers() {
 }
 
 #[test]
+fn the_words_of_a_rule_are_no_result() {
+    let (mut patch, result) = example("found");
+    patch.rule = "a script does not run again, and is NOT KILLED".into();
+    let patches = [patch];
+    let text = "<!-- matrix -->\n<!-- end of matrix -->\n";
+    let written = page(text, &[(&patches[0], Some(result))], &patches).unwrap();
+    assert_eq!(agrees(&written, &patches), Ok(()));
+}
+
+#[test]
 fn the_readme_agrees_with_the_headers() {
     let folder = workspace_root().join(FOLDER);
     let patches = read_all(&folder).unwrap();
