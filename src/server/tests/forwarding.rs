@@ -11,7 +11,7 @@ use quorate_peers::mesh::{Mesh, MeshThread};
 use quorate_peers::network::{Handlers, Network};
 use quorate_peers::testing::identity;
 use quorate_runtime::memory::Disk;
-use quorate_runtime::{Config, Origin, SystemClock};
+use quorate_runtime::{Config, Error, Origin, SystemClock};
 use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -282,6 +282,29 @@ fn next_leader_gets_the_same_requests() {
         n3.answer(batch, done());
     }
     assert_eq!((write.reply(), read.reply()), (Value::OK, Value::OK));
+}
+
+#[test]
+fn requests_that_a_stopped_leader_refuses_go_to_the_next_one() {
+    // The second error is that of the releases.
+    let errors = [
+        Error::Stopped { reason: "it panicked".into() }.into(),
+        RequestError::Unavailable("the server stopped: it was shut down".into()),
+    ];
+    for (command, error) in ["SET k 1", "GET k"].into_iter().zip(errors) {
+        let (follower, [n2, n3]) = cluster(NEVER);
+        n2.lead(1, &follower);
+        let mut client = follower.ask(command);
+        let (batch, sent) = n2.next_forwarded();
+        n2.answer(batch, Err(error));
+        // The error has arrived before the follower enters the next term.
+        n2.stand(2, &follower);
+        n3.lead(3, &follower);
+        let (batch, repeated) = n3.next_forwarded();
+        assert_eq!(repeated, sent);
+        n3.answer(batch, done());
+        assert_eq!(client.reply(), Value::OK);
+    }
 }
 
 #[test]

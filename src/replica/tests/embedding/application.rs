@@ -1,6 +1,6 @@
 //! A counter whose types satisfy the trait bounds, but do not all survive the encoding.
 
-use quorate_replica::{Frozen, Index, StateMachine};
+use quorate_replica::{Frozen, Index, ServerId, StateMachine};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -27,6 +27,8 @@ pub(crate) enum Data {
     ReplyLarge,
     Panic,
     Fatal,
+    /// It panics on one server.
+    PanicAt(ServerId),
 }
 
 impl Data {
@@ -44,7 +46,17 @@ impl Data {
 }
 
 #[derive(Default)]
-pub(crate) struct Counter(u64);
+pub(crate) struct Counter {
+    sum: u64,
+    server: Option<ServerId>,
+}
+
+impl Counter {
+    /// Creates a counter that knows its server, until a snapshot replaces it.
+    pub(crate) fn at(server: ServerId) -> Counter {
+        Counter { sum: 0, server: Some(server) }
+    }
+}
 
 impl StateMachine for Counter {
     type Command = Data;
@@ -52,7 +64,7 @@ impl StateMachine for Counter {
     type Reply = Data;
 
     fn apply(&mut self, _: Index, command: &Data) -> Data {
-        self.0 += command.amount();
+        self.sum += command.amount();
         self.query(command)
     }
 
@@ -63,18 +75,19 @@ impl StateMachine for Counter {
             Data::ReplyLarge => Data::Text("x".repeat(7 << 20)),
             Data::Panic => panic!("asked to"),
             Data::Fatal => panic!("fatal"),
-            _ => Data::Number(self.0),
+            Data::PanicAt(server) if self.server == Some(*server) => panic!("asked to"),
+            _ => Data::Number(self.sum),
         }
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let sum = self.0;
+        let sum = self.sum;
         Some(Box::new(move |out| out.write_all(&sum.to_le_bytes())))
     }
 
     fn read(data: &mut dyn Read) -> io::Result<Counter> {
         let mut sum = [0; 8];
-        data.read_exact(&mut sum).map(|()| Counter(u64::from_le_bytes(sum)))
+        data.read_exact(&mut sum).map(|()| Counter { sum: u64::from_le_bytes(sum), server: None })
     }
 }
 

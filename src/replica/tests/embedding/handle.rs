@@ -1,19 +1,20 @@
 //! The asynchronous handle: requests, waits, membership changes, backups and the end of a server.
 
 use crate::application::{Counter, Data, Older, SUM};
-use crate::{block_on, configs, find, folder, id, open_all};
+use crate::{block_on, configs, find, folder, id, open_all, open_with};
 use quorate_replica::{Config, Handle, HandleError, Operation, Replica, Successor};
 use quorate_support::wait_for;
 use std::fs;
 use std::pin::pin;
 use std::task::{Context, Waker};
+use tokio::task::JoinHandle;
 
 fn handles(configs: &[Config]) -> Vec<Handle<Counter>> {
     open_all(configs).iter().map(Replica::handle).collect()
 }
 
 #[test]
-fn each_write_takes_effect_once_while_leaders_stop() {
+fn no_write_fails_while_the_leader_hands_over_and_stops() {
     let configs = configs("failover", 3);
     let replicas = open_all::<Counter>(&configs);
     let first = find(&replicas, true);
@@ -28,7 +29,9 @@ fn each_write_takes_effect_once_while_leaders_stop() {
         let others = (0..50).map(|task| replicas[(first + 1 + task % 2) % 3].handle());
         let tasks = Vec::from_iter(others.map(|handle| tokio::spawn(write(handle))));
         let leader = replicas[first].handle();
-        leader.wait(|status| status.last_applied.0 > 200).await.expect("it runs");
+        while leader.status().last_applied.0 <= 200 && !tasks.iter().any(JoinHandle::is_finished) {
+            leader.read(SUM).await.expect("it runs");
+        }
         leader.stop().await.expect("it has not failed");
         assert!(matches!(leader.write(SUM).await, Err(HandleError::Stopped(_))));
         let mut sums = Vec::new();
@@ -42,6 +45,19 @@ fn each_write_takes_effect_once_while_leaders_stop() {
     // The stop has freed the directory and the port, although the replica still exists.
     let again = Replica::open(configs[first].clone(), Counter::default()).expect("they are free");
     assert_eq!(again.read(SUM), Ok(Data::Number(1000)));
+}
+
+#[test]
+fn a_write_takes_effect_once_if_the_leader_dies_between_its_commit_and_its_reply() {
+    let configs = configs("crash", 3);
+    let replicas = open_with(&configs, Counter::at);
+    let leader = find(&replicas, true);
+    let follower = replicas[(leader + 1) % 3].handle();
+    let reply = block_on(follower.write(Data::PanicAt(configs[leader].id)));
+    assert_eq!(reply, Ok(Data::Number(1)));
+    assert_eq!(block_on(follower.read(SUM)), Ok(Data::Number(1)));
+    let stopped = block_on(replicas[leader].handle().wait(|_| false));
+    assert_eq!(stopped, Err(HandleError::Stopped("it panicked: asked to".into())));
 }
 
 #[test]

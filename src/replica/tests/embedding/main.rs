@@ -39,7 +39,14 @@ fn configs(name: &str, count: usize) -> Vec<Config> {
 }
 
 fn open_all<M: Replicated + Default>(configs: &[Config]) -> Vec<Replica<M>> {
-    let open = |config: Config| thread::spawn(|| Replica::open(config, M::default()));
+    open_with(configs, |_| M::default())
+}
+
+fn open_with<M: Replicated>(configs: &[Config], new: fn(ServerId) -> M) -> Vec<Replica<M>> {
+    let open = |config: Config| {
+        let machine = new(config.id);
+        thread::spawn(|| Replica::open(config, machine))
+    };
     let threads = Vec::from_iter(configs.iter().cloned().map(open));
     threads.into_iter().map(|thread| thread.join().expect("no panic").expect("it opens")).collect()
 }
