@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 
 /// The numbers of actions, abstract actions, guards and goals that each release requires, as its
 /// own report of a complete file prints them.
-const REQUIRED: [(&str, [usize; 4]); 4] = [
+const REQUIRED: [(&str, [usize; 4]); 5] = [
     ("833d06f", [11, 8, 29, 53]),
     ("59e9f2e", [14, 9, 35, 73]),
     ("3afe2dd0", [14, 9, 35, 76]),
     ("8757f04a", [14, 9, 35, 76]),
+    ("0e839510", [14, 9, 35, 76]),
 ];
 
 /// A goal that the first two of these releases do not know.
@@ -71,6 +72,7 @@ fn a_file_that_misses_a_goal_of_its_release_fails() {
         ("59e9f2e", "goals", "snapshot_installed"),
         ("3afe2dd0", "goals", LATER_GOAL),
         ("8757f04a", "goals", LATER_GOAL),
+        ("0e839510", "goals", LATER_GOAL),
     ] {
         let (directory, mut file) = complete(name, "coverage-missed");
         file["happened"][list].as_array_mut().expect("a list").retain(|other| other != goal);

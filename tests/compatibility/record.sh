@@ -34,10 +34,11 @@ wait_until() {
     return 1
 }
 
-# launch NAME ARGUMENT...: runs the binary in the background.
+# launch NAME ARGUMENT...: runs the binary in the background. Its memory limit of 2 GiB gives a
+# server a budget, unless `max-memory` is 0.
 launch() {
     : >"$work/$1.log"
-    "$quorate" "${@:2}" >>"$work/$1.log" 2>&1 &
+    (ulimit -d $((2 << 20)) && exec "$quorate" "${@:2}") >>"$work/$1.log" 2>&1 &
     pid[$1]=$!
 }
 
@@ -186,6 +187,12 @@ shapes() {
     done
 }
 
+# errors NAME 'COMMAND; COMMAND': prints the prefix of each error. `shapes` sees only one reply.
+errors() {
+    echo "\$ $2"
+    send "$1" "$2" | sed -En 's/^(-[A-Z]+) .*/word \1/p'
+}
+
 # run ARGUMENT...: runs a command without solvers. Leaves its output in $work/output.
 run() {
     local code=0
@@ -251,6 +258,8 @@ transact() {
     send "$1" "WATCH $p-atomic; APPEND $p-atomic 0; MULTI; SET $p-aborted no; ONCE $3 8 0 EXEC"
     send "$1" "WATCH $p-brief; SET $p-brief 1; DEL $p-brief; MULTI; SET $p-aborted no; EXEC"
     send "$1" "MULTI; SET $p-timed h EX 3000000000; TIME; EXEC"
+    # A script enters the log as a transaction.
+    send "$1" "EVAL \"redis.call('SET', KEYS[1], 'i', 'EX', 3000000000)\" 1 $p-scripted"
 }
 
 # write NAME PREFIX: sends every other kind of write. Deadlines lie after the year 2100.
@@ -296,7 +305,7 @@ END
     transact "$1" "$p" "$first" >/dev/null
     for key in text empty '\x00\xff\r\n' deleted unlocked greatest counter absolute relative \
         expired persistent moved once unlinked taken flushed atomic leased watched aborted \
-        discarded pinned timed refused; do
+        discarded pinned timed scripted refused; do
         printf 'GET "%s"; PEXPIRETIME "%s"\n' "$p-$key" "$p-$key"
     done >"$work/$p.keys"
     printf 'ONCE %s 0 INCR repeated\n' "$first "{1..6} "$second 2" >"$work/$p.remembered"
@@ -372,9 +381,11 @@ record_single_server() {
 }
 
 # The snapshot holds the writes `a` and the first replacement. The log holds `b` and the second.
+# The first leader has a budget, so the snapshot has a limit of kept replies. n4 has no budget, and
+# removes that limit with an entry when it leads.
 record_cluster() {
     mkdir cluster
-    bootstrap cluster
+    bootstrap cluster --max-memory 8M
     # A follower forwards writes in a session of its own.
     flush n2 a
     write n2 a
@@ -382,11 +393,16 @@ record_cluster() {
     # A snapshot is due after 64 MiB of writes. Short ones come last, because their segment stays.
     for _ in {1..63}; do ballast $((1 << 20)); done
     ballast $(((1 << 20) - 26000))
-    until status n1 -e '.snapshot.last_index > 0' >/dev/null; do
+    # The budget causes an earlier snapshot, which has no checksum, and which n4 does not take.
+    until status n1 -e '.snapshot.checksum' >/dev/null; do
         ballast 500
         sleep 0.1
     done
     store n1 a >"$content/snapshot.txt"
+    {
+        echo '$ GET /status'
+        status n1 '{snapshot: (.snapshot | {checksum, checksum_index})}' | json_values
+    } >"$content/checksum.txt"
     write n4 b
     restart_as_leader cluster 4
     replace cluster 2 5
@@ -499,6 +515,7 @@ election-max = "200ms"
 request-timeout = "1m"
 max-log-bytes = "1G"
 segment-bytes = 65536
+scrub-interval = "12h"
 record = "configured-recordings"
 record-bytes = "64M"
 max-memory = "3M"
@@ -509,6 +526,7 @@ max-value-bytes = "2K"
 max-input-bytes = "1.5 MiB"
 max-output-bytes = "3K"
 output-timeout = "7s"
+scripts = "off"
 END
     # Fails if the release has a key that these files lack.
     diff <(grep -ohP '^[a-z-]+' settings.toml joining.toml | sort) <(
@@ -523,6 +541,7 @@ AUTH operator $(cat credentials/operator/password); SET key value
 AUTH reader secret; GET key
 END
         shapes configured <<<'GET key'$'\n''AUTH reader wrong'
+        errors configured "AUTH operator $(cat credentials/operator/password); EVAL return 0"
         send configured 'AUTH reader secret; CONFIG GET *' | tr -d '\r' | grep -v '^[*$+]' |
             sed -n 'p;n' | sed 's/^/AUTH reader secret; CONFIG GET /' | replies configured
     } >"$content/settings.txt"
@@ -654,6 +673,9 @@ END
     # These commit before the new voter has synced, and before the outgoing one has.
     sed 10d traces/append.ndjson >traces/append_early.ndjson
     sed 11d traces/apply.ndjson >traces/apply_early.ndjson
+    # The same violation, with the names of etcd and raft-rs for the outgoing voters.
+    sed s/outgoing/voters_outgoing/ traces/apply_early.ndjson >traces/snake_case.ndjson
+    sed s/outgoing/votersOutgoing/ traces/apply_early.ndjson >traces/camel_case.ndjson
 }
 
 write_traces() {
@@ -747,7 +769,7 @@ record_reports_of_files() (
         values audit "$directory"
     done >"$content/recordings.txt"
     {
-        for name in whole early_ack append append_early apply apply_early; do
+        for name in whole early_ack append append_early apply apply_early {snake,camel}_case; do
             values audit --trace "traces/$name.ndjson"
         done
         values audit --trace traces/{a,b,3}.ndjson
@@ -909,6 +931,8 @@ record_reports() (
         report "${unsafe_check[@]}" --threads 1
         report "${tiny_check[@]}" --convergence --message-order any --threads 1
         report "${tiny_check[@]}" "${mapped[@]}" --threads 1
+        report "${tiny_check[@]}" --reads 1 --leader-timeouts ordered --property RequestsKept \
+            --without symmetry,dead-fields,dead-messages --threads 1
         report "${tiny_check[@]}" --invariant properties/false.tla --continue --threads 1
         report simulate --steps 200 --episode 100 --formulas --threads 1 --coverage new.json \
             --voters 3 --invariant properties/true.tla
@@ -932,6 +956,30 @@ record_reports() (
         sed -En 's/^ *((sequenceDiagram|participant).*)/line \1/p' run.mmd
     done >"$surface/exports.txt"
 )
+
+# scripts NAME: prints the replies to each command for scripts, and uses each name that Lua offers.
+scripts() {
+    local sha1
+    sha1=$(printf 'return 1' | sha1sum | cut -d' ' -f1)
+    replies "$1" <<END
+SCRIPT LOAD "return 1"; SCRIPT EXISTS $sha1; EVALSHA $sha1 0
+SCRIPT FLUSH; SCRIPT FLUSH ASYNC; SCRIPT FLUSH SYNC; SCRIPT EXISTS $sha1
+EVAL "return {KEYS[1], ARGV[1], 3.7, true, false, {1}, nil, 2}" 1 k a
+EVAL "return {redis.call('SET', KEYS[1], 1), redis.call('INCR', KEYS[1])}" 1 k; GET k
+EVAL "redis.call('DEL', KEYS[1]) return redis.error_reply('OWN text')" 1 k; GET k
+EVAL "return {type(redis.pcall('INCRBY', KEYS[1], 'x').err), redis.status_reply('FINE')}" 1 k
+EVAL "return {redis.replicate_commands(), redis.call('SELECT', 0), #redis.call('TIME')}" 0
+EVAL "return {assert(1), select(2, 1, 2), tonumber('3'), tostring(1 / 3), unpack({4, 5})}" 0
+EVAL "return {type(error), type(ipairs), type(next), type(pairs), type(pcall), 10 / 2 .. ''}" 0
+EVAL "return {string.byte('a'), string.char(98), string.format('%d', 3), string.len('ab')}" 0
+EVAL "return {string.lower('A'), string.rep('a', 2), string.sub('ab', 2), string.upper('a')}" 0
+EVAL "local t = {1, 2} table.insert(t, 3) return {table.remove(t, 1), table.concat(t)}" 0
+EVAL "return {table.getn({1}), table.unpack({2, 3})}" 0
+EVAL "return {math.abs(-1), math.ceil(1.5), math.floor(1.5), math.fmod(5, 3)}" 0
+EVAL "return {math.max(1, 2), math.min(1, math.huge), math.pow(2, 3), math.sqrt(9)}" 0
+END
+    shapes "$1" <<<"EVALSHA $sha1 0"
+}
 
 record_redis_commands() {
     serve_alone redis --init --data "$work/redis"
@@ -963,6 +1011,8 @@ WATCH k; INCR k; UNWATCH; MULTI; INCR k; EXEC
 MULTI; FLUSHDB; DBSIZE; EXEC; FLUSHDB; FLUSHDB ASYNC; FLUSHDB SYNC
 SET k 1; FLUSHALL; DBSIZE; FLUSHALL ASYNC; FLUSHALL SYNC
 WATCH k; SET k 1; DEL k; MULTI; INCR k; EXEC
+WATCH k; WAITWATCH 1
+WATCH k; SET k 1; WAITWATCH 60000; MULTI; DEL k; EXEC
 COMMAND GETKEYS MSET a 1 b 2
 MEMBER ADD; MEMBER PROMOTE; MEMBER REPLACE; MEMBER REMOVE; MEMBER MOVE
 END
@@ -986,6 +1036,7 @@ CONFIG HELP
 EXEC
 DISCARD
 EVAL script 0
+WAITWATCH 1
 RESETTIME
 COMMAND
 COMMAND INFO get
@@ -1001,11 +1052,11 @@ TIME
 ROLE
 MEMBER LIST
 MEMBER PROMOTE 1
+MEMBER REMOVE 1 IFLEARNER
 TRANSFER 1
 END
-        # The promise is the prefix of each error, but `shapes` sees only the first reply.
-        echo '$ MULTI; NO-SUCH-COMMAND; EXEC'
-        send redis 'MULTI; NO-SUCH-COMMAND; EXEC' | sed -En 's/^(-[A-Z]+) .*/word \1/p'
+        errors redis 'MULTI; NO-SUCH-COMMAND; EXEC'
+        scripts redis
     } >"$surface/redis.txt"
     # One server survives no failure, so `--check` fails.
     for command in status 'status --all' 'status --check' 'member list' 'transfer 1' \
@@ -1072,7 +1123,9 @@ record_http() {
         fetch "$port" POST /search requests/search.txt
         fetch "$port" GET /search
         fetch "$port" DELETE /search
-        jq '{state, states, depth, random_runs, number}' "$work/output" | json_types
+        # The counts are absent if the search has already found its goal.
+        jq '{state, states: null, depth: null, random_runs: null, number}' "$work/output" |
+            json_types
     } >"$surface/explorer.txt"
     stop explorer n3 n2 n1
 }

@@ -78,6 +78,21 @@ fn a_snapshot_has_its_keys_and_sessions() {
     }
 }
 
+/// During an upgrade, another checksum of the same data would raise a critical alert.
+#[test]
+fn a_snapshot_keeps_its_checksum() {
+    for release in Release::with("content/checksum.txt") {
+        let mut cluster = prepare(&release, "checksum", 5);
+        cluster.set_data_directory(4, cluster.directory.join("cluster/n5"));
+        cluster.start_server(4, &[]);
+        let port = cluster.http_port(4);
+        let list = release.list("content/checksum.txt");
+        wait_for(|| {
+            list.compare(|section| observe::http(port, &cluster.directory, &section.request))
+        });
+    }
+}
+
 #[test]
 fn a_backup_is_restored() {
     for release in Release::all() {

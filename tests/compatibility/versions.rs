@@ -8,7 +8,9 @@ use crate::logs;
 use crate::release::Release;
 use quorate_core::Payload;
 use quorate_kv::{Command, Extension};
-use quorate_peers::sessions::SessionCommand;
+use quorate_peers::sessions::{SessionCommand, Sessions};
+use quorate_runtime::StateMachine;
+use quorate_server::{LogCommand, SharedStore};
 use quorate_wal::{RealFiles, SnapshotReader};
 use serde_json::Value;
 use std::fs;
@@ -28,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 3] = [
+const VERSIONS: [(&str, Versions); 4] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -40,6 +42,10 @@ const VERSIONS: [(&str, Versions); 3] = [
     (
         "8757f04a",
         Versions { cluster: 3, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
+    (
+        "0e839510",
+        Versions { cluster: 4, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
 ];
 
@@ -67,10 +73,9 @@ fn each_folder_has_the_newest_formats_of_its_release() {
         };
         assert_eq!(found, expected, "{name}");
 
-        let entries = commands(&files.join("cluster/n4"), 4).iter().map(Command::version).max();
+        let entries = commands(&files.join("cluster/n4"), 4).iter().map(entry_version).max();
         assert_eq!(entries.map(u64::from), Some(expected.cluster), "the entries of {name}");
-        let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "snap");
-        let snapshot = paths(&files.join("cluster/n5")).find(is_snapshot).expect("a snapshot");
+        let snapshot = snapshot_in(&files.join("cluster/n5"));
         assert_eq!(data_version(snapshot), expected.cluster, "the snapshot of {name}");
         // A backup has no table of changes, so that every release can restore it.
         assert_eq!(data_version(files.join("backup")), 1, "the backup of {name}");
@@ -82,10 +87,26 @@ fn a_log_has_each_command_of_cluster_version_3() {
     let release = Release::named("8757f04a");
     let files = release.unpack(HARNESS.directory(&release.scratch("commands")));
     let commands = commands(&files.join("single"), 1);
-    let extensions: Vec<Extension> = commands.iter().filter_map(Command::extension).collect();
+    let extensions: Vec<Extension> =
+        commands.iter().filter_map(store_command).filter_map(Command::extension).collect();
     assert!(extensions.contains(&Extension::TrackKeys));
     assert!(extensions.iter().any(|extension| matches!(extension, Extension::Guarded(..))));
     assert!(extensions.iter().any(|extension| matches!(extension, Extension::Refusal(_))));
+}
+
+#[test]
+fn logs_and_snapshots_have_the_reply_limits_of_cluster_version_4() {
+    let release = Release::named("0e839510");
+    let files = release.unpack(HARNESS.directory(&release.scratch("limits")));
+    let limits = |data: &str, server: u32| -> Vec<Option<u64>> {
+        let commands = commands(&files.join(data), server);
+        commands.iter().filter_map(|command| command.reply_limit()).collect()
+    };
+    // 0.5 % of the memory limit in `record.sh`, in whole MiB.
+    let limit = Some(10 << 20);
+    assert_eq!(limits("single", 1), [limit]);
+    assert_eq!(limits("cluster/n4", 4), [None]);
+    assert_eq!(reply_limit(&data_of(snapshot_in(&files.join("cluster/n5")))), limit);
 }
 
 /// Returns the paths in a directory, which may be missing.
@@ -107,21 +128,50 @@ fn coverage_version(file: &Path) -> u64 {
     serde_json::from_str::<Value>(&text).expect("JSON")["version"].as_u64().expect("a version")
 }
 
-/// Returns the commands of the store in the log of a server.
-fn commands(data: &Path, server: u32) -> Vec<Command> {
+/// Returns the commands in the log of a server.
+fn commands(data: &Path, server: u32) -> Vec<LogCommand> {
     let log = logs::recover(data, server).log;
     let commands = log.indexed_entries().filter_map(|(_, entry)| match &entry.payload {
-        Payload::Command(command) => match &**command {
-            SessionCommand::Once(_, command) | SessionCommand::Always(command) => Some(command),
-            _ => None,
-        },
+        Payload::Command(command) => Some(command),
         _ => None,
     });
     commands.cloned().collect()
 }
 
-/// Returns the version of the data in a snapshot: the byte after the keys, or 1 without one.
-/// `src/guide/reference_formats.md` has the layout.
+fn store_command(entry: &LogCommand) -> Option<&Command> {
+    match &**entry {
+        SessionCommand::Once(_, command) | SessionCommand::Always(command) => Some(command),
+        _ => None,
+    }
+}
+
+/// Returns the cluster version that an entry needs.
+fn entry_version(entry: &LogCommand) -> u16 {
+    if entry.reply_limit().is_some() {
+        return 4;
+    }
+    store_command(entry).map_or(1, Command::version)
+}
+
+fn snapshot_in(directory: &Path) -> PathBuf {
+    let is_snapshot = |path: &PathBuf| path.extension().is_some_and(|end| end == "snap");
+    paths(directory).find(is_snapshot).expect("a snapshot")
+}
+
+fn data_of(snapshot: PathBuf) -> Vec<u8> {
+    let mut data = Vec::new();
+    let mut reader = SnapshotReader::open(RealFiles, snapshot).expect("a snapshot");
+    reader.read_to_end(&mut data).expect("an intact file");
+    data
+}
+
+/// Returns the limit of kept replies in the data of a snapshot.
+fn reply_limit(mut data: &[u8]) -> Option<u64> {
+    Sessions::<SharedStore>::read(&mut data).expect("sessions and a store").reply_limit()
+}
+
+/// Returns the version of the data in a snapshot: 4 with a limit of kept replies, or else the byte
+/// after the keys, or 1 without one. `src/guide/reference_formats.md` has the layout.
 fn data_version(file: PathBuf) -> u64 {
     fn take_number(rest: &mut &[u8]) -> usize {
         let mut bytes = [0; 8];
@@ -132,9 +182,10 @@ fn data_version(file: PathBuf) -> u64 {
         let length = take_number(rest);
         *rest = &rest[length..];
     }
-    let mut data = Vec::new();
-    let mut reader = SnapshotReader::open(RealFiles, file).expect("a snapshot");
-    reader.read_to_end(&mut data).expect("an intact file");
+    let data = data_of(file);
+    if reply_limit(&data).is_some() {
+        return 4;
+    }
     let rest = &mut data.as_slice();
     skip_field(rest);
     let [_changed, _last_size, _time, keys] = [(); 4].map(|()| take_number(rest));
