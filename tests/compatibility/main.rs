@@ -5,6 +5,7 @@ mod checker_files;
 mod command_line;
 mod coverage;
 mod facts;
+mod forwarding;
 mod interfaces;
 mod list;
 mod logs;
@@ -15,6 +16,7 @@ mod peer_protocol;
 mod release;
 mod stores;
 mod versions;
+mod wired_replica;
 
 use quorate_support::Harness;
 

@@ -4,8 +4,9 @@
 //! of `quorate-kv` pin commands. These tests pin the rest. In `postcard`, an enum begins with the
 //! number of its variant, a list or a text with its length, and 300 is `ac 02`.
 
+use crate::wired_replica::server;
 use quorate_core::{
-    Addresses, Envelope, Founders, Index, LogId, LogPosition, Member, Message, ServerId, Stage,
+    Addresses, Envelope, Founders, Index, LogId, LogPosition, Member, Message, Stage, Successor,
     Term,
 };
 use quorate_kv::{Failure, Query, Reply};
@@ -13,6 +14,7 @@ use quorate_peers::forwarding::{
     BatchId, Packet, RequestError, RequestId, Requests, SessionCommand, SessionReply,
 };
 use quorate_peers::snapshots::requested;
+use quorate_replica::Operation;
 use quorate_runtime::Part;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -22,10 +24,6 @@ use std::fmt::Debug;
 fn pin<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: T, bytes: &[u8]) {
     assert_eq!(postcard::to_allocvec(&value).as_deref(), Ok(bytes), "{value:?}");
     assert_eq!(postcard::from_bytes(bytes), Ok(value));
-}
-
-fn server(number: u32) -> ServerId {
-    ServerId::new(number).expect("not zero")
 }
 
 #[test]
@@ -65,6 +63,18 @@ fn sessions_keep_their_bytes() {
     pin(SessionReply::<u8>::Registered(300), b"\x01\xac\x02");
     pin(SessionReply::<u8>::UnknownSession, b"\x02");
     pin(SessionReply::<u8>::Outdated, b"\x03");
+}
+
+/// These are the content of the calls in `forwarding.rs`.
+#[test]
+fn membership_changes_keep_their_bytes() {
+    pin(Operation::Add(server(4), "p".into()), b"\x00\x04\x01p");
+    pin(Operation::Promote(server(4)), b"\x01\x04");
+    pin(Operation::Replace(server(3), server(4), "p".into()), b"\x02\x03\x04\x01p");
+    pin(Operation::Remove(server(4)), b"\x03\x04");
+    pin(Operation::Move(server(4), "p".into()), b"\x04\x04\x01p");
+    pin(Operation::Transfer(Successor::Any), b"\x05\x00");
+    pin(Operation::Transfer(Successor::Server(server(4))), b"\x05\x01\x04");
 }
 
 #[test]
