@@ -6,6 +6,7 @@ use crate::facts;
 use crate::observe;
 use crate::release::Release;
 use quorate_support::{Cluster, Process, wait_for};
+use std::fs;
 use std::io::{BufRead, BufReader};
 
 #[test]
@@ -57,6 +58,10 @@ fn compare_servers(release: &Release, cluster: &Cluster) -> Result<(), String> {
     })
 }
 
+/// A search for a goal that a single server never reaches, because it gets no votes.
+const FUTILE_SEARCH: &str =
+    "repeated_vote_ignored\nscenario version=1\nsetting servers=1 network=faulty\nend\n";
+
 #[test]
 fn the_explorer_keeps_its_routes() {
     for release in Release::all() {
@@ -71,6 +76,14 @@ fn the_explorer_keeps_its_routes() {
             .find_map(|line| line.split_once("/live")?.0.rsplit_once(':')?.1.parse::<u16>().ok());
         let port = port.expect("the explorer prints its address");
         let routes = release.list("surface/explorer.txt");
-        routes.must_hold(|section| observe::http(port, &files, &section.request));
+        routes.must_hold(|section| {
+            // Only a search that has not found its goal has counts, and the recorded one soon does.
+            if section.request == "DELETE /search" {
+                fs::write(files.join("futile.txt"), FUTILE_SEARCH).expect("a writable directory");
+                let facts = observe::http(port, &files, "POST /search futile.txt");
+                assert!(facts.contains("status 200"), "{facts:?}");
+            }
+            observe::http(port, &files, &section.request)
+        });
     }
 }
