@@ -34,7 +34,8 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     mixed_releases_serve_under_a_memory_limit(Path::new(&previous));
 }
 
-/// Each release forwards large replies for the other, and no log has a rule of version 4.
+/// Each release forwards large replies for the other. Only from cluster version 4 on does the log
+/// have a limit of kept replies.
 fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
     let mut cluster = HARNESS.with_failover().prepare("mixed_budget", 3, &LONG_REQUESTS);
     cluster.launcher = limited::<1024>;
