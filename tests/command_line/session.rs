@@ -1,5 +1,6 @@
 //! Runs the command and compares its output with a golden file.
 
+use quorate_support::is_progress;
 use serde_json::Value;
 use std::ffi::OsStr;
 use std::fs;
@@ -34,12 +35,6 @@ pub(crate) fn signal(child: &Child, name: &str) {
 impl Run {
     pub(crate) fn of(output: &Output) -> Run {
         let stderr = String::from_utf8_lossy(&output.stderr);
-        // Progress, and the hints for slow runs, depend on the speed of the machine.
-        let is_progress = |line: &&str| {
-            (line.contains(" s: ") && line.contains(" a second"))
-                || line.starts_with("hint: ")
-                || line.starts_with("this build is not optimised")
-        };
         let stderr = stderr.lines().filter(|line| !is_progress(line));
         Run {
             code: output.status.code(),

@@ -22,6 +22,7 @@ mod harness;
 mod info;
 mod ports;
 mod process;
+mod progress;
 mod proxy;
 mod wait;
 
@@ -31,5 +32,6 @@ pub use harness::{Harness, LONG_REQUESTS, ONE_LEADER, cluster_lock};
 pub use info::{Info, Leader, info};
 pub use ports::{Ports, free_ports};
 pub use process::{Process, Signal, is_alive, piped, signal};
+pub use progress::is_progress;
 pub use proxy::{Conditions, Link, Links};
 pub use wait::{TIMEOUT, try_wait_for, wait_for, wait_until};
