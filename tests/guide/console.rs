@@ -3,16 +3,24 @@
 //! Each command must print the [quoted](crate::quotation) lines below it, and exit with the code of
 //! the verdict among them. Commands that need a cluster or much time belong in other blocks.
 //! A `tla` block that begins with the comment `\* NAME.tla` is a file for the commands.
+//!
+//! A line `^C` interrupts the command once it has printed the lines above. A short time limit
+//! would end the command before those lines on a slow machine.
 
 use crate::page::{Page, read, root};
 use crate::quotation;
+use quorate_support::{Signal, is_progress, signal};
 use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::Command;
 use std::{fs, io};
 
 /// The ways in which a page calls the program.
 const PROGRAMS: [&str; 3] = ["quorate ", "cargo quorate ", "cargo run --release -- "];
+
+/// The line with which a terminal shows Ctrl-C.
+const INTERRUPT: &str = "^C";
 
 /// The verdicts of unsuccessful commands, with their exit codes. The first one that occurs counts.
 const FAILURES: [(&str, i32); 5] =
@@ -66,7 +74,7 @@ fn write_files(page: &Page, directory: &Path) {
     }
 }
 
-fn run(arguments: &str, directory: &Path) -> Run {
+fn run(example: &Example<'_>, directory: &Path) -> Run {
     // Saved runs are in the working directory, and scenarios in the repository.
     let located = |word: &str| match word.starts_with("tests/") {
         true => root().join(word).into_os_string(),
@@ -74,7 +82,7 @@ fn run(arguments: &str, directory: &Path) -> Run {
     };
     let (reader, writer) = io::pipe().expect("a pipe");
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
-        .args(words(arguments).into_iter().map(located))
+        .args(words(example.arguments).into_iter().map(located))
         .current_dir(directory)
         // `quorate ci` must not report to the job that runs this test.
         .env_remove("GITHUB_ACTIONS")
@@ -83,13 +91,25 @@ fn run(arguments: &str, directory: &Path) -> Run {
         .stderr(writer)
         .spawn()
         .expect("the command starts");
-    let output = io::read_to_string(reader).expect("text");
+
+    let interrupt = example.shown.iter().position(|line| *line == INTERRUPT);
+    let mut awaited = interrupt.map(|end| reproducible(example.shown[..end].iter().copied()));
+    let mut output = String::new();
+    let mut reader = BufReader::new(reader);
+    while reader.read_line(&mut output).expect("text") > 0 {
+        if let Some(lines) = &awaited
+            && quotation::compare(lines, &reproducible(output.lines())).is_ok()
+        {
+            signal(Signal::INT, child.id());
+            output += &format!("{INTERRUPT}\n");
+            awaited = None;
+        }
+    }
     Run { code: child.wait().expect("the command ends").code(), output }
 }
 
 /// Removes the lines with times, rates and memory: the row `took`, and progress reports.
 fn reproducible<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
-    let is_progress = |line: &str| line.contains(" s: ") && line.contains(" a second");
     lines.filter(|line| !line.starts_with("  took ") && !is_progress(line)).collect()
 }
 
@@ -126,7 +146,7 @@ fn commands_print_what_the_pages_show() {
         write_files(page, &directory);
         for example in examples(page) {
             let arguments = example.arguments;
-            let run = runs.entry(arguments).or_insert_with(|| run(arguments, &directory));
+            let run = runs.entry(arguments).or_insert_with(|| run(&example, &directory));
             if let Err(why) = example.compare(run) {
                 let (name, output) = (&page.name, &run.output);
                 complaints.push(format!("{name}: quorate {arguments}: {why}\noutput:\n{output}"));
