@@ -4,12 +4,12 @@ use crate::harness::HARNESS;
 use crate::observe::metrics;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_kv::resp::{self, Value};
-use quorate_support::{Client, Cluster, TIMEOUT, footprint, wait_for, wait_until};
+use quorate_support::{Client, Cluster, footprint, wait_for, wait_until};
 use std::fs;
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 /// The resources of a process.
 #[derive(Clone, Copy, Debug)]
@@ -149,6 +149,18 @@ fn long_pipelines_are_answered_in_order() {
     writing.join().expect("no panic");
 }
 
+/// More replies of 7 bytes than two connections can hold, with 64 MiB of socket buffers each.
+const MAX_UNREAD_REPLIES: u64 = 20_000_000;
+
+/// Returns the number of commands that the server has processed for all clients.
+fn commands_processed(client: &mut Client) -> u64 {
+    let reply = client.request(&["INFO", "stats"]).expect("a reply");
+    let Value::Bulk(text) = reply else { panic!("{reply:?}") };
+    let text = String::from_utf8_lossy(&text);
+    let count = text.lines().find_map(|line| line.strip_prefix("total_commands_processed:"));
+    count.and_then(|count| count.parse().ok()).expect("a number")
+}
+
 /// The clients send endless pipelines and never read. Other clients must not notice, and the server
 /// must close the connections.
 #[test]
@@ -165,26 +177,36 @@ fn clients_that_never_read_are_disconnected() {
     let flood = |commands: Vec<u8>| {
         let mut stream =
             TcpStream::connect(("127.0.0.1", cluster.ports[0].clients)).expect("connected");
-        stream.set_write_timeout(Some(TIMEOUT)).expect("set");
-        thread::spawn(move || {
-            let start = Instant::now();
-            // The server closes the connection.
-            while stream.write_all(&commands).is_ok() {
-                assert!(start.elapsed() < TIMEOUT, "the server reads without end");
-            }
-        })
+        // The thread ends when the server closes the connection.
+        thread::spawn(move || while stream.write_all(&commands).is_ok() {})
     };
     let lines = ["GET large\r\n", "PING\r\n", "ECHO a\r\n", "READONLY\r\nGET large\r\n"];
     let clients: Vec<_> = lines.iter().map(|line| flood(line.repeat(100).into_bytes())).collect();
-    let mut most = 0;
+
+    // The timeout begins when the socket buffers are full, which takes about a million small
+    // replies. So the test limits the number of commands, and only the time without any.
     let timed_out = || metrics(http).value("quorate_clients_timed_out", "_total", &[]);
-    wait_until("the server disconnects the clients", || {
-        assert_eq!(good.request(&["SET", "a", "1"]).expect("a reply"), Value::OK);
-        most = most.max(usage(&cluster).resident);
-        timed_out() == clients.len() as f64
-    });
-    clients.into_iter().for_each(|client| client.join().expect("ended"));
-    assert!(most < before.resident + 32 * 1024, "{most} KiB, after {before:?}");
+    let mut own_commands = 0;
+    let mut answered = 0;
+    let mut are_disconnected = false;
+    while !are_disconnected {
+        let previous = answered;
+        wait_until("the server answers or disconnects the clients", || {
+            assert_eq!(good.request(&["SET", "a", "1"]).expect("a reply"), Value::OK);
+            let resident = usage(&cluster).resident;
+            assert!(resident < before.resident + 32 * 1024, "{resident} KiB, after {before:?}");
+
+            // The count includes this client's SET and INFO, though perhaps not yet the last ones.
+            own_commands += 2;
+            answered = commands_processed(&mut good).saturating_sub(own_commands);
+            are_disconnected = timed_out() == clients.len() as f64;
+            are_disconnected || answered > previous
+        });
+        assert!(answered < MAX_UNREAD_REPLIES, "the server answers without end");
+        thread::sleep(Duration::from_millis(5));
+    }
+
+    wait_until("the connections are closed", || clients.iter().all(JoinHandle::is_finished));
     cluster.wait_for_line(0, "disconnected clients that read nothing for 2s");
     wait_until_nothing_is_left(&cluster, before, 16 * 1024);
 }
