@@ -132,6 +132,17 @@ fn unix_time() -> u64 {
     since.as_millis() as u64
 }
 
+/// Returns whether the age of a key explains the difference between two replies to TTL. They are
+/// rounded to seconds, so they must be equal for a key that is younger than half a second.
+fn differ_by_age(theirs: &[u8], ours: &[u8], max_age: Duration) -> bool {
+    let seconds = |reply| match decode(reply) {
+        Ok(Some((Value::Integer(seconds @ 0..), _))) => Some(seconds),
+        _ => None,
+    };
+    let (Some(theirs), Some(ours)) = (seconds(theirs), seconds(ours)) else { return false };
+    theirs.abs_diff(ours) <= (max_age + Duration::from_millis(500)).as_secs()
+}
+
 /// Inline commands.
 const LINES: &[&str] = &[
     "get k",
@@ -431,11 +442,13 @@ fn replies_are_the_same_as_in_redis() {
     let mut redis = Redis::start();
     let (mut state, mut store) = (new_state(), Store::new());
     let (mut differences, mut same) = (Vec::new(), 0);
+    let begun = Instant::now();
     for line in LINES {
         let request = format!("{line}\r\n");
         let theirs = redis.ask(request.as_bytes());
         let ours = ask(&mut state, &mut store, request.as_bytes());
-        if comparable(line, &theirs) == comparable(line, &ours) {
+        let has_aged = line.starts_with("ttl ") && differ_by_age(&theirs, &ours, begun.elapsed());
+        if has_aged || comparable(line, &theirs) == comparable(line, &ours) {
             same += 1;
         } else {
             let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();

@@ -68,9 +68,11 @@ fn keys_expire_after_the_end_of_their_leader() {
     let mut cluster = Cluster::start_with_failover(3);
     let leader = cluster.leader();
     let mut connection = cluster.connect(leader);
-    assert_eq!(connection.ask("SET lock one NX PX 3000"), Value::OK);
+    assert_eq!(connection.ask("SET lock one NX PX 600000"), Value::OK);
     assert_eq!(connection.ask("SET lock two NX PX 1000"), Value::Null);
     assert_eq!(connection.ask("DELEX lock IFEQ two"), Value::Integer(0));
+    // The lifetime becomes short only after the checks that need the lock.
+    assert_eq!(connection.ask("PEXPIRE lock 3000"), Value::Integer(1));
     cluster.stop_server(leader);
     let next = cluster.leader();
     wait_until("the key is gone", || is_gone(&mut cluster.connect(next), "lock"));

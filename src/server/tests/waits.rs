@@ -20,6 +20,19 @@ fn waiter(cluster: &Cluster, place: usize) -> Connection {
     client
 }
 
+/// Sets the key `k` with a short lifetime, and watches it before it expires. If the key expires
+/// first, the next attempt doubles the lifetime.
+fn watch_expiring_key(client: &mut Connection) {
+    let mut lifetime = 300;
+    wait_until("the key is watched before it expires", || {
+        let set = format!("SET k 1 PX {lifetime}");
+        lifetime *= 2;
+        let lines = ["UNWATCH", "MULTI", &set, "EXEC", "WATCH k", "EXISTS k"];
+        let [.., exists] = pipeline(client, lines);
+        exists == Value::Integer(1)
+    });
+}
+
 #[test]
 fn each_kind_of_change_ends_a_wait_on_each_server() {
     let cluster = Cluster::start(3);
@@ -31,11 +44,10 @@ fn each_kind_of_change_ends_a_wait_on_each_server() {
         writer.ask(change);
         assert_eq!(waiters.map(|mut one| one.receive()), [1; 3].map(Value::Integer).map(Some));
     }
-    let lines = ["MULTI", "SET k 1 PX 300", "EXEC", "WATCH k", "EXISTS k"];
-    if pipeline(&mut writer, lines)[4] == Value::Integer(1) {
-        let replies = pipeline(&mut writer, ["WAITWATCH 60000", "EXISTS k"]);
-        assert_eq!(replies, [1, 0].map(Value::Integer), "an expiry is a change");
-    }
+
+    watch_expiring_key(&mut writer);
+    let replies = pipeline(&mut writer, ["WAITWATCH 60000", "EXISTS k"]);
+    assert_eq!(replies, [1, 0].map(Value::Integer), "an expiry is a change");
 }
 
 #[test]
