@@ -69,11 +69,11 @@ fn each_reduction_can_be_switched_off() {
 #[test]
 fn default_check_begins_with_random_states() {
     let mut session = Session::new("check_default");
-    let limited = session.run("check --threads 1 --time-limit 0.2s");
+    let limited = session.run("check --threads 1 --time-limit 0.001s");
     assert_eq!(limited.code, Some(2));
     assert!(limited.stderr.starts_with("inductive: "), "{}", limited.stderr);
     // The limit bounds both parts, so no time is left for the search.
-    let reason = "INCOMPLETE: stopped by the time limit of 0.2 s; no violation in 1 states";
+    let reason = "INCOMPLETE: stopped by the time limit of 0.001 s; no violation in 1 states";
     assert!(limited.stdout.starts_with(reason), "{}", limited.stdout);
     for line in ["check standard", "check --crashes 0", "check --save it.txt"] {
         let search = session.run(&format!("{line} --threads 1 --state-limit 1"));

@@ -19,7 +19,7 @@ fn every_search_stops_before_the_limit() {
     let calm = "small --servers 5 --crashes 0 --commands 0 --elections 1 --message-order any";
     let engines = ["dfs", "bfs", "covering", "disk"].map(|name| format!("deep --search {name}"));
     for search in engines.iter().map(String::as_str).chain([calm]) {
-        let line = format!("check {search} --threads 1 --memory-limit 8G --time-limit 60");
+        let line = format!("check {search} --threads 1 --memory-limit 8G --state-limit 20000000");
         let run = session.run_under("-d 45056", &line);
         let verdict = "INCOMPLETE: stopped by the memory limit of 44 MiB";
         assert!(run.stdout.starts_with(verdict), "{search}: {}{}", run.stdout, run.stderr);

@@ -1,5 +1,5 @@
 use crate::session::{Run, Session, quorate, signal};
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -15,11 +15,12 @@ fn must_be_incomplete(run: &Run, stopped_by: &str) {
     assert!(!run.stdout.contains("EXHAUSTED"));
 }
 
-/// Starts a long search and waits until it has begun.
-fn start_search(configure: impl FnOnce(&mut Command)) -> Child {
-    let mut command = quorate();
-    command.args(["check", "elections", "--plain", "--time-limit", "60"]);
-    configure(&mut command);
+/// The number of states after which a search ends if it ignores a signal.
+const STATE_LIMIT: u64 = 2_000_000;
+
+/// Starts a long search with a command that runs `quorate`, and waits until it has begun.
+fn start_search(command: &mut Command) -> Child {
+    command.args(["check", "elections", "--plain", "--state-limit", &STATE_LIMIT.to_string()]);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let mut child = child.expect("the command was built");
     let stderr = child.stderr.as_mut().expect("the output is piped");
@@ -27,6 +28,16 @@ fn start_search(configure: impl FnOnce(&mut Command)) -> Child {
     BufReader::with_capacity(1, stderr).read_line(&mut line).expect("the output is UTF-8");
     assert!(line.starts_with("checking elections"), "{line}");
     child
+}
+
+/// Interrupts a search, which must report its results before it reaches [`STATE_LIMIT`].
+fn must_stop_at_an_interrupt(child: Child) {
+    signal(&child, "-INT");
+    let run = Run::of(&child.wait_with_output().expect("the process ends"));
+    must_be_incomplete(&run, "an interrupt");
+
+    let states = run.stdout.split(' ').find_map(|word| word.replace(',', "").parse::<u64>().ok());
+    assert!(states.expect("a count in the verdict") < STATE_LIMIT, "{}", run.stdout);
 }
 
 #[test]
@@ -42,13 +53,9 @@ fn limits_end_a_search_as_incomplete() {
 
 #[test]
 fn interrupts_end_a_search_as_incomplete() {
-    let child = start_search(|_| ());
+    let child = start_search(&mut quorate());
     sleep(Duration::from_millis(200));
-    let interrupted = Instant::now();
-    signal(&child, "-INT");
-    let output = child.wait_with_output().expect("the process ends");
-    assert!(interrupted.elapsed() < Duration::from_secs(30), "{:?}", interrupted.elapsed());
-    must_be_incomplete(&Run::of(&output), "an interrupt");
+    must_stop_at_an_interrupt(child);
 }
 
 /// A search re-executes itself with huge pages, unless the user has set the variable.
@@ -58,10 +65,10 @@ fn searches_request_huge_pages_unless_the_variable_is_set() {
     let policy = std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled");
     let is_on_request = policy.is_ok_and(|policy| policy.contains("[madvise]"));
     for (value, expected) in [(None, is_on_request), (Some(""), false)] {
-        let mut child = start_search(|command| {
-            command.env_remove("GLIBC_TUNABLES");
-            command.envs(value.map(|value| ("GLIBC_TUNABLES", value)));
-        });
+        let mut command = quorate();
+        command.env_remove("GLIBC_TUNABLES");
+        command.envs(value.map(|value| ("GLIBC_TUNABLES", value)));
+        let mut child = start_search(&mut command);
         let environment = std::fs::read(format!("/proc/{}/environ", child.id()));
         let has_huge_pages = environment
             .expect("the process is running")
@@ -76,18 +83,15 @@ fn searches_request_huge_pages_unless_the_variable_is_set() {
 #[test]
 fn a_search_under_nohup_survives_hangups() {
     let mut command = Command::new("nohup");
-    command.arg(quorate().get_program()).args(["check", "elections", "--plain", "--threads", "1"]);
-    command.args(["--time-limit", "0.5s"]).stdin(Stdio::null());
-    let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-    let mut child = child.expect("the system has nohup");
-    // After the first byte, nohup has done its part.
-    child.stderr.as_mut().expect("the output is piped").read_exact(&mut [0]).expect("a note");
-    while child.try_wait().expect("a child").is_none() {
+    let mut child = start_search(command.arg(quorate().get_program()).stdin(Stdio::null()));
+    for _ in 0..5 {
         signal(&child, "-HUP");
         sleep(Duration::from_millis(50));
     }
-    let output = child.wait_with_output().expect("the process has ended");
-    must_be_incomplete(&Run::of(&output), "the time limit of 0.5 s");
+    assert_eq!(child.try_wait().expect("a child"), None);
+
+    // If a hangup had counted as the first signal, this one would end the process without a report.
+    must_stop_at_an_interrupt(child);
 }
 
 /// A server re-executes itself, so that all threads share freed memory. It does so only once, even

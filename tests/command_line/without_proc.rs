@@ -28,7 +28,8 @@ fn searches_stop_at_their_memory_limit() {
     let session = Session::new("without_proc_limit");
     // A search on disk reads the program, which Linux finds only through `/proc`.
     for search in ["dfs", "bfs", "covering"] {
-        let options = format!("--search {search} --threads 1 --memory-limit 1M --time-limit 60");
+        let options =
+            format!("--search {search} --threads 1 --memory-limit 1M --state-limit 5000000");
         let run = run(&session, &format!("\"$0\" check standard {options}"));
         let verdict = "INCOMPLETE: stopped by the memory limit of 1 MiB";
         assert!(run.stdout.starts_with(verdict), "{search}: {}{}", run.stdout, run.stderr);
@@ -60,8 +61,10 @@ fn the_default_limit_comes_from_sysctl() {
     session.write("sysctl", "#!/bin/sh\n[ \"$*\" = '-n hw.memsize' ] && echo 5242880\n");
     // The test's own handle of that file may live on in a child, and a busy file cannot be run.
     let install = "mv sysctl text && cp text sysctl && chmod +x sysctl";
-    let run =
-        run(&session, &format!("{install}; \"$0\" check standard --search dfs --time-limit 60"));
+    let run = run(
+        &session,
+        &format!("{install}; \"$0\" check standard --search dfs --state-limit 5000000"),
+    );
     let verdict = "INCOMPLETE: stopped by the memory limit of 2 MiB";
     assert!(run.stdout.starts_with(verdict), "{}{}", run.stdout, run.stderr);
     assert!(!run.stderr.contains("warning"), "{}", run.stderr);

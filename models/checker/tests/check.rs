@@ -11,7 +11,7 @@ use quorate_specification::{Scenario, replay};
 use stateright::{Checker, HasDiscoveries, Model};
 use std::hash::Hash;
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The orders and thread numbers that are compared.
 const SEARCHES: [(Search, usize); 4] =
@@ -264,18 +264,23 @@ fn verdict_names_the_limit_that_stopped_the_search() {
 #[test]
 fn stop_after_the_last_state_changes_nothing() {
     let bounds = Bounds { servers: 1, ..Bounds::LEAST };
-    let options = Options { threads: 1, ..Options::default() };
-    let stopper = options.stopper.clone();
-    // The search has explored its few states before the stop.
-    let all = quiet(&bounds, &options).counts;
-    let report = check(&bounds, &options, &mut |progress| {
-        if progress.counts == all {
-            sleep(Duration::from_millis(500));
-            stopper.stop(StopReason::States(1));
-        }
-    });
-    assert!(stopper.is_stopped());
-    assert!(matches!(report.verdict, Verdict::Exhausted), "{:?}", report.verdict);
+    let options = || Options { threads: 1, ..Options::default() };
+    let all = quiet(&bounds, &options()).counts;
+    let is_exhausted = |pause| {
+        let options = options();
+        let report = check(&bounds, &options, &mut |progress| {
+            if progress.counts == all {
+                sleep(pause);
+                options.stopper.stop(StopReason::States(1));
+            }
+        });
+        assert!(options.stopper.is_stopped());
+        matches!(report.verdict, Verdict::Exhausted)
+    };
+
+    // The last state is counted before it is explored. A stop between the two cuts the search, so
+    // the next attempt waits longer.
+    assert!((0..10).map(|attempt| Duration::from_millis(50 << attempt)).any(is_exhausted));
 }
 
 #[test]
@@ -348,15 +353,12 @@ fn interrupt_also_ends_shortening() {
     let property = Some("ElectionSafety");
     let is_cut_short = |_| {
         let options = Options { search: Search::Dfs, threads: 1, property, ..Options::default() };
-        let mut interrupted: Option<Instant> = None;
         let found = violation(check(&bounds, &options, &mut |progress| {
-            if progress.is_shortening && interrupted.is_none() {
+            if progress.is_shortening {
                 options.stopper.interrupt();
-                interrupted = Some(Instant::now());
             }
         }));
-        let interrupted = interrupted.expect("the counterexample was being shortened");
-        assert!(interrupted.elapsed() < Duration::from_secs(20));
+        assert!(options.stopper.is_interrupted(), "the counterexample was not shortened");
         assert_eq!(found.property, "ElectionSafety");
         assert!(!found.steps.is_empty());
         !found.is_shortest

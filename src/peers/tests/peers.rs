@@ -11,10 +11,11 @@ use quorate_peers::network::{Handlers, Network};
 use quorate_peers::testing::{accept, connect};
 use quorate_peers::{ClockBounds, ClockReading, Config};
 use quorate_runtime::ClusterStatus;
+use socket2::{Domain, Socket, Type};
 use std::io::{Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 #[test]
 fn packets_arrive_in_order() {
@@ -344,28 +345,53 @@ fn large_packet_is_sent_in_parts() {
     assert_eq!(taken, entries);
 }
 
-#[test]
-fn blocked_peer_delays_no_other() {
-    let (one, three) = (listen(), listen());
-    // This peer accepts a connection, answers the handshake, and then reads nothing.
-    let stalled = listen();
-    let mut config = config(1, &[(2, &address_of(&stalled)), (3, &address_of(&three))]);
-    (config.max_unsent, config.timings.stalled) = (3_000_000, Duration::from_millis(300));
-    let first = Server::start(config, one);
-    let third = Server::start(crate::common::config(3, &[(1, "127.0.0.1:1")]), three);
-    let (mut stream, _) = stalled.accept().expect("server 1 dials");
+/// A timeout that no test reaches.
+const NEVER: Duration = Duration::from_secs(3600);
+
+/// Runs an action that must not wait for a peer. If it blocks, the test fails instead of hanging.
+fn must_return(what: &str, action: impl FnOnce() + Send + 'static) {
+    let returned = Seen::new();
+    let observer = Arc::clone(&returned);
+    std::thread::spawn(move || {
+        action();
+        observer.push(());
+    });
+    returned.wait_for(what, |()| true);
+}
+
+/// Sends packets of 1 MB to a peer that reads nothing, and checks that a vote still reaches another
+/// peer. Returns the sender, and the connection of the blocked peer.
+fn flood_blocked_peer(stall_timeout: Duration) -> (Arc<Server>, TcpStream) {
+    let [one, blocked, three] = [listen(), listen(), listen()];
+    let mut settings = config(1, &[(2, &address_of(&blocked)), (3, &address_of(&three))]);
+    settings.max_unsent = 3_000_000;
+    settings.timings.stalled = stall_timeout;
+    settings.timings.handshake = NEVER;
+    let third = Server::start(config(3, &[(1, &address_of(&one))]), three);
+    let first = Arc::new(Server::start(settings, one));
+    let (mut stream, _) = blocked.accept().expect("server 1 dials");
     accept(&mut stream, &identity(2)).expect("a hello");
     first.wait_for_line("connected to n2");
+    first.wait_for_line("connected to n3");
 
-    let large = append(1, 2, &[vec![0; 1_000_000]]);
-    let begun = Instant::now();
     for _ in 0..100 {
-        first.send(large.clone());
+        let sender = Arc::clone(&first);
+        must_return("the end of a send", move || {
+            sender.send(append(1, 2, &[vec![0; 1_000_000]]));
+        });
     }
-    assert!(begun.elapsed() < Duration::from_secs(10), "sending waited for a peer");
     first.wait_for_status("drops", |status| status.dropped > 0);
     assert!(first.send(vote(1, 3, 1)));
     third.received.wait_for("a vote", |packet| *packet == vote(1, 3, 1));
+    (first, stream)
+}
+
+#[test]
+fn blocked_peer_delays_no_other() {
+    // Without a timeout, a send that waited for the peer would never return.
+    flood_blocked_peer(NEVER);
+
+    let (first, _stream) = flood_blocked_peer(Duration::from_millis(300));
     first.wait_for_line("lost the connection to n2: it read nothing for 300ms");
     first.wait_for_status("the packets on their way are lost", |status| status.lost > 0);
 }
@@ -409,7 +435,13 @@ fn dropping_the_mesh_releases_everything() {
     let (token, address) = (Arc::new(()), one.local_addr().expect("it is bound"));
     let weak: Weak<()> = Arc::downgrade(&token);
     // One peer is up, one is down, and another program connects without a hello.
-    let config = config(1, &[(2, &address_of(&two)), (3, "127.0.0.1:1")]);
+    let down = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
+    down.bind(&SocketAddr::new(address.ip(), 0).into()).expect("a free port");
+    let down = std::net::TcpListener::from(down);
+    let mut config = config(1, &[(2, &address_of(&two)), (3, &address_of(&down))]);
+    // No timeout ends a connection for which the mesh might wait.
+    config.timings.handshake = NEVER;
+    config.timings.silence = NEVER;
     let events = Seen::new();
     let observer = Arc::clone(&events);
     let handlers = Handlers::<Packet> {
@@ -423,9 +455,7 @@ fn dropping_the_mesh_releases_everything() {
     let unauthenticated = TcpStream::connect(address).expect("it listens");
     events.wait_for("a connection", |event| event.to_string().contains("connected to n2"));
     events.wait_for("a connection", |event| event.to_string().contains("accepted n2"));
-    let begun = Instant::now();
-    drop(mesh);
-    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    must_return("the end of the mesh", move || drop(mesh));
     // The threads shared the callbacks, which own the token.
     assert!(weak.upgrade().is_none());
     std::net::TcpListener::bind(address).expect("the port is free again");
