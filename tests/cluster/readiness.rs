@@ -37,7 +37,9 @@ fn a_restarted_server_is_ready_only_when_it_has_caught_up() {
     cluster.start_server(late, &[]);
     wait_until("the server has the entries", || {
         let is_ready = readiness(&cluster, late).0 == 200;
-        let has_applied = cluster.has_applied(late, committed.expect("a number"));
+        // A late reply to INFO does not mean that the server lags.
+        let Some(info) = cluster.info(late) else { return false };
+        let has_applied = info.number("last_applied") >= Some(committed.expect("a number"));
         assert!(has_applied || !is_ready, "{}", status(&cluster, late));
         has_applied
     });

@@ -30,9 +30,12 @@ impl Client {
                 return Ok(value);
             }
             let mut piece = [0; 65536];
-            match self.stream.read(&mut piece)? {
-                0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-                count => self.arrived.extend_from_slice(&piece[..count]),
+            match self.stream.read(&mut piece) {
+                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                Ok(count) => self.arrived.extend_from_slice(&piece[..count]),
+                // A read with a timeout fails when a paused process resumes; see signal(7).
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                Err(error) => return Err(error),
             }
         }
     }

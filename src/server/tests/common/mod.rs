@@ -150,6 +150,8 @@ impl Connection {
             match self.stream.read(&mut piece) {
                 Ok(0) => return None,
                 Ok(count) => self.arrived.extend_from_slice(&piece[..count]),
+                // A read with a timeout fails when a paused process resumes; see signal(7).
+                Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
                 Err(error) => panic!("no reply: {error}"),
             }
         }
