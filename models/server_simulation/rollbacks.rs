@@ -116,6 +116,12 @@ impl World {
             && self.machines[leader.machine].fault.is_none();
         let follower = self.machines[machine].status().filter(|_| is_undisturbed)?;
         self.match_index(leader.machine, leader.term, follower.id)?;
+        // Removing the server is the remedy, so it ends the report. The leader still has a match
+        // index for it, because it tells the server of its removal.
+        let cluster = self.machines[leader.machine].status()?.cluster.clone();
+        if !cluster.membership.configuration.has_member(follower.id) {
+            return None;
+        }
         // A follower that waits for a snapshot rejects nothing.
         let rejects = follower.last_index < leader.acknowledged && follower.snapshot.fetched == 0;
         (rejects && follower.role == RoleName::Follower).then_some((leader.machine, follower.id))
@@ -144,6 +150,7 @@ impl World {
 
 #[cfg(test)]
 mod tests {
+    use crate::changes::{Change, ChangeKind};
     use crate::plan::{Choices, ChosenChanges, FaultKind, Plan, SECOND};
     use crate::testing::{begin, calm_plan, started};
 
@@ -161,6 +168,33 @@ mod tests {
         let has = |kind| plan.faults.iter().any(|fault| fault.kind == kind);
         assert!(has(FaultKind::NewAddress) && has(FaultKind::RolledBackDisk));
         assert_eq!(crate::run(plan).violation, None);
+    }
+
+    #[test]
+    fn removal_of_the_follower_ends_the_report() {
+        let add = Change {
+            number: 0,
+            at: 3 * SECOND,
+            kind: ChangeKind::Add,
+            place: 3,
+            newcomer_lasts: None,
+        };
+        let remove = Change { number: 1, at: 9 * SECOND, kind: ChangeKind::Remove, ..add };
+        let plan = Plan { rate: 30, changes: vec![add, remove], ..calm_plan() };
+        let (mut world, leader) = started(plan);
+        world.run(6 * SECOND, |_| false).expect("no violation");
+        let follower = world.machines[3].id;
+
+        begin(&mut world, FaultKind::RolledBackDisk, 3, 8);
+        world.run(remove.at - 1, |_| false).expect("no violation");
+        assert_eq!(world.due_report(), Some((leader, follower)));
+
+        // The leader has a match index for the follower only for a short time after the removal.
+        for millisecond in 0..1_000 {
+            world.run(remove.at + millisecond * SECOND / 1_000, |_| false).expect("no violation");
+            world.check_rollback_reports().expect("no violation");
+        }
+        assert_eq!(world.reported(leader), []);
     }
 
     #[test]
