@@ -1,10 +1,15 @@
-//! Replicas of an application with awkward types, on real sockets and disks.
+//! Replicas of a counter and of an application with awkward types, on real sockets and disks.
 
 mod application;
 mod boundary;
+#[path = "../../../../tests/examples/counter_on_sockets.rs"]
+#[allow(dead_code, reason = "an example is a program")]
+mod example;
 mod handle;
+mod join;
 mod messages;
 mod older_leader;
+mod open;
 
 use quorate_replica::{Config, Replica, Replicated, ServerId};
 use quorate_support::{free_ports, wait_for};

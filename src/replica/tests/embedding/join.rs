@@ -1,10 +1,6 @@
 //! Replicas join a running cluster in the same process, and take over from its initial member.
 
-#[path = "../../../tests/examples/counter_on_sockets.rs"]
-#[allow(dead_code, reason = "an example is a program")]
-mod example;
-
-use example::Counter;
+use crate::example::Counter;
 use quorate_replica::{
     ChangeProgress, ChangeResult, Config, Operation, Replica, ServerId, Successor,
 };

@@ -1,10 +1,6 @@
 //! Settings that cannot work are refused, instead of waiting for servers that never answer.
 
-#[path = "../../../tests/examples/counter_on_sockets.rs"]
-#[allow(dead_code, reason = "an example is a program")]
-mod example;
-
-use example::Counter;
+use crate::example::Counter;
 use quorate_replica::{Config, Replica, ServerId};
 use std::path::Path;
 use std::sync::mpsc;
