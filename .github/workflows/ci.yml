@@ -41,6 +41,6 @@ jobs:
       - name: Check all targets
         run: cargo check --workspace --all-targets --locked
       - name: Test the libraries
-        run: cargo test --workspace --exclude quorate --exclude quorate-bench --exclude xtask --locked
+        run: cargo test --workspace --exclude quorate --exclude quorate-bench --exclude quorate-redis-crate --exclude xtask --locked
       - name: Test the command
         run: cargo test --locked --test architecture --test command_line --test scenarios --test simulation

@@ -134,6 +134,7 @@ const TABLE: &[Row] = &[
         ],
     ),
     row("quorate-support", &["quorate-peers", "quorate-kv"]),
+    row("quorate-redis-crate", &["quorate-support"]),
     row(
         "quorate-bench",
         &[

@@ -21,7 +21,6 @@ mod open_metrics;
 mod operators;
 mod readiness;
 mod recordings;
-mod redis_crate;
 mod redis_programs;
 mod refusals;
 mod relay;

@@ -7,6 +7,7 @@ mod alerts;
 mod api;
 mod artifacts;
 mod book;
+mod ci_packages;
 mod commands;
 mod coq;
 mod coverage;

@@ -3,7 +3,7 @@
 //! It passes, fails, or cannot run because a program is missing. A step that cannot run never
 //! counts as passed.
 
-use crate::commands::{BUILD, BUILD_UNOPTIMISED, Line, QUORATE, run_line, shown};
+use crate::commands::{BUILD, Line, QUORATE, run_line, shown, test_unoptimised};
 use crate::jobs::{self, Job};
 use crate::passed::Passed;
 use crate::programs::Program;
@@ -61,9 +61,9 @@ impl Step {
                 lines.iter().map(|line| run_line(self.name, line.words, line.environment)).sum()
             }
             Work::Parts(lines) => lines.iter().map(|line| part(line.words, line.environment)).sum(),
-            Work::Jobs(lines) => self.after(&BUILD, || jobs(lines)),
-            Work::UnoptimisedJobs(lines) => self.after(&BUILD_UNOPTIMISED, || jobs(lines)),
-            Work::Models(models) => self.after(&BUILD, || {
+            Work::Jobs(lines) => after(self.build(), || jobs(lines)),
+            Work::UnoptimisedJobs(lines) => after(self.build_unoptimised(), || jobs(lines)),
+            Work::Models(models) => after(self.build(), || {
                 let check = |model: &&[&'static str]| [&[QUORATE, "check"], *model].concat();
                 models.iter().map(|model| part(&check(model), &[])).sum()
             }),
@@ -76,10 +76,14 @@ impl Step {
         tally
     }
 
-    /// Builds the command, and then does the work. An outdated command is never run.
-    fn after(&self, build: &Line, work: impl FnOnce() -> Tally) -> Tally {
-        let built = run_line(self.name, build.words, build.environment);
-        if built.failed > 0 { built } else { work() }
+    /// Builds the command with optimisation.
+    fn build(&self) -> Tally {
+        run_line(self.name, BUILD.words, BUILD.environment)
+    }
+
+    /// Builds the command as the step `tests` of the test command does.
+    fn build_unoptimised(&self) -> Tally {
+        test_unoptimised(self.name, &["--no-run", "--test=guide"])
     }
 
     /// Returns the first program that is missing.
@@ -89,6 +93,11 @@ impl Step {
             Some(NotRun { name: self.name.into(), why, how: program.install.into() })
         })
     }
+}
+
+/// Does the work if the build has succeeded. An outdated command is never run.
+fn after(build: Tally, work: impl FnOnce() -> Tally) -> Tally {
+    if build.failed > 0 { build } else { work() }
 }
 
 #[cfg(test)]

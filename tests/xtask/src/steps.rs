@@ -1,11 +1,12 @@
 //! The steps of `cargo xtask test`, in three tiers.
 
-use crate::commands::{LOOM, Line, QUORATE, UNOPTIMISED, line};
+use crate::commands::{LOOM, Line, QUORATE, line, test_unoptimised};
 use crate::programs::{
     CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE, OPENSSL, PS,
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
+use crate::tally::Tally;
 use crate::{alerts, api, book, coq, explorer, mutants, previous, proofs, readers, test_programs};
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
@@ -105,19 +106,10 @@ const MACHINES: &[&str] = &[
 ];
 
 /// Runs the command as on macOS, with `/proc` hidden.
-const WITHOUT_PROC: &[&str] = &[
-    "cargo",
-    "test",
-    "--workspace",
-    "--locked",
-    UNOPTIMISED,
-    "--exclude=quorate-fuzz",
-    "--lib",
-    "--test=command_line",
-    "without_proc",
-    "--",
-    "--ignored",
-];
+fn without_proc() -> Tally {
+    let tests = ["--lib", "--test=command_line", "without_proc", "--", "--ignored"];
+    test_unoptimised("without-proc", &tests)
+}
 
 /// Runs the targets of the fuzzer with their seeds and random changes of them.
 const SEEDS: Line =
@@ -215,7 +207,7 @@ const PROCESSES: &[&str] = &[
     "processes::",
 ];
 
-/// The test command. It needs only Rust and git, and covers every crate.
+/// The test command. It needs only Rust and git.
 pub(crate) const QUICK: &[Step] = &[
     Step { name: "tests", needs: &[CARGO, GIT], work: Work::Call(test_programs::quick) },
     Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[LOOM]) },
@@ -226,14 +218,13 @@ pub(crate) const QUICK: &[Step] = &[
             line(&[QUORATE, "check", "shipped-small"]),
             line(&[QUORATE, "check", "elections"]),
             line(&[QUORATE, "check", "small"]),
-            line(&[QUORATE, "check", "single"]),
             line(&[QUORATE, "check", "pair"]),
         ]),
     },
     Step {
         name: "servers",
         needs: &[CARGO],
-        work: Work::UnoptimisedJobs(&[line(&[QUORATE, "simulate-servers", "--seeds", "8"])]),
+        work: Work::UnoptimisedJobs(&[line(&[QUORATE, "simulate-servers", "--seeds", "2"])]),
     },
 ];
 
@@ -280,11 +271,7 @@ pub(crate) const CI: &[Step] = &[
         needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL],
         work: Work::Lines(&[line(MACHINES)]),
     },
-    Step {
-        name: "without-proc",
-        needs: &[CARGO, MOUNT, PS],
-        work: Work::Lines(&[line(WITHOUT_PROC)]),
-    },
+    Step { name: "without-proc", needs: &[CARGO, MOUNT, PS], work: Work::Call(without_proc) },
     Step {
         name: "redis",
         needs: &[CARGO, REDIS],

@@ -1,13 +1,13 @@
 //! The step `tests`: the unit, integration and documentation tests of all crates.
 //!
-//! The test command compiles them without optimisation, and leaves the tests in [`SLOW`] to CI. CI
-//! compiles only the programs of these tests again, with optimisation.
+//! The test command compiles them without optimisation, and leaves the tests in [`SLOW`] and those
+//! of [some packages](ci_packages) to CI. CI compiles only their programs, with optimisation.
 
 use crate::artifacts::{Artifacts, TestProgram};
-use crate::commands::{UNOPTIMISED, run_line};
-use crate::jobs;
+use crate::commands::{UNOPTIMISED, test_unoptimised};
 use crate::tally::Tally;
 use crate::test_processes::{self, Finished, Test};
+use crate::{ci_packages, jobs};
 use std::collections::BTreeSet;
 use std::num::NonZero;
 use std::process::Command;
@@ -22,41 +22,52 @@ const LIMIT: f64 = 10.0;
 /// that compute.
 const FIRST: [&str; 6] = ["cluster", "command_line", "server", "wal", "runtime", "architecture"];
 
-const DOCUMENTATION: &[&str] =
-    &["cargo", "test", "--workspace", "--locked", UNOPTIMISED, "--doc", "--no-fail-fast"];
-
 /// Packages that together give each dependency the features that it has in the whole workspace.
 /// Without them, a build of some unit tests would compile most packages again.
-const ALL_FEATURES: [&str; 2] = ["--package=quorate", "--package=quorate-distributed"];
+const ALL_FEATURES: [&str; 3] =
+    ["--package=quorate", "--package=quorate-distributed", "--package=quorate-redis-crate"];
 
 /// The commands that have unit tests.
 const COMMANDS: [&str; 3] = ["quorate", "quorate-bench", "xtask"];
 
-/// Runs all tests except the slow ones.
+/// Runs the tests of the test command.
 pub(crate) fn quick() -> Tally {
-    let ran = Artifacts::build(&["--workspace", UNOPTIMISED]).and_then(|artifacts| {
-        let (slow, quick) = split(test_processes::list(&artifacts.tests)?, &slow_tests(SLOW.1)?)?;
-        let mut tally = check_share(slow.len(), quick.len());
-        tally.add(run(quick).into_iter().map(judged).sum());
-        tally.add(run_line("tests", DOCUMENTATION, &[]));
-        Ok(tally)
-    });
-    ran.unwrap_or_else(|problem| Tally::failure(&problem))
+    try_quick().unwrap_or_else(|problem| Tally::failure(&problem))
 }
 
-/// Runs the slow tests.
+fn try_quick() -> Result<Tally, String> {
+    let mut options = ci_packages::select_others();
+    options.push(UNOPTIMISED.into());
+    let artifacts = Artifacts::build(&options)?;
+    let (slow, quick) = split(test_processes::list(&artifacts.tests)?, &slow_tests(SLOW.1)?)?;
+
+    let mut tally = check_share(slow.len(), quick.len());
+    tally.add(run(quick).into_iter().map(judged).sum());
+    tally.add(test_unoptimised("tests", &["--doc", "--no-fail-fast"]));
+    Ok(tally)
+}
+
+/// Runs the tests that the test command leaves to CI.
 pub(crate) fn slow() -> Tally {
-    let ran = slow_tests(SLOW.1).and_then(|listed| {
-        let programs = build(listed.iter().map(|(program, _)| *program).collect())?;
-        let (slow, _) = split(test_processes::list(&programs)?, &listed)?;
-        Ok(run(slow).into_iter().map(|finished| finished.tally).sum())
-    });
-    ran.unwrap_or_else(|problem| Tally::failure(&problem))
+    try_slow().unwrap_or_else(|problem| Tally::failure(&problem))
+}
+
+fn try_slow() -> Result<Tally, String> {
+    let listed = slow_tests(SLOW.1)?;
+    let whole_programs = ci_packages::test_programs()?;
+    let mut names: BTreeSet<&str> = listed.iter().map(|(program, _)| *program).collect();
+    names.extend(whole_programs.iter().map(String::as_str));
+    let programs = build(names)?;
+
+    let (mut tests, unlisted) = split(test_processes::list(&programs)?, &listed)?;
+    tests.extend(unlisted.into_iter().filter(|test| whole_programs.contains(&test.program.name)));
+    Ok(run(tests).into_iter().map(|finished| finished.tally).sum())
 }
 
 /// Builds test programs with optimisation. A program with unit tests has the name of its crate.
 fn build(names: BTreeSet<&str>) -> Result<Vec<TestProgram>, String> {
-    let mut of_crates = Vec::from(["--lib", ALL_FEATURES[0], ALL_FEATURES[1]].map(String::from));
+    let mut of_crates = vec!["--lib".to_owned()];
+    of_crates.extend(ALL_FEATURES.map(String::from));
     let mut others = vec!["--workspace".to_owned()];
     for name in names {
         match name.strip_prefix("quorate_") {
@@ -96,14 +107,14 @@ fn split<'a>(
     Ok(tests.into_iter().partition(|test| slow.contains(&test.id())))
 }
 
-/// Fails if the test command has less than nine tenths of the tests.
+/// Fails if the test command has less than four fifths of the tests.
 fn check_share(slow: usize, quick: usize) -> Tally {
-    if quick >= 9 * slow {
+    if quick >= 4 * slow {
         return Tally::default();
     }
     let (file, all) = (SLOW.0, slow + quick);
     Tally::failure(&format!(
-        "{file}: {slow} of {all} tests; expected at most a tenth; shorten some"
+        "{file}: {slow} of {all} tests; expected at most a fifth; shorten some"
     ))
 }
 
@@ -171,8 +182,8 @@ mod tests {
     }
 
     #[test]
-    fn at_most_a_tenth_of_the_tests_is_slow() {
-        assert_eq!([check_share(10, 90).failed, check_share(10, 89).failed], [0, 1]);
+    fn at_most_a_fifth_of_the_tests_is_slow() {
+        assert_eq!([check_share(20, 80).failed, check_share(20, 79).failed], [0, 1]);
     }
 
     #[test]

@@ -1,11 +1,20 @@
 //! The Rust crate `redis` as a client.
+//!
+//! The servers are the last build of the command. `cargo xtask test --ci tests` builds it first.
 
-use crate::harness::{HARNESS, LONG_REQUESTS, ONE_LEADER};
-use quorate_support::{Cluster, Signal, TIMEOUT, signal, wait_until};
+use quorate_support::{
+    Cluster, Harness, LONG_REQUESTS, ONE_LEADER, Signal, TIMEOUT, signal, wait_until,
+};
 use redis::{
     Commands, Connection, ErrorKind, ExistenceCheck, RedisError, RedisResult, Role,
     ServerErrorKind, SetExpiry, SetOptions, cmd, pipe,
 };
+use std::time::Instant;
+
+const HARNESS: Harness = Harness::new(
+    concat!(env!("CARGO_TARGET_TMPDIR"), "/../debug/quorate"),
+    concat!(env!("CARGO_TARGET_TMPDIR"), "/redis_crate"),
+);
 
 /// Connects with a version of the protocol.
 fn connect(port: u16, version: u8) -> RedisResult<Connection> {
@@ -59,8 +68,10 @@ fn every_command(connection: &mut Connection, prefix: &str) -> RedisResult<()> {
     assert_eq!(connection.strlen::<_, i64>(&one)?, 4);
     assert_eq!(connection.del::<_, i64>(&[&one, &none])?, 1);
     let expiring = SetOptions::default().with_expiration(SetExpiry::EX(100));
+    let begun = Instant::now();
     connection.set_options::<_, _, ()>(&one, "1", expiring)?;
-    assert!((90..=100).contains(&connection.ttl::<_, i64>(&one)?));
+    let left: u64 = connection.ttl(&one)?;
+    assert!(left <= 100 && left + begun.elapsed().as_secs() >= 90, "{left}");
     assert!(connection.persist::<_, bool>(&one)?);
     assert_eq!(connection.ttl::<_, i64>(&one)?, -1);
     assert!(connection.pexpire::<_, bool>(&one, 1)?);
