@@ -2,7 +2,8 @@
 //!
 //! Each needs large dependencies for few tests, or is a tool that only later tiers use.
 
-use crate::commands::output;
+use crate::commands::{BUILD, UNOPTIMISED, output, run_line};
+use crate::tally::Tally;
 use serde_json::Value;
 use std::process::Command;
 
@@ -22,7 +23,16 @@ pub(crate) fn select_others() -> Vec<String> {
     options
 }
 
-/// Returns the names of their test programs. cargo lists them, so that CI misses no new one.
+/// Runs `cargo test` with these arguments on all other packages, as the test command builds them.
+pub(crate) fn test_others(step: &str, arguments: &[&str]) -> Tally {
+    let packages = select_others();
+    let mut words = vec!["cargo", "test", "--locked", UNOPTIMISED];
+    words.extend(packages.iter().map(String::as_str));
+    words.extend(arguments);
+    run_line(step, &words, BUILD.environment)
+}
+
+/// Returns the test programs of the packages. cargo lists them, so that CI misses no new one.
 pub(crate) fn test_programs() -> Result<Vec<String>, String> {
     let text = output(Command::new("cargo").args(["metadata", "--no-deps", "--format-version=1"]))?;
     let metadata: Value =

@@ -1,7 +1,7 @@
 //! Runs command lines, shows their output and counts their tests.
 
 use crate::tally::{HarnessCounts, Tally};
-use crate::{ci_packages, workspace_root};
+use crate::workspace_root;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -22,7 +22,7 @@ pub(crate) const fn line(words: &'static [&'static str]) -> Line {
 pub(crate) const UNOPTIMISED: &str = "--config=.cargo/unoptimised.toml";
 
 /// The command `quorate` as the tests use it, with assertions. It comes from the last build:
-/// [`BUILD`] or [`test_unoptimised`].
+/// [`BUILD`] or one with [`UNOPTIMISED`].
 pub(crate) const QUORATE: &str = "target/debug/quorate";
 
 /// Builds this command with optimisation. All steps test the whole workspace, because cargo would
@@ -31,15 +31,6 @@ pub(crate) const BUILD: Line = Line {
     words: &["cargo", "test", "--workspace", "--locked", "--no-run", "--test", "guide"],
     environment: &[("CARGO_TARGET_DIR", "target")],
 };
-
-/// Runs `cargo test` with these arguments, on the packages and with the settings of the test command.
-pub(crate) fn test_unoptimised(step: &str, arguments: &[&str]) -> Tally {
-    let packages = ci_packages::select_others();
-    let mut words = vec!["cargo", "test", "--locked", UNOPTIMISED];
-    words.extend(packages.iter().map(String::as_str));
-    words.extend(arguments);
-    run_line(step, &words, BUILD.environment)
-}
 
 /// Runs the threads of the runtime under loom. Builds for loom have their own target directory,
 /// because their flags would invalidate all other builds. They are optimised, because a server

@@ -3,7 +3,8 @@
 //! It passes, fails, or cannot run because a program is missing. A step that cannot run never
 //! counts as passed.
 
-use crate::commands::{BUILD, Line, QUORATE, run_line, shown, test_unoptimised};
+use crate::ci_packages;
+use crate::commands::{BUILD, Line, QUORATE, run_line, shown};
 use crate::jobs::{self, Job};
 use crate::passed::Passed;
 use crate::programs::Program;
@@ -83,7 +84,7 @@ impl Step {
 
     /// Builds the command as the step `tests` of the test command does.
     fn build_unoptimised(&self) -> Tally {
-        test_unoptimised(self.name, &["--no-run", "--test=guide"])
+        ci_packages::test_others(self.name, &["--no-run", "--test=guide"])
     }
 
     /// Returns the first program that is missing.

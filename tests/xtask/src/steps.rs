@@ -1,6 +1,7 @@
 //! The steps of `cargo xtask test`, in three tiers.
 
-use crate::commands::{LOOM, Line, QUORATE, line, test_unoptimised};
+use crate::ci_packages;
+use crate::commands::{LOOM, Line, QUORATE, line};
 use crate::programs::{
     CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE, OPENSSL, PS,
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
@@ -108,7 +109,7 @@ const MACHINES: &[&str] = &[
 /// Runs the command as on macOS, with `/proc` hidden.
 fn without_proc() -> Tally {
     let tests = ["--lib", "--test=command_line", "without_proc", "--", "--ignored"];
-    test_unoptimised("without-proc", &tests)
+    ci_packages::test_others("without-proc", &tests)
 }
 
 /// Runs the targets of the fuzzer with their seeds and random changes of them.

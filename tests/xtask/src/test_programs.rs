@@ -4,7 +4,7 @@
 //! of [some packages](ci_packages) to CI. CI compiles only their programs, with optimisation.
 
 use crate::artifacts::{Artifacts, TestProgram};
-use crate::commands::{UNOPTIMISED, test_unoptimised};
+use crate::commands::UNOPTIMISED;
 use crate::tally::Tally;
 use crate::test_processes::{self, Finished, Test};
 use crate::{ci_packages, jobs};
@@ -43,7 +43,7 @@ fn try_quick() -> Result<Tally, String> {
 
     let mut tally = check_share(slow.len(), quick.len());
     tally.add(run(quick).into_iter().map(judged).sum());
-    tally.add(test_unoptimised("tests", &["--doc", "--no-fail-fast"]));
+    tally.add(ci_packages::test_others("tests", &["--doc", "--no-fail-fast"]));
     Ok(tally)
 }
 
