@@ -7,7 +7,7 @@
 //! expires, which repeats the messages that were lost before.
 //!
 //! A voter that leaves in a joint configuration is no successor: the leader aborts such a transfer
-//! when the change ends.
+//! when the change ends. It also aborts a transfer to any voter if all others leave.
 
 use super::schedule::{ROUNDS, Schedule};
 use super::status::{Places, Status, place_of};
@@ -24,13 +24,15 @@ pub(super) fn check<S: Steps>(schedule: &mut Schedule<'_, S>) -> Result<(), Stri
     let leads = |server: &&Status| server.is_leader && Some(server.term) == newest;
     let Some(leader) = servers.iter().find(leads) else { return Ok(()) };
     let (all, place) = (Places::all(servers.len()), place_of(leader.id));
+    let successors = Places(leader.voters.0 & all.0).without(place);
     match leader.successor {
         Some(Successor::Server(named)) if !leader.voters.contains(place_of(named)) => Ok(()),
+        Some(Successor::Any) if successors.iter().next().is_none() => Ok(()),
         Some(successor) => {
             schedule.restart(all);
             play(schedule, leader, successor)
         }
-        None => Places(leader.voters.0 & all.0).without(place).iter().try_for_each(|voter| {
+        None => successors.iter().try_for_each(|voter| {
             let named = servers[voter].id;
             schedule.restart(all);
             schedule.step(place, Stimulus::Transfer(named));

@@ -1,8 +1,9 @@
 //! Tests of the possibility properties, with the number of rounds of a recovery.
 
+use crate::common::Run;
 use crate::runs::{beginning, n, parameters, random_action, random_setting, setup};
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
-use quorate_core::{CommitNotice, Parameters};
+use quorate_core::{CommitNotice, Parameters, ServerSet, Successor};
 use quorate_specification::recovery::{
     Possibility, RECOVERABILITY, RecoveryCache, TRANSFER_COMPLETES, recover,
 };
@@ -234,4 +235,15 @@ fn random_states_have_both_properties_and_the_cache_agrees() {
         }
     }
     assert!(violations.iter().all(|count| *count > 0), "{violations:?}");
+}
+
+#[test]
+fn a_transfer_to_any_voter_may_be_aborted_if_all_others_leave() {
+    let mut run = Run::new(2);
+    run.elect(1, &[1, 2]);
+    let alone = run.server(1).state.configuration().joint(ServerSet::only(n(1))).unwrap();
+    run.act(Action::Change { server: n(1), next: alone });
+    run.act(Action::Transfer { server: n(1), successor: Successor::Any });
+    assert_eq!(run.server(1).state.role.leader().unwrap().successor, Some(Successor::Any));
+    assert_eq!(Possibility::Transfer.check(&setup(2), &run.cluster), Ok(()));
 }
