@@ -1,8 +1,8 @@
 //! The state of a cluster, and how each action changes it.
 
 use crate::{
-    Action, ActionResult, Clients, Command, Disk, Effects, Envelope, History, InvalidAction,
-    Network, Server, ServerStep, Setup, State, WaitingKind,
+    Action, ActionResult, BeforeStep, Clients, Command, Disk, Effects, Envelope, History,
+    InvalidAction, Network, Server, ServerStep, Setup, State, WaitingKind,
 };
 use quorate_core::{Index, Input, Parameters, Proposal, RequestId, ServerId, step_into};
 
@@ -103,6 +103,7 @@ impl Cluster {
     ) -> Result<ActionResult, InvalidAction> {
         let place = self.place(id)?;
         let server = &mut self.servers[place];
+        let before = BeforeStep::of(&server.state);
         let mut effects = Effects::default();
         step_into(parameters, &mut server.state, input, &mut effects);
         if let Some(write) = &effects.write {
@@ -116,7 +117,7 @@ impl Cluster {
         }
         effects.replaced.clear();
         let step = ServerStep { server: id, effects };
-        self.history.note(&server.state, &step);
+        self.history.note_step(before, &server.state, &step);
         Ok(ActionResult { synced: Vec::new(), step: Some(step) })
     }
 
@@ -209,7 +210,7 @@ impl Cluster {
     ) -> Result<ActionResult, InvalidAction> {
         self.place(id)?;
         self.must_be_next(request, self.next_request())?;
-        let must_see = self.history.commit_index();
+        let must_see = self.history.published_index();
         self.clients.issue(request, id, WaitingKind::Read { must_see });
         self.step(parameters, id, Input::Read(request))
     }
@@ -271,6 +272,9 @@ fn a_leader_is_recorded_even_if_no_event_reports_it() {
         cluster.perform(&setup.parameters, &action).expect("a possible action");
     }
     let mut history = History::default();
-    history.note(&cluster.servers[0].state, &ServerStep { server, effects: Effects::default() });
+    history.note_elections(
+        &cluster.servers[0].state,
+        &ServerStep { server, effects: Effects::default() },
+    );
     assert!(history.leaders[&quorate_core::Term(1)].contains(server));
 }

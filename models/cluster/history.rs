@@ -2,10 +2,21 @@
 //!
 //! Only the properties read the history. It is deliberately small, because each recorded event
 //! multiplies the states of the exhaustive check.
+//!
+//! The history never takes the core's word for a commit, because the core may be an edited one. It
+//! records two facts about each index:
+//!
+//! - The entry is *committed* by the first server that applies it, or by the first leader whose
+//!   commit index reaches it. No server may apply another entry there.
+//! - The entry is *published* once a leader's commit index has reached it, or a server has answered
+//!   a client from it. Each later read must see it.
+//!
+//! In Raft both happen at once. They differ in a variant whose followers commit before their leader.
+//! A leader's commit counts like its answer to a client, so a stale read shows without any write.
 
 use crate::{Entry, Log, Server, ServerStep, State};
 use quorate_core::{
-    AbstractAction, Event, Index, Membership, Message, Payload, Role, ServerId, ServerSet,
+    AbstractAction, Event, Index, Membership, Message, Outcome, Payload, Role, ServerId, ServerSet,
     Snapshot, Term,
 };
 use std::collections::BTreeMap;
@@ -27,8 +38,41 @@ pub struct History {
 pub struct Committed {
     /// The entry.
     pub entry: Entry,
-    /// The earliest term in which a leader committed it.
+    /// The earliest term in which a leader committed it, or a server answered a client from it. Until
+    /// then, it is the greatest possible term. Only an edited core applies an entry that early.
     pub term: Term,
+}
+
+/// The term of an entry that is not published: the minimum of no terms.
+const UNPUBLISHED: Term = Term(u64::MAX);
+
+/// Returns the committed entries that are published, which are a prefix.
+pub fn published(committed: &[Committed]) -> &[Committed] {
+    let last = committed.iter().rposition(|known| known.term != UNPUBLISHED);
+    &committed[..last.map_or(0, |place| place + 1)]
+}
+
+/// What the history needs to know about a server before its step.
+#[derive(Clone, Copy, Debug)]
+pub struct BeforeStep {
+    /// Its term, if it leads.
+    led_term: Option<Term>,
+    commit_index: Index,
+}
+
+impl BeforeStep {
+    /// Reads the state of a server.
+    pub fn of(state: &State) -> BeforeStep {
+        let led_term = state.role.is_leader().then_some(state.current_term);
+        BeforeStep { led_term, commit_index: state.commit_index }
+    }
+
+    /// Returns the new commit index, if the server has advanced it as a leader.
+    pub fn leader_commit(self, after: &State) -> Option<Index> {
+        // A leader that commits its own removal steps down in the same step.
+        let has_led = after.role.is_leader() || self.led_term == Some(after.current_term);
+        (has_led && after.commit_index > self.commit_index).then_some(after.commit_index)
+    }
 }
 
 impl History {
@@ -42,9 +86,38 @@ impl History {
         self.committed.get(usize::try_from(index.0.checked_sub(1)?).ok()?)
     }
 
-    /// Records the events of a step. `state` is the state after it.
+    /// Returns the index of the last published entry, which a new read must see.
     #[doc(hidden)]
-    pub fn note(&mut self, state: &State, step: &ServerStep) {
+    pub fn published_index(&self) -> Index {
+        Index(published(&self.committed).len() as u64)
+    }
+
+    /// Records a step. `state` is the state after it.
+    #[doc(hidden)]
+    pub fn note_step(&mut self, before: BeforeStep, state: &State, step: &ServerStep) {
+        self.note_elections(state, step);
+        if let Some(index) = before.leader_commit(state) {
+            self.note_commit(state, state.current_term, index);
+        }
+        if let Some(applied) = step.effects.apply {
+            self.note_applied(state, applied.last);
+        }
+        for reply in &step.effects.reply {
+            match reply.outcome {
+                Outcome::Written(index) => self.note_answer(state.current_term, index),
+                // A read sees the whole state machine, which may be ahead of its read index.
+                Outcome::Readable(_) => self.note_answer(state.current_term, state.last_applied),
+                Outcome::NotLeader(_)
+                | Outcome::Busy
+                | Outcome::Unknown
+                | Outcome::ReadFailed(_) => {}
+            }
+        }
+    }
+
+    /// Records the votes and the leaders of a step.
+    #[doc(hidden)]
+    pub fn note_elections(&mut self, state: &State, step: &ServerStep) {
         for envelope in &step.effects.send {
             if matches!(envelope.message, Message::VoteGranted) {
                 self.note_vote(envelope.term, envelope.from, envelope.to);
@@ -60,24 +133,11 @@ impl History {
             self.leaders.entry(state.current_term).or_default().insert(state.id);
         }
         for event in &step.effects.events {
-            let Event::Performed(action) = event else { continue };
-            match action {
-                AbstractAction::BecomeLeader { server, term, votes } => {
-                    self.leaders.entry(*term).or_default().insert(*server);
-                    if votes.contains(*server) {
-                        self.note_vote(*term, *server, *server);
-                    }
+            if let Event::Performed(AbstractAction::BecomeLeader { server, term, votes }) = event {
+                self.leaders.entry(*term).or_default().insert(*server);
+                if votes.contains(*server) {
+                    self.note_vote(*term, *server, *server);
                 }
-                AbstractAction::Commit { term, index, .. } => {
-                    self.note_commit(state, *term, *index)
-                }
-                AbstractAction::BumpTerm { .. }
-                | AbstractAction::BecomeCandidate { .. }
-                | AbstractAction::GrantVote { .. }
-                | AbstractAction::LeaderAppend { .. }
-                | AbstractAction::ChangeConfiguration { .. }
-                | AbstractAction::Replicate { .. }
-                | AbstractAction::Apply { .. } => {}
             }
         }
     }
@@ -86,13 +146,33 @@ impl History {
         self.votes.entry((term, voter)).or_default().insert(candidate);
     }
 
-    fn note_commit(&mut self, leader: &State, term: Term, index: Index) {
+    pub(crate) fn note_commit(&mut self, leader: &State, term: Term, index: Index) {
         // All entries in the snapshot were committed before.
         for known in self.committed.iter_mut().take(index.0 as usize) {
             known.term = known.term.min(term);
         }
+        self.extend(leader, term, index);
+    }
+
+    fn note_applied(&mut self, state: &State, index: Index) {
+        // A snapshot does not show its entries. `StateMachineSafety` reports one with unknown ones.
+        if state.log.snapshot().last.index <= self.commit_index() {
+            self.extend(state, UNPUBLISHED, index);
+        }
+    }
+
+    /// Publishes the entries up to an index, from which a server has answered a client.
+    fn note_answer(&mut self, term: Term, index: Index) {
+        let already = published(&self.committed).len();
+        for known in self.committed.iter_mut().take(index.0 as usize).skip(already) {
+            known.term = term;
+        }
+    }
+
+    /// Adds the entries of a server up to an index, as far as they are new.
+    fn extend(&mut self, state: &State, term: Term, index: Index) {
         let known = self.commit_index();
-        let entries = leader.log.after(known, index.beyond(known) as usize);
+        let entries = state.log.after(known, index.beyond(known) as usize);
         let committed = entries.map(|entry| Committed { entry: entry.clone(), term });
         self.committed.extend(committed);
     }

@@ -22,6 +22,7 @@ mod changes;
 mod clients;
 mod cluster;
 mod collect;
+mod compat;
 mod deprecated;
 mod disk;
 mod enabled_actions;
@@ -45,6 +46,8 @@ pub use collect::CollectMap;
 pub use deprecated::*;
 pub use disk::Disk;
 pub use enabled_actions::{Choices, SyncGranularity};
+#[doc(hidden)]
+pub use history::{BeforeStep, published};
 pub use history::{Committed, History};
 pub use network::{Network, NetworkKind};
 #[doc(hidden)]

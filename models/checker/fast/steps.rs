@@ -20,7 +20,8 @@ use crate::model::periods::TimerEvent;
 use crate::{Bounds, SearchStatus};
 use dashmap::DashMap;
 use quorate_cluster::{
-    Action, ActionKind, ActionResult, Cluster, Effects, History, NetworkKind, ServerStep,
+    Action, ActionKind, ActionResult, BeforeStep, Cluster, Effects, History, NetworkKind,
+    ServerStep,
 };
 use quorate_specification::properties::{Requests, ServerChange};
 use quorate_specification::{ASSERTIONS, reachability};
@@ -398,10 +399,14 @@ impl Steps {
 fn changes_ghost(change: &ServerChange<'_>, result: &ActionResult) -> bool {
     // The clients of a server that stops no longer wait.
     let Some(step) = &result.step else { return true };
+    let leader_commit = BeforeStep::of(&change.before.state).leader_commit(&change.after.state);
+    if leader_commit.is_some() || change.applied.is_some() {
+        return true;
+    }
     let idle = ServerStep { server: step.server, effects: Effects::default() };
     let mut smallest = History::default();
-    smallest.note(&change.before.state, &idle);
+    smallest.note_elections(&change.before.state, &idle);
     let mut history = smallest.clone();
-    history.note(&change.after.state, step);
+    history.note_elections(&change.after.state, step);
     history != smallest || change.requests != Requests::Nothing || !change.replies.is_empty()
 }

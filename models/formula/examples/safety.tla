@@ -70,7 +70,10 @@ TlaCommittedDurable ==
     IN  IF changes = {} THEN \A i \in Server : Most(initialVoters[i])
                         ELSE Most(VotersOf(last)) /\ Most(OutgoingOf(last))
 
-TlaCommitKnown == \A i \in Server : Agree(log[i], committed, commitIndex[i])
+\* An entry that only followers have committed has the greatest number as its term.
+TlaCommitKnown == \A i \in Server :
+    /\ Agree(log[i], committed, commitIndex[i])
+    /\ commitIndex[i] = 0 \/ committedIn[commitIndex[i]] < 9223372036854775807
 
 TlaAppliedKept == \A i \in Server : Agree(log[i], durableLog[i], lastApplied[i])
 =============================================================================

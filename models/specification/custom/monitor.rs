@@ -3,7 +3,7 @@
 use super::Properties;
 use crate::transition::{Transition, Violation};
 use crate::window::checker::{note_action, waiting_clients};
-use quorate_cluster::{Action, ActionResult, Cluster, History, Server, Setup};
+use quorate_cluster::{Action, ActionResult, BeforeStep, Cluster, History, Server, Setup};
 use quorate_core::{RequestId, ServerId};
 
 /// Follows a run on whole logs. A [`WindowChecker`](crate::WindowChecker) cannot judge custom
@@ -46,8 +46,10 @@ impl Monitor {
         repeat: impl Fn(&mut Server),
     ) -> Result<(), Violation> {
         let follow = |cluster: &mut Cluster| {
-            repeat(&mut cluster.servers[id.get() as usize - 1]);
-            note_action(cluster, id, action, result);
+            let server = &mut cluster.servers[id.get() as usize - 1];
+            let before = BeforeStep::of(&server.state);
+            repeat(server);
+            note_action(cluster, id, before, action, result);
         };
         if !std::mem::replace(&mut self.has_begun, true) {
             self.properties.must_be_safety()?;

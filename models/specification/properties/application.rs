@@ -2,14 +2,16 @@
 
 use super::text::{committed_entry, committed_prefix, common_prefix, entry, entry_at, equal_up_to};
 use super::{Check, Clause, Facts, Past, Property, ServerChange, Verdict};
-use quorate_cluster::{Committed, Server, State};
-use quorate_core::{AbstractAction, Applied, Event, Index};
+use quorate_cluster::{BeforeStep, Committed, Server, State};
+use quorate_core::{Applied, Index};
 
 const FILE: &str = "models/specification/properties/application.rs";
 
 /// All servers commit and apply the same entry at an index.
 ///
-/// This is the purpose of the protocol.
+/// This is the purpose of the protocol. The first server that applies an index, or commits it as a
+/// leader, fixes its entry. [`CommitKnown`](super::CommitKnown) has Raft's stricter rule, that a
+/// leader is always first.
 #[derive(Clone, Copy, Debug)]
 pub struct StateMachineSafety;
 
@@ -33,8 +35,9 @@ fn applied_is_committed(Server { state, .. }: &Server, committed: &[Committed]) 
     applies_committed(committed, state, state.last_applied)
 }
 
-fn commits_or_applies(change: &ServerChange<'_>) -> bool {
-    change.applied.is_some() || newly_committed(change).next().is_some()
+/// Returns whether an action can add committed entries to the history.
+pub(super) fn commits_or_applies(change: &ServerChange<'_>) -> bool {
+    change.applied.is_some() || leader_commit(change).is_some()
 }
 
 fn commits_and_applies_the_same(
@@ -43,18 +46,17 @@ fn commits_and_applies_the_same(
     after: &Facts<'_>,
 ) -> Verdict {
     let state = &change.after.state;
-    newly_committed(change).try_for_each(|index| commits_the_same(before.history, state, index))?;
+    if let Some(index) = leader_commit(change) {
+        commits_the_same(before.history, state, index)?;
+    }
     let applied = change.applied;
     applied
         .map_or(Ok(()), |applied| applies_committed(after.history.committed(), state, applied.last))
 }
 
-/// Returns the indices up to which a leader has committed in an action.
-pub(super) fn newly_committed(change: &ServerChange<'_>) -> impl Iterator<Item = Index> {
-    change.events.iter().filter_map(|event| match event {
-        Event::Performed(AbstractAction::Commit { index, .. }) => Some(*index),
-        _ => None,
-    })
+/// Returns the index up to which a leader has committed in an action.
+fn leader_commit(change: &ServerChange<'_>) -> Option<Index> {
+    BeforeStep::of(&change.before.state).leader_commit(&change.after.state)
 }
 
 /// Checks that all entries up to an applied index are committed.
@@ -102,6 +104,7 @@ impl Property for ApplyInOrder {
     const BROKEN_BY: &'static str =
         "a last applied index that changes without the state machine, and the reverse";
     const FILE: &'static str = FILE;
+    const END_TO_END: bool = true;
     const CHECKS: &'static [Check] = &[Check::Server(applies_in_order)];
 }
 

@@ -73,6 +73,11 @@ impl<'a> Past<'a> {
         self.0.commit_index()
     }
 
+    /// Returns the last index that a new read must see.
+    pub(super) fn published_index(&self) -> Index {
+        self.0.published_index()
+    }
+
     /// Returns the committed entry at an index.
     pub fn committed_at(&self, index: Index) -> Option<&'a Committed> {
         self.0.committed_at(index)

@@ -6,7 +6,7 @@ use super::text::{
 };
 use super::{Check, Clause, Property, Replica, Replicas, Verdict};
 use quorate_cluster::notation::Notation;
-use quorate_cluster::{Committed, Server};
+use quorate_cluster::{Committed, Server, published};
 use quorate_core::{Index, ServerSet, Term};
 
 const FILE: &str = "models/specification/properties/commitment.rs";
@@ -34,7 +34,7 @@ fn leader_holds_committed(Server { state, .. }: &Server, committed: &[Committed]
     if !state.role.is_leader() {
         return Ok(());
     }
-    // `SnapshotCommitted` covers the entries in the snapshot.
+    // `SnapshotCommitted` and `StateMachineSafety` cover the entries in the snapshot.
     let snapshot = state.log.snapshot().last.index.0;
     for (committed, index) in committed.iter().zip(1..).skip(snapshot as usize) {
         let held = state.log.get(Index(index));
@@ -71,6 +71,7 @@ impl Property for SnapshotCommitted {
 }
 
 fn snapshots_are_committed(Server { state, disk }: &Server, committed: &[Committed]) -> Verdict {
+    let committed = published(committed);
     for log in [&state.log, &disk.log] {
         if !snapshot_is_committed(log, committed) {
             let (id, snapshot) = (state.id, log.snapshot());
@@ -113,6 +114,7 @@ impl Property for CommittedDurable {
 }
 
 fn majority_holds_committed(servers: Replicas<'_>, committed: &[Committed]) -> Verdict {
+    let committed = published(committed);
     let Some(first) = servers.iter().next() else { return Ok(()) };
     let memberships = committed.iter().rev().filter_map(|known| known.entry.payload.membership());
     let configuration = memberships.map(|membership| &membership.configuration).next();
@@ -157,6 +159,7 @@ impl Property for CommitKnown {
 }
 
 fn commit_index_is_true(Server { state, .. }: &Server, committed: &[Committed]) -> Verdict {
+    let committed = published(committed);
     let agree = committed_prefix(&state.log, committed);
     if agree >= state.commit_index {
         return Ok(());

@@ -6,8 +6,8 @@
 //!
 //! There are two kinds:
 //! - The [end-to-end](Property::END_TO_END) properties are the guarantees of the protocol: the five
-//!   of Figure 3.2 of the thesis, and the correct treatment of clients. A check can select them
-//!   with the name [`END_TO_END`].
+//!   of Figure 3.2 of the thesis, that no entry is skipped or applied twice, and the correct
+//!   treatment of clients. A check can select them with the name [`END_TO_END`].
 //! - The local properties are rules for single servers. A bug violates them long before two state
 //!   machines differ, which makes counterexamples shorter.
 //!

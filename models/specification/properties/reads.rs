@@ -9,7 +9,8 @@ const FILE: &str = "models/specification/properties/reads.rs";
 
 /// A read sees all entries that were committed when the client asked.
 ///
-/// Writes are answered only once they are committed, so reads are linearizable.
+/// Writes are answered only once they are committed, so reads are linearizable. An entry that
+/// only followers have committed counts once a client has been answered from it.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadNeverStale;
 

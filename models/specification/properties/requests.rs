@@ -1,6 +1,6 @@
 //! End-to-end properties of client requests.
 
-use super::application::newly_committed;
+use super::application::commits_or_applies;
 use super::text::entry;
 use super::{Check, Facts, Property, Requests, ServerChange, Verdict};
 use crate::scenario::describe::outcome_in_words;
@@ -73,7 +73,7 @@ pub(super) fn waiting_for(
             Some(Waiting { server, kind: WaitingKind::Write })
         }
         Requests::Read(issued) if issued == request => {
-            let must_see = before.history.commit_index();
+            let must_see = before.history.published_index();
             Some(Waiting { server, kind: WaitingKind::Read { must_see } })
         }
         _ => None,
@@ -164,11 +164,7 @@ impl Property for Integrity {
     const FILE: &'static str = FILE;
     const END_TO_END: bool = true;
     const CHECKS: &'static [Check] =
-        &[Check::ServerAndFacts { of: commits, holds: commands_come_from_clients }];
-}
-
-fn commits(change: &ServerChange<'_>) -> bool {
-    newly_committed(change).next().is_some()
+        &[Check::ServerAndFacts { of: commits_or_applies, holds: commands_come_from_clients }];
 }
 
 fn commands_come_from_clients(

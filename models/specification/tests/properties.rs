@@ -1,6 +1,7 @@
 //! Tests that every property holds in random runs, and fails for a corrupted action.
 
 mod case;
+mod early_commits;
 mod snapshot_violations;
 mod twins;
 mod violations;

@@ -8,8 +8,8 @@ use super::Window;
 use crate::properties::{LogMatching, Property, committed_prefix, first_violation};
 use crate::{PROPERTIES, PropertyInfo, Refinement, Transition, Violation, coupled, is_fact};
 use quorate_cluster::{
-    Action, ActionResult, Clients, Cluster, Entry, Envelope, History, Server, Setup, WaitingKind,
-    Write,
+    Action, ActionResult, BeforeStep, Clients, Cluster, Entry, Envelope, History, Server, Setup,
+    WaitingKind, Write,
 };
 use quorate_core::{Index, Message, RequestId, Role, ServerId, Term};
 
@@ -179,8 +179,9 @@ impl WindowChecker {
         self.before.servers.clone_from(servers);
         self.before.clients.clone_from(clients);
         self.before.history.clone_from(history);
+        let before = BeforeStep::of(&servers[place].state);
         servers[place] = self.window.server(server);
-        note_action(&mut self.cluster, id, action, result);
+        note_action(&mut self.cluster, id, before, action, result);
     }
 
     /// Moves the window if all servers share many committed entries.
@@ -283,6 +284,7 @@ impl WindowChecker {
 pub(crate) fn note_action(
     cluster: &mut Cluster,
     id: ServerId,
+    before: BeforeStep,
     action: &Action,
     result: &ActionResult,
 ) {
@@ -292,14 +294,14 @@ pub(crate) fn note_action(
             requests.iter().for_each(|request| clients.issue(*request, id, WaitingKind::Write));
         }
         Action::Read { request, .. } => {
-            clients.issue(*request, id, WaitingKind::Read { must_see: history.commit_index() });
+            clients.issue(*request, id, WaitingKind::Read { must_see: history.published_index() });
         }
         Action::Crash { .. } => clients.forget_server(id),
         _ => {}
     }
     if let Some(step) = &result.step {
         step.effects.reply.iter().for_each(|reply| clients.receive(reply));
-        history.note(&servers[id.get() as usize - 1].state, step);
+        history.note_step(before, &servers[id.get() as usize - 1].state, step);
     }
 }
 
