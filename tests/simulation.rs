@@ -245,3 +245,14 @@ fn cluster_that_accepts_no_command_does_not_recover() {
     let why = "not recovered after 10 rounds without faults: leader n1 accepts no command";
     assert_eq!(violation.why, why);
 }
+
+#[test]
+fn many_episodes_send_reads_and_writes_to_a_deposed_leader() {
+    let plan = Plan { episode: 1_000, checks: Checks::Steps, ..plan(5, 1, 100_000) };
+    let goals_of = |episode| run_episode(&plan, episode, 0, None, &mut |_| ()).unwrap().goals;
+    let reached = Vec::from_iter((0..plan.episodes()).map(goals_of).flat_map(reachability::in_set));
+    for name in ["read_at_old_leader", "write_at_old_leader"] {
+        let episodes = reached.iter().filter(|goal| goal.name == name).count();
+        assert!(episodes >= 5, "{name} in {episodes} of 100 episodes");
+    }
+}

@@ -37,7 +37,7 @@ pub use model::{ANY, Assumption, Bounds, Contradiction, Counts, Mode, StopReason
 #[doc(hidden)]
 pub use model::{
     BOUNDS, Bound, BudgetUse, Domain, OutOfDomain, PlainModel, PlainState, SELECTION_IS_CHECKED,
-    SYMMETRY, SearchStatus,
+    SYMMETRY, SearchStatus, Witness,
 };
 pub use named::{NAMED, Named, find};
 #[doc(hidden)]

@@ -5,6 +5,7 @@ mod check;
 mod ci;
 mod coverage;
 mod covering;
+mod edits;
 mod errors;
 mod explore;
 mod export;

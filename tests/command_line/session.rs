@@ -23,7 +23,10 @@ pub(crate) struct Run {
 
 /// Returns the command without arguments.
 pub(crate) fn quorate() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_quorate"))
+    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    // With this variable, the hints of a release build would begin with `cargo run`.
+    command.env_remove("CARGO_PKG_NAME");
+    command
 }
 
 /// Sends a signal such as `-INT` to a process.

@@ -82,6 +82,7 @@ fn run(example: &Example<'_>, directory: &Path) -> Run {
     };
     let (reader, writer) = io::pipe().expect("a pipe");
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
+        .env_remove("CARGO_PKG_NAME")
         .args(words(example.arguments).into_iter().map(located))
         .current_dir(directory)
         // `quorate ci` must not report to the job that runs this test.

@@ -12,6 +12,8 @@ pub use rustix::process::Signal;
 pub fn piped(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    // With this variable, the hints of a release build would begin with `cargo run`.
+    command.env_remove("CARGO_PKG_NAME");
     command
 }
 

@@ -7,13 +7,14 @@ use crate::model::start_hook::{Hook, StartHook};
 use crate::{
     Assumption, Bounds, CheckError, CheckOutcome, CheckProgress, Contradiction, CoveringError,
     CoveringPhase, CoveringProgress, Engine, Limits, LivenessError, Mode, Named, Options, Progress,
-    Search, Stopper, Verdict,
+    Search, Stopper, Verdict, Witness,
 };
 use quorate_cluster::Snapshots;
 use quorate_search::Checkpoint;
 use quorate_search::on_disk::{Storage, Workers};
 use quorate_specification::convergence::{CONVERGENCE, Calm, Claim};
 use quorate_specification::custom::Properties;
+use quorate_specification::properties::END_TO_END;
 use quorate_specification::{ASSERTIONS, ExtraCheck, Goal};
 use std::sync::Arc;
 use std::time::Instant;
@@ -39,6 +40,7 @@ pub struct ModelCheck {
     has_ordered_timers: bool,
     /// The assumptions that the search does not make.
     dropped: Vec<Assumption>,
+    witnesses: Vec<Witness>,
     engine: Engine,
     disk: Option<(Storage, Workers)>,
     begun: Option<Instant>,
@@ -66,6 +68,7 @@ impl ModelCheck {
             checks_temporal: true,
             has_ordered_timers: false,
             dropped: Vec::new(),
+            witnesses: Vec::new(),
             engine: Engine::Default,
             disk: None,
             begun: None,
@@ -181,12 +184,20 @@ impl ModelCheck {
         ModelCheck { options: Options { extra_check, ..self.options }, ..self }
     }
 
+    /// Lets a witness see the steps of the search in this process.
+    #[doc(hidden)]
+    pub fn witness(mut self, witness: Witness) -> ModelCheck {
+        self.witnesses.push(witness);
+        self
+    }
+
     /// Counts the time limit from this instant, instead of from the start of the search.
     pub fn begun(self, begun: Instant) -> ModelCheck {
         ModelCheck { begun: Some(begun), ..self }
     }
 
-    /// Sets whether the search must find the recorded counts of a named model. By default it must.
+    /// Sets whether the search must find the recorded counts of a named model. By default it must,
+    /// unless it checks only the end-to-end properties.
     pub fn compare_counts(self, compares_counts: bool) -> ModelCheck {
         ModelCheck { compares_counts, ..self }
     }
@@ -264,7 +275,9 @@ impl ModelCheck {
         let adds_states =
             !custom.is_symmetric() || checks.any(|check| matches!(check, Action(_) | Votes(_)));
         let adds_states = adds_states || self.has_other_states();
-        let applies = self.compares_counts && goal.is_none() && !adds_states;
+        // The end-to-end properties judge variants of the protocol, which have other states.
+        let compares_counts = self.compares_counts && property != Some(END_TO_END);
+        let applies = compares_counts && goal.is_none() && !adds_states;
         let bounds = Bounds { refinement: self.bounds.compares(property), ..self.bounds };
         self.model.as_ref().filter(|model| applies && model.bounds == bounds)
     }
@@ -307,6 +320,7 @@ impl ModelCheck {
             let mut scope =
                 given.iter().chain(&contradictions).fold(Scope::new(self.bounds), Scope::without);
             scope.has_ordered_timers = self.has_ordered_timers;
+            scope.witnesses.clone_from(&self.witnesses);
             let mut result = run(self, &scope);
             if let Some(contradiction) = scope.contradiction() {
                 match result.as_mut().map(|outcome| &mut outcome.report.verdict) {

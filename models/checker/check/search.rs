@@ -111,6 +111,7 @@ pub(super) fn plain_model(
     hook: Hook<'_>,
     status: SearchStatus,
 ) -> TimedModel {
+    let status = status.with_witnesses(&scope.witnesses);
     let model = match options.goal {
         Some(goal) => PlainModel::with_goal(scope.bounds, goal, status),
         None => PlainModel::new(scope.bounds, options.property, status),
@@ -127,6 +128,7 @@ pub(super) fn fast_model(
     hook: Hook<'_>,
     status: SearchStatus,
 ) -> FastModel {
+    let status = status.with_witnesses(&scope.witnesses);
     let model = match options.goal {
         Some(goal) => FastModel::with_goal(scope.bounds, options.reductions, goal, status),
         None => FastModel::new(scope.bounds, options.reductions, options.property, status),

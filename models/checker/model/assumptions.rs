@@ -7,7 +7,7 @@
 //! The tests are in `quorate_specification::assumptions`, `fast::step_tests` and
 //! `fast::dropped_messages`. `ASSURANCE.md` lists the assumptions of all engines.
 
-use crate::Bounds;
+use crate::{Bounds, Witness};
 use core::fmt;
 use quorate_specification::assumptions::SymmetryTest;
 use std::sync::{Arc, OnceLock};
@@ -79,6 +79,7 @@ pub(crate) struct Scope {
     pub(crate) has_dead_fields: bool,
     /// The kinds of messages that are never dropped, as bits.
     pub(crate) kept_messages: u8,
+    pub(crate) witnesses: Vec<Witness>,
     contradiction: Arc<OnceLock<Contradiction>>,
 }
 
@@ -91,6 +92,7 @@ impl Scope {
             symmetry: Some(Arc::new(SymmetryTest::new(&bounds.setup()))),
             has_dead_fields: true,
             kept_messages: 0,
+            witnesses: Vec::new(),
             contradiction: Arc::default(),
         }
     }

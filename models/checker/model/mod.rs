@@ -19,6 +19,7 @@ mod status;
 mod stopper;
 pub(crate) mod symmetry;
 pub(crate) mod timed;
+mod witnesses;
 
 pub use additions::SELECTION_IS_CHECKED;
 pub use assumptions::{Assumption, Contradiction};
@@ -27,3 +28,4 @@ pub use plain::{BudgetUse, PlainModel, PlainState};
 pub use status::{Counts, SearchStatus};
 pub use stopper::{StopReason, Stopper};
 pub use symmetry::SYMMETRY;
+pub use witnesses::Witness;

@@ -1,7 +1,7 @@
 //! The shared status of a search: the events seen so far, and whether it may continue.
 
-use crate::Stopper;
 use crate::model::counters::Counters;
+use crate::{Stopper, Witness};
 use quorate_cluster::ActionKind;
 use quorate_specification::reachability::{self, GoalSet};
 use quorate_specification::{Exercised, Transition};
@@ -25,6 +25,7 @@ pub struct SearchStatus {
     actions: Counters<{ ActionKind::COUNT }>,
     /// The reached goals, as bits in the order of their list.
     goals: [AtomicU64; 2],
+    witnesses: Vec<Witness>,
     /// The exercised guards of the abstract protocol, as bits in the order of their list.
     exercised: AtomicU64,
     /// The number of steps that were repeated under all names of the servers.
@@ -50,11 +51,17 @@ impl SearchStatus {
             stopper,
             actions: Counters::new(),
             goals: [AtomicU64::new(0), AtomicU64::new(0)],
+            witnesses: Vec::new(),
             exercised: AtomicU64::new(0),
             validated: AtomicU64::new(0),
             is_cut: AtomicBool::new(false),
             is_repeating: AtomicBool::new(false),
         }
+    }
+
+    /// Lets these witnesses see each step that is searched for goals.
+    pub(crate) fn with_witnesses(self, witnesses: &[Witness]) -> SearchStatus {
+        SearchStatus { witnesses: witnesses.to_vec(), ..self }
     }
 
     /// Returns whether the search may explore the successors of a state. If not, the search is cut.
@@ -143,6 +150,7 @@ impl SearchStatus {
 
     /// Notes the goals that a transition reaches.
     pub(crate) fn note_goals(&self, transition: &Transition<'_>) {
+        self.witnesses.iter().for_each(|witness| witness.observe(transition));
         let new = reachability::newly_seen(transition, self.reached_goals());
         if new != 0 {
             self.add_goals(new);

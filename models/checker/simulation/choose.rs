@@ -1,6 +1,7 @@
 //! Chooses the next action: first its kind by weight, then one of the enabled actions of that kind.
 
 use super::Plan;
+use super::isolation::Isolations;
 use quorate_cluster::{Action, ActionKind, Choices, Cluster, Envelope, Network, Setup};
 use quorate_core::{Index, RequestId, Role, ServerId, Successor};
 use quorate_specification::assumptions::add_unrefused;
@@ -28,6 +29,19 @@ const WEIGHTS: [(ActionKind, u64); ActionKind::COUNT] = [
     (ActionKind::Wipe, 1),
 ];
 
+/// The kinds of actions of which an episode with isolations omits about half. One kind can suppress
+/// the situation that a bug needs: losses leave no late messages, and writes leave no equal logs.
+/// The other episodes have all kinds, for the bugs that need many at once.
+const OPTIONAL: [ActionKind; 7] = [
+    ActionKind::Propose,
+    ActionKind::Drop,
+    ActionKind::Crash,
+    ActionKind::Change,
+    ActionKind::Compact,
+    ActionKind::Cut,
+    ActionKind::Transfer,
+];
+
 /// A hanging disk works for this number of actions, then hangs for the same number, and so on.
 const HANG: u64 = 64;
 
@@ -38,6 +52,8 @@ pub(super) struct Chooser {
     sums: Vec<(ActionKind, u64)>,
     /// The server with a hanging disk, if there is one.
     hanging_disk: Option<ServerId>,
+    /// The isolations of leaders, if the episode has any.
+    isolations: Option<Isolations>,
     /// The number of chosen actions.
     chosen: u64,
     /// A reused buffer for the enabled actions of a kind.
@@ -48,6 +64,9 @@ impl Chooser {
     pub(super) fn new(plan: &Plan, setup: Setup, random: &mut fastrand::Rng) -> Chooser {
         // 0 is not a valid id. In that case no disk hangs.
         let hanging_disk = ServerId::new(random.u8(0..=plan.servers).into());
+        let isolates = plan.faults.partitions && plan.servers > 1 && random.bool();
+        let isolations = isolates.then(|| Isolations::new(random));
+
         let mut sum = 0;
         let mut sums = Vec::with_capacity(WEIGHTS.len());
         for (kind, weight) in WEIGHTS {
@@ -57,24 +76,36 @@ impl Chooser {
                 _ => 2,
             };
             let scale = [1, 3, 9][random.usize(..3)];
-            if plan.faults.offer(kind) {
+            let is_omitted = isolates && OPTIONAL.contains(&kind) && random.bool();
+            if plan.faults.offer(kind) && !is_omitted {
                 sum += weight * size * scale;
                 sums.push((kind, sum));
             }
         }
         let hanging_disk = hanging_disk.filter(|_| plan.faults.hanging_disks);
-        Chooser { setup, sums, hanging_disk, chosen: 0, enabled: Vec::new() }
+        Chooser { setup, sums, hanging_disk, isolations, chosen: 0, enabled: Vec::new() }
     }
 
     pub(super) fn choose(&mut self, cluster: &Cluster, random: &mut fastrand::Rng) -> Action {
         self.chosen += 1;
+        if let Some(isolations) = &mut self.isolations
+            && let Some(action) = isolations.next_action(cluster, random)
+        {
+            return action;
+        }
+
         let total = self.sums.last().map_or(1, |(_, sum)| *sum);
-        // The loop ends, because an election timeout is possible in every state.
+        // The loop ends, because in every state some server is not isolated, and can time out.
         loop {
             let point = random.u64(..total);
             let kind = self.sums.iter().find(|(_, sum)| point < *sum);
             let kind = kind.map_or(ActionKind::ElectionTimeout, |(kind, _)| *kind);
-            if let Some(action) = self.choose_of(kind, cluster, random) {
+            if let Some(action) = self.choose_of(kind, cluster, random)
+                && self
+                    .isolations
+                    .as_ref()
+                    .is_none_or(|isolations| isolations.allows(&action, cluster, random))
+            {
                 return action;
             }
         }

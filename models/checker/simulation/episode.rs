@@ -5,10 +5,11 @@ use super::{Checks, Failure, Plan, Summary};
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
 use quorate_core::{CommitNotice, Parameters};
 use quorate_specification::custom::Properties;
+use quorate_specification::properties::{Check, PROPERTIES, Verdict, first_violation};
 use quorate_specification::reachability::GoalSet;
 use quorate_specification::{
     ASSERTIONS, ClientHistory, ExtraCheck, Refinement, Transition, Violation, coupled, guarded,
-    properties, reachability, recovery,
+    reachability, recovery,
 };
 
 /// The number of actions between two checks of the whole cluster.
@@ -16,13 +17,24 @@ const CLUSTER_CHECK_INTERVAL: u64 = 64;
 
 /// The parameters of a simulation besides its [`Plan`].
 #[derive(Clone, Copy)]
-pub struct Extras<'a> {
+#[non_exhaustive]
+pub struct Settings<'a> {
     /// The number of voters at the start of each episode. By default it is random.
     pub voters: Option<u8>,
     /// A check of every abstract action.
     pub extra_check: Option<&'a dyn ExtraCheck>,
     /// The properties besides the built-in ones.
     pub custom: &'a Properties,
+    /// Whether to skip Raft's own rules, the refinement and the recovery, which a safe variant of the
+    /// protocol may break.
+    pub is_end_to_end: bool,
+}
+
+impl<'a> Settings<'a> {
+    /// Returns the parameters of a simulation with random voters and all built-in properties.
+    pub fn new(extra_check: Option<&'a dyn ExtraCheck>, custom: &'a Properties) -> Settings<'a> {
+        Settings { voters: None, extra_check, custom, is_end_to_end: false }
+    }
 }
 
 /// Runs one episode of a plan. Calls `observe` before every action.
@@ -38,8 +50,9 @@ pub fn run_episode(
     extra_check: Option<&dyn ExtraCheck>,
     observe: &mut dyn FnMut(&Action),
 ) -> Result<Summary, Box<Failure>> {
-    let extras = Extras { voters: None, extra_check, custom: &Properties::default() };
-    run_episode_while(plan, number, known, extras, &mut |action| {
+    let custom = Properties::default();
+    let settings = Settings::new(extra_check, &custom);
+    run_episode_while(plan, number, known, settings, &mut |action| {
         observe(action);
         true
     })
@@ -51,17 +64,17 @@ pub(super) fn run_episode_while(
     plan: &Plan,
     number: u64,
     known: GoalSet,
-    Extras { voters, extra_check, custom }: Extras<'_>,
+    settings: Settings<'_>,
     continues: &mut dyn FnMut(&Action) -> bool,
 ) -> Result<Summary, Box<Failure>> {
     let mut random = generator(plan, number);
     let mut setup = random_setup(plan.servers, &mut random);
-    setup.voters = voters.unwrap_or(setup.voters);
+    setup.voters = settings.voters.unwrap_or(setup.voters);
     let mut chooser = Chooser::new(plan, setup, &mut random);
-    let mut episode = Episode { known, ..Episode::begin(setup, plan.checks, extra_check, custom) };
+    let mut episode = Episode { known, ..Episode::begin(setup, plan.checks, settings) };
     let mut run = || {
-        custom.must_be_safety()?;
-        custom.check_state(&episode.cluster)?;
+        settings.custom.must_be_safety()?;
+        settings.custom.check_state(&episode.cluster)?;
         for _ in 0..plan.length_of(number) {
             let action = chooser.choose(&episode.cluster, &mut random);
             if !continues(&action) {
@@ -103,7 +116,12 @@ fn random_setup(servers: u8, random: &mut fastrand::Rng) -> Setup {
         pre_vote: random.bool(),
         careful_changes: random.bool(),
     };
-    let voters = if random.bool() { servers } else { random.u8(1..=servers) };
+    let voters = match random.u8(..4) {
+        0 => random.u8(1..=servers),
+        // One spare server, which can join or replace a voter.
+        1 => servers.saturating_sub(1).max(1),
+        _ => servers,
+    };
     Setup { servers, voters, network: NetworkKind::Faulty, parameters }
 }
 
@@ -111,9 +129,7 @@ fn random_setup(servers: u8, random: &mut fastrand::Rng) -> Setup {
 pub(super) struct Episode<'a> {
     setup: Setup,
     checks: Checks,
-    extra_check: Option<&'a dyn ExtraCheck>,
-    /// The properties besides the built-in ones, which are checked after each action.
-    custom: &'a Properties,
+    settings: Settings<'a>,
     /// The goals that need not be detected again.
     known: GoalSet,
     pub(super) cluster: Cluster,
@@ -128,21 +144,15 @@ pub(super) struct Episode<'a> {
 
 impl<'a> Episode<'a> {
     /// Begins an episode with a new cluster.
-    pub(super) fn begin(
-        setup: Setup,
-        checks: Checks,
-        extra_check: Option<&'a dyn ExtraCheck>,
-        custom: &'a Properties,
-    ) -> Episode<'a> {
+    pub(super) fn begin(setup: Setup, checks: Checks, settings: Settings<'a>) -> Episode<'a> {
         let cluster = Cluster::new(&setup);
         // An extra check reads the abstract actions.
-        let needs_refinement = extra_check.is_some() && !checks.refine();
+        let needs_refinement = settings.extra_check.is_some() && !checks.refine();
         let checks = if needs_refinement { Checks::Refinement } else { checks };
         Episode {
             setup,
             checks,
-            extra_check,
-            custom,
+            settings,
             known: 0,
             before: cluster.clone(),
             refinement: Refinement::new(&cluster),
@@ -170,15 +180,16 @@ impl<'a> Episode<'a> {
         self.summary.goals |=
             reachability::newly_seen(&transition, self.known | self.summary.goals);
         self.clients.note(&transition);
-        properties::check_step(&transition)?;
-        if self.checks.refine() {
-            let exercised = self.refinement.follow(&transition, self.extra_check)?;
+        let change = transition.server_change();
+        self.check_properties(&|check| check.step(&transition, change.as_ref()))?;
+        if self.refines() {
+            let exercised = self.refinement.follow(&transition, self.settings.extra_check)?;
             self.summary.exercised.add(exercised);
         }
         if self.checks == Checks::All {
-            properties::check_state(&self.cluster)?;
+            self.check_properties(&|check| check.state(&self.cluster))?;
         }
-        self.custom.check_next(&transition)?;
+        self.settings.custom.check_next(&transition)?;
         if self.summary.actions.is_multiple_of(CLUSTER_CHECK_INTERVAL) {
             self.check_cluster()?;
         }
@@ -191,10 +202,22 @@ impl<'a> Episode<'a> {
         self.actions
     }
 
+    /// Returns whether steps are compared with the abstract protocol.
+    const fn refines(&self) -> bool {
+        self.checks.refine() && !self.settings.is_end_to_end
+    }
+
+    /// Runs the checks of the selected built-in properties.
+    fn check_properties(&self, run: &dyn Fn(&Check) -> Verdict) -> Result<(), Violation> {
+        let is_end_to_end = self.settings.is_end_to_end;
+        let selected = PROPERTIES.iter().filter(|property| property.end_to_end || !is_end_to_end);
+        first_violation(selected, run).map_or(Ok(()), Err)
+    }
+
     /// Checks all servers, not only the one that acted.
     fn check_cluster(&self) -> Result<(), Violation> {
-        properties::check_state(&self.cluster)?;
-        match self.checks.refine() {
+        self.check_properties(&|check| check.state(&self.cluster))?;
+        match self.refines() {
             true => coupled(&self.refinement.abstract_state, &self.cluster),
             false => Ok(()),
         }
@@ -211,6 +234,9 @@ impl<'a> Episode<'a> {
         }
         self.clients.check()?;
         self.summary.record_end(&self.cluster);
+        if self.settings.is_end_to_end {
+            return Ok(());
+        }
         self.summary.recovery_rounds = recovery::recover(&self.setup, &self.cluster)?;
         recovery::Possibility::Transfer.check(&self.setup, &self.cluster)
     }

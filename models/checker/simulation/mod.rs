@@ -8,11 +8,13 @@
 //! of threads finds the same failure: that of the first failing episode.
 //!
 //! # Reading order
-//! `plan` (the parameters), `choose` (the next action), `episode` (the checks), `summary`, `run`
-//! (the threads), `minimise` (shorter failures).
+//! `plan` (the parameters), `choose` (the next action), `isolation` (deposed leaders), `episode`
+//! (the checks), `summary`, `run` (the threads), `minimise` (shorter failures).
 
 mod choose;
+mod compat;
 mod episode;
+mod isolation;
 #[doc(hidden)]
 pub mod minimise;
 mod plan;
@@ -22,10 +24,12 @@ mod summary;
 #[doc(hidden)]
 pub use crate::compat::names::simulation::*;
 #[doc(hidden)]
-pub use episode::{Extras, episode_setup, run_episode};
+pub use compat::{Extras, simulate_with_extras};
+#[doc(hidden)]
+pub use episode::{Settings, episode_setup, run_episode};
 pub use plan::{Checks, Faults, Plan};
 #[doc(hidden)]
-pub use run::simulate_with_extras;
+pub use run::simulate_with_settings;
 pub use run::{SimulationResult, simulate, simulate_episodes, simulate_with};
 pub use summary::Summary;
 

@@ -75,7 +75,8 @@ pub struct Faults {
     pub loss: bool,
     /// Messages are delivered more than once.
     pub duplication: bool,
-    /// Links between two servers are cut in one direction, and healed.
+    /// Links between two servers are cut in one direction, and healed. Leaders are also cut off from
+    /// their majority.
     pub partitions: bool,
     /// A disk hangs repeatedly.
     pub hanging_disks: bool,

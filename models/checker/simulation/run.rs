@@ -1,6 +1,6 @@
 //! Distributes the episodes of a simulation among threads.
 
-use super::episode::{Extras, run_episode_while};
+use super::episode::{Settings, run_episode_while};
 use super::{Failure, Plan, Summary};
 use crate::Stopper;
 use quorate_specification::ExtraCheck;
@@ -75,20 +75,20 @@ pub fn simulate_with(
     custom: &Properties,
     progress: &mut dyn FnMut(u64),
 ) -> SimulationResult {
-    let extras = Extras { voters: None, extra_check, custom };
-    simulate_with_extras(plan, episodes, threads, stopper, extras, progress)
+    let settings = Settings::new(extra_check, custom);
+    simulate_with_settings(plan, episodes, threads, stopper, settings, progress)
 }
 
-/// Does the same as [`simulate_with`], and can fix the number of voters.
+/// Does the same as [`simulate_with`], with more parameters.
 ///
 /// # Panics
 /// If a thread panics.
-pub fn simulate_with_extras(
+pub fn simulate_with_settings(
     plan: &Plan,
     episodes: Range<u64>,
     threads: usize,
     stopper: &Stopper,
-    extras: Extras<'_>,
+    settings: Settings<'_>,
     progress: &mut dyn FnMut(u64),
 ) -> SimulationResult {
     let counters = Counters {
@@ -102,7 +102,7 @@ pub fn simulate_with_extras(
         for _ in 0..threads.max(1) {
             let (sender, stopper) = (sender.clone(), stopper.clone());
             scope.spawn(move || {
-                let part = Box::new(run_episodes(plan, counters, &stopper, extras));
+                let part = Box::new(run_episodes(plan, counters, &stopper, settings));
                 // The receiver outlives all senders.
                 sender.send(part).ok()
             });
@@ -144,7 +144,7 @@ fn run_episodes(
     plan: &Plan,
     counters: &Counters,
     stopper: &Stopper,
-    extras: Extras<'_>,
+    settings: Settings<'_>,
 ) -> SimulationResult {
     let mut result = SimulationResult { summary: Summary::default(), failure: None };
     while !stopper.is_stopped() {
@@ -155,7 +155,7 @@ fn run_episodes(
         let known = result.summary.goals;
         // An episode can take minutes. After the failure of an earlier one, it is not needed.
         let is_needed = || episode < counters.end.load(Ordering::Relaxed) && !stopper.is_stopped();
-        match run_episode_while(plan, episode, known, extras, &mut |_| is_needed()) {
+        match run_episode_while(plan, episode, known, settings, &mut |_| is_needed()) {
             Ok(summary) => {
                 result.summary.add(&summary);
                 counters.actions.fetch_add(summary.actions, Ordering::Relaxed);

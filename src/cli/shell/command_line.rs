@@ -1,5 +1,6 @@
 //! This process's command line, from which error messages derive commands that can be pasted.
 
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::shell_word;
 use std::ffi::OsString;
 use std::fmt;
@@ -12,9 +13,14 @@ impl CommandLine {
     /// Returns the help command for the subcommand.
     pub(crate) fn help(&self) -> String {
         match self.0.first().map(|word| word.to_string_lossy()) {
-            Some(command) if !command.starts_with('-') => format!("quorate help {command}"),
-            _ => "quorate help".to_owned(),
+            Some(command) if !command.starts_with('-') => format!("{QUORATE} help {command}"),
+            _ => format!("{QUORATE} help"),
         }
+    }
+
+    /// Returns the arguments as a shell reads them, each after a space.
+    pub(crate) fn arguments(&self) -> String {
+        self.0.iter().map(|word| format!(" {}", shell_word(&word.to_string_lossy()))).collect()
     }
 
     /// Returns the words after the subcommand.
@@ -73,8 +79,7 @@ impl CommandLine {
 
 impl fmt::Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("quorate")?;
-        self.0.iter().try_for_each(|word| write!(f, " {}", shell_word(&word.to_string_lossy())))
+        write!(f, "{QUORATE}{}", self.arguments())
     }
 }
 

@@ -1,5 +1,6 @@
 //! The text of `quorate --help`. It lists the subcommands by purpose, which clap cannot do.
 
+use crate::cli::shell::invocation::QUORATE;
 use clap::Command;
 use std::fmt::Write;
 
@@ -31,7 +32,9 @@ pub(crate) fn with_groups(command: Command) -> Command {
             let _ = writeln!(text, "{heading}:\n{rows}");
         }
     }
-    text.push_str("Start with quorate check. quorate help COMMAND explains a command.");
+    text.push_str(&format!(
+        "Start with {QUORATE} check. {QUORATE} help COMMAND explains a command."
+    ));
     command.help_template(text + "{after-help}\n")
 }
 

@@ -1,6 +1,7 @@
 //! `quorate completions` and `quorate man`: generate shell completions and man pages.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::print;
 use clap::Command;
 use clap_complete::Shell;
@@ -40,7 +41,7 @@ pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<Exit, Fa
         .map_err(|error| {
             let show = directory.display();
             let what =
-                format!("{show}: {error}; expected a directory to write to; try quorate man man");
+                format!("{show}: {error}; expected a directory to write to; try {QUORATE} man man");
             Failure::new(Exit::CannotWrite, what)
         })?;
     Ok(Exit::Holds)

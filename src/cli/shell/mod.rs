@@ -7,6 +7,7 @@ pub(crate) mod exit;
 pub(crate) mod help;
 pub(crate) mod install;
 pub(crate) mod interrupt;
+pub(crate) mod invocation;
 pub(crate) mod open_files;
 pub(crate) mod output_file;
 pub(crate) mod program;

@@ -2,6 +2,7 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::values::{Expected, nearest_name};
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -73,7 +74,9 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
                 format!("command: {wrong:?}; expected a build with servers; {remedy}")
             } else {
                 let corrected = line.suggestion("", &wrong, &right);
-                format!("command: {wrong:?}; expected one that quorate help lists; try {corrected}")
+                format!(
+                    "command: {wrong:?}; expected one that {QUORATE} help lists; try {corrected}"
+                )
             }
         }
         ErrorKind::UnknownArgument => {

@@ -1,6 +1,7 @@
 //! `quorate audit`: checks every property against the recordings of real servers.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
 use crate::cli::shell::values::{self, Format};
@@ -53,12 +54,12 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     line.end();
     let report = result.map_err(|error| {
         let exit = if error.is_missing { Exit::NoInput } else { Exit::BadData };
-        Failure::new(exit, format_args!("{error}; try quorate help audit"))
+        Failure::new(exit, format_args!("{error}; try {QUORATE} help audit"))
     })?;
     let elapsed = begun.elapsed();
     if let Some(RecordedViolation { violation, server, input, .. }) = &report.finding {
         let why = format!("{}; at input {} of {server}", violation.why, grouped(*input));
-        invariants::must_be_verdict(violation.property, &why, "quorate help audit")?;
+        invariants::must_be_verdict(violation.property, &why, format!("{QUORATE} help audit"))?;
     }
     match arguments.format {
         Format::Human => print(&text(&report, custom, elapsed))?,

@@ -2,6 +2,7 @@
 
 use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{self, must_be_writable, must_differ};
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
@@ -38,7 +39,7 @@ pub(crate) fn run(
     let result = sources.and_then(|sources| audit(sources, options));
     line.end();
     let report = result.map_err(|Unreadable { message, is_missing, .. }| match is_missing {
-        true => Failure::new(Exit::NoInput, format_args!("{message}; try quorate help audit")),
+        true => Failure::new(Exit::NoInput, format_args!("{message}; try {QUORATE} help audit")),
         false => Failure::new(Exit::BadData, format_args!("{message}; see {FORMAT}")),
     })?;
     let elapsed = begun.elapsed();

@@ -3,7 +3,9 @@
 //! A variant of the protocol may break a rule that says "majority", and still be safe. So a second
 //! search checks the end-to-end properties alone.
 
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::{grouped, labelled};
+use crate::cli::shell::values::one_of;
 use quorate_models::{
     Bounds, Counterexample, Engine, Limits, ModelCheck, StopReason, Stopper, Verdict,
 };
@@ -12,6 +14,25 @@ use quorate_specification::properties::{self, END_TO_END};
 use quorate_specification::{ASSERTIONS, FORMULAS, INVARIANT, property_names};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
+
+// The option of `ci` and `simulate` that selects these properties.
+#[derive(clap::Args, Clone, Copy, Debug)]
+pub(crate) struct PropertyOption {
+    /// Check only what clients rely on, to judge an edit of the protocol
+    #[arg(long, value_name = "GROUP", value_parser = one_of([(END_TO_END, END_TO_END)]))]
+    property: Option<&'static str>,
+}
+
+impl PropertyOption {
+    /// Returns the name of the selected group, unless all properties are checked.
+    pub(crate) const fn name(self) -> Option<&'static str> {
+        self.property
+    }
+
+    pub(crate) const fn is_end_to_end(self) -> bool {
+        self.property.is_some()
+    }
+}
 
 /// What a first search shares with the search for the end-to-end properties.
 pub(crate) struct Resources {
@@ -112,6 +133,15 @@ impl EndToEnd {
             "stopped_by": stopped_by,
         })
     }
+}
+
+/// The cargo command that gets from an edit to the verdict of `ci --property end-to-end` soonest.
+pub(crate) const QUICKEST_BUILD: &str =
+    "cargo run --profile edit-optimised --no-default-features --";
+
+/// Returns the command that judges an edit of the protocol.
+pub(crate) fn command() -> String {
+    format!("{QUORATE} ci --property {END_TO_END}")
 }
 
 /// Returns the line of a report that has this verdict.

@@ -1,6 +1,7 @@
 //! `quorate explore`: serves a web page on which the user steps through the protocol core.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{must_be_writable, write};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::shell_word;
@@ -51,20 +52,21 @@ pub(crate) fn run(
             let live = run.iter().map(|address| live_server(address)).collect::<Result<_, _>>()?;
             if invariants.is_given() {
                 let expected =
-                    format!("a model or a file; try quorate explore{}", invariants.option());
+                    format!("a model or a file; try {QUORATE} explore{}", invariants.option());
                 return Err(Failure::usage(format_args!(
                     "--invariant: {address}; expected {expected}"
                 )));
             }
             if html.is_some() {
-                let expected = "expected a model or a file; try quorate explore --html run.html";
+                let expected =
+                    format!("expected a model or a file; try {QUORATE} explore --html run.html");
                 return Err(Failure::usage(format_args!("--html: {address}; {expected}")));
             }
             new_explorer(*port, FIRST_TITLE, NEW_RUN)?
                 .with_live_servers(live, Box::new(fetch.ok_or_else(built_without_servers)?))
         }
         [_, second, ..] => {
-            let expected = "expected one model or file; try quorate help explore";
+            let expected = format!("expected one model or file; try {QUORATE} help explore");
             return Err(Failure::usage(format_args!("{second}: a second run; {expected}")));
         }
         one_or_none => {
@@ -121,7 +123,7 @@ fn is_address(word: &str) -> bool {
 fn live_server(address: &str) -> Result<String, Failure> {
     destination(address).ok_or_else(|| {
         let expected = "expected the http-listen of a server, like http://127.0.0.1:8001";
-        Failure::usage(format_args!("{address}; {expected}; try quorate help explore"))
+        Failure::usage(format_args!("{address}; {expected}; try {QUORATE} help explore"))
     })
 }
 
@@ -133,7 +135,7 @@ pub(crate) fn save_page(file: Option<&Path>, name: &str, text: &str) -> Result<(
 
 /// Returns the command that shows a scenario.
 pub(crate) fn command(file: &Path) -> String {
-    format!("quorate explore {}", shell_word(&file.display().to_string()))
+    format!("{QUORATE} explore {}", shell_word(&file.display().to_string()))
 }
 
 /// Refuses the temporal formulas that `quorate replay` refuses.

@@ -1,6 +1,7 @@
 //! `quorate list`: prints the names that other commands accept.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::{grouped, labelled};
 use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
@@ -15,19 +16,19 @@ use quorate_specification::{GOALS, GUARDS};
 pub(crate) struct ListArguments {}
 
 pub(crate) fn run() -> Result<Exit, Failure> {
-    let mut out = String::from(
-        "Models and their states, for quorate check MODEL. Those with * use the covering search:\n",
+    let mut out = format!(
+        "Models and their states, for {QUORATE} check MODEL. Those with * use the covering search:\n",
     );
     let purpose = "a register with quorums and no leader, which returns stale data";
     let models = NAMED.iter().map(|model| (model.name, states(model), model.purpose));
     for (name, states, purpose) in models.chain([(QUORUM_WITHOUT_LEADER, String::new(), purpose)]) {
         out.push_str(&labelled(&format!("{name:21} {states:>11}"), 33, purpose));
     }
-    out.push_str("\nProperties, for quorate check --property NAME:\n");
+    out.push_str(&format!("\nProperties, for {QUORATE} check --property NAME:\n"));
     for (name, text) in described() {
         out.push_str(&labelled(name, 18, &text));
     }
-    out.push_str("\nGoals, for quorate show GOAL:\n");
+    out.push_str(&format!("\nGoals, for {QUORATE} show GOAL:\n"));
     let width = GOALS.iter().map(|goal| goal.name.len()).max().unwrap_or(0);
     for goal in GOALS {
         out.push_str(&labelled(goal.name, width, goal.reading));
@@ -41,7 +42,7 @@ pub(crate) fn run() -> Result<Exit, Failure> {
         let text = format!("{}{}", guard.reading, except.unwrap_or_default());
         out.push_str(&labelled(guard.full_name, width, &text));
     }
-    out.push_str("\nStories, for quorate replay STORY:\n");
+    out.push_str(&format!("\nStories, for {QUORATE} replay STORY:\n"));
     let stories = stories();
     let width = stories.iter().map(|story| story.name().len()).max().unwrap_or(0);
     for (alias, name) in ALIASES {

@@ -5,6 +5,7 @@ mod audit_trace;
 mod check;
 mod ci;
 mod compat;
+mod compiled_core;
 mod coverage;
 mod diagram;
 mod end_to_end;
@@ -52,12 +53,40 @@ pub(crate) enum VerifyCommand {
 }
 
 impl VerifyCommand {
+    /// Returns the cargo command that runs the subcommand on the core of a clone, if its result
+    /// depends on the core.
+    const fn rebuild(&self) -> Option<&'static str> {
+        match self {
+            VerifyCommand::Check(_)
+            | VerifyCommand::Explore(_)
+            | VerifyCommand::Show(_)
+            | VerifyCommand::Simulate(_)
+            | VerifyCommand::Replay(_)
+            | VerifyCommand::Inductive(_) => Some("cargo quorate"),
+            VerifyCommand::Ci(arguments) if arguments.property.is_end_to_end() => {
+                Some(end_to_end::QUICKEST_BUILD)
+            }
+            VerifyCommand::Ci(_) => Some("cargo run --release --"),
+            #[cfg(feature = "servers")]
+            VerifyCommand::SimulateServers(_) => Some("cargo run --release --"),
+            // An audit needs the core of the recorded servers, wherever it runs.
+            VerifyCommand::Audit(_)
+            | VerifyCommand::List(_)
+            | VerifyCommand::History(_)
+            | VerifyCommand::Prove(_)
+            | VerifyCommand::Coverage(_) => None,
+        }
+    }
+
     /// Runs the subcommand. Without `fetch`, `explore` refuses to watch live servers.
     pub(crate) fn run(
         self,
         line: &CommandLine,
         fetch: Option<FetchStatus>,
     ) -> Result<Exit, Failure> {
+        if let Some(rebuild) = self.rebuild() {
+            compiled_core::warn_if_different(rebuild, line);
+        }
         match self {
             VerifyCommand::Check(arguments) => check::run(&arguments, line),
             VerifyCommand::Explore(arguments) => explore::run(&arguments, fetch),
@@ -67,7 +96,7 @@ impl VerifyCommand {
             VerifyCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),
             VerifyCommand::List(_) => list::run(),
             VerifyCommand::Replay(arguments) => replay::run(&arguments),
-            VerifyCommand::Ci(arguments) => ci::run(&arguments),
+            VerifyCommand::Ci(arguments) => ci::run(&arguments, line),
             VerifyCommand::Audit(arguments) => audit::run(&arguments),
             VerifyCommand::History(arguments) => history::run(&arguments, line),
             VerifyCommand::Inductive(arguments) => inductive::run(&arguments, line),

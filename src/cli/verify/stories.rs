@@ -1,6 +1,7 @@
 //! Finds the built-in stories by name.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::values::{find_name, nearest_name};
 use crate::cli::verify::scenario_file;
 use quorate_explorer::{Story, stories};
@@ -27,7 +28,7 @@ pub(crate) fn read(file: &Path, subcommand: &str) -> Result<String, Failure> {
     }
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let Some(nearest) = nearest_name(&stem, names).map(unaliased) else { return Err(failure) };
-    let expected = "expected a scenario file, or a story from quorate list";
+    let expected = format!("expected a scenario file, or a story from {QUORATE} list");
     let message =
         format!("{}: no such file; {expected}; try quorate {subcommand} {nearest}", file.display());
     Err(Failure::new(Exit::NoInput, message))

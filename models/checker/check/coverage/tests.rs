@@ -55,7 +55,7 @@ fn complete() -> Coverage {
 fn small_runs_together_show_all_events() {
     let mut together = Coverage::default();
     CHECKS.into_iter().for_each(|small| together.add(&checked(small)));
-    // The first run is long enough for the rarest goals, such as `write_at_old_leader`.
+    // The first run is long enough for the rarest goals, such as `crash_lost_snapshot`.
     together.add(&simulated(3, 320_000, Checks::All));
     together.add(&simulated(5, 40_000, Checks::All));
     assert_eq!((together.runs, together.compared), (6, 6));

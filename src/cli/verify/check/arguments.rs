@@ -2,6 +2,7 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::values::{self, Format, one_of};
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
@@ -324,7 +325,7 @@ impl CheckArguments {
                 Some(word) => refuse(
                     &format!("option: {word:?}"),
                     &format!("no option but --format with {QUORUM_WITHOUT_LEADER}"),
-                    &format!("quorate check {QUORUM_WITHOUT_LEADER}"),
+                    &format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}"),
                 ),
                 None => Ok(()),
             };
@@ -338,7 +339,7 @@ impl CheckArguments {
             return refuse(
                 "--formulas: no abstract actions",
                 expected,
-                &"quorate check refinement --formulas",
+                &format!("{QUORATE} check refinement --formulas"),
             );
         }
         if is_given("duplicates") && bounds.duplicates > 0 && bounds.network == NetworkKind::Facts {
@@ -349,13 +350,13 @@ impl CheckArguments {
             return refuse(
                 "--validate: plain mode",
                 "the fast mode",
-                &"quorate check small --validate",
+                &format!("{QUORATE} check small --validate"),
             );
         }
         let has_other_states =
             bounds != model.bounds || self.has_ordered_timers() || !self.without.is_empty();
         if self.update_counts && (self.property.is_some() || has_other_states) {
-            let suggestion = format!("quorate check {} --update-counts", model.name);
+            let suggestion = format!("{QUORATE} check {} --update-counts", model.name);
             return refuse(
                 "--update-counts",
                 "every property and the bounds of the model",

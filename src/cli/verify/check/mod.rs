@@ -22,6 +22,7 @@ use crate::cli::shell::allocator::request_huge_pages;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::values::Format;
@@ -56,7 +57,7 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
     liveness::must_be_possible(&check, is_saved, arguments.continues, line)?;
     if arguments.update_counts && check.calm().is_some() {
-        let next = format!("quorate check {} --update-counts", model.name);
+        let next = format!("{QUORATE} check {} --update-counts", model.name);
         return Err(Failure::usage(format!("--update-counts; expected no liveness; try {next}")));
     }
     must_be_writable("--save", arguments.save.as_deref())?;

@@ -1,5 +1,6 @@
 //! Renders the report of a check as text: a short summary, or a counterexample.
 
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, memory, seconds, wrapped};
@@ -67,6 +68,13 @@ pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
     format!("{} {what} are recorded, not {}", grouped(recorded), grouped(found))
 }
 
+/// Returns the line that keeps a changed count from reading as a verdict on the edit.
+pub(crate) fn meaning_of_changed_count() -> String {
+    let text = "the protocol has changed, and may be unsafe; these bounds show no violation, but most \
+                bugs need others, which the next command tries";
+    line("meaning", text)
+}
+
 impl Finished<'_> {
     /// Returns the report as text.
     pub(crate) fn text(&self) -> String {
@@ -78,6 +86,9 @@ impl Finished<'_> {
         let verdict =
             if self.custom.is_specification() { verdict + "\n" } else { wrapped(&verdict, 2) };
         let mut out = coloured(&verdict, colour);
+        if let Verdict::CountChanged(_) = self.outcome.report.verdict {
+            out.push_str(&meaning_of_changed_count());
+        }
         let bounds = self.bounds();
         out.push_str(&line("model", &subject(self.model.name, &self.arguments.changes(), &bounds)));
         out.push_str(&line("checked", &self.checked()));
@@ -130,7 +141,7 @@ impl Finished<'_> {
             }
             Verdict::CountChanged(recorded) => {
                 let change = changed_count(&self.outcome, *recorded);
-                (format!("COUNT CHANGED: no violation{protocol}, but {change}"), Colour::Red)
+                (format!("COUNT CHANGED: {change}{protocol}"), Colour::Red)
             }
             Verdict::Incomplete(reason) => {
                 let text = format!(
@@ -396,19 +407,14 @@ impl Finished<'_> {
         let with = |option: &str, value: &str| self.line.with(option, value).to_string();
         let saved = Path::new(COUNTEREXAMPLE);
         vec![match (&self.outcome.report.verdict, &self.arguments.save) {
-            // Some bugs show up only under other bounds. These commands find most of them.
-            (Verdict::CountChanged(_), _) => {
-                let others = ["figure-8", "refinement"].into_iter().filter(|other| *other != name);
-                let others = others.map(|other| format!("quorate check {other}"));
-                return ["quorate inductive".to_owned()].into_iter().chain(others).collect();
-            }
+            (Verdict::CountChanged(_), _) => end_to_end::command(),
             (Verdict::Exhausted, _) if self.arguments.changes().is_empty() => {
                 let place = NAMED.iter().position(|model| model.name == name).unwrap_or(0);
                 match NAMED.get(place + 1).map(|next| next.name) {
                     Some(next) => {
-                        format!("quorate check {next}{}", self.arguments.invariants.option())
+                        format!("{QUORATE} check {next}{}", self.arguments.invariants.option())
                     }
-                    None => format!("quorate check {QUORUM_WITHOUT_LEADER}"),
+                    None => format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}"),
                 }
             }
             (Verdict::Exhausted, _) => {
@@ -418,7 +424,7 @@ impl Finished<'_> {
             (Verdict::Violated(_), None) => {
                 return vec![with("--save", COUNTEREXAMPLE), explore::command(saved)];
             }
-            (Verdict::Vacuous, _) => "quorate list".to_owned(),
+            (Verdict::Vacuous, _) => format!("{QUORATE} list"),
             (Verdict::Incomplete(StopReason::Time(_)), _) if self.folder.is_some() => {
                 self.line.to_string()
             }
@@ -456,7 +462,7 @@ impl Finished<'_> {
 }
 
 /// Returns the last lines. They are not wrapped, so that commands can be pasted.
-fn next(commands: &[String]) -> String {
+pub(crate) fn next(commands: &[String]) -> String {
     let labels = std::iter::once("next").chain(std::iter::repeat(""));
     commands
         .iter()

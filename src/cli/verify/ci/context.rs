@@ -2,6 +2,7 @@
 
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
+use crate::cli::verify::ci::outcome::Outcome;
 use crate::cli::verify::simulate::minimise;
 use quorate_models::{StopReason, Stopper};
 use quorate_specification::custom::Properties;
@@ -18,9 +19,35 @@ pub(crate) struct Request {
     pub(crate) option: String,
 }
 
+/// The time that several checks share.
+pub(crate) struct Budget {
+    pub(crate) begun: Instant,
+    pub(crate) total: Duration,
+    /// Tells of an interrupt, which ends the budget early.
+    pub(crate) stopper: Stopper,
+}
+
+impl Budget {
+    pub(crate) fn begin(total: Duration, stopper: Stopper) -> Budget {
+        Budget { begun: Instant::now(), total, stopper }
+    }
+
+    pub(crate) fn left(&self) -> Duration {
+        self.total.saturating_sub(self.begun.elapsed())
+    }
+
+    /// Returns the reason why no further check may begin, if there is one.
+    pub(crate) fn why_ended(&self) -> Option<&'static str> {
+        if self.stopper.is_interrupted() {
+            return Some("interrupted");
+        }
+        self.left().is_zero().then_some("the budget is used up")
+    }
+}
+
 /// The surroundings of a running check.
 pub(crate) struct Context {
-    name: &'static str,
+    name: String,
     pub(crate) begun: Instant,
     /// The part of the budget that was left at the beginning.
     pub(crate) limit: Duration,
@@ -34,14 +61,23 @@ pub(crate) struct Context {
 impl Context {
     /// Begins a check. Interrupts of `stopper` stop it.
     pub(crate) fn new(
-        name: &'static str,
+        name: &str,
         limit: Duration,
         request: &Request,
         stopper: &Stopper,
     ) -> Context {
         let (stopper, line) = (stopper.follow_up(), Mutex::new(ProgressLine::new()));
         let Request { threads, custom, option } = request.clone();
-        Context { name, begun: Instant::now(), limit, threads, custom, option, stopper, line }
+        Context {
+            name: name.into(),
+            begun: Instant::now(),
+            limit,
+            threads,
+            custom,
+            option,
+            stopper,
+            line,
+        }
     }
 
     /// Shows the progress, and stops the check at its time limit or after an interrupt.
@@ -60,6 +96,12 @@ impl Context {
     /// Removes the progress line.
     pub(crate) fn end_line(&self) {
         self.line.lock().unwrap_or_else(PoisonError::into_inner).end();
+    }
+
+    /// Ends the check, and gives its outcome a name and a time.
+    pub(crate) fn finish(&self, outcome: Outcome) -> Outcome {
+        self.end_line();
+        Outcome { name: self.name.clone(), elapsed: self.begun.elapsed(), ..outcome }
     }
 
     /// Returns the time for minimising a failure.

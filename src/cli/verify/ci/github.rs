@@ -4,17 +4,34 @@ use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print_unescaped;
 use crate::cli::shell::text::{grouped, seconds};
-use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
+use quorate_cluster::cold_sort;
 use quorate_specification::definition;
+use quorate_specification::properties::END_TO_END;
 use std::env;
 use std::fmt::Write as _;
 use std::fs::File;
 use std::io::Write as _;
 
+/// How the checks that have neither passed nor failed are annotated.
+#[derive(Clone, Copy)]
+pub(crate) enum Warnings {
+    ForEachCheck,
+    /// A sweep has hundreds of them.
+    OneForAll,
+}
+
 /// Prints annotations, and appends a table to the summary of the job.
-pub(crate) fn report(outcomes: &[Outcome], summary: &str) -> Result<(), Failure> {
+pub(crate) fn report(
+    outcomes: &[Outcome],
+    summary: &str,
+    warnings: Warnings,
+) -> Result<(), Failure> {
     if env::var_os("GITHUB_ACTIONS").is_some() {
-        print_unescaped(&annotations(outcomes))?;
+        print_unescaped(&match warnings {
+            Warnings::ForEachCheck => annotations(outcomes),
+            Warnings::OneForAll => annotations(&merged(outcomes, summary)),
+        })?;
     }
     let Some(file) = env::var_os("GITHUB_STEP_SUMMARY") else { return Ok(()) };
     let written = File::options().create(true).append(true).open(&file);
@@ -24,10 +41,34 @@ pub(crate) fn report(outcomes: &[Outcome], summary: &str) -> Result<(), Failure>
     })
 }
 
+/// Returns the failures, one outcome for all vacuous checks, and one for all that have not passed.
+fn merged(outcomes: &[Outcome], summary: &str) -> Vec<Outcome> {
+    let failures = outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed);
+    let mut merged: Vec<Outcome> = failures.cloned().collect();
+
+    // Each sweep is incomplete, but only an edit that disables a feature makes a search vacuous.
+    let vacuous = outcomes.iter().filter(|outcome| outcome.verdict == VACUOUS);
+    let details: String =
+        vacuous.map(|outcome| format!("{}: {}", outcome.name, outcome.details)).collect();
+    if !details.is_empty() {
+        let outcome = Outcome::new(Kind::Incomplete, VACUOUS, 0, details);
+        merged.push(Outcome { name: END_TO_END.into(), ..outcome });
+    }
+
+    if outcomes.iter().any(|outcome| matches!(outcome.kind, Kind::Incomplete | Kind::NotRun)) {
+        merged.push(Outcome { name: END_TO_END.into(), ..Outcome::incomplete(0, summary) });
+    }
+    merged
+}
+
 /// Returns a workflow command for each check that did not pass. A violation refers to the
 /// definition of the property.
 pub(crate) fn annotations(outcomes: &[Outcome]) -> String {
     let escaped = |text: &str| escape::lines(text.trim()).replace('%', "%25").replace('\n', "%0A");
+    // GitHub shows only the first ten errors of a step, and an edit can change more counts than that.
+    let mut outcomes: Vec<&Outcome> = outcomes.iter().collect();
+    cold_sort(&mut outcomes, |outcome| (!outcome.is_violated(), outcome.kind != Kind::Failed));
+
     let mut out = String::new();
     for Outcome { name, kind, verdict, details, property, .. } in outcomes {
         let level = match kind {
@@ -42,20 +83,21 @@ pub(crate) fn annotations(outcomes: &[Outcome]) -> String {
     out
 }
 
+/// Returns the summary of the job. The details come first, because the table can be long.
 fn markdown(outcomes: &[Outcome], summary: &str) -> String {
-    let mut out = format!(
-        "### quorate: {summary}\n\n| check | verdict | states | time |\n|---|---|--:|--:|\n"
-    );
-    for Outcome { name, verdict, states, elapsed, .. } in outcomes {
-        let (states, time) = (grouped(*states), seconds(*elapsed));
-        let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
-    }
+    let mut out = format!("### quorate: {summary}\n");
     let has_details =
         |outcome: &&Outcome| outcome.has_details() || outcome.name == Outcome::UNCHECKED;
     for outcome in outcomes.iter().filter(has_details) {
         // No line of the details may close the block.
         let details = escape::lines(&outcome.details).replace("```", r"\u0060``");
         let _ = write!(out, "\n**{}**\n```\n{details}```\n", outcome.name);
+    }
+
+    out.push_str("\n| check | verdict | states | time |\n|---|---|--:|--:|\n");
+    for Outcome { name, verdict, states, elapsed, .. } in outcomes {
+        let (states, time) = (grouped(*states), seconds(*elapsed));
+        let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
     }
     out + "\n"
 }

@@ -1,13 +1,13 @@
 //! The checks that `quorate ci` runs, and their order.
 
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::verify::ci::context::{Context, Request};
 use crate::cli::verify::ci::model;
-use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
+use crate::cli::verify::ci::simulation::Simulation;
 use crate::cli::verify::inductive::render::trace;
-use crate::cli::verify::simulate::minimise::minimise;
 use quorate_cluster::cold_sort;
 use quorate_models::inductive::{self, States, induct};
-use quorate_models::simulation::{self, Checks, Faults, simulate_with};
 use quorate_models::{NAMED, Named, Stopper};
 use std::time::Duration;
 
@@ -58,6 +58,9 @@ const FIRST: &[&str] = &[
     "slow-reads",
     "servers",
 ];
+
+const SIMULATION: Simulation =
+    Simulation { servers: 5, seed: 1, actions: 200_000, is_end_to_end: false };
 
 /// The checks besides the named models.
 const OTHERS: &[Job] = &[
@@ -117,15 +120,14 @@ impl Job {
         let context = Context::new(self.name, limit, request, stopper);
         let outcome = match &self.work {
             Work::Inductive { servers, states } => run_inductive(*servers, *states, &context),
-            Work::Simulation => run_simulation(&context),
+            Work::Simulation => SIMULATION.run(&context),
             #[cfg(feature = "servers")]
             Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, &context),
             Work::Model(named) => model::run(named, &context),
             Work::Adapted(words) => model::run_adapted(words, &context),
             Work::Liveness(words) => model::run_liveness(words, &context),
         };
-        context.end_line();
-        Outcome { name: self.name.into(), elapsed: context.begun.elapsed(), ..outcome }
+        context.finish(outcome)
     }
 }
 
@@ -137,37 +139,14 @@ fn run_inductive(servers: u8, states: u64, context: &Context) -> Outcome {
     let states = result.summary.states;
     match &result.failure {
         Some(found) => {
-            let next = format!("quorate inductive --servers {servers} --only {}", found.number);
+            let next = format!("{QUORATE} inductive --servers {servers} --only {}", found.number);
             Outcome::violated(&found.violation, states, &next, &trace(found))
         }
         None if result.is_kept() => Outcome::passed("KEPT", states),
         None if result.is_stopped => Outcome::incomplete(states, context.why_stopped()),
         None => {
             let details = "no generated state satisfies the invariant\n".to_owned();
-            Outcome::new(Kind::Failed, "VACUOUS", states, details)
+            Outcome::new(Kind::Failed, VACUOUS, states, details)
         }
-    }
-}
-
-fn run_simulation(context: &Context) -> Outcome {
-    let (servers, faults, checks) = (5, Faults::ALL, Checks::All);
-    let plan =
-        simulation::Plan { servers, seed: 1, actions: 200_000, episode: 1_000, faults, checks };
-    let Context { threads, custom, option, stopper, .. } = context;
-    let watch = &mut |done| context.watch(done);
-    let custom = &custom.without_temporal();
-    let result = simulate_with(&plan, 0..plan.episodes(), *threads, stopper, None, custom, watch);
-    let actions = result.summary.actions;
-    match &result.failure {
-        Some(found) => {
-            context.end_line();
-            let minimal =
-                minimise(found, None, custom, context.time_to_minimise(), stopper).failure;
-            let next =
-                format!("quorate simulate --servers {servers} --only {}{option}", found.episode);
-            Outcome::of_script(&minimal.violation, actions, &next, minimal.script_with(custom))
-        }
-        None if result.is_complete(&plan) => Outcome::passed("SIMULATED", actions),
-        None => Outcome::incomplete(actions, context.why_stopped()),
     }
 }

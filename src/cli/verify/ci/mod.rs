@@ -2,9 +2,10 @@
 //!
 //! The checks that catch known bugs run first. A check that runs out of budget is INCOMPLETE, and
 //! later ones are NOT RUN. Neither counts as passed, and a run in which no check has ended fails.
+//!
+//! With `--property end-to-end`, the [`sweep`] takes the place of these checks.
 
 mod context;
-mod end_to_end;
 mod github;
 mod job;
 mod junit;
@@ -13,22 +14,31 @@ mod outcome;
 mod page;
 #[cfg(feature = "servers")]
 mod servers;
+mod simulation;
+mod sweep;
+mod table;
 
 use crate::cli::shell::allocator::request_huge_pages;
+use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{must_be_writable, write};
-use crate::cli::shell::terminal::print;
-use crate::cli::shell::text::{grouped, seconds, shown};
+use crate::cli::shell::terminal::{note, print};
+use crate::cli::shell::text::{seconds, shown};
 use crate::cli::shell::values;
+use crate::cli::verify::end_to_end::{PropertyOption, QUICKEST_BUILD, is_local};
 use crate::cli::verify::invariants::{self, Invariants};
 use crate::cli::verify::memory;
-use context::Request;
+use context::{Budget, Request};
+use github::Warnings;
 use job::Job;
-use outcome::{Kind, Outcome};
-use quorate_specification::custom::EVALUATION;
+use outcome::{Kind, Outcome, VACUOUS};
+use quorate_specification::custom::{EVALUATION, Properties};
 use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use sweep::Sweep;
+use table::Table;
 
 /// Run every check within a time budget, for pull requests
 #[derive(clap::Args)]
@@ -36,6 +46,8 @@ pub(crate) struct CiArguments {
     /// Total time for all checks
     #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "10m")]
     budget: Duration,
+    #[command(flatten)]
+    pub(super) property: PropertyOption,
     #[command(flatten)]
     invariants: Invariants,
     /// Write the results as JUnit XML
@@ -49,71 +61,143 @@ pub(crate) struct CiArguments {
     threads: usize,
 }
 
-pub(crate) fn run(arguments: &CiArguments) -> Result<Exit, Failure> {
+/// The reason why no check runs after a violation: more results would only delay the report.
+const AFTER_A_VIOLATION: &str = "an earlier check has failed";
+
+pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, Failure> {
     request_huge_pages(true);
     memory::must_suffice(arguments.threads)?;
     must_be_writable("--junit", arguments.junit.as_deref())?;
     must_be_writable("--html", Some(&arguments.html))?;
-    let (custom, option) = (arguments.invariants.load()?, arguments.invariants.option());
+    let is_end_to_end = arguments.property.is_end_to_end();
+    let files = &arguments.invariants;
+    let custom = if is_end_to_end { files.load_safety()? } else { files.load()? };
     invariants::warn_of_unchecked(custom.unchecked());
-    let request = Request { threads: arguments.threads, custom, option };
-    let (begun, stopper) = (Instant::now(), interrupt::stopper()?);
-    let jobs = Job::all();
-    let width = jobs.iter().map(|job| job.name.len()).max().unwrap_or(0);
-    print(&format!("{:width$}  {:13}  {:>11}  {:>8}\n", "check", "verdict", "states", "time"))?;
-    let print_row = |Outcome { name, verdict, states, elapsed, .. }: &Outcome| {
-        let (states, time) = (grouped(*states), seconds(*elapsed));
-        print(&format!("{name:width$}  {verdict:13}  {states:>11}  {time:>8}\n"))
+
+    let request = Request { threads: arguments.threads, custom, option: files.option() };
+    let budget = Budget::begin(arguments.budget, interrupt::stopper()?);
+    let outcomes = if is_end_to_end {
+        judge_edit(&request, &budget, line)?
+    } else {
+        run_all_checks(&request, &budget)?
     };
-    let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
-    outcomes.iter().try_for_each(print_row)?;
-    for job in jobs {
-        let left = arguments.budget.saturating_sub(begun.elapsed());
-        // After a violation, more results would only delay the report. After a changed count or a
-        // missed goal, a later check may show the bug.
-        let outcome = match () {
-            () if outcomes.iter().any(Outcome::is_violated) => {
-                Outcome::not_run(job.name, "an earlier check has failed")
-            }
-            () if stopper.is_interrupted() => Outcome::not_run(job.name, "interrupted"),
-            () if left.is_zero() => Outcome::not_run(job.name, "the budget is used up"),
-            () => job.run(left, &request, &stopper),
-        };
-        print_row(&outcome)?;
-        outcomes.push(outcome);
-    }
-    if let Some(violated) = outcomes.iter_mut().find(|outcome| outcome.is_violated()) {
-        let time = arguments.budget.saturating_sub(begun.elapsed()).min(arguments.budget / 10);
-        let time = Duration::from_millis(time.as_millis() as u64);
-        end_to_end::add_verdict(violated, time, arguments.threads, &stopper);
-    }
-    outcomes.extend(vacuous_run(&outcomes));
-    for outcome in outcomes.iter().filter(|outcome| outcome.has_details()) {
-        print(&format!("\n{}:\n{}", outcome.name, outcome.details))?;
-    }
-    let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);
-    print(&format!("\n{summary} in {}\n", seconds(begun.elapsed())))?;
-    match outcomes.iter().any(Outcome::is_violated) {
-        true => print(&invariants::left_out(&request.custom))?,
-        false => print(&invariants::rows(&request.custom))?,
+
+    let violated = outcomes.iter().find(|outcome| outcome.is_violated());
+    match violated {
+        Some(_) => print(&invariants::left_out(&request.custom))?,
+        None => print(&invariants::rows(&request.custom))?,
     }
     if let Some(file) = &arguments.junit {
         write(file, &junit::xml(&outcomes))?;
     }
-    github::report(&outcomes, &summary)?;
-    if let Some(violated) = outcomes.iter().find(|outcome| outcome.is_violated()) {
+    let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);
+    let warnings = if is_end_to_end { Warnings::OneForAll } else { Warnings::ForEachCheck };
+    github::report(&outcomes, &summary, warnings)?;
+    if let Some(violated) = violated {
         write(&arguments.html, &page::html(violated))?;
         print(&format!("the counterexample is in {}\n", shown(&arguments.html)))?;
     }
     Ok(exit(&outcomes))
 }
 
+/// Runs the checks that the core is still Raft, and prints their results.
+fn run_all_checks(request: &Request, budget: &Budget) -> Result<Vec<Outcome>, Failure> {
+    let jobs = Job::all();
+    let table = Table::begin(jobs.iter().map(|job| job.name.len()).max().unwrap_or(0))?;
+    let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
+    outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
+
+    for job in jobs {
+        // After a changed count or a missed goal, a later check may show the bug.
+        let outcome = if outcomes.iter().any(Outcome::is_violated) {
+            Outcome::not_run(job.name, AFTER_A_VIOLATION)
+        } else if let Some(why) = budget.why_ended() {
+            Outcome::not_run(job.name, why)
+        } else {
+            job.run(budget.left(), request, &budget.stopper)
+        };
+        table.add(&outcome)?;
+        outcomes.push(outcome);
+    }
+    for outcome in &mut outcomes {
+        add_end_to_end_verdict(outcome, request.threads, budget)?;
+    }
+    outcomes.extend(vacuous_run(&outcomes));
+
+    print_details(&outcomes)?;
+    let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);
+    print(&format!("\n{summary} in {}\n", seconds(budget.begun.elapsed())))?;
+    Ok(outcomes)
+}
+
+/// If one of Raft's own rules is violated, spends a tenth of the budget on whether that harms clients.
+fn add_end_to_end_verdict(
+    outcome: &mut Outcome,
+    threads: usize,
+    budget: &Budget,
+) -> Result<(), Failure> {
+    if !outcome.property.is_some_and(is_local) {
+        return Ok(());
+    }
+    let request = Request { threads, custom: Properties::default(), option: String::new() };
+    let share = Budget::begin(budget.left().min(budget.total / 10), budget.stopper.clone());
+    let mut sweep = Sweep::new();
+    sweep.run(&request, &share, &|_| Ok(()))?;
+
+    // The counterexample follows the first empty line.
+    let end = outcome.details.find("\n\n").map_or(outcome.details.len(), |at| at + 1);
+    outcome.details.insert_str(end, &sweep::report::addendum(&sweep));
+    Ok(())
+}
+
+/// Runs the checks that no client is harmed, and prints their results.
+fn judge_edit(
+    request: &Request,
+    budget: &Budget,
+    line: &CommandLine,
+) -> Result<Vec<Outcome>, Failure> {
+    if !quorate_models::IS_OPTIMISED {
+        let remedy = format!("try {QUICKEST_BUILD}{}", line.arguments());
+        note(&format!("this build is not optimised, so it covers far fewer models; {remedy}"));
+    }
+    let mut sweep = Sweep::new();
+    let table = Table::begin(sweep.name_width())?;
+    let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
+    outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
+
+    sweep.run(request, budget, &|outcome| table.add(outcome))?;
+    if sweep.is_violated() {
+        outcomes.extend(sweep.outcomes(AFTER_A_VIOLATION));
+        print_details(&outcomes)?;
+        return Ok(outcomes);
+    }
+
+    outcomes.extend(sweep.outcomes(budget.why_ended().unwrap_or_default()));
+    let verdict = if exit(&outcomes) == Exit::Holds { "EXHAUSTED" } else { "INCOMPLETE" };
+    let protocol = invariants::checked_protocol(&request.custom);
+    let time = seconds(budget.begun.elapsed());
+    let verdict = format!("{verdict}: no violation found{protocol} in {time}");
+    print(&format!("\n{}", sweep::report::coverage(&sweep, &verdict)))?;
+    if budget.left().is_zero() {
+        let minutes = budget.total.as_secs().saturating_mul(4).div_ceil(60).max(1);
+        print(&format!("  next       {}\n", line.with("--budget", &format!("{minutes}m"))))?;
+    }
+    Ok(outcomes)
+}
+
+fn print_details(outcomes: &[Outcome]) -> Result<(), Failure> {
+    for outcome in outcomes.iter().filter(|outcome| outcome.has_details()) {
+        print(&format!("\n{}:\n{}", outcome.name, outcome.details))?;
+    }
+    Ok(())
+}
+
 /// Returns a failure if no check has ended. A job that allows incomplete checks would otherwise
 /// pass without any evidence.
 fn vacuous_run(outcomes: &[Outcome]) -> Option<Outcome> {
     let has_ended = |outcome: &Outcome| matches!(outcome.kind, Kind::Passed | Kind::Failed);
-    let details = "VACUOUS: no check has ended\n  next       quorate ci --budget 10m\n";
-    let failure = Outcome::new(Kind::Failed, "VACUOUS", 0, details.to_owned());
+    let details = format!("VACUOUS: no check has ended\n  next       {QUORATE} ci --budget 10m\n");
+    let failure = Outcome::new(Kind::Failed, VACUOUS, 0, details);
     (!outcomes.iter().any(has_ended)).then(|| Outcome { name: "budget".into(), ..failure })
 }
 
@@ -143,8 +227,12 @@ fn exit(outcomes: &[Outcome]) -> Exit {
 
 #[cfg(test)]
 mod tests {
-    use super::{Exit, Job, Kind, Outcome, exit, github, junit, page, summary, vacuous_run};
-    use quorate_models::NAMED;
+    use super::{
+        Budget, Exit, Job, Kind, Outcome, add_end_to_end_verdict, exit, github, junit, page,
+        summary, vacuous_run,
+    };
+    use quorate_models::{NAMED, Stopper};
+    use quorate_specification::Violation;
     use std::time::Duration;
 
     fn outcome(name: &str, kind: Kind, verdict: &'static str) -> Outcome {
@@ -220,6 +308,31 @@ mod tests {
             assert!(text.contains(r"a\u001b[2J\r"), "{text}");
             assert!(text.contains(r"\u003a:error::b \u0023#[error]"), "{text}");
         }
+    }
+
+    #[test]
+    fn the_violation_is_the_first_annotation() {
+        let mut outcomes = outcomes();
+        outcomes.push(Outcome { property: None, ..outcome("pair", Kind::Failed, "COUNT CHANGED") });
+        outcomes.reverse();
+        let annotations = github::annotations(&outcomes);
+        let lines: Vec<&str> = annotations.lines().collect();
+        assert!(lines[0].contains("VIOLATED") && lines[1].contains("COUNT CHANGED"), "{lines:?}");
+    }
+
+    #[test]
+    fn only_a_local_violation_gets_an_end_to_end_verdict() {
+        let details = |property| {
+            let violation = Violation { property, why: "why".into() };
+            let mut outcome = Outcome::violated(&violation, 1, "again", "steps");
+            let budget = Budget::begin(Duration::ZERO, Stopper::default());
+            assert!(add_end_to_end_verdict(&mut outcome, 1, &budget).is_ok());
+            outcome.details.split_whitespace().collect::<Vec<_>>().join(" ")
+        };
+        let local = details("CommittedDurable");
+        assert!(local.contains("again end to end INCOMPLETE: no violation found; 0 of"), "{local}");
+        assert!(local.ends_with("quorate ci --property end-to-end steps"), "{local}");
+        assert!(!details("ElectionSafety").contains("end to end"));
     }
 
     #[test]

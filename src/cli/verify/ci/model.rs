@@ -1,12 +1,13 @@
 //! Checks a named model for `quorate ci`, with the search that is faster for it.
 
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::verify::check::arguments::CheckArguments;
-use crate::cli::verify::check::render::changed_count;
+use crate::cli::verify::check::render::{changed_count, meaning_of_changed_count, next};
 use crate::cli::verify::ci::context::Context;
-use crate::cli::verify::ci::outcome::{Kind, Outcome};
-use crate::cli::verify::memory;
+use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
+use crate::cli::verify::{end_to_end, memory};
 use quorate_models::{
-    CheckOutcome, Counterexample, Engine, Limits, Mode, ModelCheck, Named, Verdict,
+    CheckError, CheckOutcome, Counterexample, Engine, Limits, Mode, ModelCheck, Named, Verdict,
 };
 use quorate_specification::Violation;
 
@@ -27,7 +28,7 @@ pub(super) fn cost(model: &Named) -> u64 {
 pub(super) fn run(model: &Named, context: &Context) -> Outcome {
     let check = ModelCheck::named(model).engine(Engine::Fastest).properties(&context.custom);
     let search = if check.chosen_engine() == Engine::Covering { " --search covering" } else { "" };
-    let command = format!("quorate check {}{}{search}", model.name, context.option);
+    let command = format!("{QUORATE} check {}{}{search}", model.name, context.option);
     run_check(check.without_temporal(), None, &command, context)
 }
 
@@ -35,7 +36,7 @@ pub(super) fn run(model: &Named, context: &Context) -> Outcome {
 pub(super) fn run_adapted(words: &str, context: &Context) -> Outcome {
     let arguments = CheckArguments::of(words);
     let check = arguments.check(arguments.model().expect("a named model"));
-    let command = format!("quorate check {words}{}", context.option);
+    let command = format!("{QUORATE} check {words}{}", context.option);
     run_check(check.properties(&context.custom).without_temporal(), None, &command, context)
 }
 
@@ -48,19 +49,28 @@ pub(super) fn run_liveness(words: &str, context: &Context) -> Outcome {
     let arguments = CheckArguments::of(&words);
     let check = arguments.check(arguments.model().expect("a named model")).properties(custom);
     let states = custom.temporal().any(|formula| formula.is_leads_to()).then_some(LEADS_TO_STATES);
-    run_check(check, states, &format!("quorate check {words}{option}"), context)
+    run_check(check, states, &format!("{QUORATE} check {words}{option}"), context)
 }
 
 fn run_check(check: ModelCheck, states: Option<u64>, command: &str, context: &Context) -> Outcome {
+    match run_within(check, states, context) {
+        Ok(checked) => outcome(checked, command),
+        Err(error) => Outcome::incomplete(0, error.to_string()),
+    }
+}
+
+/// Runs a check with the time and the threads of its context, and with a limit of states.
+pub(super) fn run_within(
+    check: ModelCheck,
+    states: Option<u64>,
+    context: &Context,
+) -> Result<CheckOutcome, CheckError> {
     let check = check
         .threads(context.threads)
         .limits(Limits { time: Some(context.limit), states, memory: memory::default_limit() })
         .begun(context.begun)
         .stopper(context.stopper.clone());
-    match check.run(&mut |progress| context.watch(progress.search.counts.distinct)) {
-        Ok(checked) => outcome(checked, command),
-        Err(error) => Outcome::incomplete(0, error.to_string()),
-    }
+    check.run(&mut |progress| context.watch(progress.search.counts.distinct))
 }
 
 /// Converts the outcome of a search that `command` repeats.
@@ -82,11 +92,12 @@ fn verdict(checked: CheckOutcome, command: &str) -> Outcome {
         Verdict::Vacuous => {
             let details =
                 format!("the model never reached {}\n", checked.report.missing.join(", "));
-            Outcome::new(Kind::Failed, "VACUOUS", states, details)
+            Outcome::new(Kind::Failed, VACUOUS, states, details)
         }
         Verdict::CountChanged(recorded) => {
-            let next = format!("  next       {command} --update-counts\n");
-            let details = format!("{}\n{next}", changed_count(&checked, recorded));
+            let change = changed_count(&checked, recorded);
+            let next = next(&[end_to_end::command(), format!("{command} --update-counts")]);
+            let details = format!("{change}\n{}{next}", meaning_of_changed_count());
             Outcome::new(Kind::Failed, "COUNT CHANGED", states, details)
         }
         Verdict::Incomplete(reason) => Outcome::incomplete(states, format!("stopped by {reason}")),

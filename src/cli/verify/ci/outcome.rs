@@ -5,6 +5,9 @@ use quorate_specification::custom::{EVALUATION, Properties};
 use quorate_specification::{Scenario, Violation};
 use std::time::Duration;
 
+/// The verdict of a check in which something never happened that it was meant to test.
+pub(crate) const VACUOUS: &str = "VACUOUS";
+
 /// The kind of an outcome, which decides the exit code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
@@ -15,6 +18,7 @@ pub(crate) enum Kind {
 }
 
 /// The outcome of a check.
+#[derive(Clone)]
 pub(crate) struct Outcome {
     pub(crate) name: String,
     pub(crate) kind: Kind,
@@ -53,6 +57,25 @@ impl Outcome {
         Outcome::new(Kind::Passed, verdict, states, String::new())
     }
 
+    /// Returns the outcome of a check that has ended without a violation. It passes only if nothing is
+    /// `missing` of what had to happen in it.
+    pub(crate) fn ended(
+        verdict: &'static str,
+        states: u64,
+        missing: &[&str],
+        if_missing: Kind,
+    ) -> Outcome {
+        if missing.is_empty() {
+            return Outcome::passed(verdict, states);
+        }
+        Outcome::new(
+            if_missing,
+            VACUOUS,
+            states,
+            format!("never happened: {}\n", missing.join(", ")),
+        )
+    }
+
     /// Returns the outcome of a check that did not end.
     pub(crate) fn incomplete(states: u64, why: impl Into<String>) -> Outcome {
         Outcome::new(Kind::Incomplete, "INCOMPLETE", states, why.into())
@@ -61,12 +84,31 @@ impl Outcome {
     /// Returns the outcome of a violation. `next` is a command that reproduces it, and `steps`
     /// describes the counterexample.
     pub(crate) fn violated(found: &Violation, states: u64, next: &str, steps: &str) -> Outcome {
+        let mut outcome = Outcome::explained(found, states, next, steps);
+        outcome.details += &format!("\n{}\n", steps.trim());
+        outcome
+    }
+
+    /// Returns the outcome of a violation whose details begin with the diagram of its scenario.
+    pub(crate) fn of_diagram(
+        found: &Violation,
+        states: u64,
+        next: &str,
+        script: String,
+        diagram: &str,
+    ) -> Outcome {
+        let outcome = Outcome::explained(found, states, next, &script);
+        Outcome { details: format!("{diagram}\n{}", outcome.details), script, ..outcome }
+    }
+
+    /// Returns the outcome of a violation, with its reason and its command, but without its steps.
+    fn explained(found: &Violation, states: u64, next: &str, steps: &str) -> Outcome {
         let own = Scenario::parse(steps).map(|run| run.properties().clone()).unwrap_or_default();
         let (verdict, reason) = match found.property {
             EVALUATION => ("ERROR", invariants::error(&found.why) + "\n"),
             property => ("VIOLATED", invariants::explained(&own, property, &found.why, steps)),
         };
-        let details = format!("{reason}  next       {next}\n\n{}\n", steps.trim());
+        let details = format!("{reason}  next       {next}\n");
         let property = Some(found.property);
         Outcome { property, ..Outcome::new(Kind::Failed, verdict, states, details) }
     }

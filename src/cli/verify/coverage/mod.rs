@@ -6,6 +6,7 @@
 mod file;
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::must_be_writable;
 use crate::cli::shell::terminal::{Colour, coloured, print};
 use crate::cli::shell::text::{count, labelled, shell_word, shown, wrapped};
@@ -38,7 +39,7 @@ pub(crate) fn run(arguments: &CoverageArguments) -> Result<Exit, Failure> {
         let content = file::read(file)?.ok_or_else(|| {
             let (show, word) = (file.display(), shell_word(&file.to_string_lossy()));
             let expected = "no such file; expected one that --coverage wrote";
-            let message = format!("{show}: {expected}; try quorate check --coverage {word}");
+            let message = format!("{show}: {expected}; try {QUORATE} check --coverage {word}");
             Failure::new(Exit::NoInput, message)
         })?;
         together.add(&content.coverage);

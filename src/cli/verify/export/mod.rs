@@ -10,6 +10,7 @@ mod scenario;
 mod step;
 
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{must_be_writable, must_differ};
 use crate::cli::shell::values;
 use documents::Documents;
@@ -46,7 +47,8 @@ impl Export {
         save: Option<&Path>,
     ) -> Result<(), Failure> {
         if self.last.is_some() && !self.is_wanted() {
-            let expected = "expected --mermaid or --itf with it; try quorate help replay";
+            let expected =
+                format!("expected --mermaid or --itf with it; try {QUORATE} help replay");
             return Err(Failure::usage(format_args!("--last: nothing is exported; {expected}")));
         }
         let (mermaid, itf) = (self.mermaid.as_deref(), self.itf.as_deref());

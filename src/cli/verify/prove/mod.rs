@@ -7,6 +7,7 @@ mod task;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{ProgressLine, print};
 use crate::cli::shell::text::seconds;
 use arguments::ProveArguments;
@@ -47,7 +48,7 @@ pub(crate) fn run(arguments: &ProveArguments, line: &CommandLine) -> Result<Exit
 
 fn cannot_write(path: &Path, error: &std::io::Error) -> Failure {
     let path = path.display();
-    let expected = "expected a directory to write to; try quorate prove --keep queries";
+    let expected = format!("expected a directory to write to; try {QUORATE} prove --keep queries");
     Failure::new(Exit::CannotWrite, format_args!("{path}: {error}; {expected}"))
 }
 

@@ -1,5 +1,6 @@
 //! Renders the report of a proof.
 
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shell_word, wrapped};
 use crate::cli::verify::prove::arguments::ProveArguments;
@@ -240,7 +241,7 @@ fn next(
     decided: &[QueryResult],
     outcome: ProofResult,
 ) -> String {
-    let mut command = "quorate prove".to_owned();
+    let mut command = format!("{QUORATE} prove");
     if let Some(mutation) = &arguments.mutation {
         let _ = write!(command, " --mutation {mutation}");
     }

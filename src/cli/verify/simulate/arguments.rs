@@ -5,6 +5,7 @@ use crate::cli::shell::exit::Failure;
 use crate::cli::shell::values::{
     self, Expected, Format, find_name, is_name, nearest_name, number, one_of,
 };
+use crate::cli::verify::end_to_end::PropertyOption;
 use crate::cli::verify::invariants::Invariants;
 use quorate_models::simulation::{Checks, Faults, Plan};
 use std::path::PathBuf;
@@ -33,6 +34,8 @@ pub(crate) struct SimulateArguments {
     /// What to check after each action: the step, the step and its refinement, or every property
     #[arg(long, value_parser = one_of(Checks::ALL.map(|checks| (checks.name(), checks))), default_value = "all")]
     checks: Checks,
+    #[command(flatten)]
+    pub(crate) property: PropertyOption,
     #[command(flatten)]
     pub(crate) invariants: Invariants,
     /// Evaluate the formulas of the proofs while logs have at most 8 entries
@@ -64,9 +67,21 @@ impl SimulateArguments {
         Plan { servers, seed, actions: self.steps, episode, faults, checks }
     }
 
+    /// Returns whether steps are compared with the abstract protocol.
+    pub(crate) fn refines(&self) -> bool {
+        self.checks.refine() && !self.property.is_end_to_end()
+    }
+
     /// Rejects incompatible options.
     pub(crate) fn validate_together(&self, line: &CommandLine) -> Result<(), Failure> {
         let episodes = self.plan().episodes();
+        if self.property.is_end_to_end() && (self.formulas || self.checks == Checks::Refinement) {
+            return Err(Failure::usage(format_args!(
+                "--property: skips the refinement; expected neither --formulas nor --checks \
+                 refinement; try {}",
+                line.without("--property")
+            )));
+        }
         if self.formulas && !self.checks.refine() {
             let (expected, suggestion) =
                 ("--checks refinement or all", line.with("--checks", "all"));

@@ -3,10 +3,9 @@
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, seconds};
 use quorate_models::Stopper;
-use quorate_models::simulation::Failure;
-use quorate_models::simulation::minimise::{Minimised, minimise_with};
-use quorate_specification::ExtraCheck;
-use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_models::simulation::minimise::{Minimised, minimise_with_settings};
+use quorate_models::simulation::{Failure, Settings};
+use quorate_specification::custom::EVALUATION;
 use std::time::{Duration, Instant};
 
 /// The time allowed for minimising a failure.
@@ -22,8 +21,7 @@ pub(crate) fn announce(property: &str, why: &str, limit: Duration) {
 /// Announces a failure, and minimises it until the time limit or an interrupt.
 pub(crate) fn minimise(
     failure: &Failure,
-    extra_check: Option<&dyn ExtraCheck>,
-    custom: &Properties,
+    settings: Settings<'_>,
     limit: Duration,
     stopper: &Stopper,
 ) -> Minimised {
@@ -31,7 +29,7 @@ pub(crate) fn minimise(
         announce(failure.violation.property, &failure.violation.why, limit);
     }
     let (begun, mut line, mut performed) = (Instant::now(), ProgressLine::new(), 0.0);
-    let minimised = minimise_with(failure, extra_check, custom, &mut |length| {
+    let minimised = minimise_with_settings(failure, settings, &mut |length| {
         let elapsed = begun.elapsed();
         performed += 1.0;
         line.show(elapsed, || {

@@ -13,10 +13,9 @@ use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::{coverage, explore, formulas, invariants};
 use arguments::SimulateArguments;
-use quorate_models::simulation::{Extras, SimulationResult, simulate_with_extras};
+use quorate_models::simulation::{Checks, Settings, SimulationResult, simulate_with_settings};
 use quorate_models::{Coverage, Stopper};
 use quorate_specification::ExtraCheck;
-use quorate_specification::custom::Properties;
 use render::Finished;
 use std::time::{Duration, Instant};
 
@@ -30,14 +29,16 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     let stopper = interrupt::stopper()?;
     let formulas = arguments.formulas.then(formulas::prepared);
     let extra_check = formulas.as_deref().map(|formulas| -> &dyn ExtraCheck { formulas });
+    let mut settings = Settings::new(extra_check, custom);
+    settings.voters = arguments.voters;
+    settings.is_end_to_end = arguments.property.is_end_to_end();
     let begun = Instant::now();
-    let (outcome, is_complete) = execute(arguments, &stopper, extra_check, custom);
+    let (outcome, is_complete) = execute(arguments, &stopper, settings);
     let elapsed = begun.elapsed();
     let failure = outcome.failure.as_deref();
-    let minimal = failure.map(|failure| {
-        minimise::minimise(failure, extra_check, custom, minimise::TIME_LIMIT, &stopper)
-    });
-    let checks = arguments.plan().checks;
+    let minimal = failure
+        .map(|failure| minimise::minimise(failure, settings, minimise::TIME_LIMIT, &stopper));
+    let checks = if arguments.refines() { arguments.plan().checks } else { Checks::Steps };
     let coverage = failure.is_none().then(|| Coverage::of_simulation(&outcome.summary, checks));
     let merged = coverage::merge(arguments.coverage.as_deref(), coverage)?;
     if let Some(minimal) = minimal.as_ref().map(|minimal| &minimal.failure) {
@@ -75,8 +76,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
 fn execute(
     arguments: &SimulateArguments,
     stopper: &Stopper,
-    extra_check: Option<&dyn ExtraCheck>,
-    custom: &Properties,
+    settings: Settings<'_>,
 ) -> (SimulationResult, bool) {
     let (plan, begun) = (arguments.plan(), Instant::now());
     let (episodes, actions) = match arguments.only {
@@ -89,8 +89,7 @@ fn execute(
         line.show(elapsed, || progress(elapsed, done, actions));
     };
     let threads = arguments.threads;
-    let extras = Extras { voters: arguments.voters, extra_check, custom };
-    let outcome = simulate_with_extras(&plan, episodes, threads, stopper, extras, &mut show);
+    let outcome = simulate_with_settings(&plan, episodes, threads, stopper, settings, &mut show);
     line.end();
     let is_complete = outcome.failure.is_none() && outcome.summary.actions == actions;
     (outcome, is_complete)

@@ -81,7 +81,15 @@ impl Finished<'_> {
         } else {
             let (verdict, colour) = match self.is_complete {
                 true => {
-                    invariants::holds(self.custom, "SIMULATED: every property holds in all runs")
+                    let subject = self
+                        .arguments
+                        .property
+                        .name()
+                        .map_or("every property", |_| "every end-to-end property");
+                    invariants::holds(
+                        self.custom,
+                        &format!("SIMULATED: {subject} holds in all runs"),
+                    )
                 }
                 false => {
                     let verdict = "INCOMPLETE: stopped by an interrupt; no violation so far";
@@ -98,7 +106,7 @@ impl Finished<'_> {
         let faults = faults_in_words(plan.faults);
         out.push_str(&line("cluster", &format!("{servers}, seed {}; faults: {faults}", plan.seed)));
         out.push_str(&line("voters", &self.voters_in_words()));
-        out.push_str(&line("checked", checks_in_words(plan.checks)));
+        out.push_str(&line("checked", checks_in_words(self.arguments)));
         if self.outcome.failure.is_none() {
             out.push_str(&invariants::rows(self.custom));
         }
@@ -149,12 +157,14 @@ impl Finished<'_> {
         );
         out.push_str(&line("clients", &format!("{clients}; greatest term {term}")));
         let rounds = count(usize::try_from(summary.recovery_rounds).unwrap_or(usize::MAX), "round");
-        out.push_str(&line("recovery", &format!("within {rounds} once faults end")));
+        if !self.arguments.property.is_end_to_end() {
+            out.push_str(&line("recovery", &format!("within {rounds} once faults end")));
+        }
         let never = self.never();
         if !never.is_empty() {
             out.push_str(&line("never", &never.join(", ")));
         }
-        if self.arguments.plan().checks.refine() {
+        if self.arguments.refines() {
             out.push_str(&line("guards", &coverage::guards_in_words(summary.exercised, true)));
         }
         out
@@ -234,6 +244,7 @@ impl Finished<'_> {
             "episode": plan.episode,
             "faults": plan.faults.names(),
             "checks": plan.checks.name(),
+            "property": self.arguments.property.name(),
             "invariant": invariants::json(self.custom, violation.is_some()),
             "formulas": self.evaluated.as_ref().map(formulas::json),
             "verdict": verdict,
@@ -243,7 +254,7 @@ impl Finished<'_> {
             "fired": object(self.fired()),
             "performed": object(self.performed()),
             "never": self.never(),
-            "abstract": plan.checks.refine().then(|| coverage::abstract_json(summary.exercised)),
+            "abstract": self.arguments.refines().then(|| coverage::abstract_json(summary.exercised)),
             "coverage": self.merged.as_ref().map(coverage::json),
             "answered": summary.answered,
             "unknown": summary.unknown,
@@ -255,8 +266,13 @@ impl Finished<'_> {
     }
 }
 
-fn checks_in_words(checks: Checks) -> &'static str {
-    match checks {
+fn checks_in_words(arguments: &SimulateArguments) -> &'static str {
+    let is_end_to_end = arguments.property.is_end_to_end();
+    match arguments.plan().checks {
+        Checks::Steps if is_end_to_end => {
+            "the end-to-end properties of every step, and of each 64th state; linearizability"
+        }
+        _ if is_end_to_end => "the end-to-end properties after each action; linearizability",
         Checks::Steps => "every step; every property after each 64th action; linearizability",
         Checks::Refinement => {
             "every step and its refinement; every property after each 64th action; linearizability"

@@ -1,6 +1,7 @@
 //! Renders the report of a server simulation as text or JSON.
 
 use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{labelled, seconds, wrapped};
 use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
@@ -39,7 +40,7 @@ pub(crate) fn repeat(plan: &Plan) -> String {
     let Plan { seed, servers, clients, rate, duration, .. } = plan;
     let audit = if plan.is_audited { "yes" } else { "no" };
     format!(
-        "quorate simulate-servers --seed {seed} --seeds 1 --servers {servers} --clients {clients} --rate {rate} \
+        "{QUORATE} simulate-servers --seed {seed} --seeds 1 --servers {servers} --clients {clients} --rate {rate} \
          --duration {}ms --faults {faults} --changes {changes} --audit {audit} --log",
         duration.as_millis()
     )

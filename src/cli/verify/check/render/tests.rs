@@ -70,8 +70,11 @@ fn vacuous_check_names_the_missing_goal() {
 #[test]
 fn changed_count_names_both_counts() {
     let found = checked("pair", &Named { name: "small", ..*model("pair") });
-    let verdict = "COUNT CHANGED: no violation, but 3,125 states are recorded, not 2,897";
-    assert_eq!((found.verdict.as_str(), found.next.as_str()), (verdict, "quorate inductive"));
+    let verdict = "COUNT CHANGED: 3,125 states are recorded, not 2,897";
+    assert_eq!(
+        (found.verdict.as_str(), found.next.as_str()),
+        (verdict, "quorate ci --property end-to-end")
+    );
     assert_eq!(found.json["verdict"], "count changed");
 }
 
@@ -80,8 +83,7 @@ fn wrong_recorded_sets_of_servers_fail_the_check() {
     let bounds = Bounds { servers: 1, ..Bounds::LEAST };
     let line = "shipped-small --search dfs";
     let found = checked(line, &Named { bounds, required: &[], ..*model(line) });
-    let verdict =
-        "COUNT CHANGED: no violation, but 7,829 combinations of server states are recorded, not 4";
+    let verdict = "COUNT CHANGED: 7,829 combinations of server states are recorded, not 4";
     assert_eq!(found.verdict, verdict);
     assert_eq!(found.json["verdict"], "count changed");
 }

@@ -1,0 +1,38 @@
+//! The build script of the command. It lists the source files of the core with their digests, so that
+//! the command can tell whether a clone has another core.
+
+#[path = "cli/verify/compiled_core/digest.rs"]
+mod digest;
+
+use std::path::Path;
+use std::{fs, io};
+
+fn main() -> io::Result<()> {
+    // Without such a line, cargo would run the script after a change of any file in the package.
+    println!("cargo::rerun-if-changed=src/build.rs");
+
+    let core = Path::new("src/core");
+    let mut sources = Vec::new();
+    // A published package has the core only as a dependency.
+    if core.is_dir() {
+        add_sources(core, &mut sources)?;
+    }
+    sources.sort();
+    println!("cargo::rustc-env=QUORATE_CORE_SOURCES={}", sources.join(";"));
+    Ok(())
+}
+
+/// Adds `PATH=DIGEST` for each Rust file below a folder, except for tests.
+fn add_sources(folder: &Path, sources: &mut Vec<String>) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        if path.is_dir() && !path.ends_with("tests") {
+            add_sources(&path, sources)?;
+        } else if path.is_file() && path.extension().is_some_and(|extension| extension == "rs") {
+            // A new file needs a `mod` line in a known one, so watching those is enough.
+            println!("cargo::rerun-if-changed={}", path.display());
+            sources.push(format!("{}={}", path.display(), digest::of_file(&path)?));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,61 @@
+//! The words with which a suggested command starts this program.
+//!
+//! If cargo has started it, then `quorate` is another program or none: an installed command has the
+//! core of its own build, and not the one that the user is editing.
+
+use std::{env, fmt};
+
+/// Formats as `quorate`, or as the cargo command that has started this process.
+pub(crate) const QUORATE: Invocation = Invocation;
+
+/// The type of [`QUORATE`].
+pub(crate) struct Invocation;
+
+impl fmt::Display for Invocation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&words(cargo_output_folder().as_deref(), FEATURES))
+    }
+}
+
+/// The options of cargo that select the features of this build.
+const FEATURES: &str = match (cfg!(feature = "servers"), cfg!(feature = "distributed")) {
+    (true, false) => "",
+    (true, true) => " --features distributed",
+    (false, false) => ONLY_CHECKER,
+    (false, true) => " --no-default-features --features distributed",
+};
+
+const ONLY_CHECKER: &str = " --no-default-features";
+
+/// Returns the name of the folder with this program, if cargo has started it. cargo names the folder
+/// after the profile.
+fn cargo_output_folder() -> Option<String> {
+    if env::var("CARGO_PKG_NAME").ok()? != env!("CARGO_PKG_NAME") {
+        return None;
+    }
+    Some(env::current_exe().ok()?.parent()?.file_name()?.to_str()?.to_owned())
+}
+
+fn words(cargo_output_folder: Option<&str>, features: &str) -> String {
+    match cargo_output_folder {
+        Some("edit") if features == ONLY_CHECKER => "cargo quorate".to_owned(),
+        Some("release") => format!("cargo run --release{features} --"),
+        Some(profile @ ("edit" | "edit-optimised" | "profiling")) => {
+            format!("cargo run --profile {profile}{features} --")
+        }
+        // A program in `debug` may have inherited cargo's variables from a test.
+        _ => "quorate".to_owned(),
+    }
+}
+
+#[test]
+fn a_suggestion_starts_the_same_build() {
+    assert_eq!(words(None, ONLY_CHECKER), "quorate");
+    assert_eq!(words(Some("bin"), ""), "quorate");
+    assert_eq!(words(Some("edit"), ONLY_CHECKER), "cargo quorate");
+    assert_eq!(words(Some("edit"), ""), "cargo run --profile edit --");
+    assert_eq!(
+        words(Some("release"), ONLY_CHECKER),
+        "cargo run --release --no-default-features --"
+    );
+}

@@ -1,0 +1,86 @@
+//! Simulates the protocol for `quorate ci`.
+
+use crate::cli::shell::invocation::QUORATE;
+use crate::cli::verify::ci::context::Context;
+use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use crate::cli::verify::diagram;
+use crate::cli::verify::simulate::minimise::minimise;
+use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
+use quorate_specification::properties::END_TO_END;
+use quorate_specification::reachability::missing_from;
+
+/// The goals that a simulation must reach. Most stale reads and lost writes need a deposed leader.
+const REQUIRED_GOALS: [&str; 2] = ["read_at_old_leader", "write_at_old_leader"];
+
+/// The actions of an episode, as in `quorate simulate`.
+const EPISODE: u64 = 1_000;
+
+/// A simulation with all faults.
+#[derive(Clone, Copy)]
+pub(super) struct Simulation {
+    pub(super) servers: u8,
+    pub(super) seed: u64,
+    pub(super) actions: u64,
+    pub(super) is_end_to_end: bool,
+}
+
+impl Simulation {
+    pub(super) fn run(self, context: &Context) -> Outcome {
+        let Simulation { servers, seed, actions, is_end_to_end } = self;
+        let plan = Plan {
+            servers,
+            seed,
+            actions,
+            episode: EPISODE,
+            faults: Faults::ALL,
+            checks: Checks::All,
+        };
+        let custom = context.custom.without_temporal();
+        let mut settings = Settings::new(None, &custom);
+        settings.is_end_to_end = is_end_to_end;
+
+        let Context { threads, stopper, .. } = context;
+        let watch = &mut |done| context.watch(done);
+        let result =
+            simulate_with_settings(&plan, 0..plan.episodes(), *threads, stopper, settings, watch);
+
+        let done = result.summary.actions;
+        if let Some(failure) = &result.failure {
+            return self.violated(failure, done, settings, context);
+        }
+        if !result.is_complete(&plan) {
+            return Outcome::incomplete(done, context.why_stopped());
+        }
+        let missing = missing_from(result.summary.goals).map(|goal| goal.name);
+        let missing = Vec::from_iter(missing.filter(|goal| REQUIRED_GOALS.contains(goal)));
+        // A variant may have a good reason to miss a goal, but Raft has none.
+        let if_missing = if is_end_to_end { Kind::Incomplete } else { Kind::Failed };
+        Outcome::ended("SIMULATED", done, &missing, if_missing)
+    }
+
+    /// Minimises a failure that has come after `done` actions, and describes it.
+    fn violated(
+        self,
+        failure: &Failure,
+        done: u64,
+        settings: Settings<'_>,
+        context: &Context,
+    ) -> Outcome {
+        context.end_line();
+        let minimal =
+            minimise(failure, settings, context.time_to_minimise(), &context.stopper).failure;
+        let script = minimal.script_with(settings.custom);
+
+        let Simulation { servers, seed, actions, .. } = self;
+        let next = format!(
+            "{QUORATE} simulate --servers {servers} --seed {seed} --steps {actions} --only {}{}",
+            failure.episode, context.option
+        );
+        if !self.is_end_to_end {
+            return Outcome::of_script(&minimal.violation, done, &next, script);
+        }
+        let next = format!("{next} --property {END_TO_END}");
+        let diagram = diagram::of_script(&script);
+        Outcome::of_diagram(&minimal.violation, done, &next, script, &diagram)
+    }
+}

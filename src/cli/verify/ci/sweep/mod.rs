@@ -1,0 +1,172 @@
+//! `quorate ci --property end-to-end`: asks whether an edit of the protocol can harm a client.
+//!
+//! An optimisation usually fails only together with one or two other features, and its author does
+//! not know which. A model with all features is too large to search. So the sweep searches many
+//! small models, one for each pair of [features](features).
+//!
+//! It works in rounds, so that a bug costs about as much time as the cheapest check that shows it.
+//! Each round searches the generated models up to some size, then simulates, and then searches the
+//! named models up to that size. A search that outgrows its round is repeated in a later one.
+//!
+//! The sweep can refute an edit, but never shows that it is safe. Its [report] says what it covered.
+
+mod features;
+mod models;
+pub(super) mod report;
+mod search;
+#[cfg(test)]
+mod tests;
+
+use crate::cli::shell::exit::Failure;
+use crate::cli::verify::ci::context::{Budget, Context, Request};
+use crate::cli::verify::ci::outcome::Outcome;
+use crate::cli::verify::ci::simulation::Simulation;
+use models::{Model, Origin};
+
+/// The estimated size of the largest models of the first round, in states.
+const FIRST_SIZE: u64 = 1_000;
+
+/// The factor by which each round raises that size.
+const GROWTH: u64 = 2;
+
+/// The factor by which a search may exceed the size of its round. Estimates are rough, and the states
+/// of some models are cheap.
+const SLACK: u64 = 8;
+
+/// The sizes of the simulated clusters.
+const SIMULATED_SERVERS: [u8; 3] = [3, 4, 5];
+
+/// The least number of actions in a simulation. A shorter one may never depose a leader.
+const MIN_ACTIONS: u64 = 100_000;
+
+/// The checks of a sweep, with their results so far.
+pub(super) struct Sweep {
+    searches: Vec<Search>,
+    simulations: Vec<Outcome>,
+}
+
+/// A model, and the result of its last search.
+struct Search {
+    model: Model,
+    outcome: Option<Outcome>,
+    /// Whether another round can add anything.
+    is_open: bool,
+}
+
+/// One check of a round.
+enum Task {
+    Search { place: usize, state_limit: u64 },
+    Simulate(Simulation),
+}
+
+impl Sweep {
+    /// Creates a sweep of all models.
+    pub(super) fn new() -> Sweep {
+        Sweep::of(models::generated().into_iter().chain(models::named()).collect())
+    }
+
+    fn of(models: Vec<Model>) -> Sweep {
+        let search = |model| Search { model, outcome: None, is_open: true };
+        Sweep { searches: models.into_iter().map(search).collect(), simulations: Vec::new() }
+    }
+
+    /// Returns the length of the longest name of a model.
+    pub(super) fn name_width(&self) -> usize {
+        self.searches.iter().map(|search| search.model.name.len()).max().unwrap_or(0)
+    }
+
+    /// Runs checks until one finds a violation, the budget is used up, or all searches have ended.
+    /// Calls `show` with each outcome.
+    pub(super) fn run(
+        &mut self,
+        request: &Request,
+        budget: &Budget,
+        show: &dyn Fn(&Outcome) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let mut round = 0;
+        while self.searches.iter().any(|search| search.is_open) {
+            for task in self.tasks_of(round) {
+                if budget.why_ended().is_some() {
+                    return Ok(());
+                }
+                let outcome = self.perform(&task, request, budget);
+                show(outcome)?;
+                if outcome.is_violated() {
+                    return Ok(());
+                }
+            }
+            round += 1;
+        }
+        Ok(())
+    }
+
+    /// Returns the checks of a round, in their order. The first round has the number 0.
+    fn tasks_of(&self, round: u32) -> Vec<Task> {
+        let size = FIRST_SIZE.saturating_mul(GROWTH.saturating_pow(round));
+
+        let mut tasks = Vec::new();
+        let mut named = Vec::new();
+        let mut states: u64 = 0;
+        for (place, search) in self.searches.iter().enumerate() {
+            if search.is_open && search.model.size <= size {
+                states = states.saturating_add(search.model.size);
+                let task = Task::Search { place, state_limit: size.saturating_mul(SLACK) };
+                match search.model.origin {
+                    Origin::Generated { .. } => tasks.push(task),
+                    Origin::Named => named.push(task),
+                }
+            }
+        }
+
+        // A state costs about as much as one action in each simulation. So the simulations get a
+        // third of the round's time, and the order of the checks does not depend on a clock.
+        let actions = MIN_ACTIONS.max(states / 2);
+        let seed = u64::from(round) + 1;
+        for servers in SIMULATED_SERVERS {
+            tasks.push(Task::Simulate(Simulation { servers, seed, actions, is_end_to_end: true }));
+        }
+        tasks.extend(named);
+        tasks
+    }
+
+    /// Runs a check, and records its outcome.
+    fn perform(&mut self, task: &Task, request: &Request, budget: &Budget) -> &Outcome {
+        let begin = |name: &str| Context::new(name, budget.left(), request, &budget.stopper);
+        match *task {
+            Task::Search { place, state_limit } => {
+                let Search { model, outcome, is_open } = &mut self.searches[place];
+                let context = begin(&model.name);
+                let searched = search::search(model, state_limit, &context);
+                *is_open = searched.needs_more_states;
+                if *is_open {
+                    model.size = state_limit;
+                }
+                outcome.insert(context.finish(searched.outcome))
+            }
+            Task::Simulate(simulation) => {
+                let Simulation { servers, seed, .. } = simulation;
+                let context = begin(&format!("simulation-{servers}/seed-{seed}"));
+                self.simulations.push_mut(context.finish(simulation.run(&context)))
+            }
+        }
+    }
+
+    /// Returns the check that has found a violation.
+    fn violation(&self) -> Option<&Outcome> {
+        let searches = self.searches.iter().filter_map(|search| search.outcome.as_ref());
+        searches.chain(&self.simulations).find(|outcome| outcome.is_violated())
+    }
+
+    /// Returns the last outcome of each check. `why_not_run` is the reason for those without one.
+    pub(super) fn outcomes(&self, why_not_run: &str) -> Vec<Outcome> {
+        let last = |Search { model, outcome, .. }: &Search| {
+            outcome.clone().unwrap_or_else(|| Outcome::not_run(&model.name, why_not_run))
+        };
+        self.searches.iter().map(last).chain(self.simulations.iter().cloned()).collect()
+    }
+
+    /// Returns whether a check has found a violation.
+    pub(super) fn is_violated(&self) -> bool {
+        self.violation().is_some()
+    }
+}

@@ -1,0 +1,154 @@
+//! The models of the sweep: one for each feature and each pair of features on each small cluster,
+//! and the named models.
+
+use super::features::{Evidence, FEATURES, Family, Feature};
+use quorate_cluster::{NetworkKind, SyncGranularity, cold_sort};
+use quorate_models::{BOUNDS, Bounds, Mode, NAMED, Named};
+use std::fmt::Write;
+use std::ops::RangeInclusive;
+
+/// The sizes of the generated clusters. Only four servers tell half of the voters from a majority,
+/// and let a cluster of three grow.
+pub(super) const SERVERS: RangeInclusive<u8> = 2..=4;
+
+/// The bounds without any feature. A leader commits its no-op and is replaced, while the network
+/// loses, repeats and reorders messages.
+const BASE: Bounds = Bounds {
+    network: NetworkKind::Facts,
+    max_term: 2,
+    max_log: 2,
+    elections: 2,
+    sync: SyncGranularity::Immediate,
+    ..Bounds::LEAST
+};
+
+/// The goals that each generated model must reach.
+const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
+
+/// The named model whose bounds the command line of a generated model overrides.
+const OVERRIDDEN: &str = "elections";
+
+/// A model that the sweep searches.
+pub(super) struct Model {
+    pub(super) name: String,
+    pub(super) origin: Origin,
+    /// The arguments of `quorate check` that select it.
+    pub(super) arguments: String,
+    /// What must happen in its search, each with its name.
+    pub(super) required: Vec<(&'static str, Evidence)>,
+    /// An estimate of the work of its search, in states of average cost.
+    pub(super) size: u64,
+}
+
+/// Where a model comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Origin {
+    Generated { servers: u8 },
+    Named,
+}
+
+/// Returns the generated models, the smallest first.
+pub(super) fn generated() -> Vec<Model> {
+    let mut models = Vec::new();
+    let mut add = |features: &[&Feature], bounds: &Bounds| {
+        if features.iter().all(|feature| feature.min_voters <= bounds.voters) {
+            models.push(Model::of_features(features, bounds));
+        }
+    };
+    for servers in SERVERS {
+        for features in combinations() {
+            let mut bounds = Bounds { servers, voters: servers, ..BASE };
+            features.iter().for_each(|feature| (feature.enable)(&mut bounds));
+            add(&features, &bounds);
+
+            // A membership change can add a voter only if there is a spare server.
+            let changes = features.iter().any(|feature| feature.family == Some(Family::Membership));
+            if changes && bounds.voters == servers {
+                bounds.voters -= 1;
+                add(&features, &bounds);
+            }
+        }
+    }
+    cold_sort(&mut models, |model| model.size);
+    models
+}
+
+/// Returns the named models, the smallest first.
+pub(super) fn named() -> Vec<Model> {
+    let mut models: Vec<Model> = NAMED.iter().map(Model::of_named).collect();
+    cold_sort(&mut models, |model| model.size);
+    models
+}
+
+/// Returns each feature alone, and each pair of features that do not exclude each other.
+fn combinations() -> Vec<Vec<&'static Feature>> {
+    let mut combinations = Vec::new();
+    for (place, first) in FEATURES.iter().enumerate() {
+        combinations.push(vec![first]);
+        for second in &FEATURES[place + 1..] {
+            if first.family.is_none() || first.family != second.family {
+                combinations.push(vec![first, second]);
+            }
+        }
+    }
+    combinations
+}
+
+impl Model {
+    fn of_features(features: &[&Feature], bounds: &Bounds) -> Model {
+        let Bounds { servers, voters, .. } = *bounds;
+        let names = Vec::from_iter(features.iter().map(|feature| feature.name)).join("+");
+        let mut required = required_goals(&BASE_GOALS);
+        required.extend(features.iter().map(|feature| (feature.name, feature.evidence)));
+        Model {
+            name: format!("{voters}of{servers}/{names}"),
+            origin: Origin::Generated { servers },
+            arguments: arguments(bounds),
+            required,
+            size: estimated_size(features, bounds),
+        }
+    }
+
+    fn of_named(model: &Named) -> Model {
+        let recorded = model.recorded_covering().or_else(|| model.recorded(Mode::Fast));
+        Model {
+            name: model.name.into(),
+            origin: Origin::Named,
+            arguments: model.name.into(),
+            required: required_goals(model.required),
+            size: recorded.unwrap_or(0),
+        }
+    }
+}
+
+fn required_goals(goals: &[&'static str]) -> Vec<(&'static str, Evidence)> {
+    goals.iter().map(|goal| (*goal, Evidence::Goal(goal))).collect()
+}
+
+/// Returns the arguments of `quorate check` for these bounds.
+fn arguments(bounds: &Bounds) -> String {
+    let defaults = quorate_models::find(OVERRIDDEN).expect("a named model").bounds;
+    let mut arguments = OVERRIDDEN.to_owned();
+    for bound in BOUNDS {
+        let value = bound.show(bounds);
+        if value != bound.show(&defaults) {
+            let _ = write!(arguments, " --{} {value}", bound.flag);
+        }
+    }
+    arguments
+}
+
+/// Estimates the size of a generated model. Features multiply the work, and do so more in a
+/// larger cluster. The numbers are a rough fit to the times that the sweep prints.
+fn estimated_size(features: &[&Feature], bounds: &Bounds) -> u64 {
+    let (without_features, exponent) = match (bounds.voters, bounds.servers) {
+        (1, 2) => (9.0, 0.6),
+        (_, 2) => (28.0, 0.55),
+        (2, 3) => (110.0, 1.0),
+        (_, 3) => (320.0, 1.0),
+        (3, _) => (900.0, 1.25),
+        _ => (1_300.0, 1.25),
+    };
+    let growth: f64 = features.iter().map(|feature| feature.growth).product();
+    (without_features * growth.powf(exponent)) as u64
+}

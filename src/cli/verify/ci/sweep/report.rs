@@ -1,0 +1,101 @@
+//! Says what a sweep has covered, and what it has not.
+
+use super::models::{Origin, SERVERS};
+use super::{Search, Sweep};
+use crate::cli::shell::text::{count, grouped, labelled, wrapped};
+use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
+use crate::cli::verify::end_to_end;
+
+/// The width of labels.
+const WIDTH: usize = 10;
+
+/// The greatest number of models that a line names.
+const MAX_NAMES: usize = 5;
+
+/// How far a search without a violation has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extent {
+    Exhausted,
+    /// It has ended, but one of its features never happened.
+    Vacuous,
+    CutShort,
+    NeverRan,
+}
+
+impl Search {
+    fn extent(&self) -> Extent {
+        match &self.outcome {
+            None => Extent::NeverRan,
+            Some(outcome) if outcome.kind == Kind::Passed => Extent::Exhausted,
+            Some(outcome) if outcome.verdict == VACUOUS => Extent::Vacuous,
+            Some(_) => Extent::CutShort,
+        }
+    }
+}
+
+/// Returns the last lines of a sweep without a violation, which begin with `verdict`.
+pub(in crate::cli::verify::ci) fn coverage(sweep: &Sweep, verdict: &str) -> String {
+    let headline = format!("{verdict}; larger bounds or other combinations may show one");
+    let mut out = wrapped(&headline, 2);
+    out.push_str(&labelled("exhausted", WIDTH, &counted(sweep, Extent::Exhausted)));
+    out.push_str(&labelled("cut short", WIDTH, &listed(sweep, Extent::CutShort)));
+    if with_extent(sweep, Extent::Vacuous).next().is_some() {
+        let text = listed(sweep, Extent::Vacuous) + "; in each, a feature never happened";
+        out.push_str(&labelled("vacuous", WIDTH, &text));
+    }
+    out.push_str(&labelled("never ran", WIDTH, &listed(sweep, Extent::NeverRan)));
+
+    let actions = sweep.simulations.iter().map(|simulation| simulation.states).sum();
+    out + &labelled("simulated", WIDTH, &format!("{} random actions", grouped(actions)))
+}
+
+/// Returns the lines that a sweep adds to the violation of one of Raft's own rules.
+pub(in crate::cli::verify::ci) fn addendum(sweep: &Sweep) -> String {
+    let verdict = match sweep.violation() {
+        Some(Outcome { name, property, .. }) => {
+            format!("VIOLATED {}, in {name}", property.unwrap_or_default())
+        }
+        None => {
+            let exhausted = with_extent(sweep, Extent::Exhausted).count();
+            let all = sweep.searches.len();
+            let verdict = if exhausted == all { "EXHAUSTED" } else { "INCOMPLETE" };
+            format!("{verdict}: no violation found; {exhausted} of {all} models are exhausted")
+        }
+    };
+    end_to_end::line(&verdict) + &format!("  next       {}\n", end_to_end::command())
+}
+
+fn with_extent(sweep: &Sweep, extent: Extent) -> impl Iterator<Item = &Search> {
+    sweep.searches.iter().filter(move |search| search.extent() == extent)
+}
+
+/// Counts the models whose search has come equally far, and names the smallest.
+fn listed(sweep: &Sweep, extent: Extent) -> String {
+    let names = Vec::from_iter(with_extent(sweep, extent).map(|search| search.model.name.as_str()));
+    let counts = counted(sweep, extent);
+    match names.len() {
+        0 => counts,
+        1..=MAX_NAMES => format!("{counts} ({})", names.join(", ")),
+        _ => format!("{counts} ({}, ...)", names[..MAX_NAMES].join(", ")),
+    }
+}
+
+/// Counts the models whose search has come equally far, by their origin.
+fn counted(sweep: &Sweep, extent: Extent) -> String {
+    let origins = SERVERS.map(|servers| Origin::Generated { servers }).chain([Origin::Named]);
+    let mut parts = Vec::new();
+    for origin in origins {
+        let number = with_extent(sweep, extent).filter(|search| search.model.origin == origin);
+        match (number.count(), origin) {
+            (0, _) => {}
+            (number, Origin::Generated { servers }) => {
+                parts.push(format!("{number} with {servers} servers"));
+            }
+            (number, Origin::Named) => parts.push(format!("{number} named")),
+        }
+    }
+    match with_extent(sweep, extent).count() {
+        0 => "no model".to_owned(),
+        all => format!("{}: {}", count(all, "model"), parts.join(", ")),
+    }
+}

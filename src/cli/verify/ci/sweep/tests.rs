@@ -1,0 +1,119 @@
+use super::features::{Evidence, FEATURES};
+use super::models::{self, Model, Origin};
+use super::report::coverage;
+use super::search::search;
+use super::{FIRST_SIZE, Sweep, Task};
+use crate::cli::verify::check::arguments::CheckArguments;
+use crate::cli::verify::ci::context::{Budget, Context, Request};
+use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use quorate_models::Stopper;
+use quorate_specification::reachability;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+const NO_TIME_LIMIT: Duration = Duration::from_secs(3_600);
+
+fn request() -> Request {
+    Request { threads: 1, custom: Default::default(), option: String::new() }
+}
+
+fn budget() -> Budget {
+    Budget::begin(NO_TIME_LIMIT, Stopper::default())
+}
+
+/// Returns a generated model, with further options of `quorate check`.
+fn model(name: &str, options: &str) -> Model {
+    let model = models::generated().into_iter().find(|model| model.name == name).expect(name);
+    Model { arguments: format!("{} {options}", model.arguments), ..model }
+}
+
+fn outcome_of(model: &Model) -> Outcome {
+    let context = Context::new("", NO_TIME_LIMIT, &request(), &Stopper::default());
+    search(model, u64::MAX, &context).outcome
+}
+
+#[test]
+fn each_pair_has_a_model_on_each_cluster_and_the_smallest_is_first() {
+    let models = models::generated();
+    let names: BTreeSet<&str> = models.iter().map(|model| model.name.as_str()).collect();
+    assert_eq!(names.len(), models.len());
+    for cluster in ["1of2", "2of2", "2of3", "3of3", "3of4", "4of4"] {
+        assert!(names.contains(format!("{cluster}/change+read").as_str()), "{cluster}");
+    }
+    assert!(!names.contains("3of3/change+joint") && !names.contains("2of3/command+read"));
+    assert!(models.is_sorted_by_key(|model| model.size));
+}
+
+#[test]
+fn a_pair_has_the_log_entries_of_both_features() {
+    let arguments = CheckArguments::of(&model("3of4/joint+command", "").arguments);
+    let bounds = arguments.bounds(arguments.model().unwrap());
+    assert_eq!((bounds.voters, bounds.servers, bounds.changes, bounds.commands), (3, 4, 1, 1));
+    assert_eq!(bounds.max_log, 5, "two no-ops, two configurations and a command");
+}
+
+#[test]
+fn each_feature_happens_in_its_own_model_and_not_without_it() {
+    let without_features = model("2of2/read", "--reads 0 --elections 1").arguments;
+    for feature in FEATURES {
+        if let Evidence::Goal(goal) = feature.evidence {
+            assert!(reachability::find(goal).is_some(), "{goal}");
+        }
+        let voters = if feature.name == "learner" { 1 } else { 2 };
+        let model = model(&format!("{voters}of2/{}", feature.name), "");
+        assert_eq!(outcome_of(&model).verdict, "EXHAUSTED", "{}", feature.name);
+
+        let outcome = outcome_of(&Model { arguments: without_features.clone(), ..model });
+        assert_eq!((outcome.kind, outcome.verdict), (Kind::Incomplete, "VACUOUS"));
+        assert!(outcome.details.contains(feature.name), "{}", outcome.details);
+    }
+}
+
+#[test]
+fn the_first_violation_ends_the_sweep() {
+    let mut sweep = Sweep::of(vec![model("2of2/split-vote", "--wipes 1"), model("2of2/read", "")]);
+    assert!(sweep.run(&request(), &budget(), &|_| Ok(())).is_ok());
+    let outcomes = sweep.outcomes("skipped");
+    let verdicts = Vec::from_iter(outcomes.iter().map(|outcome| outcome.verdict));
+    assert_eq!(verdicts, ["VIOLATED", "NOT RUN"]);
+}
+
+#[test]
+fn a_round_has_generated_models_then_simulations_and_then_named_models() {
+    let named = Model { origin: Origin::Named, ..model("2of2/read", "") };
+    let large = Model { size: FIRST_SIZE + 1, ..model("2of2/crash", "") };
+    let sweep = Sweep::of(vec![named, model("2of2/command", ""), large]);
+    let places = |round| {
+        Vec::from_iter(sweep.tasks_of(round).into_iter().map(|task| match task {
+            Task::Search { place, .. } => Some(place),
+            Task::Simulate(_) => None,
+        }))
+    };
+    assert_eq!(places(0), [Some(1), None, None, None, Some(0)]);
+    assert_eq!(places(1), [Some(1), Some(2), None, None, None, Some(0)]);
+}
+
+#[test]
+fn only_a_search_that_is_cut_short_stays_open_and_the_report_tells_all_apart() {
+    let mut sweep = Sweep::of(vec![
+        model("2of2/read", ""),
+        model("2of2/third-term", "--max-term 2"),
+        model("4of4/joint+crash", ""),
+        model("3of3/read", ""),
+    ]);
+    for place in 0..3 {
+        sweep.perform(&Task::Search { place, state_limit: 200 }, &request(), &budget());
+    }
+    let open = Vec::from_iter(sweep.searches.iter().map(|search| search.is_open));
+    assert_eq!(open, [false, false, true, true]);
+
+    let expected = "\
+INCOMPLETE; larger bounds or other combinations may show one
+  exhausted  1 model: 1 with 2 servers
+  cut short  1 model: 1 with 4 servers (4of4/joint+crash)
+  vacuous    1 model: 1 with 2 servers (2of2/third-term); in each, a feature never happened
+  never ran  1 model: 1 with 3 servers (3of3/read)
+  simulated  0 random actions
+";
+    assert_eq!(coverage(&sweep, "INCOMPLETE"), expected);
+}
