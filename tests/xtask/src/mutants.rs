@@ -16,6 +16,7 @@
 //! compiles only what a patch changes.
 
 pub(crate) mod compile;
+mod edits;
 mod harness;
 mod in_ci;
 mod matrix;
@@ -30,6 +31,7 @@ use crate::passed::Passed;
 use crate::programs::{CARGO, GIT};
 use crate::tally::{NotRun, Tally};
 use crate::workspace_root;
+use edits::Judge;
 use matrix::{CheckResult, MutationResult};
 use patch::{END_TO_END_ONLY, EndToEndExpected, Expected, Patch};
 use std::collections::BTreeMap;
@@ -139,6 +141,53 @@ pub(crate) fn run_others(passed: &Passed) -> Tally {
 /// Runs the variants.
 pub(crate) fn run_variants(passed: &Passed) -> Tally {
     run_selection("variants", VARIANTS, &BUILDS, passed, |_| true)
+}
+
+/// Lets the command judge one harmful edit.
+pub(crate) fn judge_sample() -> Tally {
+    let judged = Runner::new(&SAMPLE_BUILDS, false).and_then(|runner| {
+        let file = workspace_root().join(VARIANTS).join(format!("{}.patch", edits::SAMPLE));
+        runner.judge(Some(&patch::read(&file)?), |judge| judge.refutes())
+    });
+    tally_of(edits::SAMPLE, judged.map(drop))
+}
+
+/// Lets the command judge all harmful mutations, and all variants.
+pub(crate) fn judge_all(passed: &Passed) -> Tally {
+    try_judge_all(passed).unwrap_or_else(|problem| Tally::failure(&problem))
+}
+
+fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
+    let runner = Runner::new(&BUILDS, false)?;
+    let unit = runner.judge(None, |judge| judge.unit())?;
+
+    let mut tally = Tally::default();
+    for folder in [VARIANTS, FOLDER] {
+        let patches = patch::read_all(&workspace_root().join(folder))?;
+        let mut times = Vec::new();
+        for patch in &patches {
+            let part = format!("edits: {}", patch.name);
+            if edits::is_harmful(patch) {
+                tally.add(passed.or_run(&part, || {
+                    let time = runner.judge(Some(patch), |judge| judge.refutes());
+                    tally_of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
+                }));
+            } else if folder == VARIANTS && edits::is_safe(patch) {
+                let judged = || runner.judge(Some(patch), |judge| judge.finds_nothing(unit));
+                tally.add(passed.or_run(&part, || tally_of(&part, judged())));
+            }
+        }
+        println!("== edits of {folder}: {}", edits::summary(times, unit));
+    }
+    Ok(tally)
+}
+
+/// Counts a result as one test.
+fn tally_of(name: &str, result: Result<(), String>) -> Tally {
+    match result {
+        Ok(()) => Tally { passed: 1, ..Tally::default() },
+        Err(problem) => Tally::failure(&format!("{name}: {problem}")),
+    }
 }
 
 /// Reads the mutations and the variants.
@@ -261,6 +310,21 @@ impl Runner {
         let result = self.check_mutation(patch, &baselines);
         self.tree.restore()?;
         result
+    }
+
+    /// Builds the command with a patch or without one, and calls `work` with it.
+    fn judge<T>(
+        &self,
+        patch: Option<&Patch>,
+        work: impl FnOnce(&Judge<'_>) -> Result<T, String>,
+    ) -> Result<T, String> {
+        self.tree.restore()?;
+        if let Some(patch) = patch {
+            println!("== edit {}", patch.name);
+            self.tree.apply(&patch.files())?;
+        }
+        self.build()?;
+        work(&Judge { program: &self.program(), tree: self.tree.path() })
     }
 
     /// Runs the checks of an applied patch.

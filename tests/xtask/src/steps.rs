@@ -340,11 +340,12 @@ pub(crate) const CI: &[Step] = &[
     Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
     Step { name: "patches", needs: &[CARGO, GIT], work: Work::Call(mutants::compile::run) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_sample) },
+    Step { name: "edits", needs: &[CARGO, GIT], work: Work::Call(mutants::judge_sample) },
 ];
 
 /// The steps that compile in target directories of their own. They run beside the other steps, many
 /// of which wait, or use only one core.
-pub(crate) const INDEPENDENT: [&str; 5] = ["lint", "docs", "loom", "patches", "mutations"];
+pub(crate) const INDEPENDENT: [&str; 6] = ["lint", "docs", "loom", "patches", "mutations", "edits"];
 
 /// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
 pub(crate) const FULL: &[Step] = &[
@@ -432,6 +433,7 @@ pub(crate) const FULL: &[Step] = &[
     Step { name: "upgrade", needs: &[CARGO, GIT], work: Work::Call(previous::upgrade) },
     Step { name: "variants", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_variants) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_others) },
+    Step { name: "edits", needs: &[CARGO, GIT], work: Work::Resume(mutants::judge_all) },
 ];
 
 /// Returns the steps of all tiers.

@@ -139,7 +139,7 @@ pub(crate) fn read_all(folder: &Path) -> Result<Vec<Patch>, String> {
     paths.iter().map(|path| read(path)).collect()
 }
 
-fn read(path: &Path) -> Result<Patch, String> {
+pub(crate) fn read(path: &Path) -> Result<Patch, String> {
     let text = std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()))?;
     parse(path, &text).map_err(|problem| format!("{}: {problem}", path.display()))
 }

@@ -1,0 +1,124 @@
+//! The step `edits`: tests that `quorate ci --property end-to-end` judges edits of the core rightly.
+//!
+//! The command gets no hint from the header of a patch. It must refute each patch that is known to
+//! harm clients, with a command that repeats the violation. It must not refute a safe variant.
+//!
+//! The step also prints the time to each verdict, in units of one search of the model `standard`.
+
+use super::patch::{EndToEndExpected, Expected, Patch};
+use crate::commands::forget_package;
+use std::path::Path;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+/// The edit that CI judges. Two servers refute it, so it needs no optimised build.
+pub(super) const SAMPLE: &str = "read_at_once_with_one_voter";
+
+/// The search whose time is the unit.
+const UNIT: &str = "check standard --search covering --threads 1";
+
+/// The command under test. Its budget follows.
+const JUDGE: &str = "ci --property end-to-end --threads 1 --budget";
+
+/// The budget for a harmful edit, which only guards against a hang.
+const HARMFUL_BUDGET: Duration = Duration::from_secs(3_600);
+
+/// The budget for a safe variant, in units.
+const SAFE_UNITS: u32 = 15;
+
+/// The time in units above which the summary names a refutation.
+const SLOW_UNITS: f64 = 10.0;
+
+/// Returns whether a patch is known to harm clients.
+pub(super) fn is_harmful(patch: &Patch) -> bool {
+    let expected = patch.end_to_end.as_ref().map(|end_to_end| &end_to_end.expected);
+    matches!(expected, Some(EndToEndExpected::Killed(_)))
+}
+
+/// Returns whether a variant is meant to be safe. A lease is safe only if timers are ordered, which
+/// the command does not assume.
+pub(super) fn is_safe(variant: &Patch) -> bool {
+    let needs_timers = variant.check.iter().any(|word| word == "ordered");
+    let has_verdict =
+        variant.end_to_end.is_some() || matches!(variant.expected, Expected::Holds(_));
+    has_verdict && !is_harmful(variant) && !needs_timers
+}
+
+/// A build of the command, and the source tree in which it runs.
+pub(super) struct Judge<'a> {
+    pub(super) program: &'a Path,
+    pub(super) tree: &'a Path,
+}
+
+impl Judge<'_> {
+    /// Measures the unit. The core must be unchanged.
+    pub(super) fn unit(&self) -> Result<Duration, String> {
+        let begun = Instant::now();
+        self.run(UNIT, 0)?;
+        Ok(begun.elapsed())
+    }
+
+    /// Requires a violation that the printed command repeats. Returns the time to the verdict.
+    pub(super) fn refutes(&self) -> Result<Duration, String> {
+        let begun = Instant::now();
+        let report = self.run(&format!("{JUDGE} {}s", HARMFUL_BUDGET.as_secs()), 1)?;
+        let time = begun.elapsed();
+
+        let again = report.lines().find_map(|line| line.strip_prefix("  next       quorate "));
+        let again = again.ok_or("the report has no command that repeats the violation")?;
+        println!("   quorate {again}");
+        if !self.run(again, 1)?.contains("VIOLATED ") {
+            return Err(format!("`{again}` shows no violation"));
+        }
+        Ok(time)
+    }
+
+    /// Requires that the budget ends without a violation.
+    pub(super) fn finds_nothing(&self, unit: Duration) -> Result<(), String> {
+        self.run(&format!("{JUDGE} {}ms", (unit * SAFE_UNITS).as_millis()), 2).map(drop)
+    }
+
+    /// Runs the command, requires an exit code, and returns the standard output.
+    fn run(&self, arguments: &str, exit_code: i32) -> Result<String, String> {
+        let mut command = Command::new(self.program);
+        command.args(arguments.split(' ')).current_dir(self.tree);
+        command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
+        forget_package(&mut command);
+        let output = command.output().map_err(|error| format!("`{arguments}`: {error}"))?;
+
+        let report = String::from_utf8_lossy(&output.stdout).into_owned();
+        if output.status.code() == Some(exit_code) {
+            return Ok(report);
+        }
+        let end = report.rsplit("\n\n").next().unwrap_or_default();
+        let notes = String::from_utf8_lossy(&output.stderr);
+        Err(format!("`{arguments}`: {}; expected {exit_code}\n{end}{notes}", output.status))
+    }
+}
+
+/// Returns the median of the times to a refutation, and the edits that took long.
+pub(super) fn summary(mut times: Vec<(Duration, &str)>, unit: Duration) -> String {
+    times.sort();
+    let Some((median, _)) = times.get(times.len() / 2) else { return String::new() };
+    let mut out = format!(
+        "{} refuted in a median of {:.1} U, where U is {:.1} s\n",
+        times.len(),
+        median.div_duration_f64(unit),
+        unit.as_secs_f64()
+    );
+    for (time, name) in times {
+        let units = time.div_duration_f64(unit);
+        if units > SLOW_UNITS {
+            out.push_str(&format!("{name} took {units:.0} U\n"));
+        }
+    }
+    out
+}
+
+#[test]
+fn the_summary_has_the_median_and_the_slow_edits() {
+    let times = [(30, "slow"), (1, "quick"), (3, "middle")];
+    let times = times.map(|(seconds, name)| (Duration::from_secs(seconds), name));
+    let expected = "3 refuted in a median of 1.5 U, where U is 2.0 s\nslow took 15 U\n";
+    assert_eq!(summary(times.into(), Duration::from_secs(2)), expected);
+}
