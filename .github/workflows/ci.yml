@@ -1,4 +1,5 @@
 # `test` runs `.ci/run`, and skips no step. `macos` runs the tests that need neither Linux nor other programs.
+# `end-to-end` looks for a run in which the core harms a client.
 name: ci
 
 on:
@@ -28,6 +29,14 @@ jobs:
       - uses: ./.github/actions/prepare
       - name: Run the test command and the steps of CI
         run: bash .ci/run
+
+  end-to-end:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./.github/actions/check
+        with: { property: end-to-end }
 
   macos:
     runs-on: macos-latest

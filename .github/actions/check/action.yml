@@ -4,8 +4,11 @@ inputs:
   budget:
     description: Time for all checks, like 10m
     default: 10m
+  property:
+    description: Whether to check that the core is still Raft (all), or only that no client is harmed (end-to-end)
+    default: all
   incomplete:
-    description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail)
+    description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail); end-to-end needs allow
     default: allow
   directory:
     description: Directory of the checkout
@@ -23,23 +26,56 @@ runs:
       run: |
         rustup toolchain install 1.95 --profile minimal
         rustup override set 1.95
+    - name: Restore the build
+      id: cache
+      uses: actions/cache/restore@v5
+      with:
+        path: |
+          ~/.cargo/registry
+          ${{ inputs.directory }}/target/release
+        key: quorate-${{ inputs.property }}-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles(format('{0}/Cargo.*', inputs.directory)) }}
+    - name: Build
+      shell: bash
+      working-directory: ${{ inputs.directory }}
+      env:
+        PROPERTY: ${{ inputs.property }}
+      run: |
+        # cargo compares times, and another job may have saved its build after this checkout.
+        find src models proofs -type f -exec touch {} +
+        case "$PROPERTY" in
+          all) cargo build --release --locked --bin quorate ;;
+          # These checks need no servers.
+          end-to-end) cargo build --release --locked --bin quorate --no-default-features ;;
+          *) echo "::error::property: expected all or end-to-end"; exit 64 ;;
+        esac
+    # The build is saved before the check, because a job that finds a violation fails.
+    - name: Save the build
+      if: ${{ steps.cache.outputs.cache-hit != 'true' }}
+      uses: actions/cache/save@v5
+      with:
+        path: |
+          ~/.cargo/registry
+          ${{ inputs.directory }}/target/release
+        key: ${{ steps.cache.outputs.cache-primary-key }}
     - name: Check
       id: check
       shell: bash
       working-directory: ${{ inputs.directory }}
       env:
         BUDGET: ${{ inputs.budget }}
+        PROPERTY: ${{ inputs.property }}
         INCOMPLETE: ${{ inputs.incomplete }}
         JUNIT: ${{ runner.temp }}/quorate.xml
         PAGE: ${{ runner.temp }}/counterexample.html
       run: |
         echo "junit=$JUNIT" >> "$GITHUB_OUTPUT"
-        cargo build --release --locked --bin quorate
+        options=(--budget "$BUDGET" --junit "$JUNIT" --html "$PAGE")
+        if [ "$PROPERTY" != all ]; then options+=(--property "$PROPERTY"); fi
         status=0
-        target/release/quorate ci --budget "$BUDGET" --junit "$JUNIT" --html "$PAGE" || status=$?
+        target/release/quorate ci "${options[@]}" || status=$?
         if [ -f "$PAGE" ]; then echo "page=$PAGE" >> "$GITHUB_OUTPUT"; fi
-        # Exit code 2: some checks have passed, and the others did not fit into the budget.
-        if [ "$status" -eq 2 ] && [ "$INCOMPLETE" = allow ]; then exit 0; fi
+        # Exit code 2: some checks did not fit into the budget. At least one must have passed.
+        if [ "$status" -eq 2 ] && [ "$INCOMPLETE" = allow ] && grep -q '"></testcase>' "$JUNIT"; then exit 0; fi
         exit "$status"
     - name: Attach the counterexample
       id: page
