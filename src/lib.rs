@@ -75,6 +75,7 @@ guide! {
     learn_the_protocol,
     lock_a_resource,
     move_and_copy,
+    optimisations,
     other_tools,
     protect_a_cluster,
     questions,
