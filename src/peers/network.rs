@@ -18,6 +18,9 @@ use std::time::Instant;
 pub trait Network<P>: Send + Sync {
     /// Sends packets to the servers that they name, and drains the vector. Never blocks. Returns
     /// the number of packets that were dropped.
+    ///
+    /// A packet must arrive at most once, and never if it was dropped. The router takes the refusal of
+    /// its only copy as proof that a write had no effect.
     fn send(&self, packets: &mut Vec<P>) -> usize;
 
     /// Returns whether a connection to this server is open.

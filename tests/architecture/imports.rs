@@ -75,6 +75,7 @@ const TABLE: &[Row] = &[
         "quorate-replica",
         &["quorate-core", "quorate-runtime", "quorate-wal", "quorate-peers", "quorate-support"],
     ),
+    row("quorate-forwarding-model", &["quorate-core", "quorate-runtime", "quorate-peers"]),
     row("quorate-testkit", &["quorate-core", "quorate-runtime", "quorate-peers"]),
     row(
         "quorate-server",
@@ -173,7 +174,8 @@ const TABLE: &[Row] = &[
 ];
 
 /// The only crates that may use the model checker.
-const CHECKERS: &[&str] = &["quorate-search", "quorate-models", "quorate", "quorate-bench"];
+const CHECKERS: &[&str] =
+    &["quorate-search", "quorate-models", "quorate-forwarding-model", "quorate", "quorate-bench"];
 
 /// Checks every manifest against the table.
 pub(crate) fn check_members(manifests: &[Manifest]) -> Vec<String> {

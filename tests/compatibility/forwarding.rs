@@ -174,7 +174,10 @@ fn a_follower_keeps_a_request_whose_leader_has_stopped() {
     let mut reads = ForwardedReads::start(4, &[9], None);
     reads.router.stop();
     let results = reads.answer(&[RESULTS, b"\x00", UNAVAILABLE, stopped]);
-    assert_eq!(results, Some(vec![Err(RequestError::NotLeader)]));
+    assert_eq!(
+        results,
+        Some(vec![Err(RequestError::Unavailable("this server is stopping".into()))])
+    );
 }
 
 /// Begins to remove n300 through the handle of a replica.

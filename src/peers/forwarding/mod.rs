@@ -4,12 +4,15 @@
 //! connections that carry the protocol, and returns the results. This works for every state machine
 //! with serializable commands, queries and replies.
 //!
+//! `models/forwarding` checks this code in every order of events.
+//!
 //! # Reading order
 //! 1. `Packet`: the messages between servers. `envelopes`: the newer ones inside them.
 //! 2. [`Sessions`]: a state machine that executes a retried command only once.
 //! 3. `reply_batch`: collects the results of a batch of requests. `allowance` bounds their memory.
 //! 4. `table`: the batches that the leader executes for this server.
 //! 5. `PeerLinks`: sends and receives packets. `PeerTransport` is its interface to the runtime.
+//!    `unsent_results` holds the answers of a leader.
 //! 6. `Router`: finds the leader for each batch, and retries it if the leader fails.
 //!    `own_session` numbers its writes.
 //! 7. `refusals`: the errors that no retry cures. `calls`: operations of the leader besides requests.
@@ -24,6 +27,7 @@ mod refusals;
 mod reply_batch;
 mod router;
 mod table;
+mod unsent_results;
 
 pub use crate::replicated::{Replicated, Wire};
 #[doc(inline)]

@@ -37,15 +37,22 @@ impl RequestError {
     }
 }
 
-/// Replaces a reply that another server could not read by an error.
-pub(super) fn sendable<M: Replicated>(result: RequestResult<M::Reply>) -> RequestResult<M::Reply> {
+/// Replaces a reply that another server could not read by an error. Adds the size of any other
+/// reply to `bytes`.
+pub(super) fn sendable<M: Replicated>(
+    result: RequestResult<M::Reply>,
+    bytes: &mut usize,
+) -> RequestResult<M::Reply> {
     let reply = result?;
     let checked = match M::has_checked_types() {
         true => size_of_encoding(&reply),
         false => read_back(&reply, MAX_REPLY).map(|(_, size)| size),
     };
     match checked {
-        Ok(..=MAX_REPLY) => Ok(reply),
+        Ok(size @ ..=MAX_REPLY) => {
+            *bytes += size;
+            Ok(reply)
+        }
         Ok(size) | Err(EncodingError::TooLarge { size, .. }) => Err(RequestError::TooLarge(size)),
         Err(error) => Err(RequestError::Unavailable(format!("{REPLY_LOST}it {error}"))),
     }

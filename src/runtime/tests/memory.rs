@@ -52,3 +52,27 @@ fn servers_take_snapshots_at_the_same_index_whatever_their_batches() {
     assert_eq!([1, 2].map(|server| cluster.status(server).snapshot.last.index), [Index(5); 2]);
     assert_eq!(cluster.sums(), [6; 3]);
 }
+
+/// Forwarding relies on this: a retry of the refused writes must not come after a later one.
+#[test]
+fn a_leader_appends_only_a_prefix_of_a_batch() {
+    for earlier_writes in 0..8 {
+        let mut cluster = limited();
+        cluster.nodes[0].is_job_stalled = true;
+        for _ in 0..earlier_writes {
+            cluster.ask([Operation::Write(1)]);
+        }
+
+        // Each write sets one bit of the sum.
+        cluster.ask::<20>(std::array::from_fn(|bit| Operation::Write(1 << bit)));
+        cluster.nodes[0].clock.advance(Timing::default().request_timeout / 2);
+        cluster.fire(0, Timer::Heartbeat);
+        cluster.nodes[0].is_job_stalled = false;
+        cluster.run();
+        cluster.fire(0, Timer::Heartbeat);
+
+        let sum = cluster.sums()[0] - earlier_writes;
+        assert!((1..20).contains(&sum.count_ones()), "the limit cuts the batch: {sum:b}");
+        assert_eq!(sum.count_ones(), sum.trailing_ones(), "{sum:b}");
+    }
+}

@@ -81,7 +81,7 @@ impl Watchdog {
         let run = move || {
             let mut watch = Watch {
                 client,
-                router,
+                router: router.with_small_replies(),
                 max_lag,
                 catch_up: CatchUp::new(heartbeat, max_lag, now),
                 batches: 0,

@@ -348,6 +348,18 @@ fn requests_are_repeated_after_a_lost_packet() {
 }
 
 #[test]
+fn a_read_is_repeated_if_the_leader_has_no_room_for_its_reply() {
+    let (follower, [n2, _n3]) = cluster(NEVER);
+    n2.lead(1, &follower);
+    let mut client = follower.ask("GET k");
+    for answer in [Err(RequestError::Busy), done()] {
+        let (batch, _) = n2.next_forwarded();
+        n2.answer(batch, answer);
+    }
+    assert_eq!(client.reply(), Value::OK);
+}
+
+#[test]
 fn batch_in_doubt_passes_a_small_mailbox_in_parts() {
     let (follower, [n2, n3]) = cluster(NEVER);
     n2.lead(1, &follower);

@@ -13,7 +13,7 @@ use std::process::Command;
 /// Creates the packages of all crates that are published. Cargo reports them on standard error.
 const PACKAGE: &str = "cargo package --workspace --exclude quorate-bench --exclude xtask \
                        --exclude quorate-support --exclude quorate-fuzz \
-                       --exclude quorate-redis-crate \
+                       --exclude quorate-redis-crate --exclude quorate-forwarding-model \
                        --locked --allow-dirty --no-verify 2>&1";
 
 /// The folder of the packages.

@@ -208,6 +208,19 @@ const PROCESSES: &[&str] = &[
     "processes::",
 ];
 
+/// Runs all models of forwarding. One at a time limits the memory.
+const FORWARDING: &[&str] = &[
+    "cargo",
+    "test",
+    "--workspace",
+    "--locked",
+    "--test=forwarding_model",
+    "--",
+    "--include-ignored",
+    "--show-output",
+    "--test-threads=1",
+];
+
 /// The test command. It needs only Rust and git.
 pub(crate) const QUICK: &[Step] = &[
     Step { name: "tests", needs: &[CARGO, GIT], work: Work::Call(test_programs::quick) },
@@ -422,6 +435,7 @@ pub(crate) const FULL: &[Step] = &[
             &["shipped", "--convergence=down"],
         ]),
     },
+    Step { name: "forwarding", needs: &[CARGO], work: Work::Lines(&[line(FORWARDING)]) },
     Step { name: "raft-rs", needs: &[CARGO, RUSTFMT, CLIPPY], work: Work::Jobs(RAFT_RS_LINES) },
     readers::STEP,
     Step {

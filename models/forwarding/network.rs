@@ -1,0 +1,61 @@
+//! The network of one server, which hands its packets to the model.
+
+use crate::journal::WirePacket;
+use quorate_core::ServerId;
+use quorate_peers::certificates::Certificates;
+use quorate_peers::handshake::Identity;
+use quorate_peers::network::{Network, PeerStatus};
+use quorate_runtime::{ClusterStatus, SnapshotSource};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+/// A network without sockets. Clones share their state.
+#[derive(Clone, Default)]
+pub(crate) struct FakeNetwork(Arc<Mutex<Connections>>);
+
+/// The state of a [`FakeNetwork`].
+#[derive(Default, Hash)]
+pub(crate) struct Connections {
+    pub(crate) sent: Vec<WirePacket>,
+    pub(crate) disconnected: Option<ServerId>,
+    /// Whether the next call of `send` drops its packets.
+    pub(crate) is_buffer_full: bool,
+}
+
+impl FakeNetwork {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Connections> {
+        self.0.lock().expect("a panic ends the search")
+    }
+}
+
+impl Network<WirePacket> for FakeNetwork {
+    fn send(&self, packets: &mut Vec<WirePacket>) -> usize {
+        let mut connections = self.lock();
+        if std::mem::take(&mut connections.is_buffer_full) {
+            return packets.drain(..).count();
+        }
+        connections.sent.append(packets);
+        0
+    }
+
+    fn is_connected(&self, peer: ServerId) -> bool {
+        self.lock().disconnected != Some(peer)
+    }
+
+    fn follow(&self, _: &Arc<ClusterStatus>) {}
+
+    fn me(&self) -> &Identity {
+        unreachable!("forwarding makes no handshakes")
+    }
+
+    fn certificates(&self) -> &Certificates {
+        unreachable!("forwarding makes no handshakes")
+    }
+
+    fn snapshots(&self) -> Arc<dyn SnapshotSource> {
+        unreachable!("forwarding fetches no snapshots")
+    }
+
+    fn status(&self) -> Vec<PeerStatus> {
+        Vec::new()
+    }
+}

@@ -1,0 +1,86 @@
+//! The results that a leader has for other servers, until it sends them.
+//!
+//! A connection drops packets while too many bytes wait for it. The other server would ask again only
+//! after a second, and a burst of large replies would then be dropped again. So if large replies to
+//! reads are dropped, the leader answers `Busy` instead, which is small enough to
+//! [overtake](crate::reverse_channel) the backlog. The results of writes are never replaced, because
+//! `Busy` denies an effect. A peer of a release without the reverse channel usually gets no answer.
+
+use crate::forwarding::packet::{Packet, RequestError};
+use crate::reverse_channel;
+
+/// The bytes of replies from which a packet may be too large to overtake a backlog itself.
+const LARGE: usize = reverse_channel::MAX_FRAME / 2;
+
+/// Packets with results.
+pub(super) struct UnsentResults<C, Q, R> {
+    /// The packets that leave with one write.
+    together: Vec<Packet<C, Q, R>>,
+    /// These leave one by one, because the network tells only how many packets it has dropped.
+    large_reads: Vec<Packet<C, Q, R>>,
+}
+
+impl<C, Q, R> Default for UnsentResults<C, Q, R> {
+    fn default() -> Self {
+        UnsentResults { together: Vec::new(), large_reads: Vec::new() }
+    }
+}
+
+impl<C, Q, R> UnsentResults<C, Q, R> {
+    /// Adds the results of a batch, whose replies have this number of bytes.
+    pub(super) fn add(&mut self, packet: Packet<C, Q, R>, are_writes: bool, bytes: usize) {
+        if are_writes || bytes < LARGE {
+            self.together.push(packet);
+        } else {
+            self.large_reads.push(packet);
+        }
+    }
+
+    /// Sends all results. `send` returns the number of packets that it has dropped.
+    pub(super) fn send(mut self, mut send: impl FnMut(&mut Vec<Packet<C, Q, R>>) -> usize) {
+        if !self.together.is_empty() {
+            send(&mut self.together);
+        }
+
+        for packet in self.large_reads {
+            let Packet::Results { from, to, batch, first, ref results } = packet else { continue };
+            let count = results.len();
+            let dropped = send(&mut vec![packet]);
+            if dropped > 0 {
+                let results = (0..count).map(|_| Err(RequestError::Busy)).collect();
+                send(&mut vec![Packet::Results { from, to, batch, first, results }]);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LARGE, Packet, RequestError, UnsentResults};
+    use crate::forwarding::{BatchId, RequestResult};
+    use quorate_core::ServerId;
+
+    fn results(number: u64, result: RequestResult<()>) -> Packet<(), (), ()> {
+        let [from, to] = [1, 2].map(|id| ServerId::new(id).unwrap());
+        let batch = BatchId { incarnation: 0, number };
+        Packet::Results { from, to, batch, first: 0, results: vec![result; 2] }
+    }
+
+    #[test]
+    fn only_a_dropped_reply_to_a_read_becomes_busy() {
+        let [write, sent_read, dropped_read] = [0, 1, 2].map(|number| results(number, Ok(())));
+        let mut unsent = UnsentResults::default();
+        unsent.add(write.clone(), true, LARGE);
+        unsent.add(sent_read.clone(), false, LARGE);
+        unsent.add(dropped_read.clone(), false, LARGE);
+
+        let mut sent = Vec::new();
+        unsent.send(|packets| {
+            let is_dropped = |packet: &mut _| *packet == write || *packet == dropped_read;
+            let dropped = packets.extract_if(.., is_dropped).count();
+            sent.append(packets);
+            dropped
+        });
+        assert_eq!(sent, [sent_read, results(2, Err(RequestError::Busy))]);
+    }
+}
