@@ -243,6 +243,9 @@ fn a_transfer_to_any_voter_may_be_aborted_if_all_others_leave() {
     run.elect(1, &[1, 2]);
     let alone = run.server(1).state.configuration().joint(ServerSet::only(n(1))).unwrap();
     run.act(Action::Change { server: n(1), next: alone });
+    // The leader cannot hand over before it has answered this write, so the change ends first.
+    run.sync(1);
+    run.propose(1, 1);
     run.act(Action::Transfer { server: n(1), successor: Successor::Any });
     assert_eq!(run.server(1).state.role.leader().unwrap().successor, Some(Successor::Any));
     assert_eq!(Possibility::Transfer.check(&setup(2), &run.cluster), Ok(()));
