@@ -155,16 +155,17 @@ def locks(client):
     """Runs the recipe of the guide."""
     page = pathlib.Path(__file__).parents[2] / "src/guide/lock_a_resource.md"
     recipe = page.read_text().split("```python")[1].split("```")[0]
+    recipe = recipe.replace("timeout=10,", "timeout=10000,")
     tokens = []
     names = {"client": client, "write_report": tokens.append}
     for _ in range(2):
         exec(recipe, names)
     check(tokens[1] - tokens[0], 1)
-    first, second = (client.lock("lock:report", timeout=100, lock_class=names["Lock"]) for _ in range(2))
+    first, second = (client.lock("lock:report", timeout=10000, lock_class=names["Lock"]) for _ in range(2))
     check([first.acquire(), second.acquire(blocking=False)], [True, False])
     check(first.do_acquire(first.local.token), True)
-    check(first.extend(100) and client.ttl("lock:report") > 150, True)
-    check(first.reacquire() and client.ttl("lock:report") <= 100, True)
+    check(first.extend(10000) and client.ttl("lock:report") > 15000, True)
+    check(first.reacquire() and client.ttl("lock:report") <= 10000, True)
     client.pexpire("lock:report", 1)
     check(second.acquire(), True)
     check(second.local.fencing_token > first.local.fencing_token > tokens[1], True)

@@ -89,17 +89,19 @@ fn only_nohup_protects_a_search_from_hangups() {
     let session = Session::new("without_proc_nohup");
     // This test may itself run under nohup.
     let plain = "env --default-signal=HUP";
-    for (launcher, seconds, reason) in [("nohup", 2, "the time limit"), (plain, 60, "an interrupt")]
-    {
+    // If a hangup counted under nohup, the next signal would end the process without a report.
+    for (launcher, signals) in [("nohup", "HUP HUP HUP TERM"), (plain, "HUP")] {
         let script = format!(
             "rm -f notes
-             {launcher} \"$0\" check standard --plain --threads 1 --time-limit {seconds} 2>notes &
+             {launcher} \"$0\" check standard --plain --threads 1 --state-limit 5000000 2>notes &
              until grep -qs ^checking notes; do kill -0 $! || exit; sleep 0.01; done
-             sleep 0.2; kill -HUP $!; wait $!"
+             for signal in {signals}; do sleep 0.1; kill -$signal $! || exit 1; done
+             wait $!"
         );
         let run = run(&session, &script);
-        let verdict = format!("INCOMPLETE: stopped by {reason}");
-        assert!(run.stdout.starts_with(&verdict), "{launcher}: {}{}", run.stdout, run.stderr);
+        assert_eq!(run.code, Some(2), "{launcher}: {}", run.stderr);
+        let verdict = "INCOMPLETE: stopped by an interrupt";
+        assert!(run.stdout.starts_with(verdict), "{launcher}: {}{}", run.stdout, run.stderr);
     }
 }
 

@@ -15,7 +15,7 @@ use socket2::{Domain, Socket, Type};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 #[test]
 fn packets_arrive_in_order() {
@@ -360,8 +360,8 @@ fn must_return(what: &str, action: impl FnOnce() + Send + 'static) {
 }
 
 /// Sends packets of 1 MB to a peer that reads nothing, and checks that a vote still reaches another
-/// peer. Returns the sender, and the connection of the blocked peer.
-fn flood_blocked_peer(stall_timeout: Duration) -> (Arc<Server>, TcpStream) {
+/// peer. Returns the sender, the connection of the blocked peer, and the other peer.
+fn flood_blocked_peer(stall_timeout: Duration) -> (Arc<Server>, TcpStream, Server) {
     let [one, blocked, three] = [listen(), listen(), listen()];
     let mut settings = config(1, &[(2, &address_of(&blocked)), (3, &address_of(&three))]);
     settings.max_unsent = 3_000_000;
@@ -383,15 +383,35 @@ fn flood_blocked_peer(stall_timeout: Duration) -> (Arc<Server>, TcpStream) {
     first.wait_for_status("drops", |status| status.dropped > 0);
     assert!(first.send(vote(1, 3, 1)));
     third.received.wait_for("a vote", |packet| *packet == vote(1, 3, 1));
-    (first, stream)
+    (first, stream, third)
+}
+
+/// Returns the median time of a send to each of two peers. The sends alternate, so the speed and
+/// the load of the machine affect both alike.
+fn median_send_times(sender: &Server, peers: [u8; 2]) -> [Duration; 2] {
+    let mut times = [Vec::new(), Vec::new()];
+    for _ in 0..301 {
+        for (peer, times) in peers.into_iter().zip(&mut times) {
+            let packet = append(1, peer, &[vec![0; 10_000]]);
+            let begun = Instant::now();
+            sender.send(packet);
+            times.push(begun.elapsed());
+        }
+    }
+    times.map(|mut times| {
+        times.sort();
+        times[times.len() / 2]
+    })
 }
 
 #[test]
 fn blocked_peer_delays_no_other() {
     // Without a timeout, a send that waited for the peer would never return.
-    flood_blocked_peer(NEVER);
+    let (first, _stream, _third) = flood_blocked_peer(NEVER);
+    let [blocked, reading] = median_send_times(&first, [2, 3]);
+    assert!(blocked < 10 * reading, "a send waits for the peer: {blocked:?} against {reading:?}");
 
-    let (first, _stream) = flood_blocked_peer(Duration::from_millis(300));
+    let (first, _stream, _third) = flood_blocked_peer(Duration::from_millis(300));
     first.wait_for_line("lost the connection to n2: it read nothing for 300ms");
     first.wait_for_status("the packets on their way are lost", |status| status.lost > 0);
 }
