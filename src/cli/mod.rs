@@ -15,6 +15,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use shell::command_line::CommandLine;
 use shell::exit::{EXIT_CODES, Exit, Failure};
+use shell::invocation::{QUORATE, adapt_remedy};
 use shell::{help, install, interrupt, terminal, usage, values};
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -69,7 +70,8 @@ pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
     match ended {
         Ok(exit) => exit.into(),
         Err(failure) => {
-            terminal::note(&format!("quorate: {}", failure.message));
+            let message = adapt_remedy(&failure.message, QUORATE);
+            terminal::note(&format!("quorate: {message}"));
             failure.exit.into()
         }
     }

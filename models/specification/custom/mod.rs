@@ -198,7 +198,7 @@ impl Properties {
     #[doc(hidden)]
     #[must_use]
     pub fn for_finite_runs(mut self) -> Properties {
-        let why = "a finite run cannot decide a temporal formula; use quorate check";
+        let why = "a finite run cannot decide a temporal formula; try quorate check";
         if self.is_specification {
             self.temporal.clone().iter().for_each(|formula| self.give_up(formula.name(), why));
         }

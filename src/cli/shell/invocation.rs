@@ -17,6 +17,16 @@ impl fmt::Display for Invocation {
     }
 }
 
+/// Lets the remedy at the end of an error message start this program. Libraries and constants cannot
+/// know how it was started, so they write `; try quorate`.
+pub(crate) fn adapt_remedy(message: &str, program: impl fmt::Display) -> String {
+    let Some((problem, remedy)) = message.rsplit_once("; try ") else { return message.to_owned() };
+    match remedy.strip_prefix("quorate ") {
+        Some(arguments) => format!("{problem}; try {program} {arguments}"),
+        None => message.to_owned(),
+    }
+}
+
 /// The options of cargo that select the features of this build.
 const FEATURES: &str = match (cfg!(feature = "servers"), cfg!(feature = "distributed")) {
     (true, false) => "",
@@ -58,4 +68,13 @@ fn a_suggestion_starts_the_same_build() {
         words(Some("release"), ONLY_CHECKER),
         "cargo run --release --no-default-features --"
     );
+}
+
+#[test]
+fn only_the_remedy_of_an_error_is_adapted() {
+    let adapted = |message| adapt_remedy(message, "cargo quorate");
+    assert_eq!(adapted("quorate a; try quorate list"), "quorate a; try cargo quorate list");
+    for unchanged in ["no remedy", "\"; try quorate a\"; try cargo quorate list"] {
+        assert_eq!(adapted(unchanged), unchanged);
+    }
 }

@@ -1,7 +1,6 @@
 //! Reads the text files that users name, and reports their errors in one form.
 
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::invocation::QUORATE;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
@@ -40,10 +39,6 @@ impl TextFile {
             _ => Exit::NoInput,
         };
         let (file, TextFile { what, remedy, .. }) = (file.display(), self);
-        let remedy = match remedy.strip_prefix("quorate ") {
-            Some(arguments) => format!("{QUORATE} {arguments}"),
-            None => (*remedy).to_owned(),
-        };
         Failure::new(exit, format_args!("{file}: {error}; expected {what}; try {remedy}"))
     }
 }
