@@ -34,7 +34,7 @@ impl World {
             let value = self.now.to_string() + &"-".repeat(LARGE.min(self.plan.longest_value()));
             // The value expires, so that snapshots stay small.
             let words = ["SET".into(), "large".into(), value, "PX".into(), "1".into()];
-            writer.request(Call::Status("OK"), &words, self.now);
+            writer.request(Call::LargeWrite, &words, self.now);
             writer.flush();
         }
     }
@@ -75,7 +75,7 @@ mod tests {
     use crate::plan::{FaultKind, Plan, SECOND};
     use crate::testing::{begin, calm_plan, started};
 
-    /// The reply to the large write is no success, and the next request would come after seconds.
+    /// The next request would come after seconds.
     #[test]
     fn an_idle_client_does_not_wait_after_its_large_write() {
         let (mut world, leader) = started(Plan { clients: 8, rate: 1, ..calm_plan() });
@@ -94,6 +94,7 @@ mod tests {
         world.run(begun + 2 * SECOND, is_answered).expect("no violation");
         let links = (world.now - begun) / (LARGE as u64 * TIME_PER_BYTE);
         assert_eq!(links, 2, "after {} ns", world.now - begun);
+        assert_eq!(world.clients[follower].waits_since, None, "the write is a success");
         world.run_to_the_end().expect("no violation");
     }
 }

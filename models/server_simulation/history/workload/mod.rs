@@ -74,6 +74,8 @@ pub(crate) enum Call {
     Pipeline(PipelineCall),
     /// A command that no history contains, and its reply.
     Status(&'static str),
+    /// A large SET that no history contains. Unlike a status, its reply shows that the cluster works.
+    LargeWrite,
     /// The only write of a key.
     Once { key: String, value: String },
     /// A request that a server answers without the others.
@@ -273,6 +275,11 @@ impl Recorder {
                     other => Err(WrongReply(format!("{other:?}; expected {expected}"))),
                 };
             }
+            (Call::LargeWrite, None) => {
+                if reply != Value::OK {
+                    return Err(WrongReply(format!("a large SET was answered with {reply:?}")));
+                }
+            }
             (Call::Echo(text), None) => {
                 if reply != Value::bulk(text.as_str()) {
                     return Err(WrongReply(format!("ECHO {text} was answered with {reply:?}")));
@@ -311,7 +318,7 @@ impl Recorder {
             ("CLOCKSKEW", Call::Transaction(call)) if self.transactions.sets_deadline(*call) => {
                 self.clock_refusals.push(now);
             }
-            ("CLOCKSKEW", Call::Status("OK")) => self.clock_refusals.push(now),
+            ("CLOCKSKEW", Call::Status("OK") | Call::LargeWrite) => self.clock_refusals.push(now),
             ("EXECABORT", Call::Transaction(call)) if self.transactions.has_failed_watch(*call) => {
             }
             (_, Call::Transaction(_)) if why.contains("needs cluster version") => {}
@@ -332,7 +339,7 @@ impl Recorder {
             Call::Shared(id) => self.history.get(*id).is_some_and(|shared| may_grow(&shared.op)),
             Call::Transaction(call) => self.transactions.may_grow(*call),
             Call::Pipeline(call) => call.may_grow(),
-            Call::Once { .. } | Call::Status("OK") => true,
+            Call::Once { .. } | Call::Status("OK") | Call::LargeWrite => true,
             Call::Status(_) | Call::Echo(_) | Call::Check { .. } => false,
         }
     }
