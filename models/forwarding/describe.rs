@@ -6,7 +6,7 @@ use crate::journal::{Command, Reply, Request, WirePacket};
 use crate::server::Input;
 use crate::steps::Steps;
 use crate::world::{Health, World, local};
-use quorate_peers::forwarding::{Packet, RequestError, RequestResult, Requests};
+use quorate_peers::forwarding::{Packet, RequestResult, Requests, RouteError, RouteResult};
 use std::fmt::Write;
 
 /// Returns a line for each action of a path, followed by what it has sent and returned.
@@ -104,7 +104,7 @@ fn packet(packet: &WirePacket) -> String {
             (from, to, batch, list(reads, |read| request(&Request::Read(*read))))
         }
         Packet::Results { from, to, batch, results, .. } => {
-            (from, to, batch, list(results, result))
+            (from, to, batch, list(results, decoded))
         }
         Packet::Protocol(_) => unreachable!("the model has no core"),
     };
@@ -129,14 +129,18 @@ fn command(command: &Command) -> String {
     }
 }
 
-fn result(result: &RequestResult<Reply>) -> String {
+fn decoded(encoded: &RequestResult<Reply>) -> String {
+    result(&encoded.clone().map_err(|error| RouteError::decode(error, true)))
+}
+
+fn result(result: &RouteResult<Reply>) -> String {
     match result {
         Ok(Reply::Reply((number, length))) => format!("r{number} done at journal length {length}"),
         Ok(Reply::Registered(session)) => format!("session {session}"),
         Ok(Reply::UnknownSession) => "no effect: unknown session".into(),
         Ok(Reply::Outdated) => "no effect: forgotten reply".into(),
-        Err(RequestError::InDoubt) => "in doubt".into(),
-        Err(RequestError::TooLarge(_)) => "cut".into(),
+        Err(RouteError::InDoubt) => "in doubt".into(),
+        Err(RouteError::Cut { .. }) => "cut".into(),
         Err(error) => format!("no effect: {error}"),
     }
 }

@@ -1,4 +1,4 @@
-//! One server without a driver: the real router, links, table, allowances and envelopes.
+//! One server without a driver: the real router, links, table, allowances and encodings.
 //!
 //! The model plays everything around them: the owners of batches, the network, the clock and the
 //! driver.
@@ -7,7 +7,7 @@ use crate::bounds::MAX_CLIENTS;
 use crate::journal::{Batch, Command, Journal, Machine, Reply, Request, WirePacket};
 use crate::network::FakeNetwork;
 use quorate_core::{Configuration, LogId, ServerId};
-use quorate_peers::forwarding::{PeerLinks, PeerTransport, PendingBatch, RequestResult, Router};
+use quorate_peers::forwarding::{PeerLinks, PeerTransport, PendingBatch, RouteResult, Router};
 use quorate_peers::network::{Event, Handlers};
 use quorate_runtime::{
     Budget, Client, ClusterStatus, Config, Error, MessageSink, NEWEST_VERSION, Operation, Origin,
@@ -86,7 +86,7 @@ pub(crate) struct Job {
 
 /// What a batch returns to its owner.
 pub(crate) struct Returned {
-    pub(crate) results: Vec<RequestResult<Reply>>,
+    pub(crate) results: Vec<RouteResult<Reply>>,
     /// The requests that the owner then finds in the batch.
     pub(crate) requests: Vec<Request>,
 }
@@ -208,7 +208,7 @@ impl Server {
             }
             Input::Abandon(client) => {
                 let mut batch = self.batches[client].take().expect("a batch");
-                let results = batch.abandon(&mut self.router);
+                let results = batch.give_up(&mut self.router);
                 output.returned =
                     Some(Returned { results, requests: Request::all_of(batch.requests()) });
             }
@@ -260,7 +260,7 @@ impl Server {
     fn poll(&mut self, client: usize) -> Option<Returned> {
         self.woken[client].store(false, Ordering::Relaxed);
         let batch = self.batches[client].as_mut().expect("a batch");
-        let results = batch.poll(self.now, &mut self.router)?;
+        let results = batch.advance(self.now, &mut self.router)?;
         let requests = Request::all_of(batch.requests());
         if batch.wanted().is_none() {
             self.batches[client] = None;
@@ -333,7 +333,7 @@ impl Server {
         }
         for (batch, is_woken) in self.batches.iter().zip(&*self.woken) {
             if let Some(batch) = batch {
-                batch.fingerprint(&self.router, &mut hasher);
+                batch.fingerprint(&mut hasher);
                 is_woken.load(Ordering::Relaxed).hash(&mut hasher);
             }
         }

@@ -10,16 +10,12 @@ use quorate_core::{
     Configuration, Envelope, Index, Input, Membership, Message, Parameters, Payload, ServerId,
     Snapshot, State, Term,
 };
-use quorate_peers::forwarding::ALLOWANCE_VERSION;
 use quorate_peers::forwarding::SessionCommand::{Always, Once};
-use quorate_runtime::Recorder;
+use quorate_runtime::{Recorder, versions};
 use quorate_server::LogCommand;
 use std::collections::BTreeMap;
 use std::mem::replace;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-
-/// The first version of the cluster with exact deadlines and watches, and with a quota.
-pub(crate) const EXACT_VERSION: u16 = 3;
 
 /// The committed log, shared with the recorders of all servers.
 #[derive(Clone, Debug)]
@@ -34,7 +30,7 @@ pub(crate) struct CommittedLog {
     pub(crate) memberships: BTreeMap<Index, Membership>,
     /// The index of the last membership, committed or not, on the server that has run last.
     pub(crate) appended: Index,
-    /// The time at which the rise to [`EXACT_VERSION`] was committed.
+    /// The time at which the rise to [`versions::TIME_BOUNDS`] was committed.
     pub(crate) exact_since: Option<Time>,
     /// The leader of each term.
     pub(crate) leaders: BTreeMap<Term, ServerId>,
@@ -142,13 +138,13 @@ impl CommittedLog {
             let committed_at = simulated_time().as_nanos() as Time;
             let index = self.last_index().next();
             if command.as_ref().is_some_and(|command| command.reply_limit().is_some()) {
-                self.report(self.check_format("the entry", index, ALLOWANCE_VERSION));
+                self.report(self.check_format("the entry", index, versions::REPLY_LIMITS));
             }
-            if self.version_at(index) >= EXACT_VERSION {
+            if self.version_at(index) >= versions::TIME_BOUNDS {
                 self.exact_since.get_or_insert(committed_at);
             } else if let Some(Once(_, inner) | Always(inner)) = command.as_deref()
                 // Without a stamp, a command of version 2 fails alike in every release.
-                && (inner.version() >= EXACT_VERSION || inner.extension().is_some())
+                && (inner.version() >= versions::TIME_BOUNDS || inner.extension().is_some())
             {
                 self.report(self.check_format("the entry", index, inner.version()));
             }

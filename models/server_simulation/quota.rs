@@ -3,11 +3,12 @@
 //! The servers of a run have different quotas. The other promises need no check of their own here:
 //! the stores must equal a reference that has no quota, and the history omits refused writes.
 
-use crate::committed::{CommittedLog, EXACT_VERSION};
+use crate::committed::CommittedLog;
 use crate::thresholds::Thresholds;
 use crate::violation::{QUOTA_HOLDS, Violation};
 use quorate_core::{Index, Term};
 use quorate_kv::{Query, Reply, Store};
+use quorate_runtime::versions;
 
 /// The number of bytes by which a store may exceed its quota. A write passes as an overwrite while
 /// the removal of its key is not applied yet, and clients remove about a dozen keys at a time.
@@ -35,7 +36,7 @@ impl QuotaCheck {
             (self.term, self.inherited) = (term, self.peak);
         }
         self.peak = self.peak.max(size);
-        if log.version_at(index) < EXACT_VERSION {
+        if log.version_at(index) < versions::QUOTA_REFUSALS {
             self.inherited = self.peak;
         } else if let Some(leader) = log.leaders.get(&term)
             && let Some(quota) = self.thresholds.quota_of(*leader)

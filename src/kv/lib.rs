@@ -47,6 +47,8 @@ mod thresholds;
 mod transaction_state;
 mod transactions;
 mod usage;
+#[doc(hidden)]
+pub mod versions;
 mod watch_state;
 
 pub use access::{Access, Right};

@@ -8,7 +8,7 @@ use crate::{Bytes, Command, Deadline, Expiry, Query, Reply};
 use serde::{Deserialize, Serialize};
 
 /// The maximum size of the reply to a transaction, in bytes.
-pub(crate) const MAX_REPLY: usize = 4 * 1024 * 1024;
+pub(crate) const MAX_STORE_REPLY: usize = 4 * 1024 * 1024;
 
 /// The maximum sum of the lengths that the APPENDs of a transaction return. Each copies its value,
 /// so this bounds the time to apply one entry. It is part of the meaning of the log.
@@ -129,7 +129,7 @@ pub(crate) enum Answer {
     Executed(Vec<StepReply>),
     /// A watched key has changed.
     Aborted,
-    /// The transaction had no effect, because its reply exceeds [`MAX_REPLY`].
+    /// The transaction had no effect, because its reply exceeds [`MAX_STORE_REPLY`].
     TooLarge,
     /// The request had no effect, because the cluster has version 1.
     OldVersion,
@@ -250,7 +250,8 @@ impl Answer {
             Answer::Aborted if protocol == Protocol::Resp2 => out.extend_from_slice(b"*-1\r\n"),
             Answer::Aborted => resp::write_null(out, protocol),
             Answer::TooLarge => {
-                let why = format!("its reply is over the limit of {MAX_REPLY} bytes; read less");
+                let why =
+                    format!("its reply is over the limit of {MAX_STORE_REPLY} bytes; read less");
                 resp::write_error(out, &format!("EXECABORT Transaction discarded because {why}"));
             }
             Answer::TooCostly => {

@@ -13,6 +13,7 @@ use crate::parse::{self, NOT_AN_INTEGER, Parsed, Problem, Task, Typed};
 use crate::request::{Marked, Question};
 use crate::resp::{Protocol, Request, Value, parse_integer};
 use crate::transaction_state::{Queue, TransactionState};
+use crate::versions;
 use crate::watch_state::{WatchState, Watched};
 use crate::{Command, Transaction};
 use std::mem;
@@ -68,7 +69,7 @@ pub(crate) fn exec(
     let is_long = exec.keys.len() + exec.queue.keys > MAX_QUERY_KEYS;
     Ok(if exec.queue.has_writes {
         Typed::Plain(Parsed::Write(exec.into_command(now)))
-    } else if is_long && host.cluster_version() >= 3 {
+    } else if is_long && host.cluster_version() >= versions::TIME_BOUNDS {
         Typed::LoggedRead(exec.into_command(now))
     } else {
         let steps = exec.queue.steps_at(now, exec.protocol).collect();

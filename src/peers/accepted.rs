@@ -5,7 +5,6 @@
 //! keeps reading for a moment: if unread bytes were left, the system would reset the connection,
 //! and the peer could lose the reason.
 
-use crate::clock_exchange::EXCHANGE_VERSION;
 use crate::duplicates::Process;
 use crate::frame::{self, Decoder};
 use crate::handshake::{self, LIMIT, Refusal, Supplement};
@@ -20,7 +19,7 @@ use crate::snapshots;
 use crate::socket::{Next, ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial, NewPeer, Received};
 use quorate_core::{Index, ServerId, Stage};
-use quorate_runtime::Origin;
+use quorate_runtime::{Origin, versions};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -300,7 +299,7 @@ impl<S: Stream> Accepted<S> {
     /// Writes the frames of the clock exchange, if the peer knows them.
     pub(crate) fn write_clocks(&mut self, frames_for: impl Fn(ServerId) -> Vec<u8>) {
         if let Phase::Open(peer, origin) = self.phase
-            && origin.version >= EXCHANGE_VERSION
+            && origin.version >= versions::CLOCK_EXCHANGE
             && self.reverse.is_some()
         {
             self.write_frames(frames_for(peer));

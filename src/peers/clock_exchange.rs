@@ -14,9 +14,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The first version of connections that carries questions and answers.
-pub(crate) const EXCHANGE_VERSION: u16 = 3;
-
 /// The first byte of a frame with a question or an answer.
 pub(crate) const CLOCK_EXCHANGE: u8 = 8;
 

@@ -10,7 +10,6 @@
 use crate::addresses::Answer;
 use crate::backoff::Backoff;
 use crate::clock_exchange::CLOCK_EXCHANGE;
-use crate::compat::clocks::CLOCKS_VERSION;
 use crate::duplicates::Process;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
@@ -22,7 +21,7 @@ use crate::reverse_channel;
 use crate::socket::{ReadResult, Readiness, Socket, Stream};
 use crate::turn::{Context, Dial};
 use quorate_core::ServerId;
-use quorate_runtime::Origin;
+use quorate_runtime::{Origin, versions};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::atomic::Ordering;
@@ -374,7 +373,7 @@ impl Dialer {
         self.phase = Phase::Open { since: now, last_progress: now };
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));
         self.reported.clear();
-        self.sends_clock = who.version.min(context.local.me.version) >= CLOCKS_VERSION;
+        self.sends_clock = who.version.min(context.local.me.version) >= versions::SENT_CLOCKS;
         if let Some(time) = context.local.unix_time.filter(|_| self.sends_clock) {
             output.begin_with_clock(time);
         }

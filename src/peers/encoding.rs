@@ -77,31 +77,3 @@ pub(crate) fn decode_whole<T: DeserializeOwned>(bytes: &[u8]) -> postcard::Resul
         _ => Err(postcard::Error::DeserializeBadEncoding),
     }
 }
-
-#[test]
-fn the_largest_command_fits_into_a_frame_with_any_envelope() {
-    use crate::forwarding::{BatchId, Packet, RequestId, Requests, SessionCommand};
-    use quorate_core::{
-        Entry, Envelope, Index, LogPosition, Message, Payload, Round, ServerId, Term,
-    };
-    let (most, server) = (u64::MAX, ServerId::new(u32::MAX).expect("not zero"));
-    let (from, to, term, index) = (server, server, Term(most), Index(most));
-    let (text, size) = read_back(&"x".repeat(MAX_REQUEST - 4), MAX_REQUEST).expect("it fits");
-    assert_eq!(size, MAX_REQUEST);
-    assert!(read_back(&format!("{text}x"), MAX_REQUEST).is_err());
-    let command =
-        SessionCommand::Once(RequestId { session: most, number: most, received: most }, text);
-    let entries = vec![Entry { term, payload: Payload::Command(command.clone()) }];
-    let (previous, round) = (LogPosition { term, index }, Round(most));
-    let message = Message::AppendEntries { previous, entries, commit_index: index, round };
-    let (batch, requests) =
-        (BatchId { incarnation: most, number: most }, Requests::Writes(vec![command]));
-    let packets: [Packet<_, (), ()>; 2] = [
-        Packet::Protocol(Envelope { from, to, term, message }),
-        Packet::Forward { from, to, batch, requests },
-    ];
-    let config = crate::Config::new(crate::testing::identity(&[server], server, 1), Vec::new());
-    for packet in packets {
-        crate::message::encode(&mut Vec::new(), config.max_frame, &packet).expect("one frame");
-    }
-}

@@ -14,7 +14,6 @@
 
 use crate::accepted::Accepted;
 use crate::addresses::Overrides;
-use crate::clock_exchange::EXCHANGE_VERSION;
 use crate::clocks::ClockReading;
 use crate::dialer::Dialer;
 use crate::dialers::Dialers;
@@ -29,7 +28,7 @@ use crate::snapshots::SnapshotRequest;
 use crate::socket::{Next, Readiness};
 use crate::turn::{Context, Dial, Messages, NewPeer, Received};
 use quorate_core::{Conflict, ServerId, Stage};
-use quorate_runtime::ClusterStatus;
+use quorate_runtime::{ClusterStatus, versions};
 use std::fmt;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -223,7 +222,7 @@ impl<D: Dial> EventLoop<D> {
         };
         let begun =
             ClockReading { monotonic: now, system: Duration::from_millis(*time), slew: *slew };
-        if me.version >= EXCHANGE_VERSION && clock_exchange.has_work(begun) {
+        if me.version >= versions::CLOCK_EXCHANGE && clock_exchange.has_work(begun) {
             let frames_for = clock_exchange.end_turn(read_again(begun), &mut self.peers.clocks());
             for accepted in self.accepted.iter_mut().flatten() {
                 accepted.write_clocks(&frames_for);

@@ -8,7 +8,9 @@ use crate::log_messages;
 use crate::operator::{Operation, Operator};
 use crate::startup::{Connected, Startup};
 use quorate_core::{Addresses, ServerId};
-use quorate_peers::forwarding::{PeerLinks, Replicated, RequestError, Router, Sessions};
+use quorate_peers::forwarding::{
+    PeerLinks, Replicated, RequestError, RouteError, Router, Sessions,
+};
 use quorate_runtime::{
     ChangeResult, Client, Clock, Error, Proposer, StartError, Storage, SystemClock,
 };
@@ -114,12 +116,9 @@ impl<M: Replicated> Replica<M> {
     /// # Errors
     /// There is no reply. The error tells whether the command may have an effect.
     pub fn write(&self, command: M::Command) -> Result<M::Reply, RequestError> {
-        let result = self.handle.submit_write(&command)?.recv();
-        result.unwrap_or(Err(RequestError::InDoubt)).map_err(|error| match error {
-            // The reply is lost, and `Unavailable` would deny the effect.
-            RequestError::Unavailable(_) if error.is_reply_lost() => RequestError::InDoubt,
-            error => error,
-        })
+        let pending = self.handle.submit_write(&command);
+        let result = pending.and_then(|answer| answer.recv().unwrap_or(Err(RouteError::InDoubt)));
+        result.map_err(RouteError::for_blocking_write)
     }
 
     /// Answers a query from the latest state, with every write that was acknowledged before the
@@ -128,11 +127,9 @@ impl<M: Replicated> Replica<M> {
     /// # Errors
     /// There is no reply.
     pub fn read(&self, query: M::Query) -> Result<M::Reply, RequestError> {
-        let result = self.handle.submit_read(query)?.recv();
-        result.unwrap_or(Err(RequestError::NotLeader)).map_err(|error| match error {
-            RequestError::Unavailable(_) if error.is_reply_lost() => RequestError::refused(error),
-            error => error,
-        })
+        let pending = self.handle.submit_read(query);
+        let result = pending.and_then(|answer| answer.recv().unwrap_or(Err(RouteError::NoLeader)));
+        result.map_err(RouteError::for_blocking_read)
     }
 
     /// Returns a router for a thread that serves clients without blocking.

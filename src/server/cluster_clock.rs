@@ -6,11 +6,9 @@
 use crate::state_machine::Machine;
 use quorate_peers::forwarding::PeerLinks;
 use quorate_peers::{ClockBounds, ClockReading};
+use quorate_runtime::versions;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-
-/// The first version of the cluster with two bounds, and with refusals in the log.
-pub(crate) const BOUNDED: u16 = 3;
 
 /// The distance between the bounds above which a leader refuses new deadlines. Delays alone stay
 /// below it, because an answer counts for only 3 s.
@@ -34,11 +32,11 @@ impl ClusterClock {
         *time.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the bounds at a version of the cluster. Before [`BOUNDED`], both are one estimate,
+    /// Returns the bounds at a version of the cluster. Before [`versions::TIME_BOUNDS`], both are one estimate,
     /// for which the time of the store can expose a slow clock.
     pub(crate) fn now_in(&self, version: u16, store_time: u64) -> ClockBounds {
         let own = self.own();
-        if version >= BOUNDED {
+        if version >= versions::TIME_BOUNDS {
             return self.links.clock_bounds(own);
         }
         ClockBounds::exactly(self.links.cluster_time(own.monotonic, own.unix_time(), store_time))
@@ -48,7 +46,7 @@ impl ClusterClock {
     pub(crate) fn now(&self, store_time: u64) -> ClockBounds {
         match self.links.cluster_version() {
             // A closed system records no version, but only servers that know the bounds answer.
-            0 => match self.now_in(BOUNDED, store_time) {
+            0 => match self.now_in(versions::TIME_BOUNDS, store_time) {
                 ClockBounds::UNKNOWN => self.now_in(0, store_time),
                 bounds => bounds,
             },

@@ -10,7 +10,7 @@
 use crate::wired_replica::{Echo, EchoReply, WiredReplica, server};
 use quorate_core::Index;
 use quorate_peers::forwarding::{
-    PendingBatch, RequestError, RequestResult, Requests, Router, SessionReply,
+    PendingBatch, RequestError, RequestResult, Requests, RouteError, Router, SessionReply,
 };
 use quorate_replica::{HandleError, Operation};
 use std::thread::{self, JoinHandle};
@@ -151,16 +151,14 @@ fn a_leader_marks_the_texts_of_unavailable() {
 
 #[test]
 fn a_follower_recognises_refusals_and_lost_replies() {
-    for (text, refusal, is_reply_lost) in [
-        (&b"\x03why"[..], None, false),
-        (b"\x0crefused: why", Some("why"), false),
-        (b"\x1dthe reply cannot be sent: why", None, true),
+    for (text, expected) in [
+        (&b"\x03why"[..], RouteError::Unavailable("why".into())),
+        (b"\x0crefused: why", RouteError::Refused("why".into())),
+        (b"\x1dthe reply cannot be sent: why", RouteError::ReplyUnsendable("why".into())),
     ] {
         let mut reads = ForwardedReads::start(4, &[9], None);
-        let results = reads.answer(&[RESULTS, b"\x00", UNAVAILABLE, text]);
-        let Some([Err(error)]) = results.as_deref() else { panic!("{results:?}") };
-        assert_eq!(error.refusal(), refusal, "{error}");
-        assert_eq!(error.is_reply_lost(), is_reply_lost, "{error}");
+        reads.follower.deliver(&[RESULTS, b"\x00", UNAVAILABLE, text].concat());
+        assert_eq!(reads.batch.advance(reads.now, &mut reads.router), Some(vec![Err(expected)]));
     }
 }
 

@@ -6,7 +6,7 @@ use crate::journal::{Batch, Command, Reply, Request};
 use crate::promises::Promise;
 use crate::server::{BatchView, Input, Returned, TIMEOUT};
 use crate::world::{Client, Severity, local};
-use quorate_peers::forwarding::{RequestError, RequestId, RequestResult};
+use quorate_peers::forwarding::{RequestEffect, RequestId, RouteError, RouteResult};
 
 /// The memory that an owner first reserves for the replies to a batch, in bytes.
 pub(super) const FIRST_ALLOWANCE: u64 = 4;
@@ -82,7 +82,7 @@ impl Transition<'_> {
     }
 
     /// Checks what a result says about its request, or notes it for later.
-    fn judge(&mut self, client: usize, request: RequestNumber, result: &RequestResult<Reply>) {
+    fn judge(&mut self, client: usize, request: RequestNumber, result: &RouteResult<Reply>) {
         match *result {
             Ok(Reply::Reply((answered, length))) => {
                 self.require(Promise::OwnReply, answered == request);
@@ -97,23 +97,28 @@ impl Transition<'_> {
                     self.require(Promise::OwnReply, executed == Some(&request));
                 }
             }
-            // These belong to the router's own work: its session, and a cut.
-            Ok(Reply::Registered(_)) | Err(RequestError::TooLarge(_)) => {
+            // These belong to the router's own work.
+            Ok(Reply::Registered(_)) | Err(RouteError::Cut { .. } | RouteError::NotLeader) => {
                 self.require(Promise::OwnReply, false)
             }
-            Err(RequestError::InDoubt) => {}
-            Ok(Reply::UnknownSession | Reply::Outdated) | Err(_) => {
+            Ok(Reply::UnknownSession | Reply::Outdated) => {
                 self.world.history.denied |= 1 << request
             }
+            Err(ref error) => match error.effect() {
+                RequestEffect::None => self.world.history.denied |= 1 << request,
+                // Each reply of the model can be sent.
+                RequestEffect::Applied => self.require(Promise::OwnReply, false),
+                RequestEffect::Unknown => {}
+            },
         }
 
-        if *result == Err(RequestError::NotLeader) {
+        if *result == Err(RouteError::NoLeader) {
             self.require(Promise::ErrorNamesItsCause, !self.view(local()).knows_a_leader);
         }
     }
 
     /// Checks that results which have just arrived wake the client that waits for them.
-    pub(super) fn check_arrival(&mut self, results: &[RequestResult<Reply>]) {
+    pub(super) fn check_arrival<E>(&mut self, results: &[Result<Reply, E>]) {
         if self.world.history.has_failures {
             return;
         }

@@ -3,8 +3,9 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::LongReport;
+use quorate_kv::versions;
 use quorate_kv::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension};
-use quorate_peers::forwarding::{RequestId, SessionCommand};
+use quorate_peers::sessions::{RequestId, SessionOperation};
 use quorate_server::{LogCommand, with_options};
 use quorate_wal::{RealFiles, Verdict, inspect_any};
 use std::io::{self, Write};
@@ -51,15 +52,15 @@ pub(crate) fn run(arguments: &LogArguments) -> Result<Exit, Failure> {
 
 /// Formats a command and its sequence number within a session, in client syntax.
 fn numbered(entry: &LogCommand) -> String {
-    match &**entry {
-        _ if entry.reply_limit() == Some(None) => "default limit of kept replies".into(),
-        SessionCommand::Once(id, _) if entry.reply_limit().is_some() => {
-            format!("limit of kept replies: {} bytes", id.session)
+    match entry.operation() {
+        SessionOperation::LimitReplies(None) => "default limit of kept replies".into(),
+        SessionOperation::LimitReplies(Some(bytes)) => {
+            format!("limit of kept replies: {bytes} bytes")
         }
-        entry if entry.is_secret() => "secret of the sessions".into(),
-        SessionCommand::Register | SessionCommand::RegisterClient => "SESSION".into(),
-        SessionCommand::Always(command) => text_of(command),
-        SessionCommand::Once(RequestId { session, number, received }, command) => {
+        SessionOperation::SetSecret(_) => "secret of the sessions".into(),
+        SessionOperation::Register { .. } => "SESSION".into(),
+        SessionOperation::Execute(None, command) => text_of(command),
+        SessionOperation::Execute(Some(RequestId { session, number, received }), command) => {
             format!("ONCE {session} {number} {received} {}", text_of(command))
         }
     }
@@ -81,7 +82,7 @@ fn text_of(command: &Command) -> String {
             format!("DEL{}", keys.iter().map(|key| format!(" {}", text(key))).collect::<String>())
         }
         Command::Add { key, amount } => format!("INCRBY {} {amount}", text(key)),
-        Command::Append { .. } if command.version() > 1 => {
+        Command::Append { .. } if command.version() > versions::PLAIN => {
             format!("refused at version {}", command.version() - 1)
         }
         Command::Append { key, value, .. } => format!("APPEND {} {}", text(key), text(value)),

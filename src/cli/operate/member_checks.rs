@@ -10,14 +10,11 @@ use crate::cli::shell::text::count;
 use crate::cli::shell::values::ServerAt;
 use quorate_core::{Membership, ServerId, ServerSet};
 use quorate_peers::introduction::{ask, visitor};
-use quorate_runtime::{check_no_vote, check_replacement, check_version};
+use quorate_runtime::{check_no_vote, check_replacement, check_version, versions};
 use std::time::Duration;
 
 /// The time in which the peer port of a new server must answer.
 const TIMEOUT: Duration = Duration::from_secs(1);
-
-/// The first version whose servers know `MEMBER REMOVE id IFLEARNER`.
-const CONDITION_VERSION: u16 = 4;
 
 /// The purpose of a command.
 #[derive(Clone, Copy)]
@@ -104,7 +101,7 @@ impl<'a> MemberChecks<'a> {
     /// Returns the word with which a server checks the condition of the command itself, if it can.
     pub(crate) fn condition(&self, facts: &Facts) -> Option<&'static str> {
         let version = facts.get("newest_cluster_version")?.parse::<u16>().ok()?;
-        (matches!(self.intent, Intent::RemoveLearner(_)) && version >= CONDITION_VERSION)
+        (matches!(self.intent, Intent::RemoveLearner(_)) && version >= versions::REMOVE_IF_LEARNER)
             .then_some("IFLEARNER")
     }
 

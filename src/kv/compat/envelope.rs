@@ -21,6 +21,7 @@ use crate::command::{MAX_LISTED, MAX_SCANNED};
 use crate::encoded::{ListReader, ListWriter};
 use crate::request::{Answer, Marked, Question, Step, StepReply, Transaction};
 use crate::resp::{self, Protocol, Value};
+use crate::versions;
 use crate::{Bytes, Command, ConnectionState, Expiry, Extension, Failure, Query, Reply, Stamp};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -66,11 +67,11 @@ impl Command {
     /// Returns the cluster version that the command needs.
     #[doc(hidden)]
     pub fn version(&self) -> u16 {
-        let Command::Append { key, value, max_length: 0 } = self else { return 1 };
+        let Command::Append { key, value, max_length: 0 } = self else { return versions::PLAIN };
         match (key.len(), value.first()) {
-            (0 | 8, Some(0..TRACK_KEYS)) => 2,
-            (0 | 8 | 16, Some(_)) => 3,
-            _ => 1,
+            (0 | 8, Some(0..TRACK_KEYS)) => versions::EXTENSIONS,
+            (0 | 8 | 16, Some(_)) => versions::TIME_BOUNDS,
+            _ => versions::PLAIN,
         }
     }
 
@@ -81,7 +82,7 @@ impl Command {
         let Stamp { earliest, latest } = stamp;
         if version < self.version() {
             self.prepare_to_forward();
-        } else if version < 3 || latest <= earliest {
+        } else if version < versions::TIME_BOUNDS || latest <= earliest {
             self.set_clock(earliest);
         } else if let Command::SetExpiring { deadline: Some(deadline), .. }
         | Command::SetDeadline { deadline: Some(deadline), .. } = self
@@ -125,7 +126,7 @@ impl Command {
     }
 
     fn replace_stamp(&mut self, stamp: &[u8]) {
-        if self.version() > 1
+        if self.version() > versions::PLAIN
             && let Command::Append { key, .. } = self
         {
             *key = stamp.into();
@@ -136,7 +137,7 @@ impl Command {
     /// error with the remedy.
     #[doc(hidden)]
     pub fn finish(&self, reply: &mut Reply) {
-        if matches!(reply, Reply::Failed(Failure::TooLong(0))) && self.version() > 1 {
+        if matches!(reply, Reply::Failed(Failure::TooLong(0))) && self.version() > versions::PLAIN {
             *reply = Answer::OldVersion.into();
         }
     }
@@ -152,7 +153,7 @@ impl Command {
     pub(crate) fn open_head(&self) -> Option<(Extension, ListReader<Step>)> {
         let Command::Append { value, .. } = self else { return None };
         let empty = |watched| Transaction { watched, steps: Vec::new() };
-        match *value.first().filter(|_| self.version() > 1)? {
+        match *value.first().filter(|_| self.version() > versions::PLAIN)? {
             TRANSACTION => {
                 let ((_, watched), steps) = ListReader::after::<(u8, _)>(value)?;
                 Some((Extension::Transaction(empty(watched)), steps))
@@ -168,7 +169,8 @@ impl Command {
     /// Returns the stamp of an envelope.
     pub(crate) fn stamp(&self) -> Option<Stamp> {
         let Command::Append { key, .. } = self else { return None };
-        let earliest = u64::from_le_bytes(*key.first_chunk().filter(|_| self.version() > 1)?);
+        let earliest =
+            u64::from_le_bytes(*key.first_chunk().filter(|_| self.version() > versions::PLAIN)?);
         Some(Stamp { earliest, latest: u64::from_le_bytes(*key.last_chunk()?) })
     }
 }

@@ -3,6 +3,7 @@
 #![expect(missing_docs, reason = "each note names the item that an alias stands for")]
 
 use crate::commands::ClientCommand;
+use crate::versions;
 use crate::{Command, ConnectionState, Parsed, Query, Reply};
 
 #[deprecated(note = "use `ConnectionState`")]
@@ -21,7 +22,7 @@ impl Command {
     /// Returns whether this is the envelope of an [`Extension`](crate::Extension), with or without
     /// a stamp.
     pub fn is_envelope(&self) -> bool {
-        self.version() > 1
+        self.version() > versions::PLAIN
     }
 
     /// Removes the stamp of an envelope, which an old server may then append to its log.

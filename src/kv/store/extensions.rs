@@ -14,6 +14,7 @@ use super::watches::Tracking;
 use super::{FREED_BY_OTHERS, Store};
 use crate::encoded::ListReader;
 use crate::request::{Answer, MAX_COPIED, Marked, Step, StepReply};
+use crate::versions;
 use crate::{Command, Expiry, Extension, Query, Reply, Transaction};
 use std::mem;
 
@@ -76,7 +77,7 @@ impl Store {
 impl Execution {
     /// Returns whether [`Store::begin`] may return an execution. This decodes nothing.
     pub fn is_needed(command: &Command) -> bool {
-        command.version() > 1 || command.key_count() > 1
+        command.version() > versions::PLAIN || command.key_count() > 1
     }
 
     /// Executes steps until the command ends or the slice is full, and returns whether it is full.

@@ -6,6 +6,7 @@ use super::{Place, Store, count, value};
 use crate::command::{MAX_LISTED, MAX_SCANNED};
 use crate::pattern::matches_in;
 use crate::request::{Answer, Guard, Question, Step, StepReply};
+use crate::versions;
 use crate::{Bytes, Command, Extension, Failure, Query, Reply, Transaction};
 
 /// The size of keys at which a SCAN ends early, in bytes.
@@ -55,7 +56,7 @@ impl Store {
             Query::GetMany(keys) | Query::Exists(keys) => any_is_due(keys),
             Query::Size | Query::Keys(_) | Query::Scan { .. } => match query.open() {
                 Some(Question::Watch(keys)) => match &self.tracking {
-                    Tracking::Off | Tracking::Buckets(_) if version >= 3 => {
+                    Tracking::Off | Tracking::Buckets(_) if version >= versions::TIME_BOUNDS => {
                         return Some(Extension::TrackKeys.at(now));
                     }
                     Tracking::Off => return Some(Extension::TrackChanges.at(now)),

@@ -3,7 +3,8 @@
 //! A write cannot be repeated, so the memory for its reply must be reserved before it takes effect.
 
 use super::Store;
-use crate::request::{MAX_REPLY, Step};
+use crate::request::{MAX_STORE_REPLY, Step};
+use crate::versions;
 use crate::{Bytes, Command, Query};
 
 /// The number of keys of a transaction that are looked up. With more, any reply is possible.
@@ -15,7 +16,7 @@ impl Command {
     /// Returns whether the reply can contain values.
     #[doc(hidden)]
     pub fn may_return_values(&self) -> bool {
-        self.version() > 1 || self.returned_key().is_some()
+        self.version() > versions::PLAIN || self.returned_key().is_some()
     }
 
     fn returned_key(&self) -> Option<&Bytes> {
@@ -43,8 +44,8 @@ impl Store {
         for step in steps {
             keys += step.key_count();
             if keys > MAX_EXAMINED {
-                *newer = MAX_REPLY.max(*newer);
-                return MAX_REPLY;
+                *newer = MAX_STORE_REPLY.max(*newer);
+                return MAX_STORE_REPLY;
             }
             let longest = older.max(*newer);
             size += match &step {
@@ -57,7 +58,7 @@ impl Store {
                 Step::Read(_) | Step::Type(_) | Step::Flush => 0,
             };
         }
-        MAX_REPLY.min(size + KEY_REPLY * keys)
+        MAX_STORE_REPLY.min(size + KEY_REPLY * keys)
     }
 
     fn of_plain(&self, command: &Command, older: usize, newer: &mut usize) -> usize {

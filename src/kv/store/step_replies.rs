@@ -2,7 +2,7 @@
 
 use crate::Reply;
 use crate::encoded::ListWriter;
-use crate::request::{MAX_REPLY, StepReply};
+use crate::request::{MAX_STORE_REPLY, StepReply};
 use postcard::ser_flavors::Size;
 
 /// The replies so far.
@@ -13,9 +13,10 @@ impl StepReplies {
     /// Adds a reply if it fits, and returns whether it does.
     pub(super) fn push(&mut self, reply: &StepReply) -> bool {
         // An MGET can name a large value many times, so its reply is measured before it is copied.
-        let size = postcard::serialize_with_flavor(reply, Size::default()).unwrap_or(MAX_REPLY);
+        let size =
+            postcard::serialize_with_flavor(reply, Size::default()).unwrap_or(MAX_STORE_REPLY);
         // The kind of the answer and the number of its replies need a few bytes.
-        let fits = self.0.size() + size <= MAX_REPLY - 8;
+        let fits = self.0.size() + size <= MAX_STORE_REPLY - 8;
         if fits {
             self.0.push(reply);
         }

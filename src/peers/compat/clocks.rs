@@ -16,9 +16,6 @@ use quorate_core::{ServerId, ServerSet};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// The first version of connections that carries clocks.
-pub(crate) const CLOCKS_VERSION: u16 = 2;
-
 /// The age at which a sample no longer counts, except as a limit while no majority is known.
 const MAX_AGE: Duration = Duration::from_secs(3);
 

@@ -6,14 +6,11 @@
 //! needs. The owner writes the other replies to its client, reserves more, and resumes the batch.
 
 use crate::encoding::MAX_REPLY;
-use crate::forwarding::packet::{RequestError, RequestResult};
+use crate::forwarding::error::{RouteError, RouteResult};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The allowance that is enough for a batch, unless its first reply needs more. In bytes.
 pub const USUAL_ALLOWANCE: u64 = 4 * 1024 * 1024;
-
-/// The first version of the cluster in which a forwarded batch has an allowance.
-pub const ALLOWANCE_VERSION: u16 = 4;
 
 /// What is left of an allowance after a request was cut. Not even an empty reply fits.
 const CUT: u64 = u64::MAX;
@@ -27,27 +24,29 @@ impl Allowance {
     }
 
     /// Takes the memory of a reply, or returns the error of a cut request.
-    pub(crate) fn take(&self, bytes: u64) -> Result<(), RequestError> {
+    pub(crate) fn take(&self, bytes: u64) -> Result<(), RouteError> {
         let Allowance(Some(left)) = self else { return Ok(()) };
         let bytes = bytes.min(MAX_REPLY as u64);
-        let rest = Some(left.load(Ordering::Relaxed)).filter(|left| *left != CUT);
-        let rest = rest.and_then(|left| left.checked_sub(bytes));
-        left.store(rest.unwrap_or(CUT), Ordering::Relaxed);
-        rest.map(drop).ok_or(RequestError::TooLarge(bytes as usize))
+        let before = left.load(Ordering::Relaxed);
+        if before == CUT || before < bytes {
+            left.store(CUT, Ordering::Relaxed);
+            return Err(RouteError::Cut { needs: bytes });
+        }
+        left.store(before - bytes, Ordering::Relaxed);
+        Ok(())
     }
 }
 
-/// Returns the memory that a request needs, if it was cut. A reply that is really too large has a
-/// greater size.
-pub(crate) fn needed_by<R>(result: &RequestResult<R>) -> Option<u64> {
+/// Returns the memory that a request needs, if it was cut.
+fn needed_by<R>(result: &RouteResult<R>) -> Option<u64> {
     match result {
-        Err(RequestError::TooLarge(bytes @ ..=MAX_REPLY)) => Some(*bytes as u64),
+        Err(RouteError::Cut { needs }) => Some(*needs),
         _ => None,
     }
 }
 
 /// Returns the allowance for the rest of a batch, whose first result is a cut.
-pub(crate) fn for_rest<R>(results: &[RequestResult<R>]) -> u64 {
+pub(crate) fn for_rest<R>(results: &[RouteResult<R>]) -> u64 {
     // Values can grow until the next attempt.
     let mut needs = results.iter().filter_map(needed_by).map(|bytes| bytes + bytes / 8);
     let first = needs.next().unwrap_or(0);
@@ -66,5 +65,4 @@ fn the_first_reply_without_room_cuts_the_rest_and_then_fits() {
         assert_eq!(Allowance::new(Some(for_rest(&results[2..]))).take(size), Ok(()));
         assert_eq!(Allowance::new(None).take(size), Ok(()));
     }
-    assert_eq!(needed_by::<()>(&Err(RequestError::TooLarge(MAX_REPLY + 1))), None);
 }

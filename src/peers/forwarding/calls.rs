@@ -8,9 +8,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
 use std::thread;
 
-/// The first version of a server that knows calls. They go only to a server that has announced it.
-pub const CALL_VERSION: u16 = 4;
-
 /// The maximum number of calls that a server executes at the same time.
 const MAX_RUNNING: usize = 8;
 

@@ -7,39 +7,41 @@
 //! `models/forwarding` checks this code in every order of events.
 //!
 //! # Reading order
-//! 1. `Packet`: the messages between servers. `envelopes`: the newer ones inside them.
+//! 1. `packet`: the messages between servers. `error`: the outcomes of a request without a reply.
 //! 2. [`Sessions`]: a state machine that executes a retried command only once.
-//! 3. `reply_batch`: collects the results of a batch of requests. `allowance` bounds their memory.
-//! 4. `table`: the batches that the leader executes for this server.
-//! 5. `PeerLinks`: sends and receives packets. `PeerTransport` is its interface to the runtime.
-//!    `unsent_results` holds the answers of a leader.
-//! 6. `Router`: finds the leader for each batch, and retries it if the leader fails.
-//!    `own_session` numbers its writes.
-//! 7. `refusals`: the errors that no retry cures. `calls`: operations of the leader besides requests.
+//! 3. `retry`: the pure state machine that decides what a client is told. `own_session` numbers
+//!    its writes, and `allowance` bounds the memory of its replies.
+//! 4. `router`: performs the effects of the retry. `reply_batch` collects the results of an
+//!    attempt, and `table` holds the attempts that were forwarded.
+//! 5. `links`: sends and receives packets. `execution` is the side of the leader, whose answers wait
+//!    in `unsent_results`. `transport` is the interface to the runtime.
+//! 6. `calls`: operations of the leader besides requests.
 
 mod allowance;
 mod calls;
-mod envelopes;
+pub(crate) mod error;
 mod links;
 mod own_session;
-mod packet;
-mod refusals;
+pub(crate) mod packet;
 mod reply_batch;
-mod router;
+mod retry;
+pub(crate) mod router;
 mod table;
 mod unsent_results;
 
+pub use crate::compat::request_error::RequestError;
+#[doc(hidden)]
+pub use crate::compat::request_error::RequestResult;
 pub use crate::replicated::{Replicated, Wire};
 #[doc(inline)]
 pub use crate::sessions::{RequestId, SessionCommand, SessionReply, Sessions};
 #[doc(hidden)]
-pub use allowance::{ALLOWANCE_VERSION, USUAL_ALLOWANCE};
+pub use allowance::USUAL_ALLOWANCE;
 #[doc(hidden)]
-pub use calls::CALL_VERSION;
+pub use error::{Awaited, RequestEffect, RouteError, RouteResult};
 #[doc(hidden)]
 pub use links::{PeerLinks, PeerTransport};
-pub use packet::RequestError;
 #[doc(hidden)]
-pub use packet::{BatchId, Packet, PacketOf, RequestResult, Requests};
+pub use packet::{BatchId, Packet, PacketOf, Requests};
 #[doc(hidden)]
 pub use router::{PendingBatch, Router};

@@ -6,7 +6,8 @@
 //! [overtake](crate::reverse_channel) the backlog. The results of writes are never replaced, because
 //! `Busy` denies an effect. A peer of a release without the reverse channel usually gets no answer.
 
-use crate::forwarding::packet::{Packet, RequestError};
+use crate::forwarding::error::{RouteError, RouteResult};
+use crate::forwarding::packet::{Header, Packet};
 use crate::reverse_channel;
 
 /// The bytes of replies from which a packet may be too large to overtake a backlog itself.
@@ -17,7 +18,7 @@ pub(super) struct UnsentResults<C, Q, R> {
     /// The packets that leave with one write.
     together: Vec<Packet<C, Q, R>>,
     /// These leave one by one, because the network tells only how many packets it has dropped.
-    large_reads: Vec<Packet<C, Q, R>>,
+    large_reads: Vec<(Header, Vec<RouteResult<R>>)>,
 }
 
 impl<C, Q, R> Default for UnsentResults<C, Q, R> {
@@ -28,11 +29,17 @@ impl<C, Q, R> Default for UnsentResults<C, Q, R> {
 
 impl<C, Q, R> UnsentResults<C, Q, R> {
     /// Adds the results of a batch, whose replies have this number of bytes.
-    pub(super) fn add(&mut self, packet: Packet<C, Q, R>, are_writes: bool, bytes: usize) {
+    pub(super) fn add(
+        &mut self,
+        header: Header,
+        results: Vec<RouteResult<R>>,
+        are_writes: bool,
+        bytes: usize,
+    ) {
         if are_writes || bytes < LARGE {
-            self.together.push(packet);
+            self.together.push(Packet::results(header, results));
         } else {
-            self.large_reads.push(packet);
+            self.large_reads.push((header, results));
         }
     }
 
@@ -42,13 +49,12 @@ impl<C, Q, R> UnsentResults<C, Q, R> {
             send(&mut self.together);
         }
 
-        for packet in self.large_reads {
-            let Packet::Results { from, to, batch, first, ref results } = packet else { continue };
+        for (header, results) in self.large_reads {
             let count = results.len();
-            let dropped = send(&mut vec![packet]);
+            let dropped = send(&mut vec![Packet::results(header, results)]);
             if dropped > 0 {
-                let results = (0..count).map(|_| Err(RequestError::Busy)).collect();
-                send(&mut vec![Packet::Results { from, to, batch, first, results }]);
+                let results = (0..count).map(|_| Err(RouteError::Busy)).collect();
+                send(&mut vec![Packet::results(header, results)]);
             }
         }
     }
@@ -56,23 +62,26 @@ impl<C, Q, R> UnsentResults<C, Q, R> {
 
 #[cfg(test)]
 mod tests {
-    use super::{LARGE, Packet, RequestError, UnsentResults};
-    use crate::forwarding::{BatchId, RequestResult};
+    use super::{Header, LARGE, Packet, RouteError, UnsentResults};
+    use crate::forwarding::{BatchId, RouteResult};
     use quorate_core::ServerId;
 
-    fn results(number: u64, result: RequestResult<()>) -> Packet<(), (), ()> {
+    fn header(number: u64) -> Header {
         let [from, to] = [1, 2].map(|id| ServerId::new(id).unwrap());
-        let batch = BatchId { incarnation: 0, number };
-        Packet::Results { from, to, batch, first: 0, results: vec![result; 2] }
+        Header { from, to, batch: BatchId { incarnation: 0, number } }
+    }
+
+    fn results(number: u64, result: RouteResult<()>) -> Packet<(), (), ()> {
+        Packet::results(header(number), vec![result; 2])
     }
 
     #[test]
     fn only_a_dropped_reply_to_a_read_becomes_busy() {
         let [write, sent_read, dropped_read] = [0, 1, 2].map(|number| results(number, Ok(())));
         let mut unsent = UnsentResults::default();
-        unsent.add(write.clone(), true, LARGE);
-        unsent.add(sent_read.clone(), false, LARGE);
-        unsent.add(dropped_read.clone(), false, LARGE);
+        unsent.add(header(0), vec![Ok(()); 2], true, LARGE);
+        unsent.add(header(1), vec![Ok(()); 2], false, LARGE);
+        unsent.add(header(2), vec![Ok(()); 2], false, LARGE);
 
         let mut sent = Vec::new();
         unsent.send(|packets| {
@@ -81,6 +90,6 @@ mod tests {
             sent.append(packets);
             dropped
         });
-        assert_eq!(sent, [sent_read, results(2, Err(RequestError::Busy))]);
+        assert_eq!(sent, [sent_read, results(2, Err(RouteError::Busy))]);
     }
 }

@@ -68,7 +68,7 @@ fn commit_barrier<M: Replicated>(router: &mut Router<M>) -> Result<u64, HandleEr
     let mut batch = PendingBatch::start(register, 0, Instant::now(), router);
     loop {
         router.submit();
-        match batch.poll(Instant::now(), router).and_then(|mut results| results.pop()) {
+        match batch.advance(Instant::now(), router).and_then(|mut results| results.pop()) {
             Some(Ok(SessionReply::Registered(id))) => return Ok(id),
             Some(result) => {
                 let why = result.err().map(|error| format!(": {error}")).unwrap_or_default();

@@ -3,8 +3,8 @@
 use super::HandleError;
 use crate::operator::{Operation, Operator};
 use quorate_core::{Index, ServerId, Successor, Term};
-use quorate_peers::forwarding::{CALL_VERSION, PeerLinks, Replicated};
-use quorate_runtime::{ChangeError, ChangeProgress, Client, Status, describe_removal};
+use quorate_peers::forwarding::{PeerLinks, Replicated};
+use quorate_runtime::{ChangeError, ChangeProgress, Client, Status, describe_removal, versions};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::thread;
@@ -106,7 +106,7 @@ impl<M: Replicated> Changes<M> {
             let peer = self.links.status().into_iter().find(|peer| peer.peer == leader);
             let who = peer.and_then(|peer| self.links.ask(&peer.address).ok());
             let Some(who) = who.filter(|who| who.id() == leader) else { return silent() };
-            if who.version < CALL_VERSION {
+            if who.version < versions::CALLS {
                 let remedy = "make the change there, or upgrade it";
                 return Step::Refused(format!(
                     "{leader} leads, and runs an older release; {remedy}"

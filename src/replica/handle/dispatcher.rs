@@ -5,7 +5,7 @@
 
 use crate::linked_server::LinkedServer;
 use quorate_peers::forwarding::{
-    PendingBatch, Replicated, RequestError, Requests, Router, SessionCommand, SessionReply,
+    PendingBatch, Replicated, Requests, RouteError, Router, SessionCommand, SessionReply,
 };
 use quorate_runtime::mailbox::{Content, Mailbox};
 use quorate_runtime::{Error, SHUT_DOWN};
@@ -21,7 +21,7 @@ const BATCH_WRITES: usize = 1024;
 const BATCH_BYTES: usize = 1024 * 1024;
 
 /// The sender of the result of one request.
-pub(super) type Answer<R> = oneshot::Sender<Result<R, RequestError>>;
+pub(super) type Answer<R> = oneshot::Sender<Result<R, RouteError>>;
 
 /// A write that was admitted.
 pub(super) struct Write<M: Replicated> {
@@ -91,13 +91,13 @@ pub(super) fn start<M: Replicated>(
 struct Dispatcher<M: Replicated> {
     router: Router<M>,
     mailbox: Arc<Mailbox<Inbox<M>>>,
-    batches: BTreeMap<usize, Batch<M>>,
+    batches: BTreeMap<usize, OpenBatch<M>>,
     last_number: usize,
     /// No batch needs a poll before this time, unless it is woken.
     deadline: Option<Instant>,
 }
 
-struct Batch<M: Replicated> {
+struct OpenBatch<M: Replicated> {
     pending: PendingBatch<M>,
     answers: Vec<Answer<M::Reply>>,
 }
@@ -161,7 +161,7 @@ impl<M: Replicated> Dispatcher<M> {
         self.last_number = self.last_number.wrapping_add(1);
         let pending = PendingBatch::start(requests, self.last_number, now, &mut self.router);
         self.poll_by(pending.deadline());
-        self.batches.insert(self.last_number, Batch { pending, answers });
+        self.batches.insert(self.last_number, OpenBatch { pending, answers });
     }
 
     fn poll_by(&mut self, time: Instant) {
@@ -170,8 +170,8 @@ impl<M: Replicated> Dispatcher<M> {
 
     /// Answers the callers of a batch, if it has its results.
     fn poll(&mut self, number: usize, now: Instant) {
-        let Some(Batch { pending, .. }) = self.batches.get_mut(&number) else { return };
-        let Some(results) = pending.poll(now, &mut self.router) else {
+        let Some(OpenBatch { pending, .. }) = self.batches.get_mut(&number) else { return };
+        let Some(results) = pending.advance(now, &mut self.router) else {
             let deadline = pending.deadline();
             return self.poll_by(deadline);
         };
@@ -181,7 +181,7 @@ impl<M: Replicated> Dispatcher<M> {
             let _ = answer.send(result.and_then(|reply| match reply {
                 SessionReply::Reply(reply) => Ok(reply),
                 // The router sends no other command.
-                _ => Err(RequestError::InDoubt),
+                _ => Err(RouteError::InDoubt),
             }));
         }
     }
@@ -201,6 +201,6 @@ impl<M: Replicated> Drop for Dispatcher<M> {
 }
 
 /// Returns the error of a request that arrives after the end of the thread.
-pub(super) fn shut_down() -> RequestError {
+pub(super) fn shut_down() -> RouteError {
     Error::Stopped { reason: SHUT_DOWN.into() }.into()
 }

@@ -1,6 +1,6 @@
 //! The errors of a [`Handle`](crate::Handle).
 
-use quorate_peers::forwarding::RequestError;
+use quorate_peers::forwarding::{RequestEffect, RouteError};
 use std::fmt;
 
 /// The reason why a call has failed. Each variant says whether it had an effect, and whether a retry
@@ -24,13 +24,16 @@ pub enum HandleError {
 
 impl HandleError {
     /// Classifies the error of a write or a read at a server that runs.
-    pub(super) fn of(error: RequestError, is_write: bool) -> HandleError {
-        match error.refusal() {
-            Some(why) => HandleError::Refused(why.into()),
-            None if error == RequestError::InDoubt => HandleError::InDoubt,
-            None if !error.is_reply_lost() => HandleError::Unavailable(error.to_string()),
-            None if is_write => HandleError::ReplyLost(error.to_string()),
-            None => HandleError::Refused(error.to_string()),
+    pub(super) fn of(error: RouteError, is_write: bool) -> HandleError {
+        match (error.effect(), error) {
+            (RequestEffect::None, RouteError::Refused(why)) => HandleError::Refused(why),
+            (RequestEffect::None, error) => HandleError::Unavailable(error.to_string()),
+            (RequestEffect::Applied, error) if is_write => {
+                HandleError::ReplyLost(error.to_string())
+            }
+            // The same read would lose its reply again.
+            (RequestEffect::Applied, error) => HandleError::Refused(error.to_string()),
+            (RequestEffect::Unknown, _) => HandleError::InDoubt,
         }
     }
 }

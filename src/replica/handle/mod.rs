@@ -17,7 +17,7 @@ use changes::Changes;
 use dispatcher::{DispatcherThread, Inbox, Write, shut_down};
 use quorate_core::Index;
 use quorate_peers::encoding::{MAX_REQUEST, read_back};
-use quorate_peers::forwarding::{PeerLinks, Replicated, RequestError, Router, Sessions};
+use quorate_peers::forwarding::{PeerLinks, Replicated, RouteError, Router, Sessions};
 use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::{Client, Error, Problem, SHUT_DOWN, Status, describe_removal};
 use std::future::poll_fn;
@@ -29,7 +29,7 @@ use std::time::Duration;
 use std::{fmt, io, thread};
 
 /// The receiver of the result of a write or a read. It has none if the dispatcher has panicked.
-type Pending<R> = Result<oneshot::Receiver<Result<R, RequestError>>, RequestError>;
+type Pending<R> = Result<oneshot::Receiver<Result<R, RouteError>>, RouteError>;
 
 /// A handle to a [`Replica`](crate::Replica), for any executor. It is cheap to clone.
 ///
@@ -61,7 +61,7 @@ impl<M: Replicated> Handle<M> {
     /// There is no reply. The error tells whether the command had an effect.
     pub async fn write(&self, command: M::Command) -> Result<M::Reply, HandleError> {
         let result = match self.submit_write(&command) {
-            Ok(receiver) => receiver.await.unwrap_or(Err(RequestError::InDoubt)),
+            Ok(receiver) => receiver.await.unwrap_or(Err(RouteError::InDoubt)),
             Err(error) => Err(error),
         };
         result.map_err(|error| self.classify(HandleError::of(error, true)))
@@ -206,7 +206,7 @@ impl<M: Replicated> Handle<M> {
 
     /// Submits a command as the other servers will decode it, so that all apply the same value.
     pub(crate) fn submit_write(&self, command: &M::Command) -> Pending<M::Reply> {
-        let refuse = |error| RequestError::refused(format_args!("the command {error}"));
+        let refuse = |error| RouteError::Refused(format!("the command {error}"));
         let (command, size) = read_back(command, MAX_REQUEST).map_err(refuse)?;
         let (answer, receiver) = oneshot::channel();
         self.push(|inbox| inbox.writes.push(Write { command, size, answer })).map(|()| receiver)
@@ -217,7 +217,7 @@ impl<M: Replicated> Handle<M> {
         self.push(|inbox| inbox.reads.push((query, answer))).map(|()| receiver)
     }
 
-    fn push(&self, fill: impl FnOnce(&mut Inbox<M>)) -> Result<(), RequestError> {
+    fn push(&self, fill: impl FnOnce(&mut Inbox<M>)) -> Result<(), RouteError> {
         if self.0.is_stopping.load(Ordering::Relaxed) {
             return Err(shut_down());
         }

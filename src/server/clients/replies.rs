@@ -2,10 +2,10 @@
 
 use quorate_kv::Reply;
 use quorate_kv::resp::{self, Protocol};
-use quorate_peers::forwarding::{RequestError, RequestResult, SessionReply};
+use quorate_peers::forwarding::{RequestEffect, RouteError, RouteResult, SessionReply};
 
 /// The maximum size of a reply, in bytes.
-const MAX_REPLY: usize = 4 * 1024 * 1024;
+const MAX_CLIENT_REPLY: usize = 4 * 1024 * 1024;
 
 const UNKNOWN_SESSION: &str = "NOSESSION there is no such session, so this copy of the command had no effect; an earlier \
                                copy may have had one; begin a new session with SESSION, in \
@@ -17,14 +17,14 @@ const IN_DOUBT: &str = "INDOUBT the write may still take effect, even after a la
                         apply it twice, unless both copies use ONCE with the same session and number";
 
 /// Returns the result of a read whose reply does not fit into the budget.
-pub(super) fn over_budget() -> RequestResult<SessionReply<Reply>> {
+pub(super) fn over_budget() -> RouteResult<SessionReply<Reply>> {
     let why = "the unread replies of other clients fill the server's max-input-bytes";
-    Err(RequestError::Unavailable(why.into()))
+    Err(RouteError::Unavailable(why.into()))
 }
 
 /// Writes the reply to a command, or the error that the client reads.
 pub(super) fn write_result(
-    result: RequestResult<SessionReply<Reply>>,
+    result: RouteResult<SessionReply<Reply>>,
     protocol: Protocol,
     out: &mut Vec<u8>,
 ) {
@@ -35,39 +35,46 @@ pub(super) fn write_result(
         }
         Ok(SessionReply::UnknownSession) => UNKNOWN_SESSION.into(),
         Ok(SessionReply::Outdated) => OUTDATED.into(),
-        Err(error @ RequestError::OutOfSpace(_)) => {
-            format!("OOM {error}; this attempt had no effect")
-        }
-        Err(RequestError::TooLarge(size)) => too_large(size),
-        Err(RequestError::InDoubt) => IN_DOUBT.into(),
-        Err(error) => format!("TRYAGAIN {error}; this attempt had no effect"),
+        Err(error) => error_text(&error),
     };
     resp::write_error(out, &text);
 }
 
+fn error_text(error: &RouteError) -> String {
+    match (error.effect(), error) {
+        (RequestEffect::None, RouteError::OutOfSpace(_)) => {
+            format!("OOM {error}; this attempt had no effect")
+        }
+        (RequestEffect::None, _) => format!("TRYAGAIN {error}; this attempt had no effect"),
+        (RequestEffect::Applied, RouteError::ReplyTooLarge(size)) => too_large(*size),
+        (RequestEffect::Applied, _) => format!("ERR the command was executed, but {error}"),
+        (RequestEffect::Unknown, _) => IN_DOUBT.into(),
+    }
+}
+
 /// Returns the size of the keys and values in a result, in bytes.
-pub(super) fn reply_size(result: &RequestResult<SessionReply<Reply>>) -> usize {
+pub(super) fn reply_size(result: &RouteResult<SessionReply<Reply>>) -> usize {
     if let Ok(SessionReply::Reply(reply)) = result { reply.size() } else { 0 }
 }
 
 /// Writes a reply of the store, if it is not too large.
 pub(super) fn write_reply(reply: &Reply, protocol: Protocol, out: &mut Vec<u8>) {
     match reply.size() {
-        0..=MAX_REPLY => reply.write(protocol, out),
+        0..=MAX_CLIENT_REPLY => reply.write(protocol, out),
         size => resp::write_error(out, &too_large(size)),
     }
 }
 
 fn too_large(size: usize) -> String {
     format!(
-        "ERR a reply of {size} bytes is over the limit of {MAX_REPLY} bytes; ask for fewer keys"
+        "ERR a reply of {size} bytes is over the limit of {MAX_CLIENT_REPLY} bytes; ask for fewer keys"
     )
 }
 
 #[test]
 fn no_error_after_which_a_write_may_have_an_effect_suggests_a_plain_retry() {
     for result in
-        [Err(RequestError::InDoubt), Ok(SessionReply::UnknownSession), Ok(SessionReply::Outdated)]
+        [Err(RouteError::InDoubt), Ok(SessionReply::UnknownSession), Ok(SessionReply::Outdated)]
     {
         let mut out = Vec::new();
         write_result(result, Protocol::Resp2, &mut out);

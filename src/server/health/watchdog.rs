@@ -7,7 +7,7 @@ use super::catch_up::{CatchUp, Probe};
 use crate::state_machine::{Machine, SharedStore};
 use quorate_core::Index;
 use quorate_kv::{Query, Reply};
-use quorate_peers::forwarding::{PendingBatch, RequestError, Requests, Router, SessionReply};
+use quorate_peers::forwarding::{PendingBatch, Requests, RouteError, Router, SessionReply};
 use quorate_runtime::{Client, RoleName, Status};
 use std::io;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
@@ -81,7 +81,8 @@ impl Watchdog {
         let run = move || {
             let mut watch = Watch {
                 client,
-                router: router.with_small_replies(),
+                // Even a refusal shows that the leader is alive, if it comes in time.
+                router: router.failing_when_busy(),
                 max_lag,
                 catch_up: CatchUp::new(heartbeat, max_lag, now),
                 batches: 0,
@@ -156,12 +157,12 @@ impl Watch {
 
     fn poll_probe(&mut self, now: Instant) {
         let Some((probe, mut read)) = self.probe.take() else { return };
-        match read.poll(now, &mut self.router).as_deref() {
+        match read.advance(now, &mut self.router).as_deref() {
             None => self.probe = Some((probe, read)),
             Some([Ok(SessionReply::Reply(Reply::Integer(index)))]) => {
                 self.catch_up.answer_with(probe, Index(index.cast_unsigned()));
             }
-            Some([result @ (Ok(_) | Err(RequestError::Busy))]) => {
+            Some([result @ (Ok(_) | Err(RouteError::Busy))]) => {
                 self.catch_up.answer(probe, result.is_err(), &self.client.leader_view());
             }
             Some(_) => {}

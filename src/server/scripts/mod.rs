@@ -57,6 +57,8 @@ pub(crate) enum ScriptStep {
     Again,
     /// Nothing: this is its reply.
     Done(Value),
+    /// Nothing: it was not executed, and this is the error.
+    Refused(&'static str),
 }
 
 /// The times that a step of a call needs.
@@ -152,7 +154,7 @@ impl Call {
                     self.stage = Stage::New;
                     ScriptStep::Again
                 }
-                _ => ScriptStep::Done(Value::Error(CONFLICTS.into())),
+                _ => ScriptStep::Refused(CONFLICTS),
             },
         }
     }

@@ -96,6 +96,7 @@ impl Server {
                 may_retry: self.transactions < 5,
             };
             match call.step(&replies, times) {
+                ScriptStep::Refused(error) => return Value::Error(error.into()),
                 ScriptStep::Done(reply) => return reply,
                 ScriptStep::Again => {}
                 ScriptStep::Read(queries) => {

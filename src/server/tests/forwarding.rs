@@ -417,8 +417,11 @@ fn refused_registration_refuses_the_write() {
     n2.lead(1, &follower);
     let mut client = follower.ask("SET k 1");
     let (batch, _) = n2.next_packet();
+    // Even a follower without a memory limit asks a busy leader again.
     n2.answer(batch, Err(RequestError::Busy));
-    client.must_fail("TRYAGAIN ");
+    let (batch, _) = n2.next_packet();
+    n2.answer(batch, Err(RequestError::OutOfSpace(1)));
+    client.must_fail("OOM ");
     let mut client = follower.ask("SET k 1");
     let (batch, _) = n2.next_forwarded();
     n2.answer(batch, done());

@@ -49,6 +49,15 @@ fn a_script_keeps_its_place_in_a_pipeline_and_the_watch_of_its_client() {
 }
 
 #[test]
+fn the_text_of_a_scripts_own_error_does_not_fail_its_pipeline() {
+    let cluster = Cluster::start(1);
+    let eval = "EVAL return{err='TRYAGAIN'..string.char(32)..'later'} 0";
+    let [error, next] = pipeline(&mut cluster.connect(cluster.leader()), [eval, "INCR n"]);
+    assert!(has_prefix(&error, "TRYAGAIN later"), "{error:?}");
+    assert_eq!(next, Value::Integer(1));
+}
+
+#[test]
 fn scripts_over_their_limits_disturb_neither_the_leader_nor_other_clients() {
     let cluster = Cluster::start(3);
     let leader = cluster.leader();

@@ -5,7 +5,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::{Conflict, Index, ServerId};
-use quorate_peers::handshake::Refusal;
+use quorate_peers::RefusalCause;
 use quorate_peers::network::Event;
 use quorate_server::with_options;
 use std::sync::Arc;
@@ -15,23 +15,24 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[derive(Clone)]
 pub(super) struct LostLog {
     server: ServerId,
-    /// The refusal, which peers of all releases send only as text.
-    refusal: Option<String>,
+    has_entries: bool,
     is_refused: Arc<AtomicBool>,
 }
 
 impl LostLog {
     /// Creates the detector for a server whose log ends at `last_index`.
     pub(super) fn new(server: ServerId, last_index: Index) -> LostLog {
-        // A leader has accepted a log that has entries, so a peer that refuses it may be outdated.
-        let refusal = (last_index == Index::ZERO).then(|| Refusal::OtherLog(server).to_string());
-        LostLog { server, refusal, is_refused: Arc::default() }
+        LostLog { server, has_entries: last_index > Index::ZERO, is_refused: Arc::default() }
     }
 
     /// Notes an event. Returns whether it is the first refusal, at which the server must stop.
     pub(super) fn note(&self, event: &Event) -> bool {
-        self.refusal.as_deref().is_some_and(|refusal| event.to_string().contains(refusal))
-            && !self.is_refused.swap(true, Ordering::SeqCst)
+        // A leader has accepted a log that has entries, so a peer that refuses it may be outdated.
+        if self.has_entries || RefusalCause::of(event, self.server) != Some(RefusalCause::OtherLog)
+        {
+            return false;
+        }
+        !self.is_refused.swap(true, Ordering::SeqCst)
     }
 
     /// Fails after a refusal, with the error that an initial member gets at its start.

@@ -1,6 +1,6 @@
 //! Tests slices, the two times of a stamp, and refusals.
 
-use crate::request::{Answer, Guard, MAX_REPLY, Step, StepReply};
+use crate::request::{Answer, Guard, MAX_STORE_REPLY, Step, StepReply};
 use crate::store::tests::{expiring, key, store_of};
 use crate::{Command, Expiry, Extension, Query, Reply, Stamp, Store, Thresholds, Transaction};
 
@@ -46,7 +46,7 @@ fn slices_count_keys_across_commands_and_change_no_result() {
     let guarded = Transaction { watched: Vec::new(), steps: increments(1).collect() };
     let commands = [Extension::TrackKeys.at(0), guarded.into_write(watched).at(0)];
     assert_eq!(apply_in_slices(&commands), (3, 1));
-    let too_large = Step::Answered(vec![0; MAX_REPLY].into());
+    let too_large = Step::Answered(vec![0; MAX_STORE_REPLY].into());
     assert_eq!(apply_in_slices(&[exec(increments(25).chain([too_large]))]), (2, 0));
 }
 

@@ -3,11 +3,11 @@
 use crate::application::Counter;
 use crate::{block_on, configs, id};
 use quorate_core::Addresses;
-use quorate_peers::forwarding::{CALL_VERSION, PeerLinks, Sessions};
+use quorate_peers::forwarding::{PeerLinks, Sessions};
 use quorate_peers::mesh::MeshThread;
 use quorate_replica::membership::{self, Settings};
 use quorate_replica::{Config, HandleError, LinkedServer, Operation, Parts, Replica, connect};
-use quorate_runtime::SystemClock;
+use quorate_runtime::{SystemClock, versions};
 use quorate_wal::{Owner, RealFiles, Wal};
 use std::net::TcpListener;
 use std::thread;
@@ -22,7 +22,7 @@ fn open_older(config: &Config) -> LinkedServer<Counter> {
     let addresses = Addresses { peers: listen.clone(), ..Addresses::default() };
     let settings = Settings { cluster, id: *id, addresses, peers, incarnation: 1 };
     let mut me = settings.identity(&recovered).expect("consistent");
-    me.version = CALL_VERSION - 1;
+    me.version = versions::CALLS - 1;
     let (network, listener) =
         (quorate_peers::Config::new(me, peers.clone()), TcpListener::bind(listen));
     let mut mesh = MeshThread::announcing(network, false, listener.expect("free")).expect("valid");
@@ -37,7 +37,7 @@ fn open_older(config: &Config) -> LinkedServer<Counter> {
         recorder: None,
     };
     let mut runtime = quorate_runtime::Config::new(*id, founders);
-    runtime.version = CALL_VERSION - 1;
+    runtime.version = versions::CALLS - 1;
     LinkedServer::start(runtime, parts, None).expect("it starts")
 }
 

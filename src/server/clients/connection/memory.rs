@@ -11,10 +11,10 @@ use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
 use quorate_kv::resp::{Request, Value};
 use quorate_kv::{ClientRequest, ConnectionState, Parsed, Reply};
-use quorate_peers::forwarding::{ALLOWANCE_VERSION, RequestResult, SessionReply, USUAL_ALLOWANCE};
+use quorate_peers::forwarding::{RouteResult, SessionReply, USUAL_ALLOWANCE};
 use quorate_peers::socket::Stream;
 use quorate_peers::weigh;
-use quorate_runtime::{Charge, SMALL_REQUEST, Share};
+use quorate_runtime::{Charge, SMALL_REQUEST, Share, versions};
 use std::io;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
@@ -127,7 +127,7 @@ impl Holdings {
     /// Notes that a result is encoded, and how many remain.
     pub(super) fn on_encoded(
         &mut self,
-        result: &RequestResult<SessionReply<Reply>>,
+        result: &RouteResult<SessionReply<Reply>>,
         remaining: usize,
     ) {
         // Short results are not worth weighing again.
@@ -141,7 +141,7 @@ impl Holdings {
     /// Replaces the allowance by the results of the batch. One that pauses keeps its requests.
     pub(super) fn on_results(
         &mut self,
-        results: &[RequestResult<SessionReply<Reply>>],
+        results: &[RouteResult<SessionReply<Reply>>],
         pauses: bool,
     ) {
         self.results = results.iter().flatten().map(weigh).sum();
@@ -296,7 +296,7 @@ impl<S: Stream> Connection<S> {
     pub(super) fn is_batch_full(&self, context: &LoopContext) -> bool {
         self.memory.batch.allowance >= USUAL_ALLOWANCE
             || self.batch.reads() >= READS_WITHOUT_ALLOWANCE
-                && context.registry.server.links.cluster_version() < ALLOWANCE_VERSION
+                && context.registry.server.links.cluster_version() < versions::ALLOWANCES
     }
 
     /// Gives the turn back between two batches, once it has served one. Returns `false` until the

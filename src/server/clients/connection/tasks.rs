@@ -12,7 +12,7 @@ use crate::operator::PendingCommand;
 use crate::scripts::{Call, ScriptStep, Times};
 use quorate_kv::resp::{self, Protocol, Value};
 use quorate_kv::{MemberCommand, Query, Reply, Task, Watched};
-use quorate_peers::forwarding::{RequestResult, SessionCommand, SessionReply};
+use quorate_peers::forwarding::{RouteResult, SessionCommand, SessionReply};
 use quorate_peers::socket::{Next, Stream};
 use std::io;
 use std::sync::atomic::Ordering;
@@ -28,7 +28,7 @@ pub(super) struct RunningTask {
     /// The time from which the request timeout of its next batch counts.
     begun: Instant,
     /// The results of its last batch.
-    results: Vec<RequestResult<SessionReply<Reply>>>,
+    results: Vec<RouteResult<SessionReply<Reply>>>,
 }
 
 enum Kind {
@@ -45,7 +45,7 @@ struct Wait {
 }
 
 impl RunningTask {
-    pub(super) fn add_results(&mut self, results: Vec<RequestResult<SessionReply<Reply>>>) {
+    pub(super) fn add_results(&mut self, results: Vec<RouteResult<SessionReply<Reply>>>) {
         self.results.extend(results);
     }
 
@@ -65,7 +65,7 @@ impl RunningTask {
     }
 
     fn replies(&self) -> Vec<Reply> {
-        let reply = |result: &RequestResult<_>| {
+        let reply = |result: &RouteResult<_>| {
             if let Ok(SessionReply::Reply(reply)) = result {
                 Some(Reply::clone(reply))
             } else {
@@ -159,6 +159,10 @@ impl<S: Stream> Connection<S> {
                 self.answer_task(&reply, context);
                 0
             }
+            ScriptStep::Refused(error) => {
+                self.refuse_task(error, context);
+                0
+            }
             ScriptStep::Read(queries) => self.add_reads(queries),
             ScriptStep::Write(command) => {
                 let size = command.size();
@@ -248,13 +252,19 @@ impl<S: Stream> Connection<S> {
         if !self.gives_up(context) {
             return Some(Next::Wait);
         }
-        self.answer_task(&Value::Error(NO_MEMORY.into()), context);
+        self.refuse_task(NO_MEMORY, context);
         None
     }
 
     fn answer_task(&mut self, reply: &Value, context: &mut LoopContext) {
         reply.write(self.protocol, &mut self.socket.out);
-        self.end_task(matches!(reply, Value::Error(why) if why.starts_with("TRYAGAIN ")), context);
+        self.end_task(false, context);
+    }
+
+    /// Ends a task that was not executed.
+    fn refuse_task(&mut self, error: &str, context: &mut LoopContext) {
+        resp::write_error(&mut self.socket.out, error);
+        self.end_task(true, context);
     }
 
     /// Ends the task. If a script was not executed, neither are the commands behind it.

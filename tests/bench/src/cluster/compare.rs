@@ -4,7 +4,9 @@
 //! programs on the machine disturb alike.
 
 use super::failover::{Fault, measure_once};
-use super::load::{Data, Operation, SMALL, Until, fill_pipelined, retry, run, swap_pipelined};
+use super::load::{
+    Data, Operation, SMALL, Until, fill_pipelined, retry, run, run_at, swap_pipelined,
+};
 use super::report::{median, range, title};
 use super::servers::{Options, Servers};
 use super::usage::{MIB, Usage};
@@ -30,10 +32,11 @@ pub(super) const HEADER: &str = concat!(
 type Programs = [PathBuf; 2];
 type Part = (&'static str, fn(&Programs, &Path) -> Result<(), String>);
 
-const PARTS: [Part; 6] = [
+const PARTS: [Part; 7] = [
     ("set", |programs, directory| load(&start(programs, directory)?, Operation::Set, SMALL)),
     ("get", |programs, directory| load(&start(programs, directory)?, Operation::Get, SMALL)),
     ("million", |programs, directory| load(&start(programs, directory)?, Operation::Set, LARGE)),
+    ("follower", follower),
     ("limited", limited),
     ("failover", failover),
     ("memory", memory),
@@ -111,6 +114,21 @@ fn load(clusters: &[Servers; 2], operation: Operation, data: Data) -> Result<(),
         println!("{}", line("  p99: ms", &pairs, |sample| sample.latencies.percentile(99)));
         let name = "  CPU time of the servers for a request: us";
         println!("{}", line(name, &pairs, |sample| sample.server_time().unwrap_or(f64::NAN)));
+    }
+    Ok(())
+}
+
+/// Compares the CPU time of all servers for a `SET` that a follower forwards.
+fn follower(programs: &Programs, directory: &Path) -> Result<(), String> {
+    let clusters = start(programs, directory)?;
+    let until = Until::Time(Duration::from_millis(500));
+    for clients in [64, 1] {
+        let pairs = alternate(31, |side| {
+            clusters.iter().try_for_each(|servers| settle(servers).map(drop))?;
+            retry(|| run_at(&clusters[side], 1, clients, Operation::Set, SMALL, until))
+        })?;
+        let name = format!("{} of a follower: us of CPU", title(Operation::Set, clients));
+        println!("{}", line(&name, &pairs, |sample| sample.server_time().unwrap_or(f64::NAN)));
     }
     Ok(())
 }
