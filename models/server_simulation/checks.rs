@@ -162,6 +162,7 @@ impl World {
         self.check_resources()?;
         self.check_version()?;
         self.check_final_stores()?;
+        self.check_bystanders()?;
         self.check_logs()
     }
 

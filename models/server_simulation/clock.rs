@@ -136,12 +136,19 @@ struct State {
     now: Duration,
     timers: [Option<(u64, Duration)>; Timer::COUNT],
     sink: Option<TimerSink>,
+    /// Decides where the work of a batch is cut, with the mean number of calls between two cuts.
+    cuts: Option<(fastrand::Rng, u64)>,
 }
 
 impl SimulatedClock {
     pub(crate) fn new(now: Duration) -> SimulatedClock {
         let (timers, sink) = Default::default();
-        SimulatedClock(Arc::new(Mutex::new(State { now, timers, sink })))
+        SimulatedClock(Arc::new(Mutex::new(State { now, timers, sink, cuts: None })))
+    }
+
+    /// Lets the time for the work of a batch end at random, after this many calls on average.
+    pub(crate) fn cut_work(&self, random: fastrand::Rng, calls: u64) {
+        self.state().cuts = Some((random, calls));
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -174,6 +181,10 @@ impl Clock for SimulatedClock {
 
     fn now(&self) -> Duration {
         self.state().now
+    }
+
+    fn is_work_over(&self, _: Duration) -> bool {
+        self.state().cuts.as_mut().is_some_and(|(random, calls)| random.u64(..*calls) == 0)
     }
 
     fn set(&mut self, timer: Timer, epoch: u64, after: Duration) {

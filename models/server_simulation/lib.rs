@@ -142,6 +142,7 @@ mod memory;
 mod minimise;
 mod network;
 mod operator;
+mod overload;
 mod plan;
 mod process;
 mod quota;

@@ -89,7 +89,7 @@ impl Machine {
                 speed: Speed(drift),
                 system_clock: SystemClock { offset, wrong: (0, 0), slew: Slew::default() },
                 instants,
-                owners: [(); 2].map(|()| network.wires().add_owner()),
+                owners: std::array::from_fn(|_| network.wires().add_owner()),
                 sync: plan.sync,
                 lateness: plan.lateness,
             },

@@ -17,6 +17,9 @@ use quorate_runtime::{Budget, Limits};
 use quorate_server::ClientSettings;
 use std::fmt;
 
+/// The greatest number of threads for clients in a server.
+pub(crate) const MAX_CLIENT_THREADS: usize = 3;
+
 /// The mean size of the commands of one request, in bytes.
 const REQUEST_BYTES: f64 = 20.0;
 
@@ -36,6 +39,12 @@ pub(crate) struct Thresholds {
     pub(crate) forgets_removals: bool,
     /// Whether the transactions of the workload take several slices.
     pub(crate) has_short_slices: bool,
+    /// The mean number of calls of the state machine after which a batch runs out of time.
+    pub(crate) calls_in_a_batch: Option<u64>,
+    /// The number of threads for clients besides the first.
+    pub(crate) further_client_threads: usize,
+    /// Whether a queue is so short that a burst of one client makes it refuse others.
+    pub(crate) has_short_queues: bool,
     /// The lowest quota of a server, in bytes.
     pub(crate) quota: Option<u64>,
     /// The shares of the memory of each server.
@@ -97,6 +106,7 @@ impl Thresholds {
             thresholds.choose_others(plan, &mut chooser);
             thresholds.choose_store(plan, &mut chooser);
             thresholds.choose_budget(plan, &mut chooser);
+            thresholds.choose_threads(&mut chooser);
             thresholds.chosen = chooser.chosen;
         }
         thresholds
@@ -120,6 +130,7 @@ impl Thresholds {
         let Thresholds { limits, parameters, .. } = self;
         // Each client has one batch of requests under way, usually of one request.
         let clients = plan.clients.max(1) as f64;
+        let chosen_before = chooser.chosen.len();
         let mut lower = |name, size: &mut usize| {
             *size = chooser.size(name, clients / 2.0 + 2.0, 2.0 * clients + 3.0).unwrap_or(*size);
         };
@@ -134,6 +145,7 @@ impl Thresholds {
         if plan.lasting_sync < 10 * MILLISECOND {
             lower("pending writes", &mut limits.pending_writes);
         }
+        self.has_short_queues = chooser.chosen.len() > chosen_before;
         if let Some(batch) = chooser.choose("entries in a batch", 3, 1.0, 32.0 * clients) {
             // A follower catches up only if it gets entries faster than clients add them.
             parameters.batch = batch as usize;
@@ -142,6 +154,7 @@ impl Thresholds {
         self.pipeline = chooser.size("pipeline", 1.0, 5.0);
         self.max_output = chooser.size("unread bytes", 10.0, 100e3);
         self.max_unsent = chooser.size("unsent bytes", 1e3 * clients, 50e3 * clients);
+        self.has_short_queues |= self.max_unsent.is_some();
     }
 
     fn choose_others(&mut self, plan: &Plan, chooser: &mut Chooser) {
@@ -182,11 +195,18 @@ impl Thresholds {
             |name, least, most| chooser.choose(name, 1, least, most).unwrap_or_default();
         self.budget = Some(Budget {
             store: 0,
+            unassigned: 0,
             log,
             unapplied: log / 4,
             requests: share("request memory", 4e3 * seconds, 16e3 * clients * seconds),
             kept_replies: share("reply memory", 300.0 * clients, 30e3 * clients),
         });
+    }
+
+    fn choose_threads(&mut self, chooser: &mut Chooser) {
+        self.calls_in_a_batch = chooser.choose("calls in a batch", 3, 1.0, 8.0);
+        let threads = chooser.choose("client threads", 2, 2.0, MAX_CLIENT_THREADS as f64 + 0.99);
+        self.further_client_threads = threads.map_or(0, |threads| threads as usize - 1);
     }
 
     /// Returns the quota of a server. Neighbours have different ones, and every fourth has none.
@@ -245,7 +265,7 @@ mod tests {
             let Thresholds { chosen, .. } = Thresholds::new(&Plan::new(seed, &Choices::default()));
             chosen.iter().for_each(|(name, _)| *runs.entry(name).or_default() += 1);
         }
-        assert_eq!(runs.len(), 24, "{runs:?}");
+        assert_eq!(runs.len(), 26, "{runs:?}");
         assert!(runs.values().all(|runs| (2..30).contains(runs)), "{runs:?}");
     }
 }

@@ -79,6 +79,8 @@ pub(crate) const QUOTA_HOLDS: &str = "QuotaHolds";
 pub(crate) const NEW_FORMATS_WAIT: &str = "NewFormatsWait";
 /// The commands of a pipeline take effect in their order, and at most once.
 pub(crate) const PIPELINES_KEEP_THEIR_ORDER: &str = "PipelinesKeepTheirOrder";
+/// Small requests succeed beside slow and large ones.
+pub(crate) const BYSTANDERS_ARE_SERVED: &str = "BystandersAreServed";
 
 /// The names of all checks, with a sentence about each.
 pub const ALL_CHECKS: &[(&str, &str)] = &[
@@ -110,6 +112,7 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (QUOTA_HOLDS, "a quota bounds the store, and refuses only growth, without an effect"),
     (NEW_FORMATS_WAIT, "no entry or snapshot needs a later version than the cluster has"),
     (PIPELINES_KEEP_THEIR_ORDER, "the commands of a pipeline take effect in order, and once"),
+    (BYSTANDERS_ARE_SERVED, "small requests succeed while slow and large ones fill the memory"),
 ];
 
 /// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.

@@ -211,3 +211,12 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps refusing clients at its connection limit.'
           description: Look for a client that leaks connections, or raise --max-clients.
+
+      # A failover causes a few such errors, which leave the range before the alert fires.
+      - alert: QuorateRequestsRefused
+        expr: increase(quorate_error_replies_total{prefix="TRYAGAIN"}[3m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} keeps answering requests with TRYAGAIN.'
+          description: The text of the error names the cause. If it is memory, look for slow clients with large values, or raise the memory limit.

@@ -18,6 +18,7 @@ use crate::pem;
 use crate::tls_stream::MaybeTlsStream;
 use mio::net::TcpStream;
 use quorate_core::ServerId;
+use quorate_runtime::sync::RwLock;
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::ring::kx_group::{SECP256R1, X25519};
 use rustls::crypto::{CryptoProvider, ring};
@@ -31,7 +32,7 @@ use rustls::{
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The name in the certificates of all servers.
@@ -137,7 +138,7 @@ impl Certificates {
         let identity = Identity::parse(&files).map_err(|(file, why)| at(file, why))?;
         identity.check(name, UnixTime::now()).map_err(|why| at(1, why))?;
         let loaded = identity.configure(files).map_err(|error| at(2, pem::invalid_key(error)))?;
-        *self.loaded.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(loaded));
+        *self.loaded.write() = Some(Arc::new(loaded));
         Ok(true)
     }
 
@@ -210,7 +211,7 @@ impl Certificates {
     }
 
     fn loaded(&self) -> Option<Arc<Loaded>> {
-        self.loaded.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.loaded.read().clone()
     }
 }
 

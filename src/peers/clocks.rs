@@ -28,6 +28,7 @@ mod tests;
 
 use crate::compat::clocks::AnnouncedClocks;
 use quorate_core::{Configuration, ServerId};
+use quorate_runtime::sync::OnceLock;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -81,7 +82,7 @@ impl ClockReading {
 #[cfg(target_os = "linux")]
 fn slew_at(monotonic: Instant) -> i64 {
     use rustix::time::{ClockId, clock_gettime};
-    static ORIGIN: std::sync::OnceLock<Instant> = std::sync::OnceLock::new();
+    static ORIGIN: OnceLock<Instant> = OnceLock::new();
     let raw = Duration::try_from(clock_gettime(ClockId::MonotonicRaw)).unwrap_or_default();
     // Another thread may have set the origin after this one has read its clock.
     let origin = *ORIGIN.get_or_init(|| monotonic);

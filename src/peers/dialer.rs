@@ -24,7 +24,6 @@ use quorate_core::ServerId;
 use quorate_runtime::{Origin, versions};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// The delay before the next attempt of a server that was removed from the cluster.
@@ -379,7 +378,7 @@ impl Dialer {
         }
         output.open();
         context.local.clock_exchange.ask_now();
-        peer.counters.is_connected.store(true, Ordering::Relaxed);
+        peer.counters.is_connected.set(true);
         context.events.push(Event::Dialed { peer: peer.id, incarnation });
         Ok(())
     }
@@ -457,7 +456,7 @@ impl Dialer {
         }
         match (self.phase, why) {
             (Phase::Open { since, .. }, why) => {
-                peer.counters.is_connected.store(false, Ordering::Relaxed);
+                peer.counters.is_connected.set(false);
                 context.events.push(Event::Lost { peer: peer.id, why: why.unwrap_or_default() });
                 let has_lasted = context.now - since > context.peers.config.timings.max_backoff;
                 if has_lasted && !context.local.is_removed() {

@@ -29,12 +29,12 @@ use mio::Poll;
 use mio::net::TcpStream;
 use quorate_core::{Envelope, ServerId, Stage};
 use quorate_runtime::mailbox::Mailbox;
+use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{ClusterStatus, SnapshotSource};
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 /// The longest sleep during the bootstrap, which bounds how long cancelling it takes.

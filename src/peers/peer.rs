@@ -6,9 +6,8 @@ use crate::handshake::Identity;
 use crate::network::PeerStatus;
 use crate::output::Output;
 use quorate_core::ServerId;
+use quorate_runtime::sync::{Flag, Gauge, Guard, Mutex};
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// The time limits of connections between servers.
@@ -123,19 +122,19 @@ pub(crate) struct Peer<S> {
 
 #[derive(Default)]
 pub(crate) struct Counters {
-    pub(crate) is_connected: AtomicBool,
+    pub(crate) is_connected: Flag,
     /// Whether a long frame from the peer has begun to arrive.
-    pub(crate) is_receiving: AtomicBool,
-    pub(crate) sent: AtomicU64,
-    pub(crate) dropped: AtomicU64,
-    pub(crate) lost: AtomicU64,
-    pub(crate) received: AtomicU64,
-    pub(crate) writes: AtomicU64,
+    pub(crate) is_receiving: Flag,
+    pub(crate) sent: Gauge,
+    pub(crate) dropped: Gauge,
+    pub(crate) lost: Gauge,
+    pub(crate) received: Gauge,
+    pub(crate) writes: Gauge,
 }
 
 /// Adds to a metric.
-pub(crate) fn count(counter: &AtomicU64, more: usize) {
-    counter.fetch_add(more as u64, Ordering::Relaxed);
+pub(crate) fn count(counter: &Gauge, more: usize) {
+    counter.add(more as u64);
 }
 
 impl<S> Peer<S> {
@@ -145,8 +144,8 @@ impl<S> Peer<S> {
     }
 
     /// No code panics or takes another lock while it holds this one.
-    pub(crate) fn addresses(&self) -> MutexGuard<'_, AddressBook> {
-        self.addresses.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn addresses(&self) -> Guard<'_, AddressBook> {
+        self.addresses.lock()
     }
 
     /// Returns the addresses that the peer announces, while this server is connected to it.
@@ -171,16 +170,16 @@ impl<S> Peer<S> {
     }
 
     /// No code panics while it holds the lock.
-    pub(crate) fn output(&self) -> MutexGuard<'_, Output<S>> {
-        self.output.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn output(&self) -> Guard<'_, Output<S>> {
+        self.output.lock()
     }
 
     pub(crate) fn is_connected(&self) -> bool {
-        self.counters.is_connected.load(Ordering::Relaxed)
+        self.counters.is_connected.get()
     }
 
     pub(crate) fn status(&self) -> PeerStatus {
-        let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let read = |counter: &Gauge| counter.get();
         let book = self.addresses();
         let answered = book.answered.as_ref().map(|answer| answer.address.clone());
         let address = answered.or_else(|| book.candidates().into_iter().next());

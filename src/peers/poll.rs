@@ -6,6 +6,7 @@ use mio::event::Event;
 use mio::net::{TcpListener, TcpStream};
 use mio::{Events, Interest, Poll, Token, Waker};
 use quorate_runtime::mailbox::{Content, Mailbox};
+use quorate_runtime::sync::thread;
 use socket2::{SockRef, TcpKeepalive};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -80,7 +81,7 @@ impl PollEvents {
             self.events.clear();
             // An unexpected error must not turn this into a busy loop.
             if error.kind() != ErrorKind::Interrupted {
-                std::thread::sleep(PAUSE);
+                thread::sleep(PAUSE);
             }
         }
     }

@@ -11,9 +11,9 @@
 use crate::encoding::size_of_encoding;
 use crate::message::{self, Overtaking, PeerMessage};
 use quorate_core::{Round, ServerId, Term};
+use quorate_runtime::sync::Mutex;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 /// The maximum payload of a frame, in bytes. A longer one would be a backlog itself.
 pub(crate) const MAX_FRAME: usize = 32 * 1024;
@@ -26,7 +26,7 @@ pub(crate) const MAX_UNSENT: usize = 1024 * 1024;
 pub(crate) struct ReverseChannels {
     open: Mutex<BTreeMap<ServerId, Weak<ReverseChannel>>>,
     /// Whether the event loop has frames to write.
-    has_frames: AtomicBool,
+    has_frames: Mutex<bool>,
 }
 
 /// The reverse channel to one peer. The accepted connection owns it.
@@ -43,7 +43,7 @@ struct Pending {
 impl ReverseChannels {
     /// Opens the channel to a peer, in place of an earlier one. Dropping the result closes it.
     pub(crate) fn open(&self, peer: ServerId) -> Arc<ReverseChannel> {
-        let (channel, mut open) = (Arc::default(), lock(&self.open));
+        let (channel, mut open) = (Arc::default(), self.open.lock());
         open.retain(|_, known| known.strong_count() > 0);
         open.insert(peer, Arc::downgrade(&channel));
         channel
@@ -52,9 +52,9 @@ impl ReverseChannels {
     /// Offers a packet whose connection has a backlog. Returns whether the channel has taken all of
     /// it. Otherwise, the caller sends it as usual.
     pub(crate) fn offer<P: PeerMessage>(&self, packet: &P) -> bool {
-        let channel = lock(&self.open).get(&packet.receiver()).and_then(Weak::upgrade);
+        let channel = self.open.lock().get(&packet.receiver()).and_then(Weak::upgrade);
         let Some(channel) = channel else { return false };
-        let mut pending = lock(&channel.0);
+        let mut pending = channel.0.lock();
         match packet.overtaking() {
             Overtaking::Whole => self.append(&mut pending, packet),
             Overtaking::Round { term, round, heartbeat } if (term, round) > pending.round => {
@@ -72,31 +72,26 @@ impl ReverseChannels {
         let is_appended = pending.frames.len() < MAX_UNSENT
             && size_of_encoding(packet).is_ok_and(|size| size < MAX_FRAME)
             && message::encode(&mut pending.frames, MAX_FRAME, packet).is_ok();
-        self.has_frames.fetch_or(is_appended, Ordering::SeqCst);
+        *self.has_frames.lock() |= is_appended;
         is_appended
     }
 
     /// Returns whether the event loop has frames to write.
     pub(crate) fn has_frames(&self) -> bool {
-        self.has_frames.load(Ordering::SeqCst)
+        *self.has_frames.lock()
     }
 
     /// Returns whether there are new frames since the last call. The caller takes them afterwards.
     pub(crate) fn take_notice(&self) -> bool {
-        self.has_frames.swap(false, Ordering::SeqCst)
+        std::mem::take(&mut *self.has_frames.lock())
     }
 }
 
 impl ReverseChannel {
     /// Takes the frames that wait for the socket.
     pub(crate) fn take(&self) -> Vec<u8> {
-        std::mem::take(&mut lock(&self.0).frames)
+        std::mem::take(&mut self.0.lock().frames)
     }
-}
-
-/// No code panics while it holds one of these locks.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -12,9 +12,9 @@ use crate::peer::{Config, Peer, count};
 use crate::reverse_channel::ReverseChannels;
 use crate::socket::Stream;
 use quorate_core::ServerId;
+use quorate_runtime::sync::{Guard, Mutex, OnceLock, RwLock};
 use quorate_runtime::{ClusterStatus, SnapshotSource};
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// The peers of a server, shared by its event loop and the sending threads.
@@ -42,8 +42,8 @@ impl<S> Peers<S> {
     }
 
     /// No code panics or takes another lock while it holds this one.
-    pub(crate) fn duplicates(&self) -> MutexGuard<'_, Duplicates> {
-        self.duplicates.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn duplicates(&self) -> Guard<'_, Duplicates> {
+        self.duplicates.lock()
     }
 
     /// Returns whether a peer has refused this process as a duplicate, and no other one admits it.
@@ -56,26 +56,26 @@ impl<S> Peers<S> {
         self.overrides.get_or_init(Overrides::default)
     }
 
-    pub(crate) fn clocks(&self) -> MutexGuard<'_, Clocks> {
-        self.clocks.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn clocks(&self) -> Guard<'_, Clocks> {
+        self.clocks.lock()
     }
 
     /// Returns the current peers. No code panics while it holds the lock.
     pub(crate) fn all(&self) -> Arc<[Arc<Peer<S>>]> {
-        Arc::clone(&self.all.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.all.read())
     }
 
     pub(crate) fn set_all(&self, all: Arc<[Arc<Peer<S>>]>) {
-        *self.all.write().unwrap_or_else(PoisonError::into_inner) = all;
+        *self.all.write() = all;
     }
 
     /// Returns the members of the cluster if they have changed since the last call.
     pub(crate) fn take_new_cluster(&self) -> Option<Arc<ClusterStatus>> {
-        self.new_cluster.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.new_cluster.lock().take()
     }
 
     pub(crate) fn has_new_cluster(&self) -> bool {
-        self.new_cluster.lock().unwrap_or_else(PoisonError::into_inner).is_some()
+        self.new_cluster.lock().is_some()
     }
 
     pub(crate) fn get(&self, id: ServerId) -> Option<Arc<Peer<S>>> {
@@ -96,7 +96,7 @@ impl<S> Peers<S> {
     pub(crate) fn count_received(&self, id: ServerId, packets: usize, is_receiving: bool) {
         if let Some(peer) = self.get(id) {
             count(&peer.counters.received, packets);
-            peer.counters.is_receiving.store(is_receiving, Ordering::Relaxed);
+            peer.counters.is_receiving.set(is_receiving);
         }
     }
 }
@@ -165,7 +165,7 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     /// The event loop acts in its next turn.
     fn follow(&self, cluster: &Arc<ClusterStatus>) {
         self.peers.clocks().follow(cluster.membership.configuration);
-        let mut new_cluster = self.peers.new_cluster.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut new_cluster = self.peers.new_cluster.lock();
         *new_cluster = Some(Arc::clone(cluster));
     }
 
@@ -218,6 +218,6 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
 
     fn is_receiving(&self, peer: ServerId) -> bool {
         let known = self.peers.get(peer);
-        known.is_some_and(|known| known.counters.is_receiving.load(Ordering::Relaxed))
+        known.is_some_and(|known| known.counters.is_receiving.get())
     }
 }

@@ -13,12 +13,12 @@ use quorate_core::{Member, ServerId};
 use quorate_peers::addresses::{Announcement, is_loopback, is_wildcard, with_peer_address};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_peers::introduction::reachable;
+use quorate_runtime::mailbox::StopSignal;
+use quorate_runtime::sync::thread;
 use quorate_runtime::{Client, MemberChange};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
 use std::time::{Duration, Instant};
 
 /// How often the leader compares the addresses.
@@ -29,7 +29,13 @@ const RECHECK: Duration = Duration::from_secs(10);
 
 /// The thread that updates the addresses. It ends when this value is dropped.
 pub(crate) struct AddressKeeper {
-    _stop: mpsc::Sender<()>,
+    stop: Arc<StopSignal>,
+}
+
+impl Drop for AddressKeeper {
+    fn drop(&mut self) {
+        self.stop.close();
+    }
 }
 
 /// The peer address that the log should have for a server.
@@ -46,10 +52,11 @@ impl AddressKeeper {
         client: Client<M>,
         links: Arc<PeerLinks<M>>,
     ) -> io::Result<AddressKeeper> {
-        let (stop, stopped) = mpsc::channel();
+        let stop = Arc::new(StopSignal::new());
+        let stopped = Arc::clone(&stop);
         let run = move || {
             let (mut choices, mut wrong) = (BTreeMap::new(), WrongAddresses::default());
-            while stopped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            while stopped.wait_for(INTERVAL).is_ok() {
                 wrong.update(&client, &links);
                 if let Some(change) = next_change(&client, &links, &mut choices) {
                     // If the leader cannot take the step now, the next comparison repeats it.
@@ -58,7 +65,7 @@ impl AddressKeeper {
             }
         };
         thread::Builder::new().name("addresses".into()).spawn(run)?;
-        Ok(AddressKeeper { _stop: stop })
+        Ok(AddressKeeper { stop })
     }
 }
 

@@ -16,9 +16,9 @@ use quorate_peers::introduction::{self, IntroductionError};
 use quorate_peers::mesh::MeshThread;
 use quorate_peers::network::Event;
 use quorate_runtime::NEWEST_VERSION;
+use quorate_runtime::sync::thread;
 use quorate_wal::{Files, Recovered, Wal, WalError};
 use std::fmt;
-use std::thread;
 use std::time::{Duration, Instant};
 
 /// The pause before a server of the cluster is asked again.

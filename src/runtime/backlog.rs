@@ -5,6 +5,9 @@
 //! are the *backlog*. They stay in the log, and the replies that depend on them stay in the batch.
 //! Queries with many keys take slices too. No entry is applied meanwhile, so they are a backlog as well.
 //!
+//! Many short calls can take as long. So the state machine works for half a heartbeat interval in
+//! each batch, with at least one call, and the rest is a backlog too.
+//!
 //! Disks can be faster than the state machine, so the backlog needs backpressure:
 //!
 //! - A leader with a backlog keeps new requests waiting, and refuses them when they expire.

@@ -56,6 +56,13 @@ pub trait Clock: Send + 'static {
     fn leader_patience(&self) -> Duration {
         Duration::ZERO
     }
+
+    /// Returns whether the state machine has worked until this time, and must let heartbeats pass.
+    /// Work takes no time in a simulation, so its clock decides at random.
+    #[doc(hidden)]
+    fn is_work_over(&self, end: Duration) -> bool {
+        self.now() >= end
+    }
 }
 
 /// The handle by which a clock reports expired timers to a server.

@@ -1,7 +1,7 @@
 //! Counts the memory of every entry, from its append until it is freed.
 
 use crate::machine::StateMachine;
-use crate::sync::counters::{AtomicU64, Ordering};
+use crate::sync::Gauge;
 use quorate_core::{Entry, Index, Log, Payload, Write};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -13,15 +13,15 @@ pub(crate) struct LogMemory {
     /// A running sum, for that index and each later one.
     sums: VecDeque<u64>,
     /// The memory that another thread has yet to free.
-    garbage: Arc<AtomicU64>,
+    garbage: Arc<Gauge>,
 }
 
 /// Counts memory that has left the log or the state machine, until it is dropped.
-pub(crate) struct Garbage(Arc<AtomicU64>, u64);
+pub(crate) struct Garbage(Arc<Gauge>, u64);
 
 impl Drop for Garbage {
     fn drop(&mut self) {
-        self.0.fetch_sub(self.1, Ordering::Relaxed);
+        self.0.subtract(self.1);
     }
 }
 
@@ -71,12 +71,12 @@ impl LogMemory {
 
     /// Counts bytes as used until the result is dropped.
     pub(crate) fn garbage(&self, bytes: u64) -> Garbage {
-        self.garbage.fetch_add(bytes, Ordering::Relaxed);
+        self.garbage.add(bytes);
         Garbage(Arc::clone(&self.garbage), bytes)
     }
 
     pub(crate) fn has_garbage(&self) -> bool {
-        self.garbage.load(Ordering::Relaxed) > 0
+        self.garbage.get() > 0
     }
 
     /// Returns the memory of the entries after one index, up to another.
@@ -98,7 +98,7 @@ impl LogMemory {
 
     /// Returns the memory of all entries, and of the garbage.
     pub(crate) fn used(&self) -> u64 {
-        self.after(self.first) + self.garbage.load(Ordering::Relaxed)
+        self.after(self.first) + self.garbage.get()
     }
 
     fn place(&self, index: Index) -> usize {

@@ -15,10 +15,14 @@
 //! **Running the owner's work on the calling thread.** A wake-up often takes longer than the work
 //! that follows it. [`push_or_run`](Mailbox::push_or_run) therefore lets the caller do this work if
 //! the owner sleeps in [`wait`](Mailbox::wait). At most one thread works at a time.
+//!
+//! Loom test: `primitives::a_timed_wait_ends_with_a_push_and_with_the_end`, and the
+//! modules `mailbox` and `waker`.
 
 use crate::sync::{Condvar, Guard, Mutex};
 use std::fmt;
 use std::mem;
+use std::time::Duration;
 
 /// The content of a mailbox.
 pub trait Content: Default {
@@ -29,6 +33,15 @@ pub trait Content: Default {
 impl<T> Content for Vec<T> {
     fn is_empty(&self) -> bool {
         Vec::is_empty(self)
+    }
+}
+
+/// A mailbox without messages. Its owner pauses in [`Mailbox::wait_for`] until it is closed.
+pub type StopSignal = Mailbox<()>;
+
+impl Content for () {
+    fn is_empty(&self) -> bool {
+        true
     }
 }
 
@@ -175,6 +188,24 @@ impl<C: Content> Mailbox<C> {
         self.wait_locked().map(|_| ())
     }
 
+    /// Waits like [`wait`](Mailbox::wait), but at most for `limit`. No thread may replace an owner
+    /// that waits here, because the owner wakes up by itself.
+    ///
+    /// # Errors
+    /// If the mailbox is closed and empty.
+    pub fn wait_for(&self, limit: Duration) -> Result<(), Closed> {
+        let mut inner = self.inner.lock();
+        if inner.content.is_empty() && !inner.is_closed {
+            inner.owner = Owner::Asleep;
+            inner.is_waiting = true;
+            inner =
+                self.pushed.wait_timeout_while(inner, limit, |inner| inner.owner == Owner::Asleep);
+            inner.is_waiting = false;
+            inner.owner = Owner::Awake;
+        }
+        if inner.content.is_empty() && inner.is_closed { Err(Closed) } else { Ok(()) }
+    }
+
     fn wait_locked(&self) -> Result<Locked<'_, C>, Closed> {
         let mut inner = self.inner.lock();
         if inner.content.is_empty() && !inner.is_closed {
@@ -235,7 +266,18 @@ impl<C: Content> Mailbox<C> {
 
     /// Closes the mailbox for pushes, and wakes the owner. The owner can still take the content.
     pub fn close(&self) {
+        self.close_locked(self.inner.lock());
+    }
+
+    /// Closes the mailbox, and returns its last content. Each push is either in there or refused.
+    pub fn close_and_take(&self) -> C {
         let mut inner = self.inner.lock();
+        let content = mem::take(&mut inner.content);
+        self.close_locked(inner);
+        content
+    }
+
+    fn close_locked(&self, mut inner: Locked<'_, C>) {
         inner.is_closed = true;
         // A thread that replaces the owner wakes it in `finish_run`.
         if inner.owner == Owner::Asleep {

@@ -1,4 +1,6 @@
 //! The status that a server publishes to other threads.
+//!
+//! Loom test: `primitives::a_task_that_watches_the_status_learns_of_the_end`.
 
 use crate::cause::{Cause, Stop};
 use crate::cluster_status::ClusterStatus;

@@ -1,25 +1,32 @@
 //! Threads and locks, from the standard library or, in concurrency tests, from loom.
 //!
 //! With `--cfg quorate_loom`, tests run on loom's threads, which explore the interleavings of lock
-//! operations \[NorrisDemsky13\]. Loom checks only its own types, so the runtime takes all threads
-//! and locks from this module.
+//! operations \[NorrisDemsky13\]. Loom checks only its own types, so all crates of a server take
+//! their threads and locks from this module.
+//!
+//! **The rule: a thread waits for another one only in four primitives, which loom checks.** They are
+//! the [`Mailbox`](crate::mailbox::Mailbox), the [`ReplySlot`](crate::ReplySlot), the watch of the
+//! status, and the [`Share`](crate::Share). All other shared state is plain data under a lock, or a
+//! [`Gauge`].
 //!
 //! Under loom, no wait times out. Correctness must not depend on a timeout anyway.
 
 #[cfg(quorate_loom)]
-use loom::{sync as primitives, thread};
+use loom::{sync as primitives, thread as explored};
 use std::any::Any;
 use std::io;
 use std::sync::PoisonError;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 #[cfg(not(quorate_loom))]
-use std::{sync as primitives, thread};
+use std::{sync as primitives, thread as explored};
 
-/// The counters and the settings of the memory budget. No thread waits for their change, and nothing
-/// else is ordered by them, so loom need not explore them.
-pub(crate) mod counters {
-    pub(crate) use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-    pub(crate) use std::sync::{PoisonError, RwLock};
+pub use std::sync::{LazyLock, OnceLock};
+
+/// The threads that work with real sockets, files or time, which loom cannot run. This leaves out
+/// `park`, which would be another way to wait.
+pub mod thread {
+    pub use std::thread::{Builder, JoinHandle, available_parallelism, sleep};
 }
 
 /// The nice value of a background thread, from 0 to 19. On a busy CPU, such a thread gets about a
@@ -46,6 +53,126 @@ impl<T> Mutex<T> {
     /// Waits for the lock and takes it.
     pub fn lock(&self) -> Guard<'_, T> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes the lock if it is free.
+    pub fn try_lock(&self) -> Option<Guard<'_, T>> {
+        self.0.try_lock().ok()
+    }
+}
+
+impl<T: Default> Default for Mutex<T> {
+    fn default() -> Mutex<T> {
+        Mutex::new(T::default())
+    }
+}
+
+/// Shared access to the value of an [`RwLock`].
+pub type ReadGuard<'a, T> = primitives::RwLockReadGuard<'a, T>;
+
+/// A lock for many readers or one writer. Like a [`Mutex`], it stays usable after a panic.
+#[derive(Debug)]
+pub struct RwLock<T>(primitives::RwLock<T>);
+
+impl<T> RwLock<T> {
+    /// Creates an unlocked lock.
+    pub fn new(value: T) -> RwLock<T> {
+        RwLock(primitives::RwLock::new(value))
+    }
+
+    /// Waits until no thread writes.
+    pub fn read(&self) -> ReadGuard<'_, T> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reads unless a thread writes.
+    pub fn try_read(&self) -> Option<ReadGuard<'_, T>> {
+        self.0.try_read().ok()
+    }
+
+    /// Waits until no other thread reads or writes.
+    pub fn write(&self) -> primitives::RwLockWriteGuard<'_, T> {
+        self.0.write().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<T: Default> Default for RwLock<T> {
+    fn default() -> RwLock<T> {
+        RwLock::new(T::default())
+    }
+}
+
+/// A counter or a setting, whose readers tolerate an outdated value.
+///
+/// No thread waits for its change, and it orders nothing else, so loom need not explore it. No
+/// change returns the old value, so threads cannot build a protocol on it.
+#[derive(Default, Debug)]
+pub struct Gauge(AtomicU64);
+
+impl Gauge {
+    /// Creates a gauge.
+    pub const fn new(value: u64) -> Gauge {
+        Gauge(AtomicU64::new(value))
+    }
+
+    /// Returns a recent value.
+    #[inline]
+    pub fn get(&self) -> u64 {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    /// Replaces the value.
+    #[inline]
+    pub fn set(&self, value: u64) {
+        self.0.store(value, Ordering::Relaxed);
+    }
+
+    /// Increases the value.
+    #[inline]
+    pub fn add(&self, amount: u64) {
+        self.0.fetch_add(amount, Ordering::Relaxed);
+    }
+
+    /// Decreases the value.
+    #[inline]
+    pub fn subtract(&self, amount: u64) {
+        self.0.fetch_sub(amount, Ordering::Relaxed);
+    }
+}
+
+/// A [`Gauge`] for a value with several fields.
+#[derive(Debug)]
+pub(crate) struct Setting<T>(std::sync::RwLock<T>);
+
+impl<T: Copy> Setting<T> {
+    pub(crate) fn new(value: T) -> Setting<T> {
+        Setting(std::sync::RwLock::new(value))
+    }
+
+    pub(crate) fn get(&self) -> T {
+        *self.0.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn set(&self, value: T) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = value;
+    }
+}
+
+/// A [`Gauge`] that is true or false. It begins as false.
+#[derive(Default, Debug)]
+pub struct Flag(AtomicBool);
+
+impl Flag {
+    /// Returns a recent value.
+    #[inline]
+    pub fn get(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+
+    /// Replaces the value.
+    #[inline]
+    pub fn set(&self, value: bool) {
+        self.0.store(value, Ordering::Relaxed);
     }
 }
 
@@ -117,7 +244,7 @@ impl Default for Condvar {
 
 /// A running thread.
 #[derive(Debug)]
-pub struct Thread(thread::JoinHandle<()>);
+pub struct Thread(explored::JoinHandle<()>);
 
 impl Thread {
     /// Waits for the end of the thread. Returns whether it ended without a panic.
@@ -139,7 +266,7 @@ impl Thread {
 /// # Errors
 /// If the system cannot start another thread.
 pub fn spawn(name: String, body: impl FnOnce() + Send + 'static) -> io::Result<Thread> {
-    thread::Builder::new().name(name).spawn(body).map(Thread)
+    explored::Builder::new().name(name).spawn(body).map(Thread)
 }
 
 /// Lowers the priority of the current thread, so that its work barely delays requests.

@@ -5,7 +5,8 @@
 //! thread wakes by itself. Otherwise the thread finds the new setting at its next wake-up.
 
 use crate::clock::{Clock, Timer, TimerSink};
-use crate::sync::{self, Condvar, Mutex, Thread};
+use crate::mailbox::Mailbox;
+use crate::sync::{self, Mutex, Thread};
 use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -22,7 +23,8 @@ pub struct SystemClock {
 #[derive(Debug)]
 struct Timers {
     schedule: Mutex<Schedule>,
-    changed: Condvar,
+    /// Wakes the thread for an earlier timer. Closing it ends the thread.
+    changed: Mailbox<Vec<()>>,
 }
 
 #[derive(Debug, Default)]
@@ -31,14 +33,13 @@ struct Schedule {
     due: [Option<(Duration, u64)>; Timer::COUNT],
     /// When the thread wakes by itself, if it does.
     wakes_at: Option<Duration>,
-    is_stopped: bool,
 }
 
 impl SystemClock {
     /// Creates a clock without running timers.
     pub fn new() -> SystemClock {
         let schedule = Mutex::new(Schedule::default());
-        let timers = Arc::new(Timers { schedule, changed: Condvar::new() });
+        let timers = Arc::new(Timers { schedule, changed: Mailbox::new() });
         SystemClock {
             origin: Instant::now(),
             timers,
@@ -84,13 +85,13 @@ impl Clock for SystemClock {
         let must_wake = schedule.wakes_at.is_none_or(|wakes_at| due < wakes_at);
         drop(schedule);
         if must_wake {
-            self.timers.changed.notify_one();
+            // A stopped clock fires no timers.
+            let _ = self.timers.changed.push(|wakes| wakes.push(()));
         }
     }
 
     fn stop(&mut self) {
-        self.timers.schedule.lock().is_stopped = true;
-        self.timers.changed.notify_one();
+        self.timers.changed.close();
         if let Some(thread) = self.thread.take() {
             thread.join();
         }
@@ -100,24 +101,29 @@ impl Clock for SystemClock {
 impl Timers {
     /// Fires each timer when it is due, until the clock is stopped.
     fn run(&self, origin: Instant, sink: &TimerSink) {
-        let mut schedule = self.schedule.lock();
-        while !schedule.is_stopped {
-            let now = origin.elapsed();
-            for timer in Timer::ALL {
-                let due = &mut schedule.due[timer as usize];
-                if let Some((_, epoch)) = due.take_if(|(at, _)| *at <= now) {
-                    // The sink only locks the mailbox, and no thread sets a timer under that lock.
-                    sink.fire(timer, epoch);
-                }
-            }
-            let next = schedule.due.iter().flatten().map(|(at, _)| *at).min();
-            schedule.wakes_at = next;
-            schedule = match next {
-                Some(at) => {
-                    self.changed.wait_timeout(schedule, at.saturating_sub(origin.elapsed()))
-                }
-                None => self.changed.wait(schedule),
+        loop {
+            self.changed.take_now(&mut Vec::new());
+            let woken = match self.fire_due(origin.elapsed(), sink) {
+                Some(next) => self.changed.wait_for(next.saturating_sub(origin.elapsed())),
+                None => self.changed.wait(),
             };
+            if woken.is_err() {
+                return;
+            }
         }
+    }
+
+    /// Fires the timers that are due. Returns the time of the next one.
+    fn fire_due(&self, now: Duration, sink: &TimerSink) -> Option<Duration> {
+        let mut schedule = self.schedule.lock();
+        for timer in Timer::ALL {
+            let due = &mut schedule.due[timer as usize];
+            if let Some((_, epoch)) = due.take_if(|(at, _)| *at <= now) {
+                // The sink only locks the mailbox, and no thread sets a timer under that lock.
+                sink.fire(timer, epoch);
+            }
+        }
+        schedule.wakes_at = schedule.due.iter().flatten().map(|(at, _)| *at).min();
+        schedule.wakes_at
     }
 }

@@ -77,6 +77,7 @@ impl<C> WaitingWrites<C> {
         proposer: &mut dyn Proposer<M>,
         applier: &mut Applier<M>,
         mut room: Room,
+        must_pause: impl Fn() -> bool,
     ) -> Vec<Proposal<C>> {
         let mut prepared = Vec::with_capacity(self.queue.len().min(room.entries as usize));
         while let Some((first, _)) = self.queue.front_mut().filter(|_| !room.is_full()) {
@@ -107,6 +108,10 @@ impl<C> WaitingWrites<C> {
             prepared.extend(self.queue.pop_front_if(|_| is_ready).map(|(proposal, _)| proposal));
             self.is_first_reserved &= !is_ready;
             room.entries -= (prepared.len() - before) as u64;
+            if is_ready && !self.is_empty() && must_pause() {
+                self.has_yielded = true;
+                break;
+            }
         }
         prepared
     }

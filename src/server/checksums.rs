@@ -7,8 +7,8 @@
 use crc32c::Crc32cWriter;
 use quorate_core::Index;
 use quorate_kv::Store;
+use quorate_runtime::sync::Mutex;
 use std::io::{self, BufWriter, Write};
-use std::sync::{Mutex, PoisonError};
 
 /// Returns the checksum of a store, if a snapshot is due in this state.
 pub(crate) fn due_checksum(store: &Store) -> io::Result<Option<u32>> {
@@ -28,14 +28,14 @@ pub(crate) struct Checksums(Mutex<Vec<(Index, u32)>>);
 impl Checksums {
     /// Notes the checksum of the store after the entry at an index.
     pub(crate) fn note(&self, index: Index, checksum: u32) {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.0.lock();
         last.retain(|(known, _)| *known < index);
         last.insert(0, (index, checksum));
         last.truncate(2);
     }
 
     pub(crate) fn last(&self) -> Vec<(Index, u32)> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 }
 

@@ -6,8 +6,9 @@
 use crate::state_machine::Machine;
 use quorate_peers::forwarding::PeerLinks;
 use quorate_peers::{ClockBounds, ClockReading};
+use quorate_runtime::sync::Mutex;
 use quorate_runtime::versions;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The distance between the bounds above which a leader refuses new deadlines. Delays alone stay
@@ -29,7 +30,7 @@ impl ClusterClock {
     /// Reads the clocks of this server.
     pub(crate) fn own(&self) -> ClockReading {
         let Some(time) = &self.manual else { return ClockReading::now() };
-        *time.lock().unwrap_or_else(PoisonError::into_inner)
+        *time.lock()
     }
 
     /// Returns the bounds at a version of the cluster. Before [`versions::TIME_BOUNDS`], both are one estimate,

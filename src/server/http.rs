@@ -29,11 +29,12 @@ use crate::strangers::{Port, Strangers};
 use crate::users::Users;
 use exchange::Exchange;
 use quorate_peers::certificates::Certificates;
+use quorate_runtime::sync::thread::{self, JoinHandle};
+use quorate_runtime::sync::{Guard, Mutex, OnceLock};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::thread::{self, JoinHandle};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The maximum number of connections.
@@ -190,8 +191,8 @@ impl State {
     }
 
     /// No code panics while it holds the lock.
-    fn lock(&self) -> MutexGuard<'_, Open> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> Guard<'_, Open> {
+        self.open.lock()
     }
 }
 

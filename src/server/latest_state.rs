@@ -5,9 +5,10 @@ use quorate_kv::Query;
 use quorate_peers::forwarding::PacketOf;
 use quorate_peers::network::Connect;
 use quorate_replica::last_session_of_backup;
+use quorate_runtime::sync::OnceLock;
 use quorate_runtime::{Client, StateMachine};
 use std::io::{self, ErrorKind, Write};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 /// The store of a server, and the handle for requests to it.
 pub(crate) struct LatestState {

@@ -5,9 +5,9 @@ use crate::cluster_clock::unix_time;
 use crate::health::Health;
 use crate::strangers::Port;
 use quorate_peers::network::PeerStatus;
+use quorate_runtime::sync::Gauge;
 use quorate_runtime::{Limits, Problem, QueueLengths, Status};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// The state and the metrics of a server at one moment.
@@ -63,7 +63,7 @@ impl Watcher {
     /// Returns the current state and metrics.
     pub fn report(&self) -> Report {
         let (registry, server) = (&self.registry, &self.registry.server);
-        let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let read = |counter: &Gauge| counter.get();
         Report {
             status: server.client.status(),
             queues: server.client.queues(),

@@ -11,17 +11,16 @@ use quorate_core::{Index, ServerId, Successor};
 use quorate_kv::MemberCommand;
 use quorate_kv::resp::Value;
 use quorate_replica::{ChangeError, ChangeProgress, Operation, Operator};
-use quorate_runtime::Error;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread;
+use quorate_runtime::sync::thread;
+use quorate_runtime::{Error, ReplySlot};
+use std::sync::Arc;
 
 /// The maximum number of concurrent commands.
 const MAX_COMMANDS: usize = 8;
 
 /// A command whose reply is pending.
 pub(crate) struct PendingCommand {
-    reply: Arc<Mutex<Option<Value>>>,
+    reply: Arc<ReplySlot<Value>>,
 }
 
 impl PendingCommand {
@@ -36,13 +35,13 @@ impl PendingCommand {
         let Some(running) = Running::begin(registry) else {
             return PendingCommand::refuse("other commands for operators are running");
         };
-        let reply = Arc::new(Mutex::new(None));
+        let reply = Arc::new(ReplySlot::default());
         let slot = Arc::clone(&reply);
         let thread = thread::Builder::new().name("operator".into());
         let spawned = thread.spawn(move || {
             let value = execute(&running.0, &command, if_learner);
             drop(running);
-            *slot.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);
+            slot.put(value);
             wake();
         });
         match spawned {
@@ -54,12 +53,14 @@ impl PendingCommand {
     /// Returns a command that has already been refused. Its connection polls for the reply
     /// immediately.
     fn refuse(why: &str) -> PendingCommand {
-        PendingCommand { reply: Arc::new(Mutex::new(Some(try_again(why)))) }
+        let reply = Arc::new(ReplySlot::default());
+        reply.put(try_again(why));
+        PendingCommand { reply }
     }
 
     /// Takes the reply if it is ready.
     pub(crate) fn take(&self) -> Option<Value> {
-        self.reply.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.reply.take()
     }
 }
 
@@ -68,15 +69,18 @@ struct Running(Arc<ClientRegistry>);
 
 impl Running {
     fn begin(registry: &Arc<ClientRegistry>) -> Option<Running> {
-        let others = registry.counters.operators.fetch_add(1, Ordering::Relaxed);
-        // Dropping the value decrements the count.
-        Some(Running(Arc::clone(registry))).filter(|_| others < MAX_COMMANDS)
+        let mut running = registry.counters.operators.lock();
+        if *running >= MAX_COMMANDS {
+            return None;
+        }
+        *running += 1;
+        Some(Running(Arc::clone(registry)))
     }
 }
 
 impl Drop for Running {
     fn drop(&mut self) {
-        self.0.counters.operators.fetch_sub(1, Ordering::Relaxed);
+        *self.0.counters.operators.lock() -= 1;
     }
 }
 

@@ -19,9 +19,10 @@ use quorate_peers::network::Event;
 use quorate_peers::socket::{Readiness, Sockets};
 use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::simulation::ManualServer;
+use quorate_runtime::sync::Mutex;
 use quorate_runtime::{Budget, Client, Clock, Config, Limits, Parts, Share, StartError, Storage};
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A server whose components run only when the caller drives them. Dropping it simulates a crash.
@@ -29,11 +30,18 @@ pub struct ManualKvServer<S: Storage<Command = LogCommand>, N: Sockets> {
     /// The driver and the log writer.
     pub runtime: ManualServer<Machine, S>,
     registry: Arc<ClientRegistry>,
-    clients: EventLoop<N>,
-    inbox: Arc<Mailbox<Messages<N::Stream>>>,
-    messages: Messages<N::Stream>,
+    /// At least one. The released methods serve the first.
+    threads: Vec<ClientThread<N>>,
+    request_timeout: Duration,
     limits: Limits,
     time: ManualTime,
+}
+
+/// What a thread for clients would own.
+struct ClientThread<N: Sockets> {
+    event_loop: EventLoop<N>,
+    inbox: Arc<Mailbox<Messages<N::Stream>>>,
+    messages: Messages<N::Stream>,
 }
 
 impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
@@ -85,8 +93,8 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let server = Server {
             scripts: Scripts::new(true),
             id,
-            client: client.clone(),
-            links: Arc::clone(&links),
+            client,
+            links,
             store,
             clock: cluster,
             stale,
@@ -94,29 +102,48 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
             memory,
         };
         let registry = Arc::new(ClientRegistry::new(server, settings, now));
+        let mut server = ManualKvServer {
+            runtime,
+            registry,
+            threads: Vec::new(),
+            request_timeout: timeout,
+            limits,
+            time,
+        };
+        server.add_client_thread(sockets, now);
+        Ok(server)
+    }
+
+    /// Adds a thread for clients, with its own sockets. New connections take turns among all.
+    #[doc(hidden)]
+    pub fn add_client_thread(&mut self, sockets: N, now: Instant) {
         // No wake-up is needed, because the owner polls for work.
         let inbox = Arc::new(Mailbox::with_waker(|| {}));
         let complete = Arc::clone(&inbox);
-        let router = Router::new(client, links, timeout, move |slot| {
-            let _ = complete.push(|messages: &mut Messages<_>| messages.complete.push(slot));
-        });
-        let (shared, expiry) = (Arc::clone(&registry), Some(ExpiryTimer::new(now)));
-        let clients = EventLoop::new(sockets, router, shared, timeout, now, expiry);
-        let messages = Messages::default();
-        Ok(ManualKvServer { runtime, registry, clients, inbox, messages, limits, time })
+        let Server { client, links, .. } = &self.registry.server;
+        let router =
+            Router::new(client.clone(), Arc::clone(links), self.request_timeout, move |slot| {
+                let _ = complete.push(|messages: &mut Messages<_>| messages.complete.push(slot));
+            });
+
+        let registry = Arc::clone(&self.registry);
+        let expiry = self.threads.is_empty().then(|| ExpiryTimer::new(now));
+        let event_loop =
+            EventLoop::new(sockets, router, registry, self.request_timeout, now, expiry);
+        self.threads.push(ClientThread { event_loop, inbox, messages: Messages::default() });
     }
 
     /// Sets the clocks of the machine for all components. `unix_time` is in milliseconds since
     /// 1970. Without this call, they keep the time at which clients were last served.
     pub fn set_time(&mut self, now: Instant, unix_time: u64) {
-        let mut time = self.time.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut time = self.time.lock();
         (time.monotonic, time.system) = (now, Duration::from_millis(unix_time));
     }
 
     /// Sets the [slew](ClockReading::slew) of these clocks.
     #[doc(hidden)]
     pub fn set_slew(&mut self, slew: i64) {
-        self.time.lock().unwrap_or_else(PoisonError::into_inner).slew = slew;
+        self.time.lock().slew = slew;
     }
 
     /// Sets the quota of the store in bytes. The default is 0, which is none.
@@ -139,17 +166,33 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
 
     /// Accepts the connection of a client.
     pub fn accept(&mut self, stream: N::Stream, address: SocketAddr, now: Instant) {
-        self.messages.connections.extend(self.registry.admit(stream, address, now));
+        let Some(new) = self.registry.admit(stream, address, now) else { return };
+        let thread = &self.threads[new.id as usize % self.threads.len()];
+        let _ = thread.inbox.push(|messages| messages.connections.push(new));
     }
 
     /// Returns whether clients can be served without an event of their sockets.
     pub fn clients_are_ready(&self) -> bool {
-        self.clients.is_ready() || !self.messages.connections.is_empty() || !self.inbox.may_sleep()
+        self.is_thread_ready(0)
+    }
+
+    /// Does the same for one thread, which may not exist.
+    #[doc(hidden)]
+    pub fn is_thread_ready(&self, thread: usize) -> bool {
+        self.threads
+            .get(thread)
+            .is_some_and(|thread| thread.event_loop.is_ready() || !thread.inbox.may_sleep())
     }
 
     /// Returns the time at which clients must be served, if there is no event before.
     pub fn next_deadline(&self) -> Option<Instant> {
-        self.clients.next_deadline()
+        self.deadline_of_thread(0)
+    }
+
+    /// Does the same for one thread, which may not exist.
+    #[doc(hidden)]
+    pub fn deadline_of_thread(&self, thread: usize) -> Option<Instant> {
+        self.threads.get(thread)?.event_loop.next_deadline()
     }
 
     /// Serves the clients with an event. `unix_time` is the clock of the machine in milliseconds
@@ -160,10 +203,20 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         events: impl IntoIterator<Item = (usize, Readiness)>,
     ) {
         self.set_time(now, unix_time);
-        let connections = std::mem::take(&mut self.messages.connections);
-        self.inbox.take_now(&mut self.messages);
-        self.messages.connections = connections;
-        self.clients.turn(now, unix_time, &mut self.messages, events);
+        self.serve_thread(0, events);
+    }
+
+    /// Does the same for one thread, at the time that was [set](Self::set_time) last.
+    #[doc(hidden)]
+    pub fn serve_thread(
+        &mut self,
+        thread: usize,
+        events: impl IntoIterator<Item = (usize, Readiness)>,
+    ) {
+        let time = *self.time.lock();
+        let ClientThread { event_loop, inbox, messages } = &mut self.threads[thread];
+        inbox.take_now(messages);
+        event_loop.turn(time.monotonic, time.unix_time(), messages, events);
     }
 
     /// Returns the handle for requests from this process. Use only its non-blocking calls.

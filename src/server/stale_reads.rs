@@ -7,8 +7,8 @@ use crate::cluster_clock::ClusterClock;
 use crate::state_machine::{Machine, SharedStore};
 use quorate_core::{Index, LogPosition};
 use quorate_kv::{Query, Reply, Store};
+use quorate_runtime::sync::Flag;
 use quorate_runtime::{Client, LogTerm};
-use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The reply to a stale read before the store is rebuilt.
 pub(crate) const NOT_REBUILT: &str = "TRYAGAIN this server has not rebuilt its store yet; it \
@@ -20,22 +20,22 @@ pub(crate) struct StaleReads {
     clock: ClusterClock,
     /// The end of the log when the server started.
     start: LogPosition,
-    is_rebuilt: AtomicBool,
+    is_rebuilt: Flag,
 }
 
 impl StaleReads {
     pub(crate) fn new(store: SharedStore, clock: ClusterClock, start: LogPosition) -> StaleReads {
-        StaleReads { store, clock, start, is_rebuilt: AtomicBool::new(false) }
+        StaleReads { store, clock, start, is_rebuilt: Flag::default() }
     }
 
     /// Answers a query without the keys that are due, or returns `None` if the store is not
     /// rebuilt.
     pub(crate) fn read(&self, query: &Query, client: &Client<Machine>) -> Option<Reply> {
-        if !self.is_rebuilt.load(Ordering::Acquire) {
+        if !self.is_rebuilt.get() {
             client.has_joined().then_some(())?;
             let status = client.status();
             has_caught_up(self.start, &status.log_terms, status.last_applied).then_some(())?;
-            self.is_rebuilt.store(true, Ordering::Release);
+            self.is_rebuilt.set(true);
         }
         let store = self.store.lock();
         if query.key_count() <= store.slice_keys() {

@@ -4,9 +4,9 @@
 //! line per second, with the number of refusals since the previous line.
 
 use quorate_replica::log_messages::{PORT_INTERVAL, RateLimit, log_refusal};
+use quorate_runtime::sync::Gauge;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 /// A port of a server.
@@ -33,11 +33,11 @@ impl Port {
 
 /// The refused connections of a server. Clones share the counts.
 #[derive(Clone, Debug)]
-pub struct Strangers(Arc<[(AtomicU64, RateLimit); 3]>);
+pub struct Strangers(Arc<[(Gauge, RateLimit); 3]>);
 
 impl Default for Strangers {
     fn default() -> Strangers {
-        Strangers(Arc::new([(); 3].map(|()| (AtomicU64::new(0), RateLimit::new(PORT_INTERVAL)))))
+        Strangers(Arc::new([(); 3].map(|()| (Gauge::new(0), RateLimit::new(PORT_INTERVAL)))))
     }
 }
 
@@ -45,13 +45,13 @@ impl Strangers {
     /// Counts and logs a connection that a port has refused.
     pub fn on_refused(&self, port: Port, address: impl Display, why: impl Display, now: Instant) {
         let (count, limit) = &self.0[port as usize];
-        count.fetch_add(1, Ordering::Relaxed);
+        count.add(1);
         log_refusal(port.name(), limit, address, why, now);
     }
 
     /// Returns the number of refused connections of each port.
     pub(crate) fn refused(&self) -> [(Port, u64); 3] {
-        let count = |port: Port| (port, self.0[port as usize].0.load(Ordering::Relaxed));
+        let count = |port: Port| (port, self.0[port as usize].0.get());
         [Port::Peers, Port::Clients, Port::Http].map(count)
     }
 }

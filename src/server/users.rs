@@ -6,13 +6,13 @@
 
 use quorate_kv::{Access, Right};
 use quorate_replica::log_messages::RateLimit;
+use quorate_runtime::sync::{Gauge, ReadGuard, RwLock};
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use ring::hmac::{self, HMAC_SHA256, Key};
 use ring::rand::SystemRandom;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The maximum length of a name and of a password, in bytes.
@@ -28,9 +28,9 @@ pub struct Users(Arc<Shared>);
 
 struct Shared {
     /// The version of the user list. Each client compares it with the version at its last command.
-    version: AtomicU64,
+    version: Gauge,
     list: RwLock<Option<List>>,
-    refused: AtomicU64,
+    refused: Gauge,
     refusals: RateLimit,
 }
 
@@ -47,9 +47,9 @@ impl Default for Users {
     /// No users.
     fn default() -> Users {
         Users(Arc::new(Shared {
-            version: AtomicU64::new(0),
+            version: Gauge::new(0),
             list: RwLock::new(None),
-            refused: AtomicU64::new(0),
+            refused: Gauge::new(0),
             refusals: RateLimit::new(LOG_INTERVAL),
         }))
     }
@@ -69,7 +69,7 @@ impl Users {
     /// The text is invalid or has no users, or the system returns no random numbers. The old users
     /// stay.
     pub fn load(&self, text: &str) -> Result<(), String> {
-        let mut list = self.0.list.write().unwrap_or_else(PoisonError::into_inner);
+        let mut list = self.0.list.write();
         // With the same key, unchanged users keep their hashes, and clients their logins.
         let key = match &*list {
             Some(list) => list.key.clone(),
@@ -77,36 +77,36 @@ impl Users {
                 .map_err(|_| "the system returns no random numbers; try again")?,
         };
         *list = Some(List::parse(text, key)?);
-        self.0.version.fetch_add(1, Ordering::Release);
+        self.0.version.add(1);
         Ok(())
     }
 
     /// Returns whether there are no users.
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.version.load(Ordering::Acquire) == 0
+        self.0.version.get() == 0
     }
 
     /// Returns the number of refused logins.
     pub(crate) fn refused(&self) -> u64 {
-        self.0.refused.load(Ordering::Relaxed)
+        self.0.refused.get()
     }
 
     /// Updates a client's access if the users have changed.
     pub(crate) fn update_access(&self, access: &mut Access) {
-        if access.version == self.0.version.load(Ordering::Acquire) {
+        if access.version == self.0.version.get() {
             return;
         }
         let list = self.read();
         let right = list.as_ref().and_then(|list| list.rights.get(&access.login));
         access.right = right.copied().unwrap_or(Right::Login);
-        access.version = self.0.version.load(Ordering::Acquire);
+        access.version = self.0.version.get();
     }
 
     /// Checks a name and a password. Counts and logs a refusal, with the address of the client.
     pub(crate) fn log_in(&self, client: &str, name: &[u8], password: &[u8]) -> Option<Access> {
         let access = self.find(name, password);
         if access.is_none() && !self.is_empty() {
-            self.0.refused.fetch_add(1, Ordering::Relaxed);
+            self.0.refused.add(1);
             // The name is not logged, because it may be a password in the wrong place.
             if let Some(refused) = self.0.refusals.record(Instant::now()) {
                 tracing::warn!(client, refused, "refused logins with a wrong name or password");
@@ -123,12 +123,12 @@ impl Users {
         let List { key, rights } = list.as_ref()?;
         let login = keyed_hash(key, name, digest(&SHA256, password).as_ref());
         let right = *rights.get(&login)?;
-        Some(Access { version: self.0.version.load(Ordering::Acquire), login, right })
+        Some(Access { version: self.0.version.get(), login, right })
     }
 
     /// While the list is locked, the version does not change.
-    fn read(&self) -> RwLockReadGuard<'_, Option<List>> {
-        self.0.list.read().unwrap_or_else(PoisonError::into_inner)
+    fn read(&self) -> ReadGuard<'_, Option<List>> {
+        self.0.list.read()
     }
 }
 

@@ -4,12 +4,13 @@
 //! [`Files`] by a simulation with faults and crashes.
 
 use crate::error::WalError;
+use quorate_runtime::sync::Mutex;
+use quorate_runtime::sync::thread::{self, JoinHandle};
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::Path;
-use std::sync::mpsc::channel;
-use std::thread::{self, JoinHandle};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The maximum pause after a write in the background. A write can be slow for other reasons, for
@@ -267,16 +268,15 @@ impl Files for RealFiles {
     }
 
     fn aside(&self, work: Aside) -> Result<Option<JoinHandle<Result<(), WalError>>>, WalError> {
-        let (sender, receiver) = channel::<Aside>();
-        let thread = thread::Builder::new().name("wal-aside".into());
-        match thread.spawn(move || receiver.recv().map_or(Ok(()), |work| work())) {
-            Ok(thread) => {
-                // The thread waits for the work, so it takes it.
-                let _ = sender.send(work);
-                Ok(Some(thread))
-            }
+        let work = Arc::new(Mutex::new(Some(work)));
+        let run = move || {
+            let work = work.lock().take();
+            work.map_or(Ok(()), |work| work())
+        };
+        match thread::Builder::new().name("wal-aside".into()).spawn(run.clone()) {
+            Ok(thread) => Ok(Some(thread)),
             // No thread can be spawned, so the caller has to wait.
-            Err(_) => work().map(|()| None),
+            Err(_) => run().map(|()| None),
         }
     }
 }

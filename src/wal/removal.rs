@@ -7,9 +7,9 @@
 use crate::directory::Directory;
 use crate::error::WalError;
 use crate::files::Files;
+use quorate_runtime::sync::thread::JoinHandle;
 use std::io;
 use std::path::PathBuf;
-use std::thread::JoinHandle;
 
 /// The thread that removes old segments. Dropping this waits for its end.
 #[derive(Default)]

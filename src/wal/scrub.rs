@@ -15,10 +15,11 @@ use crate::files::{Files, read_all};
 use crate::format::{BatchHeader, BatchKind, HEADER, Place};
 use crate::snapshot_file::{self, SnapshotReader};
 use quorate_core::{Index, LogId, LogPosition};
+use quorate_runtime::sync::Mutex;
 use quorate_runtime::{Problem, Scrub};
 use segment::SegmentReader;
 use std::io::{self, Read};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The default time between the beginnings of two passes.
@@ -64,11 +65,11 @@ impl SharedExtent {
     }
 
     pub(crate) fn change(&self, change: impl FnOnce(&mut Extent)) {
-        change(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        change(&mut self.0.lock());
     }
 
     fn get(&self) -> Extent {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock()
     }
 }
 

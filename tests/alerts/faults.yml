@@ -302,3 +302,17 @@ tests:
         eval_time: 10m
         exp_samples:
           - { labels: '{alertname="QuorateStoreAlmostFull", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateRequestsRefused
+    interval: 1m
+    input_series:
+      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db1", prefix="TRYAGAIN"}', values: 0x4 1+1x25 }
+      # Mistakes of clients, and a single failover.
+      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db1", prefix="ERR"}', values: 0+9x30 }
+      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db2", prefix="TRYAGAIN"}', values: 0x4 90x25 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateRequestsRefused", job="quorate-a", instance="db1"}', value: 1 }

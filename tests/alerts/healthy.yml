@@ -33,6 +33,7 @@ tests:
       - { series: 'quorate_log_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x60 }
       - { series: 'quorate_store_bytes{job="quorate-a", instance="db1"}', values: 700x60 }
       - { series: 'quorate_store_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x60 }
+      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db1", prefix="TRYAGAIN"}', values: 3x20 50x39 }
       - { series: 'quorate_quota_refusals_total{job="quorate-a", instance="db1"}', values: 3x60 }
       - { series: 'quorate_sync_latency_seconds_sum{job="quorate-a", instance="db1"}', values: 0+5x60 }
       - { series: 'quorate_sync_latency_seconds_count{job="quorate-a", instance="db1"}', values: 0+1000x60 }

@@ -1,40 +1,75 @@
-//! Checks that the runtime takes threads and locks only from its module `sync`.
+//! Checks that a server takes threads and locks only from the runtime's module `sync`, and that loom
+//! checks each wait between threads.
 //!
 //! The module replaces them by those of loom, which runs a test under every interleaving of its
 //! threads. Loom does not see a lock from elsewhere.
 
-use crate::source::{File, line_of};
+use crate::source::{File, find_word, line_of, read_file};
 
-/// The only file that may name `std::thread`, the locks of `std::sync`, and loom.
+/// The crates of a server.
+const FOLDERS: [&str; 5] = [RUNTIME, "src/peers/", "src/replica/", "src/server/", "src/wal/"];
+const RUNTIME: &str = "src/runtime/";
+
+/// The only file that may name `std::thread`, the locks and atomics of `std::sync`, and loom.
 const SYNC: &str = "src/runtime/sync.rs";
 
-/// The only other types of `std::sync` that are allowed, because they never block.
-const HARMLESS: [&str; 2] = ["Arc", "Weak"];
+/// The only imports from `std::sync` that are allowed elsewhere, because they never block.
+const HARMLESS: [&str; 3] = ["Arc", "Weak", "{Arc, Weak}"];
 
-/// Checks a file of the runtime.
+/// The words of a wait that a file builds itself.
+const HAND_MADE: [&str; 3] = ["Condvar", "atomic", "park"];
+
+/// Begins the line in which such a file names its test in `src/runtime/tests/threads`.
+const LOOM_TEST: &str = "//! Loom test: `";
+
+/// Checks a file of a server.
 pub(crate) fn check(file: &File) -> Vec<String> {
-    let is_runtime = file.path.starts_with("src/runtime/") && file.path != SYNC;
-    if !is_runtime {
+    if file.path == SYNC || !FOLDERS.iter().any(|folder| file.path.starts_with(folder)) {
         return Vec::new();
     }
     let code = file.product_code();
+    let place = |at| format!("{}:{}", file.path, line_of(&code, at));
+
     let mut complaints = Vec::new();
     for path in ["std::sync::", "std::thread", "std::{", "loom::"] {
         for (at, _) in code.match_indices(path) {
-            let name = &code[at + path.len()..];
-            let is_harmless = path == "std::sync::"
-                && HARMLESS
-                    .iter()
-                    .filter_map(|harmless| name.strip_prefix(harmless))
-                    .any(|rest| rest.starts_with([';', ':', '<']));
-            if !is_harmless {
-                let line = line_of(&code, at);
-                let place = format!("{}:{line}", file.path);
-                complaints.push(format!("{place}: `{path}` in the runtime; use its module sync"));
+            if !is_harmless(path, &code[at + path.len()..]) {
+                complaints.push(format!("{}: `{path}` in a server; use {SYNC}", place(at)));
             }
         }
     }
+    if let Some(at) = code.find("thread::").filter(|_| file.path.starts_with(RUNTIME)) {
+        complaints.push(format!("{}: loom cannot run this thread; use sync::spawn", place(at)));
+    }
+    if let Some(at) = HAND_MADE.iter().flat_map(|word| find_word(&code, word)).min()
+        && !names_loom_test(&file.text)
+    {
+        let remedy = format!("use a primitive, or add the line {LOOM_TEST}module::test`");
+        complaints.push(format!("{}: a wait without a loom test; {remedy}", place(at)));
+    }
     complaints
+}
+
+/// Returns whether a path is allowed, given the code that follows it.
+fn is_harmless(path: &str, rest: &str) -> bool {
+    match path {
+        "std::sync::" => HARMLESS
+            .iter()
+            .filter_map(|harmless| rest.strip_prefix(harmless))
+            .any(|rest| rest.starts_with([';', ':', '<'])),
+        "std::{" => {
+            let names = rest.split(';').next().unwrap_or(rest);
+            ["sync", "thread"].iter().all(|word| find_word(names, word).is_empty())
+        }
+        _ => false,
+    }
+}
+
+/// Returns whether a file names a loom test that exists.
+fn names_loom_test(text: &str) -> bool {
+    let named = text.lines().find_map(|line| line.strip_prefix(LOOM_TEST)?.split('`').next());
+    let Some((module, test)) = named.and_then(|name| name.split_once("::")) else { return false };
+    read_file(&format!("src/runtime/tests/threads/{module}.rs")).contains(&format!("fn {test}()"))
 }
 
 #[test]
@@ -48,8 +83,12 @@ fn threads_and_locks_that_loom_does_not_see_are_found() {
         "fn f() { std::thread::spawn(g); }",
         "use std::{sync, thread};",
         "use loom::sync::Mutex;",
+        "use crate::sync::Condvar;",
+        "//! Loom test: `share::unknown`.\nuse crate::sync::Condvar;",
     ] {
-        assert_eq!(found("src/runtime/driver.rs", bad), 1, "{bad}");
+        for folder in FOLDERS {
+            assert!(found(&format!("{folder}lib.rs"), bad) > 0, "{folder}: {bad}");
+        }
         assert_eq!(found(SYNC, bad), 0, "{bad}");
         assert_eq!(found("src/runtime/tests/cluster.rs", bad), 0, "{bad}");
         assert_eq!(found("src/core/step.rs", bad), 0, "{bad}");

@@ -12,6 +12,7 @@
 //! of the previous release, and `endurance` combines all of this with certificates, replaced
 //! servers and backups. `memory` has other clients and faults, for servers with a memory limit.
 
+mod bystanders;
 mod certificates;
 mod endurance;
 mod faults;

@@ -27,6 +27,8 @@ pub struct Cluster {
     /// Creates the command for the binary of a server. Standard input must be a pipe: the server
     /// stops when it closes.
     pub launcher: fn(&Path) -> Command,
+    /// The servers that have another launcher, by index.
+    pub launchers: BTreeMap<usize, fn(&Path) -> Command>,
     /// More options for `quorate serve`.
     pub options: Vec<String>,
     /// Whether the servers record their inputs, from their next start.
@@ -65,6 +67,7 @@ impl Cluster {
     pub fn new(program: PathBuf, directory: PathBuf, count: usize) -> Cluster {
         Cluster {
             program,
+            launchers: BTreeMap::new(),
             programs: BTreeMap::new(),
             launcher: piped,
             options: Vec::new(),
@@ -132,7 +135,8 @@ impl Cluster {
 
     /// Returns the command that runs a server.
     pub fn command(&self, index: usize) -> Command {
-        let mut command = (self.launcher)(self.programs.get(&index).unwrap_or(&self.program));
+        let launcher = self.launchers.get(&index).unwrap_or(&self.launcher);
+        let mut command = launcher(self.programs.get(&index).unwrap_or(&self.program));
         command.args(["serve", "--stop-on-eof", "--cluster", NAME]).args(&self.options);
         if self.is_recorded {
             command.arg("--record").arg(self.recordings());

@@ -11,8 +11,10 @@ const OPTIONS: &str = "--segment-bytes 1M --heartbeat 50ms --election-min 300ms 
     --election-max 600ms --request-timeout 3s";
 
 /// The further options of tests without a failover. The first election comes early. After it, a busy
-/// machine causes no election, and no request expires. So these tests need no retries.
-const STABLE: [&str; 4] = ["--leader-patience", "10", "--request-timeout", "20s"];
+/// machine causes no election, and no request expires. So these tests need no retries. They also run
+/// several client threads, as large machines do.
+const STABLE: [&str; 6] =
+    ["--client-threads", "2", "--leader-patience", "10", "--request-timeout", "20s"];
 
 /// Keeps the leader through a stall of a second, for the tests of failover that also depend on its
 /// identity or term. The first election also waits for this timeout.

@@ -4,65 +4,151 @@
 //! and an upper bound for a write before it appends it. The first request without room is *cut*,
 //! and so are all later ones. A cut request has no effect, and its result names the memory that it
 //! needs. The owner writes the other replies to its client, reserves more, and resumes the batch.
+//!
+//! The leader of a forwarded batch needs memory for the replies too. It does not reserve the whole
+//! allowance, which is only an upper bound, but each reply when it knows its size. If its own share
+//! is full, it cuts the batch as well, or is busy if not even the first reply fits.
 
 use crate::encoding::MAX_REPLY;
 use crate::forwarding::error::{RouteError, RouteResult};
-use std::sync::atomic::{AtomicU64, Ordering};
+use quorate_runtime::Charge;
 
 /// The allowance that is enough for a batch, unless its first reply needs more. In bytes.
 pub const USUAL_ALLOWANCE: u64 = 4 * 1024 * 1024;
 
-/// What is left of an allowance after a request was cut. Not even an empty reply fits.
-const CUT: u64 = u64::MAX;
+/// The allowance that the rest of a cut batch asks for, in bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Need {
+    /// Enough for the next reply.
+    pub(crate) least: u64,
+    /// Enough for as many replies as one batch should have.
+    pub(crate) wanted: u64,
+}
 
-/// The rest of an allowance, if the batch has one. Only the driver changes it.
-pub(crate) struct Allowance(Option<AtomicU64>);
+/// The memory for the replies to one attempt.
+pub(crate) struct Allowance {
+    /// `None` if the owner has set no bound, and so cannot resume a cut batch.
+    left: Option<u64>,
+    /// The memory of a forwarded batch at its leader, and the bytes of it that are in use.
+    charge: Option<(Charge, u64)>,
+    stage: Stage,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Unused,
+    Used,
+    /// A request was refused in this way, and no later one may overtake it.
+    Cut,
+    Busy,
+}
 
 impl Allowance {
     pub(crate) fn new(bytes: Option<u64>) -> Allowance {
-        Allowance(bytes.map(AtomicU64::new))
+        Allowance { left: bytes, charge: None, stage: Stage::Unused }
     }
 
-    /// Takes the memory of a reply, or returns the error of a cut request.
-    pub(crate) fn take(&self, bytes: u64) -> Result<(), RouteError> {
-        let Allowance(Some(left)) = self else { return Ok(()) };
-        let bytes = bytes.min(MAX_REPLY as u64);
-        let before = left.load(Ordering::Relaxed);
-        if before == CUT || before < bytes {
-            left.store(CUT, Ordering::Relaxed);
-            return Err(RouteError::Cut { needs: bytes });
+    /// Reserves memory for the requests of a forwarded batch, and later for each reply.
+    pub(crate) fn forwarded(
+        bytes: Option<u64>,
+        mut charge: Charge,
+        requests: u64,
+    ) -> RouteResult<Allowance> {
+        if !grow_or_take_turn(&mut charge, requests) {
+            return Err(RouteError::Busy);
         }
-        left.store(before - bytes, Ordering::Relaxed);
-        Ok(())
+        Ok(Allowance { charge: Some((charge, requests)), ..Allowance::new(bytes) })
+    }
+
+    /// Takes the memory of a reply, or returns the error of its request.
+    pub(crate) fn take(&mut self, bytes: u64) -> RouteResult<()> {
+        let Some(left) = self.left else { return Ok(()) };
+        let bytes = bytes.min(MAX_REPLY as u64);
+        self.stage = match self.stage {
+            Stage::Cut | Stage::Busy => self.stage,
+            _ if bytes > left => Stage::Cut,
+            _ => self.charge_reply(bytes),
+        };
+        match self.stage {
+            Stage::Cut => Err(RouteError::Cut { needs: bytes }),
+            Stage::Busy => Err(RouteError::Busy),
+            Stage::Unused | Stage::Used => {
+                self.left = Some(left - bytes);
+                Ok(())
+            }
+        }
+    }
+
+    /// Reserves the memory of a reply at the leader of a forwarded batch. Returns the next stage.
+    fn charge_reply(&mut self, bytes: u64) -> Stage {
+        let Some((charge, used)) = &mut self.charge else { return Stage::Used };
+        *used += bytes;
+        if self.stage == Stage::Used {
+            return if charge.try_set(*used) { Stage::Used } else { Stage::Cut };
+        }
+        // After a cut without any reply, the owner would ask again at once.
+        if grow_or_take_turn(charge, *used) { Stage::Used } else { Stage::Busy }
     }
 }
 
-/// Returns the memory that a request needs, if it was cut.
-fn needed_by<R>(result: &RouteResult<R>) -> Option<u64> {
-    match result {
-        Err(RouteError::Cut { needs }) => Some(*needs),
-        _ => None,
+fn grow_or_take_turn(charge: &mut Charge, bytes: u64) -> bool {
+    if charge.try_set(bytes) {
+        return true;
     }
+    charge.take_turn()
 }
 
 /// Returns the allowance for the rest of a batch, whose first result is a cut.
-pub(crate) fn for_rest<R>(results: &[RouteResult<R>]) -> u64 {
-    // Values can grow until the next attempt.
-    let mut needs = results.iter().filter_map(needed_by).map(|bytes| bytes + bytes / 8);
-    let first = needs.next().unwrap_or(0);
-    (first + needs.sum::<u64>()).min(USUAL_ALLOWANCE).max(first).min(MAX_REPLY as u64)
+pub(crate) fn for_rest<R>(results: &[RouteResult<R>]) -> Need {
+    let mut needs = results.iter().filter_map(|result| match result {
+        // Values can grow until the next attempt.
+        Err(RouteError::Cut { needs }) => Some(needs + needs / 8),
+        _ => None,
+    });
+    let least = needs.next().unwrap_or(0).min(MAX_REPLY as u64);
+    let all = least + needs.sum::<u64>();
+    Need { least, wanted: all.min(USUAL_ALLOWANCE).max(least) }
 }
 
-#[test]
-fn the_first_reply_without_room_cuts_the_rest_and_then_fits() {
-    for size in [101, 1 << 20, MAX_REPLY as u64, 1 << 40] {
-        let allowance = Allowance::new(Some(100));
-        let results = [60, 40, size, 0, size].map(|bytes| allowance.take(bytes));
+#[cfg(test)]
+mod tests {
+    use super::{Allowance, Charge, MAX_REPLY, RouteError, USUAL_ALLOWANCE, for_rest};
+    use quorate_runtime::Share;
+    use std::sync::Arc;
+
+    #[test]
+    fn the_first_reply_without_room_cuts_the_rest_and_then_fits() {
+        for size in [101, 1 << 20, MAX_REPLY as u64, 1 << 40] {
+            let mut allowance = Allowance::new(Some(100));
+            let results = [60, 40, size, 0, size].map(|bytes| allowance.take(bytes));
+            let are_cut =
+                results.each_ref().map(|result| matches!(result, Err(RouteError::Cut { .. })));
+            assert_eq!(are_cut, [false, false, true, true, true]);
+            assert_eq!(Allowance::new(Some(for_rest(&results[2..]).least)).take(size), Ok(()));
+            assert_eq!(Allowance::new(None).take(size), Ok(()));
+        }
+    }
+
+    #[test]
+    fn a_leader_reserves_only_the_replies_that_it_has() {
+        let share = Arc::new(Share::default());
+        share.set_limit(100_000);
+        let mut holder = Charge::new(&share);
+        assert!(holder.take_turn());
+        let batch =
+            || Allowance::forwarded(Some(USUAL_ALLOWANCE), Charge::new(&share), 300).unwrap();
+        let [mut long, mut large, mut small] = [batch(), batch(), batch()];
+
+        let cut = |needs| Err(RouteError::Cut { needs });
         assert_eq!(
-            results.each_ref().map(|result| needed_by(result).is_some()),
-            [false, false, true, true, true]
+            [50_000, 50_000, 1].map(|bytes| long.take(bytes)),
+            [Ok(()), cut(50_000), cut(1)]
         );
-        assert_eq!(Allowance::new(Some(for_rest(&results[2..]))).take(size), Ok(()));
-        assert_eq!(Allowance::new(None).take(size), Ok(()));
+        assert_eq!(
+            [50_000, 1].map(|bytes| large.take(bytes)),
+            [const { Err(RouteError::Busy) }; 2]
+        );
+        assert_eq!(small.take(1), Ok(()));
+        assert_eq!(share.used(), 3 * 300 + 50_001);
     }
 }

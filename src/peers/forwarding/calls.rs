@@ -4,9 +4,10 @@
 //! operations that may be repeated use this.
 
 use crate::forwarding::packet::BatchId;
+use quorate_runtime::ReplySlot;
+use quorate_runtime::sync::{Guard, Mutex, OnceLock, thread};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
-use std::thread;
+use std::sync::Arc;
 
 /// The maximum number of calls that a server executes at the same time.
 const MAX_RUNNING: usize = 8;
@@ -14,12 +15,15 @@ const MAX_RUNNING: usize = 8;
 /// Executes a call, and returns its answer. It may block.
 pub(super) type Handler = Box<dyn Fn(&[u8]) -> Vec<u8> + Send + Sync>;
 
+/// The place for the answer to a call, or for the news that none will come.
+type Answer = ReplySlot<Option<Vec<u8>>>;
+
 /// The calls of one server, and those that it executes.
 #[derive(Default)]
 pub(super) struct Calls {
     /// Each running call holds a clone.
     handler: Arc<OnceLock<Handler>>,
-    waiting: Mutex<BTreeMap<BatchId, mpsc::Sender<Vec<u8>>>>,
+    waiting: Mutex<BTreeMap<BatchId, Arc<Answer>>>,
 }
 
 impl Calls {
@@ -37,28 +41,26 @@ impl Calls {
         }
     }
 
-    /// Returns the receiver of the answer to a call.
-    pub(super) fn begin(&self, id: BatchId) -> mpsc::Receiver<Vec<u8>> {
-        let (sender, receiver) = mpsc::channel();
-        self.waiting().insert(id, sender);
-        receiver
+    /// Returns the place for the answer to a new call.
+    pub(super) fn begin(&self, id: BatchId) -> Arc<Answer> {
+        Arc::clone(self.waiting().entry(id).or_default())
     }
 
     /// Ends a call, with its answer if it has one.
     pub(super) fn end(&self, id: BatchId, answer: Option<Vec<u8>>) {
-        if let Some((sender, answer)) = self.waiting().remove(&id).zip(answer) {
-            // The caller may have just given up.
-            let _ = sender.send(answer);
+        if let Some(slot) = self.waiting().remove(&id) {
+            slot.put(answer);
         }
     }
 
     /// Ends all calls without an answer, because the leader has changed.
     pub(super) fn end_all(&self) {
-        self.waiting().clear();
+        let waiting = std::mem::take(&mut *self.waiting());
+        waiting.values().for_each(|slot| slot.put(None));
     }
 
     /// No code panics while it holds the lock.
-    fn waiting(&self) -> MutexGuard<'_, BTreeMap<BatchId, mpsc::Sender<Vec<u8>>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    fn waiting(&self) -> Guard<'_, BTreeMap<BatchId, Arc<Answer>>> {
+        self.waiting.lock()
     }
 }

@@ -41,6 +41,7 @@ mod progress;
 mod tests;
 mod verdict;
 
+use crate::forwarding::allowance::Need;
 use crate::forwarding::error::{Awaited, RouteError, RouteResult};
 use crate::forwarding::own_session::{OwnSession, Waiter};
 use crate::forwarding::packet::Requests;
@@ -101,9 +102,7 @@ pub(super) enum State {
         until: Instant,
     },
     /// The owner must reserve this allowance for the rest of the batch.
-    Paused {
-        wanted: u64,
-    },
+    Paused(Need),
     Done,
 }
 
@@ -138,9 +137,9 @@ pub(super) enum Input<R> {
     Deadline(Vec<Option<RouteResult<SessionReply<R>>>>),
     /// The server is stopping.
     Stop,
-    /// The owner has reserved the wanted allowance.
-    Resume,
-    /// The owner cannot reserve it.
+    /// The owner has reserved this allowance.
+    Resume(u64),
+    /// The owner cannot reserve enough.
     GiveUp,
     /// The owner needs no results.
     Cancel,
@@ -223,13 +222,13 @@ impl<C: Wire, Q: Wire, R: Wire> Retry<C, Q, R> {
                 self.on_results(results.collect(), leader, context)
             }
 
-            (Paused { wanted }, Input::Resume) => {
-                self.progress.resume(wanted);
+            (Paused(_), Input::Resume(allowance)) => {
+                self.progress.resume(allowance);
                 self.deadline = context.now + context.policy.timeout;
                 self.busy_attempts = 0;
                 self.attempt(context)
             }
-            (Paused { .. }, Input::GiveUp) => {
+            (Paused(_), Input::GiveUp) => {
                 self.progress.drop_returned();
                 self.fail(RouteError::Busy, context)
             }
@@ -237,7 +236,7 @@ impl<C: Wire, Q: Wire, R: Wire> Retry<C, Q, R> {
             (AwaitingSession(_) | AwaitingLeader | BackingOff { .. }, Input::Stop) => {
                 self.fail(context.explain(RouteError::Stopping), context)
             }
-            (Paused { .. } | Done, Input::Deadline(_)) => Effect::None,
+            (Paused(_) | Done, Input::Deadline(_)) => Effect::None,
             (_, Input::Deadline(_)) => self.fail(self.expiry(context), context),
             (_, Input::Cancel) => {
                 self.end(context);
@@ -319,9 +318,9 @@ impl<C: Wire, Q: Wire, R: Wire> Retry<C, Q, R> {
 
         let is_late = context.now >= self.deadline;
         match self.progress.judge(&mut results) {
-            Verdict::Cut { replies, wanted } => {
+            Verdict::Cut { replies, need } => {
                 results.truncate(replies);
-                self.enter(State::Paused { wanted }, context);
+                self.enter(State::Paused(need), context);
                 Effect::Return(self.progress.pause(results, context.session))
             }
             Verdict::SessionLost { may_renumber } => {

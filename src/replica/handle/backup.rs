@@ -8,11 +8,11 @@ use crate::config::{Config, random_id, random_log_id};
 use quorate_peers::forwarding::{
     PendingBatch, Replicated, Requests, Router, SessionCommand, SessionReply, Sessions,
 };
+use quorate_runtime::sync::thread;
 use quorate_runtime::{Client, StateMachine};
 use quorate_wal::{Owner, RealFiles, SnapshotReader, Wal, WalError, save_snapshot};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
-use std::thread;
 use std::time::{Duration, Instant};
 
 /// How often a backup looks whether its entry is committed and applied.

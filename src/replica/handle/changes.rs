@@ -4,10 +4,10 @@ use super::HandleError;
 use crate::operator::{Operation, Operator};
 use quorate_core::{Index, ServerId, Successor, Term};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
+use quorate_runtime::sync::thread;
 use quorate_runtime::{ChangeError, ChangeProgress, Client, Status, describe_removal, versions};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, Instant};
 
 /// The pause between two steps.

@@ -8,11 +8,11 @@ use quorate_peers::forwarding::{
     PendingBatch, Replicated, Requests, RouteError, Router, SessionCommand, SessionReply,
 };
 use quorate_runtime::mailbox::{Content, Mailbox};
+use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{Error, SHUT_DOWN};
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, OnceLock};
-use std::thread::{self, JoinHandle, Thread};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// The most writes in a batch.
@@ -64,9 +64,7 @@ pub(super) fn start<M: Replicated>(
     server: LinkedServer<M>,
     while_running: impl Send + 'static,
 ) -> io::Result<(Arc<Mailbox<Inbox<M>>>, DispatcherThread)> {
-    let owner = Arc::new(OnceLock::<Thread>::new());
-    let sleeper = Arc::clone(&owner);
-    let mailbox = Arc::new(Mailbox::with_waker(move || sleeper.wait().unpark()));
+    let mailbox = Arc::new(Mailbox::new());
     let wakes = Arc::clone(&mailbox);
     let router = server.router(move |number| {
         // The last result may arrive after the end of the thread.
@@ -80,7 +78,6 @@ pub(super) fn start<M: Replicated>(
         deadline: None,
     };
     let thread = thread::Builder::new().name("requests".into()).spawn(move || {
-        owner.get_or_init(thread::current);
         dispatcher.run();
         drop(while_running);
         server.shutdown()
@@ -127,12 +124,11 @@ impl<M: Replicated> Dispatcher<M> {
     }
 
     fn sleep(&self) {
-        if self.mailbox.may_sleep() {
-            match self.deadline {
-                Some(deadline) => thread::park_timeout(deadline - Instant::now()),
-                None => thread::park(),
-            }
-        }
+        // Only this thread closes the mailbox.
+        let _ = match self.deadline {
+            Some(deadline) => self.mailbox.wait_for(deadline - Instant::now()),
+            None => self.mailbox.wait(),
+        };
     }
 
     /// Starts as few batches as the limits allow.
@@ -190,9 +186,7 @@ impl<M: Replicated> Dispatcher<M> {
 impl<M: Replicated> Drop for Dispatcher<M> {
     /// Ends the requests that have just arrived, also after a panic in the application's types.
     fn drop(&mut self) {
-        self.mailbox.close();
-        let mut late = Inbox::default();
-        self.mailbox.take_now(&mut late);
+        let late = self.mailbox.close_and_take();
         let reads = late.reads.into_iter().map(|(_, answer)| answer);
         for answer in late.writes.into_iter().map(|write| write.answer).chain(reads) {
             let _ = answer.send(Err(shut_down()));

@@ -19,14 +19,14 @@ use quorate_core::Index;
 use quorate_peers::encoding::{MAX_REQUEST, read_back};
 use quorate_peers::forwarding::{PeerLinks, Replicated, RouteError, Router, Sessions};
 use quorate_runtime::mailbox::Mailbox;
+use quorate_runtime::sync::{Flag, Mutex, OnceLock, thread};
 use quorate_runtime::{Client, Error, Problem, SHUT_DOWN, Status, describe_removal};
 use std::future::poll_fn;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
-use std::{fmt, io, thread};
+use std::{fmt, io};
 
 /// The receiver of the result of a write or a read. It has none if the dispatcher has panicked.
 type Pending<R> = Result<oneshot::Receiver<Result<R, RouteError>>, RouteError>;
@@ -45,7 +45,7 @@ struct Shared<M: Replicated> {
     /// The time limit of a request.
     timeout: Duration,
     mailbox: Arc<Mailbox<Inbox<M>>>,
-    is_stopping: AtomicBool,
+    is_stopping: Flag,
     /// The dispatcher, and its result once it has been joined.
     thread: Mutex<Option<DispatcherThread>>,
     ended: OnceLock<Result<(), Error>>,
@@ -136,7 +136,7 @@ impl<M: Replicated> Handle<M> {
     pub async fn backup(&self, path: impl AsRef<Path>) -> Result<(), HandleError> {
         let path = path.as_ref().to_owned();
         let saved = self.on_thread("backup", move |handle, _| {
-            let _only = handle.0.backup.lock().unwrap_or_else(PoisonError::into_inner);
+            let _only = handle.0.backup.lock();
             backup::save(&handle.0.client, handle.router(|_| {}), &path)
         });
         saved.await.map_err(|error| self.classify(error))
@@ -178,7 +178,7 @@ impl<M: Replicated> Handle<M> {
     /// Names the real cause of a temporary error, if this server takes no requests any more.
     fn classify(&self, error: HandleError) -> HandleError {
         let HandleError::Unavailable(_) = error else { return error };
-        let (status, is_stopping) = (self.status(), self.0.is_stopping.load(Ordering::Relaxed));
+        let (status, is_stopping) = (self.status(), self.0.is_stopping.get());
         let stopped = status.stopped.as_deref().or(is_stopping.then_some(SHUT_DOWN));
         stopped.map(String::from).or(describe_removal(&status)).map_or(error, HandleError::Stopped)
     }
@@ -197,7 +197,7 @@ impl<M: Replicated> Handle<M> {
             links,
             timeout,
             mailbox,
-            is_stopping: AtomicBool::new(false),
+            is_stopping: Flag::default(),
             thread: Mutex::new(Some(thread)),
             ended: OnceLock::new(),
             backup: Mutex::new(()),
@@ -218,7 +218,7 @@ impl<M: Replicated> Handle<M> {
     }
 
     fn push(&self, fill: impl FnOnce(&mut Inbox<M>)) -> Result<(), RouteError> {
-        if self.0.is_stopping.load(Ordering::Relaxed) {
+        if self.0.is_stopping.get() {
             return Err(shut_down());
         }
         self.0.mailbox.push(fill).map_err(|_| shut_down())
@@ -245,7 +245,7 @@ impl<M: Replicated> Handle<M> {
     pub(crate) fn shut_down(&self) -> Result<(), Error> {
         self.0.begin_shutdown();
         let join = || {
-            let thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let thread = self.0.thread.lock().take();
             let panicked = Err(Error::Stopped { reason: "a request has panicked".into() });
             thread.and_then(|thread| thread.join().ok()).unwrap_or(panicked)
         };
@@ -255,7 +255,7 @@ impl<M: Replicated> Handle<M> {
 
 impl<M: Replicated> Shared<M> {
     fn begin_shutdown(&self) {
-        self.is_stopping.store(true, Ordering::Relaxed);
+        self.is_stopping.set(true);
         // A closed mailbox means that the dispatcher has ended already.
         let _ = self.mailbox.push(|inbox| inbox.is_stopping = true);
     }

@@ -17,10 +17,10 @@ pub use rate_limit::RateLimit;
 use quorate_core::ServerId;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_runtime::Client;
+use quorate_runtime::mailbox::StopSignal;
+use quorate_runtime::sync::thread::{self, JoinHandle};
 use std::io;
 use std::sync::Arc;
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use tracing::Span;
 
@@ -36,7 +36,7 @@ pub(crate) fn span(server: ServerId) -> Span {
 
 /// The thread that logs the events and the status of a server. Dropping this waits for its last lines.
 pub(crate) struct Watch {
-    stop: mpsc::Sender<()>,
+    stop: Arc<StopSignal>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -45,12 +45,14 @@ impl Watch {
         client: Client<M>,
         links: &Arc<PeerLinks<M>>,
     ) -> io::Result<Watch> {
-        let ((stop, stopped), links) = (mpsc::channel(), Arc::clone(links));
+        let stop = Arc::new(StopSignal::new());
+        let stopped = Arc::clone(&stop);
+        let links = Arc::clone(links);
         let run = move || {
             let _entered = span(client.status().id).entered();
             let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
             loop {
-                let is_ended = stopped.recv_timeout(POLL) != Err(RecvTimeoutError::Timeout);
+                let is_ended = stopped.wait_for(POLL).is_err();
                 let ((events, lost), status) = (client.take_logged_events(), client.status());
                 log.write(&events, lost);
                 let duplicates = links.duplicates(Instant::now());
@@ -69,8 +71,8 @@ impl Watch {
 
 impl Drop for Watch {
     fn drop(&mut self) {
-        // Both fail only if the thread has ended already.
-        let _ = self.stop.send(());
+        self.stop.close();
+        // A panic has been reported on standard error.
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }

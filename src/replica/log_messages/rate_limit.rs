@@ -2,7 +2,7 @@
 //!
 //! The first event is logged at once. The following ones are counted, and logged together later.
 
-use std::sync::{Mutex, PoisonError};
+use quorate_runtime::sync::Mutex;
 use std::time::{Duration, Instant};
 
 /// Allows one log line per interval.
@@ -27,7 +27,7 @@ impl RateLimit {
 
     /// Records an event. If a line is due, returns the number of events since the last one.
     pub fn record(&self, now: Instant) -> Option<u64> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         state.count += 1;
         let is_recent = |last: Instant| now.saturating_duration_since(last) < self.interval;
         if state.last_line.is_some_and(is_recent) {

@@ -23,6 +23,14 @@ use std::time::Duration;
 /// The number of messages that the share of unapplied entries holds at least.
 const MESSAGES: u64 = 3;
 
+/// How much of its share the log takes, in quarters.
+#[derive(Clone, Copy)]
+pub(super) enum Level {
+    Half = 2,
+    NearlyFull = 3,
+    Full = 4,
+}
+
 /// The budget of the current batch, and the memory of the log.
 pub(crate) struct LogGate {
     pub(super) shared: Arc<Memory>,
@@ -58,9 +66,9 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         self.memory.budget.log_beside(self.state_size())
     }
 
-    /// Returns whether the log takes at least this many quarters of its share.
-    pub(super) fn has_filled(&self, quarters: u64) -> bool {
-        self.memory.entries.used() >= self.log_share() / 4 * quarters
+    /// Returns whether the log takes at least this much of its share.
+    pub(super) fn has_filled(&self, level: Level) -> bool {
+        self.memory.entries.used() >= self.log_share() / 4 * level as u64
     }
 
     /// Returns the room for the commands of this leader.
@@ -163,8 +171,12 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         let LogGate { shared, budget, entries, .. } = &self.memory;
         if budget.is_limited() {
             let frozen = if self.snapshots.is_saving() { self.memory.saved_bytes } else { 0 };
-            let needed = frozen + self.state_size().copied;
-            let spare = if self.snapshots.is_fetching() { 0 } else { budget.store };
+            let size = self.state_size();
+            // A leader with a larger quota can take the store beyond its share.
+            let needed = frozen + size.copied + size.memory.saturating_sub(budget.store);
+            // The size of the leader's store is unknown until its snapshot has arrived.
+            let spare =
+                if self.snapshots.is_fetching() { 0 } else { budget.store + budget.unassigned };
             shared.publish(entries.after(Index::ZERO), spare.saturating_sub(needed));
         }
     }

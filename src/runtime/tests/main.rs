@@ -3,6 +3,7 @@
 
 mod backlog;
 mod batches;
+mod bursts;
 mod cluster;
 mod common;
 mod disks;
@@ -11,6 +12,7 @@ mod examples;
 mod members;
 mod memory;
 mod problems;
+mod shares;
 mod simulation;
 mod snapshots;
 mod stalling;

@@ -8,9 +8,9 @@
 //! An idle timeout would break connection pools even on a server with room.
 
 use quorate_kv::ClientTimes;
+use quorate_runtime::sync::Mutex;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The maximum number of connections in the reserve.
@@ -26,10 +26,6 @@ const SEARCH_PAUSE: Duration = Duration::from_millis(100);
 const OPERATOR_COMMANDS: [&str; 7] =
     ["auth", "hello", "quit", "info", "role", "member", "transfer"];
 
-/// The values of [`Activity::idle_since`] that are not times.
-const BUSY: u64 = u64::MAX;
-const EVICTED: u64 = u64::MAX - 1;
-
 /// Returns whether a connection can send the command with this name from the reserve.
 pub(crate) fn is_operator_command(name: &[u8]) -> bool {
     OPERATOR_COMMANDS.iter().any(|known| name.eq_ignore_ascii_case(known.as_bytes()))
@@ -37,45 +33,53 @@ pub(crate) fn is_operator_command(name: &[u8]) -> bool {
 
 /// The activity of one connection, as other threads see it.
 pub(crate) struct Activity {
-    /// The start of the server.
-    epoch: Instant,
     connected_at: Instant,
-    /// The milliseconds from `epoch` to the last activity, [`BUSY`] or [`EVICTED`].
-    idle_since: AtomicU64,
+    state: Mutex<ActivityState>,
+}
+
+#[derive(Default)]
+struct ActivityState {
+    /// The time of the last activity, unless a command is in progress.
+    idle_since: Option<Instant>,
+    is_evicted: bool,
     /// Gives the connection a turn.
-    wake: Mutex<Option<Box<dyn FnOnce() + Send>>>,
+    wake: Option<Box<dyn FnOnce() + Send>>,
 }
 
 impl Activity {
     /// Sets the function that an eviction calls.
     pub(crate) fn set_waker(&self, wake: impl FnOnce() + Send + 'static) {
-        *self.wake.lock().unwrap_or_else(PoisonError::into_inner) = Some(Box::new(wake));
+        self.state.lock().wake = Some(Box::new(wake));
     }
 
     /// Prevents an eviction until [`Activity::set_idle`]. Returns `false` if that is too late.
     pub(crate) fn set_busy(&self) -> bool {
-        self.idle_since.swap(BUSY, Ordering::Relaxed) != EVICTED
+        let mut state = self.state.lock();
+        state.idle_since = None;
+        !state.is_evicted
     }
 
     /// Records that the connection has no command in progress, and when it was last active.
     pub(crate) fn set_idle(&self, since: Instant) {
-        self.idle_since.store(milliseconds(self.epoch, since), Ordering::Relaxed);
+        self.state.lock().idle_since = Some(since);
+    }
+
+    fn idle_since(&self) -> Option<Instant> {
+        self.state.lock().idle_since
     }
 
     /// Evicts the connection, unless it has been active after this time.
-    fn evict(&self, since: u64) -> bool {
-        let order = Ordering::Relaxed;
-        let is_evicted = self.idle_since.compare_exchange(since, EVICTED, order, order).is_ok();
-        let mut wake = self.wake.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(wake) = wake.take_if(|_| is_evicted) {
+    fn evict(&self, since: Instant) -> bool {
+        let mut state = self.state.lock();
+        if state.idle_since != Some(since) {
+            return false;
+        }
+        state.is_evicted = true;
+        if let Some(wake) = state.wake.take() {
             wake();
         }
-        is_evicted
+        true
     }
-}
-
-fn milliseconds(epoch: Instant, time: Instant) -> u64 {
-    time.saturating_duration_since(epoch).as_millis() as u64
 }
 
 /// The admission of one connection.
@@ -87,7 +91,6 @@ pub(crate) struct Admitted {
 /// The connections of a server, by client id.
 pub(crate) struct Admission {
     max_clients: usize,
-    epoch: Instant,
     clients: BTreeMap<u64, Arc<Activity>>,
     reserve: BTreeMap<u64, Arc<Activity>>,
     /// The earliest time of the next search for an idle client.
@@ -97,7 +100,7 @@ pub(crate) struct Admission {
 impl Admission {
     pub(crate) fn new(max_clients: usize, now: Instant) -> Admission {
         let (clients, reserve) = (BTreeMap::new(), BTreeMap::new());
-        Admission { max_clients, epoch: now, clients, reserve, next_search: now }
+        Admission { max_clients, clients, reserve, next_search: now }
     }
 
     /// Returns the number of clients, without the reserve.
@@ -111,9 +114,7 @@ impl Admission {
         if is_in_reserve && self.reserve.len() >= RESERVE {
             return None;
         }
-        let (epoch, idle_since) = (self.epoch, AtomicU64::new(BUSY));
-        let activity =
-            Arc::new(Activity { epoch, connected_at: now, idle_since, wake: Mutex::default() });
+        let activity = Arc::new(Activity { connected_at: now, state: Mutex::default() });
         let connections = if is_in_reserve { &mut self.reserve } else { &mut self.clients };
         connections.insert(id, Arc::clone(&activity));
         Some(Admitted { activity, is_in_reserve })
@@ -122,10 +123,10 @@ impl Admission {
     /// Returns the age and the idle time of a connection.
     pub(crate) fn times(&self, id: u64, now: Instant) -> Option<ClientTimes> {
         let activity = self.clients.get(&id).or_else(|| self.reserve.get(&id))?;
-        let idle_since = activity.idle_since.load(Ordering::Relaxed);
+        let idle_since = activity.idle_since().unwrap_or(now);
         let mut times = ClientTimes::default();
         times.age = now.saturating_duration_since(activity.connected_at).as_secs();
-        times.idle = milliseconds(self.epoch, now).saturating_sub(idle_since) / 1000;
+        times.idle = now.saturating_duration_since(idle_since).as_secs();
         Some(times)
     }
 
@@ -138,12 +139,10 @@ impl Admission {
     /// Evicts the client that has been idle for longest, if there is no room and it has been idle
     /// for [`MIN_IDLE`].
     pub(crate) fn make_room(&mut self, now: Instant) {
-        let latest = milliseconds(self.epoch, now).checked_sub(MIN_IDLE.as_millis() as u64);
         while self.is_full() && self.next_search <= now {
-            let clients = self.clients.iter();
             let times =
-                clients.map(|(id, client)| (client.idle_since.load(Ordering::Relaxed), *id));
-            match times.min().filter(|(since, _)| Some(*since) <= latest) {
+                self.clients.iter().filter_map(|(id, client)| Some((client.idle_since()?, *id)));
+            match times.min().filter(|(since, _)| *since + MIN_IDLE <= now) {
                 Some((since, id)) if self.clients[&id].evict(since) => self.remove(id),
                 // The client has just become active.
                 Some(_) => {}

@@ -8,7 +8,6 @@
 use crate::clients::budget::ClientBudget;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// The unit in which backlogs take memory, in bytes.
 const CHUNK: usize = 64 * 1024;
@@ -33,7 +32,7 @@ impl Backlog {
     pub(crate) fn push(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             let Some(last) = self.chunks.back_mut().filter(|last| last.len() < CHUNK) else {
-                self.budget.input.fetch_add(CHUNK, Ordering::Relaxed);
+                self.budget.input.add(CHUNK as u64);
                 self.chunks.push_back(Vec::with_capacity(CHUNK));
                 continue;
             };
@@ -52,7 +51,7 @@ impl Backlog {
         if end == first.len() {
             self.chunks.pop_front();
             self.taken = 0;
-            self.budget.input.fetch_sub(CHUNK, Ordering::Relaxed);
+            self.budget.input.subtract(CHUNK as u64);
         }
         if self.chunks.is_empty() {
             self.chunks.shrink_to_fit();
@@ -63,7 +62,7 @@ impl Backlog {
 
 impl Drop for Backlog {
     fn drop(&mut self) {
-        self.budget.input.fetch_sub(self.chunks.len() * CHUNK, Ordering::Relaxed);
+        self.budget.input.subtract((self.chunks.len() * CHUNK) as u64);
     }
 }
 

@@ -3,7 +3,8 @@
 use crate::clients::admission::Admitted;
 use quorate_kv::ConnectionState;
 use quorate_runtime::mailbox::Content;
-use std::sync::{Arc, Mutex};
+use quorate_runtime::sync::Mutex;
+use std::sync::Arc;
 
 /// A client that has just connected.
 pub(crate) struct NewConnection<S> {

@@ -3,6 +3,7 @@
 use crate::clients::admission::Admission;
 use crate::clients::budget::ClientBudget;
 use crate::clients::inbox::NewConnection;
+use crate::clients::replies::{ErrorCounts, ReplyWriter};
 use crate::clients::settings::ClientSettings;
 use crate::cluster_clock::ClusterClock;
 use crate::health::{Findings, Health, StoreGauges};
@@ -16,17 +17,16 @@ use nix::sys::resource::{UsageWho, getrusage};
 use quorate_core::ServerId;
 use quorate_kv::{
     Access, ClientTimes, ConnectionState, Connections, Follower, Host, Info, Query, Reply, Usage,
-    resp,
 };
 use quorate_peers::forwarding::PeerLinks;
 use quorate_replica::log_messages::RateLimit;
+use quorate_runtime::sync::{Gauge, Guard, Mutex};
 use quorate_runtime::{Budget, Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
 use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Write;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// The minimum time between two log lines about the same problem.
@@ -52,14 +52,15 @@ pub(crate) struct Server {
 /// Counts client events since startup.
 #[derive(Default)]
 pub(crate) struct Counters {
-    pub(crate) accepted: AtomicU64,
-    pub(crate) refused: AtomicU64,
-    pub(crate) timed_out: AtomicU64,
-    pub(crate) commands: AtomicU64,
+    pub(crate) accepted: Gauge,
+    pub(crate) refused: Gauge,
+    pub(crate) timed_out: Gauge,
+    pub(crate) commands: Gauge,
+    pub(crate) errors: ErrorCounts,
     /// The clients in WAITWATCH.
-    pub(crate) waiting: AtomicU64,
+    pub(crate) waiting: Gauge,
     /// The number of operator commands in progress.
-    pub(crate) operators: AtomicUsize,
+    pub(crate) operators: Mutex<usize>,
 }
 
 /// The connected clients.
@@ -122,7 +123,7 @@ impl ClientRegistry {
             drop(open);
             self.on_full(now);
             let mut reply = Vec::new();
-            resp::write_error(&mut reply, FULL);
+            ReplyWriter { out: &mut reply, errors: &self.counters.errors }.error(FULL);
             // The client may have gone.
             let _ = stream.write_all(&reply);
             return None;
@@ -133,7 +134,7 @@ impl ClientRegistry {
         let state = Arc::new(Mutex::new(state));
         open.states.insert(id, Arc::clone(&state));
         drop(open);
-        self.counters.accepted.fetch_add(u64::from(!admitted.is_in_reserve), Ordering::Relaxed);
+        self.counters.accepted.add(u64::from(!admitted.is_in_reserve));
         tracing::debug!(client = id, %address, "accepted a client");
         Some(NewConnection { stream, id, state, admitted })
     }
@@ -148,7 +149,7 @@ impl ClientRegistry {
         let is_client = open.admission.promote(id);
         drop(open);
         if is_client {
-            self.counters.accepted.fetch_add(1, Ordering::Relaxed);
+            self.counters.accepted.add(1);
         } else {
             self.on_full(now);
         }
@@ -164,7 +165,7 @@ impl ClientRegistry {
 
     /// Counts and logs a client that is refused because of `max_clients`.
     fn on_full(&self, now: Instant) {
-        self.counters.refused.fetch_add(1, Ordering::Relaxed);
+        self.counters.refused.add(1);
         if let Some(refused) = self.refusals.record(now) {
             let limit = self.settings.max_clients;
             tracing::warn!(limit, refused, "refused clients, because too many are connected");
@@ -173,7 +174,7 @@ impl ClientRegistry {
 
     /// Counts and logs an idle client that is disconnected to make room for another.
     pub(crate) fn on_evicted(&self, now: Instant) {
-        self.counters.timed_out.fetch_add(1, Ordering::Relaxed);
+        self.counters.timed_out.add(1);
         if let Some(disconnected) = self.evictions.record(now) {
             let limit = self.settings.max_clients;
             tracing::warn!(limit, disconnected, "disconnected idle clients to admit new ones");
@@ -182,7 +183,7 @@ impl ClientRegistry {
 
     /// Counts and logs a client that is disconnected because it reads nothing.
     pub(crate) fn on_timeout(&self, id: u64, unread: usize, now: Instant) {
-        self.counters.timed_out.fetch_add(1, Ordering::Relaxed);
+        self.counters.timed_out.add(1);
         if let Some(disconnected) = self.timeouts.record(now) {
             let timeout = self.settings.output_timeout;
             tracing::warn!(
@@ -196,7 +197,7 @@ impl ClientRegistry {
 
     /// Counts and logs a client that is disconnected because it does not finish a command.
     pub(crate) fn on_unfinished(&self, id: u64, now: Instant) {
-        self.counters.timed_out.fetch_add(1, Ordering::Relaxed);
+        self.counters.timed_out.add(1);
         if let Some(disconnected) = self.timeouts.record(now) {
             let timeout = self.settings.output_timeout;
             tracing::warn!(
@@ -230,7 +231,7 @@ impl ClientRegistry {
 
     /// Counts and logs a client that is disconnected because it has not logged in.
     pub(crate) fn on_late_login(&self, now: Instant) {
-        self.counters.timed_out.fetch_add(1, Ordering::Relaxed);
+        self.counters.timed_out.add(1);
         if let Some(disconnected) = self.late_logins.record(now) {
             tracing::warn!(disconnected, "disconnected clients that did not log in");
         }
@@ -257,8 +258,8 @@ impl ClientRegistry {
         self.started.elapsed()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Open> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> Guard<'_, Open> {
+        self.open.lock()
     }
 
     /// Returns a server's client address.
@@ -321,8 +322,8 @@ impl Host for ClientRegistry {
             clients: Connections {
                 now: self.connected(),
                 limit: self.settings.max_clients,
-                accepted: self.counters.accepted.load(Ordering::Relaxed),
-                refused: self.counters.refused.load(Ordering::Relaxed),
+                accepted: self.counters.accepted.get(),
+                refused: self.counters.refused.get(),
                 refused_logins: self.settings.users.refused(),
             },
             keys: keys as u64,
@@ -336,8 +337,8 @@ impl Host for ClientRegistry {
         // The caller holds the lock of its own state. To avoid a deadlock, a state that is in use
         // is described by its id alone.
         let describe = |(id, state): (&u64, &Arc<Mutex<ConnectionState>>)| match state.try_lock() {
-            Ok(state) => state.describe(),
-            Err(_) => format!("id={id}"),
+            Some(state) => state.describe(),
+            None => format!("id={id}"),
         };
         others.map(describe).collect()
     }
@@ -349,8 +350,8 @@ impl Host for ClientRegistry {
         usage.clients = self.budget.used() as u64;
         usage.store = self.store_gauges.read(&self.server.store).bytes;
         usage.quota = self.server.memory.effective();
-        usage.commands = self.counters.commands.load(Ordering::Relaxed);
-        usage.waiting = self.counters.waiting.load(Ordering::Relaxed);
+        usage.commands = self.counters.commands.get();
+        usage.waiting = self.counters.waiting.get();
         usage
     }
 

@@ -1,11 +1,12 @@
-//! Turns the results of commands into replies and error messages for clients.
+//! Turns the results of commands into replies and error messages for clients, and counts the errors.
 
 use quorate_kv::Reply;
-use quorate_kv::resp::{self, Protocol};
+use quorate_kv::resp::{self, Protocol, Value};
 use quorate_peers::forwarding::{RequestEffect, RouteError, RouteResult, SessionReply};
+use quorate_runtime::sync::Gauge;
 
 /// The maximum size of a reply, in bytes.
-const MAX_CLIENT_REPLY: usize = 4 * 1024 * 1024;
+pub(super) const MAX_CLIENT_REPLY: usize = 4 * 1024 * 1024;
 
 const UNKNOWN_SESSION: &str = "NOSESSION there is no such session, so this copy of the command had no effect; an earlier \
                                copy may have had one; begin a new session with SESSION, in \
@@ -22,22 +23,85 @@ pub(super) fn over_budget() -> RouteResult<SessionReply<Reply>> {
     Err(RouteError::Unavailable(why.into()))
 }
 
-/// Writes the reply to a command, or the error that the client reads.
-pub(super) fn write_result(
-    result: RouteResult<SessionReply<Reply>>,
-    protocol: Protocol,
-    out: &mut Vec<u8>,
-) {
-    let text = match result {
-        Ok(SessionReply::Reply(reply)) => return write_reply(&reply, protocol, out),
-        Ok(SessionReply::Registered(id)) => {
-            return Reply::Integer(i64::try_from(id).unwrap_or(i64::MAX)).write(protocol, out);
+/// The documented first words of errors, and a last entry for all others. A script can return any
+/// error, which must not become a label of a metric.
+const PREFIXES: [&str; 14] = [
+    "ERR",
+    "TRYAGAIN",
+    "INDOUBT",
+    "OOM",
+    "CLOCKSKEW",
+    "NOSESSION",
+    "NOSCRIPT",
+    "NOTLEADER",
+    "NOAUTH",
+    "WRONGPASS",
+    "NOPERM",
+    "NOPROTO",
+    "EXECABORT",
+    "other",
+];
+
+/// The number of error replies with each of the [`PREFIXES`].
+#[derive(Default)]
+pub(crate) struct ErrorCounts([Gauge; PREFIXES.len()]);
+
+impl ErrorCounts {
+    /// Returns each prefix with its count.
+    pub(crate) fn read(&self) -> Vec<(&'static str, u64)> {
+        PREFIXES.into_iter().zip(self.0.iter().map(Gauge::get)).collect()
+    }
+
+    /// Counts an encoded reply, if it is an error.
+    fn note(&self, reply: &[u8]) {
+        let Some(error) = reply.strip_prefix(b"-") else { return };
+        let word = error.split(u8::is_ascii_whitespace).next();
+        let known = PREFIXES.iter().position(|prefix| Some(prefix.as_bytes()) == word);
+        self.0[known.unwrap_or(PREFIXES.len() - 1)].add(1);
+    }
+}
+
+/// Writes one reply to a client. All replies pass here, so no error goes uncounted.
+pub(super) struct ReplyWriter<'a> {
+    pub(super) out: &'a mut Vec<u8>,
+    pub(super) errors: &'a ErrorCounts,
+}
+
+impl ReplyWriter<'_> {
+    /// Writes the reply to a command, or the error that the client reads.
+    pub(super) fn result(self, result: RouteResult<SessionReply<Reply>>, protocol: Protocol) {
+        match result {
+            Ok(SessionReply::Reply(reply)) => self.reply(&reply, protocol),
+            Ok(SessionReply::Registered(id)) => {
+                self.reply(&Reply::Integer(i64::try_from(id).unwrap_or(i64::MAX)), protocol);
+            }
+            Ok(SessionReply::UnknownSession) => self.error(UNKNOWN_SESSION),
+            Ok(SessionReply::Outdated) => self.error(OUTDATED),
+            Err(error) => self.error(&error_text(&error)),
         }
-        Ok(SessionReply::UnknownSession) => UNKNOWN_SESSION.into(),
-        Ok(SessionReply::Outdated) => OUTDATED.into(),
-        Err(error) => error_text(&error),
-    };
-    resp::write_error(out, &text);
+    }
+
+    /// Writes a reply of the store, if it is not too large.
+    pub(super) fn reply(self, reply: &Reply, protocol: Protocol) {
+        match reply.size() {
+            0..=MAX_CLIENT_REPLY => self.write(|out| reply.write(protocol, out)),
+            size => self.error(&too_large(size)),
+        }
+    }
+
+    pub(super) fn value(self, value: &Value, protocol: Protocol) {
+        self.write(|out| value.write(protocol, out));
+    }
+
+    pub(super) fn error(self, text: &str) {
+        self.write(|out| resp::write_error(out, text));
+    }
+
+    fn write(self, encode: impl FnOnce(&mut Vec<u8>)) {
+        let start = self.out.len();
+        encode(self.out);
+        self.errors.note(&self.out[start..]);
+    }
 }
 
 fn error_text(error: &RouteError) -> String {
@@ -57,14 +121,6 @@ pub(super) fn reply_size(result: &RouteResult<SessionReply<Reply>>) -> usize {
     if let Ok(SessionReply::Reply(reply)) = result { reply.size() } else { 0 }
 }
 
-/// Writes a reply of the store, if it is not too large.
-pub(super) fn write_reply(reply: &Reply, protocol: Protocol, out: &mut Vec<u8>) {
-    match reply.size() {
-        0..=MAX_CLIENT_REPLY => reply.write(protocol, out),
-        size => resp::write_error(out, &too_large(size)),
-    }
-}
-
 fn too_large(size: usize) -> String {
     format!(
         "ERR a reply of {size} bytes is over the limit of {MAX_CLIENT_REPLY} bytes; ask for fewer keys"
@@ -77,7 +133,8 @@ fn no_error_after_which_a_write_may_have_an_effect_suggests_a_plain_retry() {
         [Err(RouteError::InDoubt), Ok(SessionReply::UnknownSession), Ok(SessionReply::Outdated)]
     {
         let mut out = Vec::new();
-        write_result(result, Protocol::Resp2, &mut out);
+        ReplyWriter { out: &mut out, errors: &ErrorCounts::default() }
+            .result(result, Protocol::Resp2);
         let text = String::from_utf8_lossy(&out);
         assert!(text.contains(" twice") && !text.contains("; read"), "{text}");
     }

@@ -1,8 +1,7 @@
 //! Reads the size and the time of the store, even if a driver hangs with its lock.
 
 use crate::state_machine::SharedStore;
-use std::sync::{Mutex, PoisonError};
-use std::thread;
+use quorate_runtime::sync::{Mutex, thread};
 use std::time::Duration;
 
 /// The number of attempts to lock the store, and the pause after each.
@@ -26,7 +25,7 @@ pub(crate) struct StoreGauges(Mutex<Reading>);
 impl StoreGauges {
     /// Returns a new reading, or the last one if the store stays locked.
     pub(crate) fn read(&self, store: &SharedStore) -> Reading {
-        let last = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = || self.0.lock();
         for _ in 0..ATTEMPTS {
             if let Some(store) = store.try_lock() {
                 let (keys, bytes) = (store.len() as u64, store.footprint());

@@ -8,11 +8,12 @@ use crate::state_machine::{Machine, SharedStore};
 use quorate_core::Index;
 use quorate_kv::{Query, Reply};
 use quorate_peers::forwarding::{PendingBatch, Requests, RouteError, Router, SessionReply};
+use quorate_runtime::mailbox::StopSignal;
+use quorate_runtime::sync::Mutex;
+use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{Client, RoleName, Status};
 use std::io;
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::thread::{self, JoinHandle};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// How often the thread looks at the server.
@@ -47,11 +48,11 @@ impl Findings {
     }
 
     fn get(&self) -> Option<Expiry> {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.0.lock()
     }
 
     fn set(&self, expiry: Expiry) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(expiry);
+        *self.0.lock() = Some(expiry);
     }
 }
 
@@ -64,7 +65,7 @@ pub(super) fn has_applied_its_term(status: &Status) -> bool {
 
 /// The handle of the thread. Dropping it ends the thread.
 pub(crate) struct Watchdog {
-    stop: Sender<()>,
+    stop: Arc<StopSignal>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -77,7 +78,8 @@ impl Watchdog {
     ) -> io::Result<Watchdog> {
         let (now, max_lag) = (Instant::now(), MAX_LAG.max(MAX_LAG_HEARTBEATS * heartbeat));
         findings.set(Expiry { running: now + max_lag, caught_up: now });
-        let (stop, stopped) = channel();
+        let stop = Arc::new(StopSignal::new());
+        let stopped = Arc::clone(&stop);
         let run = move || {
             let mut watch = Watch {
                 client,
@@ -90,7 +92,7 @@ impl Watchdog {
                 probe: None,
                 last_probe: now,
             };
-            while stopped.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
+            while stopped.wait_for(POLL).is_ok() {
                 findings.set(watch.turn(Instant::now()));
             }
         };
@@ -100,8 +102,8 @@ impl Watchdog {
 
     /// Ends the thread, and waits for it.
     pub(crate) fn stop(&mut self) {
-        // Both fail only after a panic, which has been reported on standard error.
-        let _ = self.stop.send(());
+        self.stop.close();
+        // A panic has been reported on standard error.
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }

@@ -28,6 +28,7 @@ pub(super) fn text(watcher: &Watcher) -> Result<String, fmt::Error> {
         checksum: watcher.registry.server.store.checksums().first().copied(),
         usage: watcher.registry.usage(),
         quota_refusals: watcher.registry.server.memory.refused(),
+        error_replies: watcher.registry.counters.errors.read(),
     }));
     let mut out = String::new();
     text::encode(&mut out, &registry)?;
@@ -258,6 +259,7 @@ struct HealthMetrics {
     checksum: Option<(Index, u32)>,
     usage: Usage,
     quota_refusals: u64,
+    error_replies: Vec<(&'static str, u64)>,
 }
 
 impl Collector for HealthMetrics {
@@ -289,6 +291,10 @@ impl Collector for HealthMetrics {
         out.gauge_with_unit("client_buffers", help, Unit::Bytes, self.usage.clients as f64)?;
         let help = "Writes that this server has refused as the leader, because of its quota.";
         out.counter("quota_refusals", help, self.quota_refusals)?;
+        let labelled =
+            |&(prefix, count): &(&str, u64)| (vec![("prefix", prefix.to_owned())], count);
+        let errors: Vec<_> = self.error_replies.iter().map(labelled).collect();
+        out.counters("error_replies", "Errors sent to clients, by their first word.", &errors)?;
         let help = "The clock of the peer minus that of this server. Network delay lowers it.";
         let unit = Unit::Seconds;
         let mut offsets =

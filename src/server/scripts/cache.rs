@@ -1,9 +1,10 @@
 //! The compiled scripts of one server. Libraries send the text again after `NOSCRIPT`.
 
 use super::engine::Bytecode;
+use quorate_runtime::sync::{Guard, Mutex};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The memory of all scripts, and that of one besides its bytecode, in bytes.
 const MAX_BYTES: usize = 2 * 1024 * 1024;
@@ -21,8 +22,8 @@ struct Content {
 }
 
 impl Cache {
-    fn lock(&self) -> MutexGuard<'_, Content> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> Guard<'_, Content> {
+        self.0.lock()
     }
 
     pub(super) fn get(&self, sha1: &str) -> Option<Arc<Bytecode>> {

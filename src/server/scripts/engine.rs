@@ -8,9 +8,9 @@ use mlua::chunk::ChunkMode;
 use mlua::{Function, HookTriggers, Lua, LuaOptions, StdLib, Variadic, VmState};
 use quorate_kv::resp::Value;
 use quorate_kv::scripts::{ScriptCall, Workspace};
+use quorate_runtime::sync::LazyLock;
 use std::cell::RefCell;
 use std::rc::Rc;
-use std::sync::LazyLock;
 
 /// The number of instructions between two checks of the limits.
 const INSTRUCTIONS_PER_CHECK: u32 = 10;

@@ -12,7 +12,7 @@ use quorate_peers::network::{Handlers, Network};
 use quorate_peers::testing::identity;
 use quorate_runtime::memory::Disk;
 use quorate_runtime::{Config, Error, Origin, SystemClock};
-use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
+use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine, Serving};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, channel};
@@ -180,7 +180,9 @@ impl Follower {
         };
         let for_clients = listen("127.0.0.1:0");
         let settings = ClientSettings::default();
-        let server = KvServer::start(runtime, settings, for_clients, environment, |_| {});
+        // These tests follow the session of one thread.
+        let serving = Serving { threads: 1, ..Serving::new(settings) };
+        let server = KvServer::try_start(runtime, serving, for_clients, environment, |_| {});
         Follower { server: server.expect("it starts"), disk, peers }
     }
 

@@ -78,3 +78,26 @@ fn a_hung_driver_makes_a_server_unready_but_an_idle_one_does_not() {
     let health = idle.servers[0].as_ref().expect("it runs").watcher().health();
     assert!(health.readiness.is_ok(), "{health:?}");
 }
+
+#[test]
+fn errors_are_counted_by_a_fixed_set_of_prefixes() {
+    let cluster = Cluster::start(1);
+    let mut client = cluster.connect(cluster.leader());
+    let unknown_script = format!("EVALSHA {} 0", "0".repeat(40));
+    for line in
+        ["SET k -ERR", "GET k", "INCR k", "NOSUCH", &unknown_script, "EVAL return{err='MINE'} 0"]
+    {
+        client.ask(line);
+    }
+
+    let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
+    let http = Http::start(listener, &ClientSettings::default()).expect("it starts");
+    http.show(cluster.servers[0].as_ref().expect("it runs").watcher());
+    let (_, page) = get(http.address(), "/metrics");
+    let samples = page.lines().filter_map(|line| line.strip_prefix("quorate_error_replies_total"));
+    let counted: Vec<_> = samples.filter(|sample| !sample.ends_with(" 0")).collect();
+    assert_eq!(
+        counted,
+        [r#"{prefix="ERR"} 2"#, r#"{prefix="NOSCRIPT"} 1"#, r#"{prefix="other"} 1"#]
+    );
+}

@@ -1,7 +1,7 @@
 //! The quota of the store, and the budgets of clients and of the server.
 
 use crate::clients::info;
-use crate::common::{Cluster, Connection, encode, server, wait_until};
+use crate::common::{Cluster, Connection, encode, pipeline, server, wait_until};
 use quorate_core::Successor;
 use quorate_kv::resp::Value;
 use quorate_runtime::Budget;
@@ -149,20 +149,65 @@ fn commands_without_memory_are_refused_in_time_and_have_no_effect() {
     let set = format!("SET k {}", "v".repeat(100_000));
     assert_eq!(client.ask(&set), Value::OK);
     assert!(!fails(&last_reply(&mut client, &format!("MULTI; {set}1")), ""));
-    // After a large reply, each command of this connection needs as much memory for its own.
     let mut probe = cluster.connect(0);
     assert!(!fails(&probe.ask("GET k"), ""));
     stalled.send(&encode(&set)[..99_000]);
     wait_until("the turn is taken", || fails(&probe.ask("GET k"), "TRYAGAIN"));
-    // Later reads rely on this command, so it is never refused.
-    probe.send(&encode("READWRITE"));
+    // This connection expects large replies now, but falls back to the smallest allowance.
+    assert_eq!(probe.ask("GET missing"), Value::Null);
     // An EXEC, a command that is still arriving, and the write behind it.
     client.send(&["EXEC", &format!("{set}2"), "SET k 3"].map(encode).concat());
     (0..3).for_each(|_| assert!(fails(&client.receive().expect("a reply"), "TRYAGAIN")));
-    assert_eq!(probe.receive(), Some(Value::OK));
     assert_eq!(client.ask("STRLEN k"), Value::Integer(100_000));
     drop(stalled);
     assert_eq!(client.ask(&set), Value::OK);
+}
+
+#[test]
+fn a_command_on_which_later_ones_rely_is_never_refused() {
+    // There is room to read a command, but not to answer it beside the rest of its pipeline.
+    let cluster =
+        start(|server| server.set_budget(Budget { requests: 2500, ..tiny_budget(8 << 20) }));
+    let [mut stalled, mut client] = [(); 2].map(|()| cluster.connect(0));
+    let echo = format!("ECHO {}", "v".repeat(950));
+    stalled.send(&encode(&echo.replace('v', "vvvvvvvv"))[..5000]);
+    wait_until("the turn is taken", || fails(&client.ask(&echo), "TRYAGAIN"));
+    assert_eq!(pipeline(&mut client, ["READWRITE", &echo])[0], Value::OK);
+}
+
+#[test]
+fn small_requests_succeed_beside_slow_and_large_ones_whichever_server_has_a_limit() {
+    let output_timeout = Duration::from_secs(600);
+    let cluster = Cluster::start_with(3, ClientSettings { output_timeout, ..Default::default() });
+    let leader = cluster.leader();
+    for limited in [leader, (leader + 1) % 3] {
+        let budget = Budget { requests: 256 << 10, ..tiny_budget(8 << 20) };
+        cluster.servers[limited].as_ref().expect("it runs").set_budget(budget);
+    }
+    let set = format!("SET k {}", "v".repeat(100_000));
+    let mut bystanders = [0, 1, 2].map(|server| cluster.connect(server));
+    assert!(bystanders.iter_mut().all(|client| client.ask(&set) == Value::OK));
+
+    // The first bytes of the uploads alone exceed the reserve.
+    let mut greedy = Vec::from_iter((0..180).map(|number| cluster.connect(number % 3)));
+    greedy.iter_mut().for_each(|client| client.send(&encode(&set)[..30_000]));
+    for count in 1..=60 {
+        let client = &mut bystanders[count % 3];
+        assert_eq!(client.ask("INCR n"), Value::Integer(count as i64));
+        assert_eq!(client.ask("GET n"), Value::bulk(count.to_string()));
+    }
+}
+
+#[test]
+fn a_transaction_borrows_the_memory_that_a_small_quota_leaves_free() {
+    let budget = Budget { requests: 64 << 10, ..Budget::with_peers(1 << 30, Some(1 << 20), 0) };
+    let cluster = start(|server| server.set_budget(budget));
+    let mut client = cluster.connect(0);
+    assert_eq!(client.ask("SET k 1"), Value::OK);
+    assert_eq!(client.ask("MULTI"), Value::OK);
+    for _ in 0..6 {
+        assert!(!fails(&client.ask(&format!("SET k {}", "v".repeat(500_000))), ""));
+    }
 }
 
 #[test]

@@ -14,10 +14,11 @@ use crate::options::Options;
 use crate::wal::Wal;
 use disk::{Change, Disk, Node};
 use quorate_core::{Addresses, Founders, LogId, Member, ServerId};
+use quorate_runtime::sync::{Guard, Mutex};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The fault of one call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -69,7 +70,7 @@ pub struct SimulatedLock {
 
 impl Drop for SimulatedLock {
     fn drop(&mut self) {
-        let mut machine = self.machine.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut machine = self.machine.lock();
         if machine.incarnation == self.incarnation {
             let path = &self.path;
             machine.locks.retain(|held| held != path);
@@ -133,8 +134,8 @@ impl SimulatedFiles {
         SimulatedFiles { machine: Arc::new(Mutex::new(machine)) }
     }
 
-    fn machine(&self) -> MutexGuard<'_, Machine> {
-        self.machine.lock().unwrap_or_else(PoisonError::into_inner)
+    fn machine(&self) -> Guard<'_, Machine> {
+        self.machine.lock()
     }
 
     /// Returns the name and the path of each call so far.

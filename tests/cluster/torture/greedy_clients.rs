@@ -8,7 +8,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// The number of keys with a large value that the clients share.
-const SHARED: usize = 8;
+pub(super) const SHARED: usize = 8;
 
 /// The length of the values that fill the store.
 const FILLING: usize = 300_000;

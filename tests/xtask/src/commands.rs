@@ -40,6 +40,20 @@ pub(crate) const LOOM: Line = Line {
     environment: &[("RUSTFLAGS", "--cfg quorate_loom"), ("CARGO_TARGET_DIR", "target/loom")],
 };
 
+/// The unit tests of the peers under loom. Only those that a filter names can run there.
+pub(crate) const PEERS_LOOM: Line = Line {
+    words: &[
+        "cargo",
+        "test",
+        "--locked",
+        "--config=.cargo/unoptimised.toml",
+        "--package=quorate-peers",
+        "--lib",
+        "_in_any_order",
+    ],
+    environment: LOOM.environment,
+};
+
 /// Returns a command line of a step, as reports show it.
 pub(crate) fn shown(step: &str, words: &[&str], environment: &[(&str, &str)]) -> String {
     let variables = environment.iter().map(|(name, value)| format!("{name}={value:?} "));

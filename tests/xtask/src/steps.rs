@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`, in three tiers.
 
 use crate::ci_packages;
-use crate::commands::{LOOM, Line, QUORATE, line};
+use crate::commands::{LOOM, Line, PEERS_LOOM, QUORATE, line};
 use crate::programs::{
     CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE, OPENSSL, PS,
     PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
@@ -267,7 +267,7 @@ pub(crate) const CI: &[Step] = &[
         }]),
     },
     Step { name: "tests", needs: &[CARGO], work: Work::Call(test_programs::slow) },
-    Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[SEARCH_LOOM]) },
+    Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[SEARCH_LOOM, PEERS_LOOM]) },
     Step { name: "examples", needs: &[CARGO, GIT], work: Work::Call(previous::examples) },
     Step {
         name: "job-queue",

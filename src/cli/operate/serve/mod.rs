@@ -33,7 +33,7 @@ use quorate_replica::log_messages::{log_opened, progress_log};
 use quorate_replica::startup::Startup;
 use quorate_runtime::SystemClock;
 use quorate_server::http::Http;
-use quorate_server::{ClientSettings, KvServer, LogCommand};
+use quorate_server::{ClientSettings, KvServer, LogCommand, Serving};
 use settings::{Identity, MaxMemory, Settings, even_number, uncertifiable};
 use std::ffi::OsString;
 use std::io;
@@ -69,6 +69,9 @@ pub(crate) struct ServeArguments {
     /// For tests: keep a leader for this many seconds longer than the election timeout
     #[arg(long, hide = true, default_value_t = 0)]
     leader_patience: u16,
+    /// For tests: serve clients on this many threads, whatever the size of the machine
+    #[arg(long, hide = true)]
+    client_threads: Option<usize>,
     #[command(flatten)]
     settings: Settings,
 }
@@ -207,7 +210,7 @@ fn serve(
     let clock = SystemClock::new().with_leader_patience(patience);
     let node = KvServer::start_connected(
         runtime,
-        (clients, settings.scripts),
+        serving(clients, settings.scripts, arguments.client_threads),
         client_port,
         connected,
         clock,
@@ -325,4 +328,10 @@ fn open_log<'a>(
     first.check_single_bootstrap(config, startup.recovered())?;
     log_opened(startup.recovered());
     Ok(startup)
+}
+
+/// Returns how to serve clients. Only tests choose the number of threads.
+fn serving(clients: ClientSettings, allows_scripts: bool, threads: Option<usize>) -> Serving {
+    let usual = Serving::new(clients);
+    Serving { allows_scripts, threads: threads.unwrap_or(usual.threads), ..usual }
 }

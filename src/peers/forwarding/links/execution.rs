@@ -2,15 +2,16 @@
 
 use super::PeerLinks;
 use crate::encoding::{EncodingError, MAX_REPLY, read_back, size_of_encoding};
+use crate::forwarding::allowance::Allowance;
 use crate::forwarding::error::{RouteError, RouteResult};
 use crate::forwarding::packet::{Header, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::unsent_results::UnsentResults;
 use crate::replicated::Replicated;
 use crate::weight::weigh;
+use quorate_runtime::sync::Guard;
 use quorate_runtime::{Charge, Request};
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The memory of a forwarded request in the queues of the runtime besides its weight, in bytes.
 const REQUEST: u64 = 256;
@@ -27,23 +28,24 @@ impl<M: Replicated> PeerLinks<M> {
     ) {
         // No server can have forwarded requests here before this one has led.
         let Some(client) = self.client.get() else { return };
-        self.executed.fetch_add(requests.len() as u64, Ordering::Relaxed);
+        self.executed.add(requests.len() as u64);
         let are_writes = requests.are_writes();
 
         let share = &client.memory().forwarded;
-        let mut charge = Charge::new(share);
-        if share.is_limited() {
+        let allowance = if share.is_limited() {
             let queued = weigh(&requests) + REQUEST * requests.len() as u64;
-            if !reserve(&mut charge, queued.saturating_add(allowance.unwrap_or(0))) {
-                let busy = vec![Err(RouteError::Busy); requests.len()];
-                return self.respond(header, busy, are_writes);
+            match Allowance::forwarded(allowance, Charge::new(share), queued) {
+                Ok(allowance) => allowance,
+                Err(busy) => {
+                    return self.respond(header, vec![Err(busy); requests.len()], are_writes);
+                }
             }
-        }
+        } else {
+            Allowance::new(allowance)
+        };
 
         let links = Arc::downgrade(self);
-        let replies = ReplyBatch::new(requests.len(), allowance, move |replies| {
-            // The memory counts until the last request has left the runtime.
-            let _held = &charge;
+        let replies = ReplyBatch::within(requests.len(), allowance, move |replies| {
             let Some(links) = links.upgrade() else { return };
             let Some(results) = replies.take() else { return };
             links.respond(header, results, are_writes);
@@ -70,17 +72,9 @@ impl<M: Replicated> PeerLinks<M> {
         results.send(|packets| self.send(packets));
     }
 
-    fn results(&self) -> MutexGuard<'_, UnsentResults<M::Command, M::Query, M::Reply>> {
-        self.results.lock().unwrap_or_else(PoisonError::into_inner)
+    fn results(&self) -> Guard<'_, UnsentResults<M::Command, M::Query, M::Reply>> {
+        self.results.lock()
     }
-}
-
-/// Reserves memory for a batch, or else the turn to exceed the share. Returns whether it has.
-fn reserve(charge: &mut Charge, bytes: u64) -> bool {
-    if charge.try_set(bytes) {
-        return true;
-    }
-    charge.take_turn()
 }
 
 /// Returns the size of a reply in a packet, if another server can read it.

@@ -10,8 +10,7 @@ use quorate_runtime::{
     ClusterStatus, MessageSink, Part, SnapshotData, SnapshotSource, SnapshotStore, Transport,
 };
 use std::io;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 /// The snapshots of the peers, once the network runs.
 struct LinkedSnapshots<M: Replicated>(Weak<PeerLinks<M>>);
@@ -74,7 +73,7 @@ impl<M: Replicated> Transport for PeerTransport<M> {
             snapshots: self.snapshots.take(),
             state: None,
         })?;
-        *self.links.network.write().unwrap_or_else(PoisonError::into_inner) = Some(network);
+        *self.links.network.write() = Some(network);
         Ok(())
     }
 
@@ -93,9 +92,9 @@ impl<M: Replicated> Transport for PeerTransport<M> {
     }
 
     fn cluster_changed(&mut self, cluster: &Arc<ClusterStatus>) {
-        self.links.cluster_version.store(cluster.membership.version, Ordering::Relaxed);
+        self.links.cluster_version.set(cluster.membership.version.into());
         if cluster.is_committed && cluster.membership.has_removed(self.links.id) {
-            let _ = self.links.removed_at.set(cluster.index);
+            self.links.removed_at.lock().get_or_insert(cluster.index);
         }
         if let Some(network) = self.links.network().as_ref() {
             network.follow(cluster);
@@ -115,7 +114,7 @@ impl<M: Replicated> Transport for PeerTransport<M> {
         self.links.send_results();
         // From now on, clients learn from this server why it has stopped.
         self.leader_changed(Some(self.links.id));
-        let network = self.links.network.write().unwrap_or_else(PoisonError::into_inner).take();
+        let network = self.links.network.write().take();
         // The thread of the network takes the lock that was just released.
         drop(network);
     }

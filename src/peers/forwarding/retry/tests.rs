@@ -45,7 +45,7 @@ fn a_cut_write_does_not_inherit_the_effect_of_an_earlier_one() {
     let mut batch = Fixture::with_writes(2, 1);
     let effect = batch.step(Input::Results(vec![lost.clone(), Err(RouteError::Cut { needs: 8 })]));
     assert_eq!(effect, Effect::Return(vec![lost]));
-    assert_eq!(batch.retry.state(), State::Paused { wanted: 9 });
+    assert_eq!(batch.retry.state(), State::Paused(Need { least: 9, wanted: 9 }));
 }
 
 #[test]

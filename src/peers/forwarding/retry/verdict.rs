@@ -1,6 +1,6 @@
 //! Classifies the results of one attempt: are they final, or can another attempt do better?
 
-use crate::forwarding::allowance;
+use crate::forwarding::allowance::{self, Need};
 use crate::forwarding::error::{RequestEffect, RouteError, RouteResult};
 use crate::sessions::{SessionCommand, SessionReply};
 
@@ -15,7 +15,7 @@ pub(super) enum Verdict {
     /// No further attempt can improve them.
     Final,
     /// The allowance was enough for this many replies, and the rest wants another one.
-    Cut { replies: usize, wanted: u64 },
+    Cut { replies: usize, need: Need },
     /// The cluster has forgotten the session of this thread, or a reply in it. If no write has had
     /// an effect, they may get numbers in another session.
     SessionLost { may_renumber: bool },
@@ -36,7 +36,7 @@ pub(super) fn of_reads<R>(results: &mut [Outcome<R>]) -> Verdict {
     };
     let open = &mut results[first_open..];
     if is_cut(&open[0]) {
-        return Verdict::Cut { replies: first_open, wanted: allowance::for_rest(open) };
+        return Verdict::Cut { replies: first_open, need: allowance::for_rest(open) };
     }
 
     fail_cut_requests(open);
@@ -55,7 +55,7 @@ pub(super) fn of_writes<C, R>(
     // A later write that was not cut has failed for another reason, and may be in doubt.
     let open = &mut results[first_open..];
     if open.iter().all(is_cut) {
-        return Verdict::Cut { replies: first_open, wanted: allowance::for_rest(open) };
+        return Verdict::Cut { replies: first_open, need: allowance::for_rest(open) };
     }
 
     fail_cut_requests(open);

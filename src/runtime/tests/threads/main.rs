@@ -6,14 +6,16 @@
 //! be preempted. A test without such a bound tries all orders and is called exhaustive. Without
 //! loom, the same bodies run many times on real threads.
 //!
-//! The tests run the mailbox, the driver and the log writer of the runtime. Only disk, network and
+//! The tests run the four primitives, the driver and the log writer. Only disk, network and
 //! clock are replaced, by those of `quorate_runtime::memory`.
 //!
 //! `cargo xtask test loom` runs these tests. `models/mutants` contains bugs that they must find.
 
 mod mailbox;
 mod outcomes;
+mod primitives;
 mod servers;
+mod share;
 mod waker;
 
 #[path = "../common/mod.rs"]

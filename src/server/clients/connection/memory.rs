@@ -1,29 +1,31 @@
-//! The memory of one connection: it asks the gate before it reads, parses or resumes a batch.
+//! Reserves the memory of one connection, before it reads, parses or resumes a batch.
 //!
-//! Its charge covers its input, its batch, the allowance for the replies, and the replies until they
-//! are written. Without a limit, the gate is always open, and only reads have an allowance.
+//! Each step first asks for what would make it fast: a long read, a long batch, room for replies
+//! like the last ones. If the [share](quorate_runtime::Share) cannot spare that, the step falls back
+//! to the least that it needs, and waits only for that. Without a limit, nothing is counted, and
+//! only reads have an allowance.
 //!
-//! The wait at the gate is a part of the request timeout. After half of it, the command is refused, or
-//! a client that has given up could see it take effect much later.
+//! The wait is a part of the request timeout. After half of it, the command is refused, or a client
+//! that has given up could see it take effect much later.
 
+use super::holdings::{Holdings, LEAST_REPLY, REQUEST};
 use super::read_ahead::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
 use quorate_kv::resp::{Request, Value};
-use quorate_kv::{ClientRequest, ConnectionState, Parsed, Reply};
-use quorate_peers::forwarding::{RouteResult, SessionReply, USUAL_ALLOWANCE};
-use quorate_peers::socket::Stream;
-use quorate_peers::weigh;
-use quorate_runtime::{Charge, SMALL_REQUEST, Share, versions};
+use quorate_kv::{ConnectionState, Parsed};
+use quorate_peers::forwarding::USUAL_ALLOWANCE;
+use quorate_peers::socket::{Next, Stream};
+use quorate_runtime::{SMALL_REQUEST, versions};
 use std::io;
-use std::sync::{Arc, PoisonError};
+use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
-/// The memory of a request in all queues, and of each argument besides its bytes.
-const REQUEST: u64 = 512;
+/// The memory of each argument of a request besides its bytes.
 const ARGUMENT: u64 = 64;
-/// The least allowance for one reply, in bytes.
-const LEAST_REPLY: u64 = 256;
+/// The memory up to which a batch may grow while memory is short, in bytes. If each command needed
+/// its own commit, an overloaded server would get slower still.
+const SHORT_BATCH: u64 = 32 * 1024;
 /// The allowance that a batch gets beyond the expected one while the share is mostly free, in bytes.
 const MARGIN: u64 = 64 * 1024;
 /// The size of a read while the share is full, in bytes.
@@ -35,123 +37,6 @@ const RECHECK: Duration = Duration::from_millis(100);
 
 pub(super) const NO_MEMORY: &str =
     "TRYAGAIN other requests fill the memory of this server; this attempt had no effect";
-
-/// The memory of a command or a batch, in bytes.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Cost {
-    requests: u64,
-    allowance: u64,
-}
-
-/// What a connection holds.
-pub(super) struct Holdings {
-    charge: Charge,
-    /// The command that was parsed last, until it is answered or joins the batch.
-    command: Cost,
-    batch: Cost,
-    /// The memory of the results that are not encoded yet.
-    results: u64,
-    /// The allowance for the next reply, which follows the last batches.
-    expected: u64,
-    /// Whether a command was parsed with the turn.
-    has_used_turn: bool,
-    /// Whether the connection waits at the gate.
-    is_waiting: bool,
-    /// The last time at which it was seen waiting, and the time that its command has waited so far.
-    waited_until: Option<Instant>,
-    waited: Duration,
-    /// Whether the next command has waited too long.
-    is_refused: bool,
-}
-
-impl Holdings {
-    pub(super) fn new(share: &Arc<Share>) -> Holdings {
-        Holdings {
-            charge: Charge::new(share),
-            command: Cost::default(),
-            batch: Cost::default(),
-            results: 0,
-            expected: LEAST_REPLY,
-            has_used_turn: false,
-            is_waiting: false,
-            waited_until: None,
-            waited: Duration::ZERO,
-            is_refused: false,
-        }
-    }
-
-    /// Returns whether the connection cannot continue until the gate opens, or its output is read.
-    pub(super) fn is_held_up(&self) -> bool {
-        self.is_waiting || self.charge.has_turn()
-    }
-
-    /// Notes the command that was parsed.
-    pub(super) fn on_parsed(&mut self, request: &ClientRequest) {
-        self.has_used_turn = self.charge.has_turn();
-        self.command.allowance = match request {
-            ClientRequest::Plain(Parsed::Write(command)) if !command.may_return_values() => 0,
-            _ => self.expected,
-        };
-    }
-
-    /// Notes that this command has joined the batch, or has been answered.
-    pub(super) fn on_handled(&mut self, has_joined: bool) {
-        let Cost { requests, allowance } = std::mem::take(&mut self.command);
-        if has_joined {
-            self.batch.requests += requests;
-            self.batch.allowance += allowance;
-        } else if requests > 0 {
-            self.waited = Duration::ZERO;
-        }
-    }
-
-    /// Notes that a task holds the results now.
-    pub(super) fn hand_over_results(&mut self) {
-        self.results = 0;
-    }
-
-    /// Notes a batch of a task, with its size and number of requests.
-    pub(super) fn on_task_batch(&mut self, size: u64, count: usize) {
-        if count > 0 {
-            self.batch = Cost { requests: REQUEST + size, allowance: count as u64 * self.expected };
-            (self.waited, self.has_used_turn) = (Duration::ZERO, self.charge.has_turn());
-        }
-    }
-
-    /// Ends the wait of a command. Returns its share of the request timeout: at most half, so that
-    /// the command still has time to succeed.
-    pub(super) fn end_wait(&mut self, timeout: Duration) -> Duration {
-        std::mem::take(&mut self.waited).min(timeout / 2)
-    }
-
-    /// Notes that a result is encoded, and how many remain.
-    pub(super) fn on_encoded(
-        &mut self,
-        result: &RouteResult<SessionReply<Reply>>,
-        remaining: usize,
-    ) {
-        // Short results are not worth weighing again.
-        match result {
-            _ if remaining == 0 => self.results = 0,
-            Ok(reply) if self.expected > LEAST_REPLY => self.results -= weigh(reply),
-            _ => {}
-        }
-    }
-
-    /// Replaces the allowance by the results of the batch. One that pauses keeps its requests.
-    pub(super) fn on_results(
-        &mut self,
-        results: &[RouteResult<SessionReply<Reply>>],
-        pauses: bool,
-    ) {
-        self.results = results.iter().flatten().map(weigh).sum();
-        self.batch = Cost { requests: if pauses { self.batch.requests } else { 0 }, allowance: 0 };
-        if let Some(mean) = self.results.checked_div(results.len() as u64) {
-            let expected = (mean + mean / 4).max(self.expected / 4 * 3);
-            self.expected = expected.clamp(LEAST_REPLY, USUAL_ALLOWANCE);
-        }
-    }
-}
 
 fn has_word(request: &Request<'_>, position: usize, word: &str) -> bool {
     request.get(position).is_some_and(|found| found.eq_ignore_ascii_case(word.as_bytes()))
@@ -178,25 +63,80 @@ impl<S: Stream> Connection<S> {
     }
 
     /// Returns whether a task may take a step that needs this much memory, and then send a batch.
-    pub(super) fn admit_step(&mut self, bytes: u64, context: &mut LoopContext) -> bool {
-        self.admit(bytes + REQUEST + 2 * self.memory.expected, context)
+    pub(super) fn admit_step(&mut self, bytes: u64, context: &LoopContext) -> bool {
+        const QUERIES: u64 = 2;
+        if self.reserve_expected(bytes + REQUEST, QUERIES) {
+            return true;
+        }
+        self.admit(bytes + REQUEST + QUERIES * LEAST_REPLY, context)
     }
 
-    /// Returns whether the connection may grow by this many bytes. If not, it waits at the gate.
-    fn admit(&mut self, more: u64, context: &mut LoopContext) -> bool {
+    /// Reserves bytes, and room for some replies like the last ones, if the share can spare that.
+    /// Otherwise, the caller must reserve the least allowance.
+    fn reserve_expected(&mut self, bytes: u64, replies: u64) -> bool {
+        let expected = self.memory.expected;
+        let is_reserved = self.reserve_spare(bytes + replies * expected);
+        self.memory.granted = if is_reserved { expected } else { LEAST_REPLY };
+        is_reserved
+    }
+
+    /// Grows by this many bytes if the share can spare them. Returns whether it has.
+    fn reserve_spare(&mut self, more: u64) -> bool {
+        let wanted = self.holding() + more;
+        self.memory.charge.try_spare(wanted)
+    }
+
+    /// Returns whether the connection may grow by this many bytes. If not, it waits in the queue.
+    pub(super) fn admit(&mut self, more: u64, context: &LoopContext) -> bool {
         let holding = self.holding();
-        let Holdings { charge, is_waiting, waited_until, waited, .. } = &mut self.memory;
-        *is_waiting = !context.gate.admit(self.slot, charge, holding, more);
-        *waited += waited_until.map_or(Duration::ZERO, |until| context.now - until);
-        *waited_until = is_waiting.then_some(context.now);
-        !*is_waiting
+        if let Some(until) = self.memory.waited_until {
+            self.memory.waited += context.now - until;
+        }
+
+        // A request that fits is never refused, so in the end it may pass older ones.
+        let mut is_admitted = false;
+        if self.patience(context).is_zero() {
+            is_admitted = self.memory.charge.try_set(holding + more);
+        }
+        if !is_admitted {
+            let waker = || context.router.waker(self.slot);
+            is_admitted = self.memory.charge.acquire(holding, holding + more, waker);
+        }
+
+        self.memory.is_waiting = !is_admitted;
+        self.memory.waited_until = self.memory.is_waiting.then_some(context.now);
+        is_admitted
     }
 
-    /// Ends a wait at the gate that has taken too long. Returns whether it has.
+    /// Returns how much longer the current command may wait for memory.
+    fn patience(&self, context: &LoopContext) -> Duration {
+        if context.is_stopping {
+            return Duration::ZERO;
+        }
+        (context.router.timeout() / 2).saturating_sub(self.memory.waited)
+    }
+
+    /// Ends a wait for memory that has taken too long. Returns whether it has.
     pub(super) fn gives_up(&mut self, context: &LoopContext) -> bool {
-        let is_late = self.memory.waited >= context.router.timeout() / 2;
-        self.memory.is_waiting &= !is_late;
+        let is_late = self.patience(context).is_zero();
+        if is_late {
+            self.stop_waiting();
+        }
         is_late
+    }
+
+    /// Leaves the queue, and counts only what the connection holds.
+    pub(super) fn stop_waiting(&mut self) {
+        self.memory.is_waiting = false;
+        self.memory.waited_until = None;
+
+        let holding = self.holding();
+        let will_be_large = holding + 2 * self.requests.wanted() as u64 > SMALL_REQUEST;
+        if will_be_large || self.stalled_since.is_some() {
+            self.memory.charge.set_large(holding);
+        } else {
+            self.memory.charge.set(holding);
+        }
     }
 
     /// Drops the next command if it has waited too long, and returns its refusal. The commands that
@@ -222,9 +162,8 @@ impl<S: Stream> Connection<S> {
         }
         // A long argument begins only if all of it fits. What a read takes beyond it stays small,
         // because the connection keeps that when it loses the turn.
-        let (holding, wanted) = (self.holding(), self.requests.wanted());
-        let charge = &mut self.memory.charge;
-        if !charge.has_turn() && charge.try_set(holding + 2 * wanted.max(most) as u64) {
+        let wanted = self.requests.wanted();
+        if self.reserve_spare(2 * wanted.max(most) as u64) {
             return Some(most);
         }
         // The rest of a skipped command needs no memory.
@@ -242,9 +181,8 @@ impl<S: Stream> Connection<S> {
                 None => self.memory.is_refused = true,
             }
         } else if self.requests.held() > SMALL_READ {
-            // A long line cannot be skipped.
-            self.memory.is_waiting = true;
-            return None;
+            // A long line cannot be skipped, so it keeps waiting.
+            return self.admit(2 * size as u64, context).then_some(size.min(most));
         }
         Some(SMALL_READ.min(most))
     }
@@ -256,6 +194,7 @@ impl<S: Stream> Connection<S> {
         context: &mut LoopContext,
     ) -> bool {
         if !context.registry.budget.requests.is_limited() || self.memory.is_refused {
+            self.memory.granted = self.memory.expected;
             return true;
         }
         let Some(request) = self.requests.peek() else { return true };
@@ -263,33 +202,70 @@ impl<S: Stream> Connection<S> {
             request.iter().map(|argument| ARGUMENT + argument.len() as u64).sum::<u64>();
         let transaction = if is_exec(&request) { 2 * state.transaction_bytes() as u64 } else { 0 };
         let requests = REQUEST + arguments + transaction;
-        let is_admitted = self.admit(requests + self.memory.expected, context);
-        let gives_up = !is_admitted && self.memory.batch.requests == 0 && self.gives_up(context);
-        self.memory.command.requests = if is_admitted { requests } else { 0 };
+
+        if self.reserve_command(requests, context) {
+            self.memory.command.requests = requests;
+            return true;
+        }
+        if self.batch.len() > 0 {
+            return false;
+        }
+        let gives_up = self.gives_up(context);
         self.memory.is_refused = gives_up && !self.requests.peek().as_ref().is_some_and(is_needed);
-        is_admitted || gives_up
+        gives_up
+    }
+
+    /// Reserves memory for a command and its reply. Only the first one of a batch waits for it.
+    fn reserve_command(&mut self, requests: u64, context: &LoopContext) -> bool {
+        if self.reserve_expected(requests, 1) {
+            return true;
+        }
+        let least = requests + LEAST_REPLY;
+        if self.batch.len() == 0 {
+            return self.admit(least, context);
+        }
+        if self.memory.batch.requests + self.memory.batch.allowance + least > SHORT_BATCH {
+            return false;
+        }
+        let wanted = self.holding() + least;
+        self.memory.charge.try_set(wanted)
     }
 
     /// Returns the allowance of a batch that starts. A reply beyond it costs another round trip, so it
     /// is generous if memory is plentiful.
     pub(super) fn allowance(&mut self, are_writes: bool, context: &LoopContext) -> Option<u64> {
-        let (share, expected) = (&context.registry.budget.requests, self.memory.batch.allowance);
+        let share = &context.registry.budget.requests;
+        let expected = self.memory.batch.allowance;
         if !share.is_limited() {
             return (!are_writes).then_some(expected + USUAL_ALLOWANCE);
         }
-        let generous = self.holding() + MARGIN;
-        if expected > 0 && share.used() < share.limit() / 4 && self.memory.charge.try_set(generous)
-        {
-            self.memory.batch.allowance += MARGIN;
+        // Margins leave some of the spare memory to long reads and batches.
+        if expected > 0 && share.used() < share.limit() / 4 {
+            self.memory.batch.allowance += if self.reserve_spare(MARGIN) { MARGIN } else { 0 };
         }
         Some(self.memory.batch.allowance)
     }
 
-    /// Returns whether a batch that pauses may continue with this allowance.
-    pub(super) fn admit_rest(&mut self, allowance: u64, context: &mut LoopContext) -> bool {
-        let is_admitted = self.admit(allowance, context);
-        self.memory.batch.allowance = if is_admitted { allowance } else { 0 };
-        is_admitted
+    /// Reserves one of these allowances for the rest of a batch that pauses, and returns it.
+    pub(super) fn admit_rest(
+        &mut self,
+        allowances: RangeInclusive<u64>,
+        context: &LoopContext,
+    ) -> Option<u64> {
+        let (least, mut allowance) = allowances.into_inner();
+        while allowance > least {
+            if self.reserve_spare(allowance) {
+                self.memory.batch.allowance = allowance;
+                return Some(allowance);
+            }
+            allowance /= 2;
+        }
+
+        if !self.admit(least, context) {
+            return None;
+        }
+        self.memory.batch.allowance = least;
+        Some(least)
     }
 
     /// Returns whether the replies to the batch may take all that one batch should.
@@ -322,12 +298,13 @@ impl<S: Stream> Connection<S> {
     /// Begins a turn of the event loop. Frees the buffered input if a snapshot needs its memory.
     pub(super) fn begin_holding(&mut self, context: &LoopContext) {
         self.memory.is_waiting = false;
+        self.memory.is_crowded = context.registry.budget.requests.is_crowded();
         if !self.has_borrowed() || !context.registry.budget.is_overdrawn() {
             return;
         }
         if self.buffers.transaction() > SMALL_TRANSACTION {
             context.registry.on_overflow(self.id, "transactions", context.now);
-            let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut state = self.state.lock();
             state.drop_transaction();
             self.buffers.set_transaction(state.transaction_bytes());
         }
@@ -341,19 +318,20 @@ impl<S: Stream> Connection<S> {
     ///
     /// # Errors
     /// Its client has stopped in the middle of a command, whose memory others wait for.
-    pub(super) fn end_holding(&mut self, context: &mut LoopContext) -> io::Result<()> {
-        let holding = self.holding();
-        self.memory.charge.set(holding);
-        if !self.memory.is_waiting {
-            context.gate.leave(self.slot);
-            self.memory.waited_until = None;
+    pub(super) fn end_holding(&mut self, next: Next, context: &LoopContext) -> io::Result<Next> {
+        if self.memory.is_waiting {
+            // Replies that were written meanwhile make the request smaller, so it may fit now.
+            let has_shrunk = self.holding() < self.memory.charge.bytes();
+            return Ok(if has_shrunk && next == Next::Wait { Next::Continue } else { next });
         }
+        self.stop_waiting();
+
         let is_late = self.input_deadline(context).is_some_and(|deadline| deadline <= context.now);
-        if is_late && context.registry.budget.has_waiting() {
+        if is_late && context.registry.budget.requests.has_waiters() {
             context.registry.on_unfinished(self.id, context.now);
             return Err(io::ErrorKind::TimedOut.into());
         }
-        Ok(())
+        Ok(next)
     }
 
     fn has_borrowed(&self) -> bool {
@@ -372,9 +350,15 @@ impl<S: Stream> Connection<S> {
     pub(super) fn memory_deadline(&self, context: &LoopContext) -> Option<Instant> {
         let recheck = context.now + RECHECK;
         let may_lose_loan = self.has_borrowed() && context.registry.budget.input_share().is_some();
-        match may_lose_loan || self.memory.is_waiting {
-            true => Some(recheck),
-            false => self.input_deadline(context).map(|deadline| deadline.max(recheck)),
-        }
+        let patience = self.patience(context);
+        let may_give_up = self.memory.is_waiting && !patience.is_zero();
+        [
+            may_lose_loan.then_some(recheck),
+            may_give_up.then(|| context.now + patience),
+            self.input_deadline(context).map(|deadline| deadline.max(recheck)),
+        ]
+        .into_iter()
+        .flatten()
+        .min()
     }
 }

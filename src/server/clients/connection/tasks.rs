@@ -5,18 +5,17 @@
 //! nothing is sent again after `INDOUBT`.
 
 use super::memory::NO_MEMORY;
-use super::{AFTER_FAILURE, Connection, LoopContext};
+use super::{AFTER_FAILURE, Connection, LoopContext, Pause};
 use crate::clients::batch::has_failed;
-use crate::clients::replies::{reply_size, write_result};
+use crate::clients::replies::reply_size;
 use crate::operator::PendingCommand;
 use crate::scripts::{Call, ScriptStep, Times};
-use quorate_kv::resp::{self, Protocol, Value};
+use quorate_kv::resp::{Protocol, Value};
 use quorate_kv::{MemberCommand, Query, Reply, Task, Watched};
 use quorate_peers::forwarding::{RouteResult, SessionCommand, SessionReply};
 use quorate_peers::socket::{Next, Stream};
 use std::io;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 const WAIT_ENDED: &str = "TRYAGAIN the wait has ended early, because the connection closes or the server needs its \
@@ -77,37 +76,37 @@ impl RunningTask {
 }
 
 impl<S: Stream> Connection<S> {
-    /// Starts a request that runs alone. Returns `false` if the connection must wait for it.
+    /// Starts a request that runs alone. Returns a pause if the connection must wait for it.
     pub(super) fn start_task(
         &mut self,
         task: Task,
         protocol: Protocol,
         context: &LoopContext,
-    ) -> bool {
+    ) -> Option<Pause> {
         self.protocol = protocol;
         let kind = match task {
             _ if self.has_failed => {
-                resp::write_error(&mut self.socket.out, AFTER_FAILURE);
-                return true;
+                self.replies(context).error(AFTER_FAILURE);
+                return None;
             }
             Task::Member(command) => return self.start_operator(command, false, context),
             Task::RemoveLearner(id) => {
                 return self.start_operator(MemberCommand::Remove(id), true, context);
             }
             Task::Wait(time) => {
-                context.registry.counters.waiting.fetch_add(1, Ordering::Relaxed);
+                context.registry.counters.waiting.add(1);
                 Kind::Wait(Wait { watched: None, until: context.now + time, is_final: false })
             }
             Task::Script(command) => match context.registry.server.scripts.start(command) {
                 Ok(call) => Kind::Script(Box::new(call)),
                 Err(reply) => {
-                    reply.write(protocol, &mut self.socket.out);
-                    return true;
+                    self.replies(context).value(&reply, protocol);
+                    return None;
                 }
             },
         };
         self.task = Some(RunningTask { kind, begun: context.now, results: Vec::new() });
-        false
+        Some(Pause::BatchStarted)
     }
 
     fn start_operator(
@@ -115,17 +114,19 @@ impl<S: Stream> Connection<S> {
         command: MemberCommand,
         if_learner: bool,
         context: &LoopContext,
-    ) -> bool {
+    ) -> Option<Pause> {
         let wake = context.router.waker(self.slot);
         self.operator = Some(PendingCommand::start(&context.registry, command, if_learner, wake));
-        false
+        Some(Pause::BatchStarted)
     }
 
     /// Takes the next step of a task whose batch has ended. Returns `None` if the connection can go on.
     pub(super) fn advance_task(&mut self, context: &mut LoopContext) -> io::Result<Option<Next>> {
         let Some(task) = &mut self.task else { return Ok(None) };
         if let Some(failed) = task.results.iter().position(has_failed) {
-            write_result(task.results.swap_remove(failed), self.protocol, &mut self.socket.out);
+            let result = task.results.swap_remove(failed);
+            let protocol = self.protocol;
+            self.replies(context).result(result, protocol);
             self.end_task(true, context);
             return Ok(None);
         }
@@ -187,7 +188,7 @@ impl<S: Stream> Connection<S> {
         };
         (wait.is_final, *begun) = (context.now >= wait.until, context.now);
         if !wait.is_final && context.waiters.has(self.slot) {
-            // Others may need the turn at the gate.
+            // Others may need the turn of the share.
             return self.end_turn().map(|_| Some(Next::Wait));
         }
         context.waiters.remove(self.slot);
@@ -212,8 +213,7 @@ impl<S: Stream> Connection<S> {
             (Some(watched), _) => (Arc::clone(watched), false),
             // Only now do all earlier commands have their replies.
             (None, _) => {
-                let watched =
-                    self.state.lock().unwrap_or_else(PoisonError::into_inner).end_watch()?;
+                let watched = self.state.lock().end_watch()?;
                 self.buffers.set_transaction(watched.memory());
                 (Arc::clone(wait.watched.insert(Arc::new(watched))), true)
             }
@@ -247,7 +247,7 @@ impl<S: Stream> Connection<S> {
         has_started
     }
 
-    /// Waits at the gate, or ends the task if that has taken too long.
+    /// Waits for memory, or ends the task if that has taken too long.
     fn wait_for_memory(&mut self, context: &mut LoopContext) -> Option<Next> {
         if !self.gives_up(context) {
             return Some(Next::Wait);
@@ -257,13 +257,14 @@ impl<S: Stream> Connection<S> {
     }
 
     fn answer_task(&mut self, reply: &Value, context: &mut LoopContext) {
-        reply.write(self.protocol, &mut self.socket.out);
+        let protocol = self.protocol;
+        self.replies(context).value(reply, protocol);
         self.end_task(false, context);
     }
 
     /// Ends a task that was not executed.
     fn refuse_task(&mut self, error: &str, context: &mut LoopContext) {
-        resp::write_error(&mut self.socket.out, error);
+        self.replies(context).error(error);
         self.end_task(true, context);
     }
 
@@ -274,13 +275,14 @@ impl<S: Stream> Connection<S> {
                 (self.has_failed, self.socket.can_read) = (true, true)
             }
             Some(Kind::Wait(_)) => {
-                context.registry.counters.waiting.fetch_sub(1, Ordering::Relaxed);
+                context.registry.counters.waiting.subtract(1);
                 context.waiters.remove(self.slot);
-                let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+                let state = self.state.lock();
                 self.buffers.set_transaction(state.transaction_bytes());
             }
             _ => {}
         }
         self.memory.end_wait(context.router.timeout());
+        self.memory.charge.end_request();
     }
 }

@@ -6,7 +6,7 @@ use quorate_peers::mesh::MeshThread;
 use quorate_peers::testing::identity;
 use quorate_runtime::memory::Disk;
 use quorate_runtime::{Config, RoleName, SystemClock};
-use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine};
+use quorate_server::{ClientSettings, Environment, KvServer, LogCommand, Machine, Serving};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::{Duration, Instant};
@@ -96,8 +96,9 @@ impl Cluster {
             incarnation,
             recorder: None,
         };
-        let settings = self.settings.clone();
-        let server = KvServer::start(config, settings, for_clients, environment, |_| {});
+        // Large machines have several threads for clients, so the tests do too.
+        let serving = Serving { threads: 2, ..Serving::new(self.settings.clone()) };
+        let server = KvServer::try_start(config, serving, for_clients, environment, |_| {});
         self.servers[place] = Some(server.expect("it starts"));
     }
 

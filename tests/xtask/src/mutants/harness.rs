@@ -2,17 +2,19 @@
 //!
 //! The header of such a patch names tests instead of a check:
 //! - `check: loom TEST...` names tests of the runtime's threads, which run under loom.
+//! - `check: loom-peers TEST...` names such tests of the peers.
 //! - `check: test PROGRAM TEST...` names tests of another test program.
 //!
 //! A failed test corresponds to a violated property in the report of a check.
 
 use super::verdict::Verdict;
-use crate::commands::{LOOM, forget_package};
+use crate::commands::{LOOM, PEERS_LOOM, forget_package};
 use crate::workspace_root;
 use std::path::Path;
 use std::process::{Command, Output};
 
 const LOOM_WORD: &str = "loom";
+const PEERS_LOOM_WORD: &str = "loom-peers";
 const TEST_WORD: &str = "test";
 
 /// Returns the test command and the names of the tests, unless the patch names a check.
@@ -20,10 +22,11 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
     let target = workspace_root().join("target").join("mutants");
     let (word, rest) = check.split_first()?;
     let (mut command, tests, folder) = match (word.as_str(), rest) {
-        (LOOM_WORD, tests) => {
-            let (program, arguments) = LOOM.words.split_first()?;
+        (LOOM_WORD | PEERS_LOOM_WORD, tests) => {
+            let line = if word == LOOM_WORD { LOOM } else { PEERS_LOOM };
+            let (program, arguments) = line.words.split_first()?;
             let mut command = Command::new(program);
-            command.args(arguments).envs(LOOM.environment.iter().copied());
+            command.args(arguments).envs(line.environment.iter().copied());
             (command, tests, target.join("loom"))
         }
         (TEST_WORD, [program, tests @ ..]) => {

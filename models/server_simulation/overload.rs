@@ -1,0 +1,154 @@
+//! Fills the memory for requests with slow and large clients, and checks that bystanders are served.
+//!
+//! This is the last phase of a run, when no fault can excuse an error. Each server gets another
+//! share, or none, as while a limit is rolled out.
+
+use crate::address::CLIENTS;
+use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::network::SimulatedStream;
+use crate::process::Process;
+use crate::violation::{BYSTANDERS_ARE_SERVED, Violation};
+use crate::world::World;
+use quorate_kv::resp::{self, Value};
+use quorate_runtime::{Budget, SMALL_REQUEST};
+use std::io::{Read, Write};
+
+/// The time between two actions of a client, and their number. That outlasts a wait for memory.
+const TICK: Time = SECOND / 4;
+const TICKS: usize = 12;
+
+/// The length of the value that slow clients read.
+const DOCUMENT: usize = 20_000;
+
+/// The smallest share. Its reserve holds the requests of all bystanders, but not the first bytes of
+/// all uploads.
+const LEAST_SHARE: u64 = 16 * SMALL_REQUEST;
+const MOST_UPLOADS: usize = 30;
+
+/// A long-lived connection.
+struct Caller {
+    home: usize,
+    stream: SimulatedStream,
+    unsent: Vec<u8>,
+    unread: Vec<u8>,
+}
+
+impl Caller {
+    fn queue(&mut self, words: &[&str]) {
+        resp::write_array(&mut self.unsent, words.len());
+        words.iter().for_each(|word| resp::write_bulk(&mut self.unsent, word.as_bytes()));
+    }
+
+    /// Writes and reads at most this many bytes.
+    fn transfer(&mut self, bytes: usize) {
+        let written = self.stream.write(&self.unsent[..bytes.min(self.unsent.len())]);
+        self.unsent.drain(..written.unwrap_or(0));
+        // This ends with an error as soon as it would block.
+        let _ = Read::take(&mut self.stream, bytes as u64).read_to_end(&mut self.unread);
+    }
+
+    fn take_reply(&mut self) -> Option<Value> {
+        let (reply, length) = resp::decode(&self.unread).ok()??;
+        self.unread.drain(..length);
+        Some(reply)
+    }
+}
+
+impl World {
+    /// Runs the phase, unless the cluster is so slow or its queues so short that they cause errors.
+    pub(crate) fn check_bystanders(&mut self) -> Result<(), Violation> {
+        let slowest = self.plan.sync.1.max(self.plan.latency.1).max(self.plan.lateness.1);
+        if slowest > 20 * MILLISECOND || self.plan.loss > 0 || self.thresholds.has_short_queues {
+            return Ok(());
+        }
+        tracing::info!("slow and large clients arrive");
+        let is_serving = |home: &usize| {
+            self.machines[*home].is_serving && self.members.include(self.machines[*home].id)
+        };
+        let homes: Vec<usize> = self.places.iter().copied().filter(is_serving).collect();
+        self.vary_shares(&homes);
+
+        // After a large reply, a connection expects more of them.
+        let mut bystanders: Vec<Caller> =
+            homes.iter().filter_map(|home| self.call(*home)).collect();
+        self.ask_all(&mut bystanders[..1], &["SET", "document", &"-".repeat(DOCUMENT)])?;
+        self.ask_all(&mut bystanders, &["GET", "document"])?;
+
+        let mut greedy: Vec<Caller> = homes.iter().flat_map(|home| self.crowd(*home)).collect();
+        for tick in 0..TICKS {
+            greedy.iter_mut().for_each(|caller| caller.transfer(1_000));
+            self.run(self.now + TICK, |_| false)?;
+            self.ask_all(&mut bystanders, &[["GET", "DEL"][tick % 2], "bystander"])?;
+        }
+
+        drop(greedy);
+        drop(bystanders);
+        self.run(self.now + self.plan.request_timeout + SECOND, |_| false)?;
+        homes.into_iter().try_for_each(|home| self.check_returned_memory(home))
+    }
+
+    fn vary_shares(&mut self, homes: &[usize]) {
+        self.thresholds.budget = None;
+        for home in homes {
+            let requests = [LEAST_SHARE, 2 * LEAST_SHARE, u64::MAX][self.random.usize(..3)];
+            if let Some(server) = self.machines[*home].process.as_mut().and_then(Process::server) {
+                server.set_budget(Budget { requests, ..Budget::UNLIMITED });
+            }
+        }
+    }
+
+    fn call(&mut self, home: usize) -> Option<Caller> {
+        let machine = &mut self.machines[home];
+        let now = machine.around.instants.at(machine.around.shown(self.now));
+        let [stream, theirs] = self.network.connect([CLIENTS, home]);
+        machine.process.as_mut()?.server()?.accept(theirs, ([192, 168, 1, 1], 40_000).into(), now);
+        self.wake(home);
+        Some(Caller { home, stream, unsent: Vec::new(), unread: Vec::new() })
+    }
+
+    /// Connects clients that download and upload more than they can before the phase ends.
+    fn crowd(&mut self, home: usize) -> Vec<Caller> {
+        let downloads = self.random.usize(..6);
+        let count = downloads + self.random.usize(..=MOST_UPLOADS);
+        let mut crowd: Vec<Caller> = (0..count).filter_map(|_| self.call(home)).collect();
+        for (number, caller) in crowd.iter_mut().enumerate() {
+            if number < downloads {
+                caller.queue(&[if self.random.bool() { "READONLY" } else { "READWRITE" }]);
+                (0..20).for_each(|_| caller.queue(&["GET", "document"]));
+            } else {
+                caller.queue(&["ECHO", &"-".repeat(self.random.usize(DOCUMENT..5 * DOCUMENT))]);
+            }
+        }
+        crowd
+    }
+
+    /// Sends a command on each connection, and requires its success.
+    fn ask_all(&mut self, callers: &mut [Caller], words: &[&str]) -> Result<(), Violation> {
+        callers.iter_mut().for_each(|caller| caller.queue(words));
+        let mut waiting: Vec<&mut Caller> = callers.iter_mut().collect();
+        let deadline = self.now + self.plan.request_timeout + 10 * SECOND;
+        while !waiting.is_empty() {
+            for caller in std::mem::take(&mut waiting) {
+                caller.transfer(2 * DOCUMENT);
+                let failure = match caller.take_reply() {
+                    // A full store or log may refuse a write.
+                    Some(Value::Error(why)) if !why.starts_with("OOM ") => why,
+                    Some(_) => continue,
+                    None if self.now >= deadline => "no reply".into(),
+                    None => {
+                        waiting.push(caller);
+                        continue;
+                    }
+                };
+                let why = format!(
+                    "{} {} at {}: {failure}",
+                    words[0], words[1], self.machines[caller.home].id
+                );
+                return Err(Violation::new(BYSTANDERS_ARE_SERVED, why));
+            }
+            let next = self.now + 10 * MILLISECOND;
+            self.run(Time::MAX, |world| world.now >= next)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,141 @@
+//! Keeps account of the memory of one connection: its batch, the allowance for the replies, and the
+//! replies until they are encoded.
+
+use quorate_kv::{ClientRequest, Parsed, Reply};
+use quorate_peers::forwarding::{RouteResult, SessionReply, USUAL_ALLOWANCE};
+use quorate_peers::weigh;
+use quorate_runtime::{Charge, Share};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The memory of a request in all queues, besides its arguments, in bytes.
+pub(super) const REQUEST: u64 = 512;
+/// The least allowance for one reply, in bytes.
+pub(super) const LEAST_REPLY: u64 = 256;
+
+/// The memory of a command or a batch, in bytes.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Cost {
+    pub(super) requests: u64,
+    pub(super) allowance: u64,
+}
+
+/// What a connection holds.
+pub(super) struct Holdings {
+    pub(super) charge: Charge,
+    /// The command that was parsed last, until it is answered or joins the batch.
+    pub(super) command: Cost,
+    pub(super) batch: Cost,
+    /// The memory of the results that are not encoded yet.
+    pub(super) results: u64,
+    /// The allowance for the next reply, which follows the last batches.
+    pub(super) expected: u64,
+    /// The allowance for one reply that the last admission has reserved.
+    pub(super) granted: u64,
+    /// Whether memory was short when this turn of the event loop began.
+    pub(super) is_crowded: bool,
+    /// Whether a command was parsed with the turn.
+    pub(super) has_used_turn: bool,
+    /// Whether the connection waits in the queue of the share.
+    pub(super) is_waiting: bool,
+    /// The last time at which it was seen waiting, and the time that its command has waited so far.
+    pub(super) waited_until: Option<Instant>,
+    pub(super) waited: Duration,
+    /// Whether the next command has waited too long.
+    pub(super) is_refused: bool,
+}
+
+impl Holdings {
+    pub(super) fn new(share: &Arc<Share>) -> Holdings {
+        Holdings {
+            charge: Charge::new(share),
+            command: Cost::default(),
+            batch: Cost::default(),
+            results: 0,
+            expected: LEAST_REPLY,
+            granted: LEAST_REPLY,
+            is_crowded: false,
+            has_used_turn: false,
+            is_waiting: false,
+            waited_until: None,
+            waited: Duration::ZERO,
+            is_refused: false,
+        }
+    }
+
+    /// Returns whether the connection cannot continue until it gets memory, or its output is read.
+    pub(super) fn is_held_up(&self) -> bool {
+        self.is_waiting || self.charge.has_turn()
+    }
+
+    /// Notes the command that was parsed.
+    pub(super) fn on_parsed(&mut self, request: &ClientRequest) {
+        self.has_used_turn = self.charge.has_turn();
+        self.command.allowance = match request {
+            ClientRequest::Plain(Parsed::Write(command)) if !command.may_return_values() => 0,
+            _ => self.granted,
+        };
+    }
+
+    /// Notes that this command has joined the batch, or has been answered.
+    pub(super) fn on_handled(&mut self, has_joined: bool) {
+        let Cost { requests, allowance } = std::mem::take(&mut self.command);
+        if has_joined {
+            self.batch.requests += requests;
+            self.batch.allowance += allowance;
+        } else if requests > 0 {
+            self.waited = Duration::ZERO;
+            self.charge.end_request();
+        }
+    }
+
+    /// Notes that a task holds the results now.
+    pub(super) fn hand_over_results(&mut self) {
+        self.results = 0;
+    }
+
+    /// Notes a batch of a task, with its size and number of requests.
+    pub(super) fn on_task_batch(&mut self, size: u64, count: usize) {
+        if count > 0 {
+            self.batch = Cost { requests: REQUEST + size, allowance: count as u64 * self.granted };
+            (self.waited, self.has_used_turn) = (Duration::ZERO, self.charge.has_turn());
+        }
+    }
+
+    /// Ends the wait of a command. Returns its share of the request timeout: at most half, so that
+    /// the command still has time to succeed.
+    pub(super) fn end_wait(&mut self, timeout: Duration) -> Duration {
+        std::mem::take(&mut self.waited).min(timeout / 2)
+    }
+
+    /// Notes that a result is encoded, and how many remain.
+    pub(super) fn on_encoded(
+        &mut self,
+        result: &RouteResult<SessionReply<Reply>>,
+        remaining: usize,
+    ) {
+        // Short results are not worth weighing again.
+        match result {
+            _ if remaining == 0 => {
+                self.results = 0;
+                self.charge.end_request();
+            }
+            Ok(reply) if self.expected > LEAST_REPLY => self.results -= weigh(reply),
+            _ => {}
+        }
+    }
+
+    /// Replaces the allowance by the results of the batch. One that pauses keeps its requests.
+    pub(super) fn on_results(
+        &mut self,
+        results: &[RouteResult<SessionReply<Reply>>],
+        pauses: bool,
+    ) {
+        self.results = results.iter().flatten().map(weigh).sum();
+        self.batch = Cost { requests: if pauses { self.batch.requests } else { 0 }, allowance: 0 };
+        if let Some(mean) = self.results.checked_div(results.len() as u64) {
+            let expected = (mean + mean / 4).max(self.expected / 4 * 3);
+            self.expected = expected.clamp(LEAST_REPLY, USUAL_ALLOWANCE);
+        }
+    }
+}
