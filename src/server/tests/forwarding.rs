@@ -319,10 +319,17 @@ fn requests_are_repeated_after_a_lost_connection() {
     drop(n2);
     // The follower knows no other leader, so the write waits for a connection to this one.
     let n2 = FakeLeader::start(2, listen(address), 2, follower.peers);
-    let (batch, repeated) = n2.next_forwarded();
-    assert_eq!(repeated, sent);
-    n2.answer(batch, done());
-    assert_eq!(write.reply(), Value::OK);
+
+    // The two old connections end separately, and each end can replace the batch. So this leader
+    // answers every copy, as a real one does.
+    let reply = std::thread::spawn(move || write.reply());
+    while !reply.is_finished() {
+        if let Ok((batch, repeated)) = n2.forwarded.recv_timeout(Duration::from_millis(1)) {
+            assert_eq!(repeated, sent);
+            n2.answer(batch, done());
+        }
+    }
+    assert_eq!(reply.join().expect("a reply"), Value::OK);
 }
 
 #[test]
