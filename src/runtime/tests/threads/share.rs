@@ -1,4 +1,4 @@
-//! The share of the memory. All tests are exhaustive, and a lost wake-up shows as a deadlock.
+//! The share of the memory. All tests are exhaustive.
 
 use crate::common::TIMEOUT;
 use crate::{Preemptions, in_every_order};
@@ -84,12 +84,22 @@ fn each_release_during_an_attempt_wakes_the_waiter() {
     for release in releases {
         in_every_order(Preemptions::Any, move || {
             let share = limited_share();
-            let mut holders = [LARGE, HUGE].map(|bytes| acquire(Charge::new(&share), bytes));
-            let charge = Charge::new(&share);
-            let waiter = thread(move || drop(acquire(charge, LARGE)));
+            let holders = [LARGE, HUGE].map(|bytes| acquire(Charge::new(&share), bytes));
+            let holders = Arc::new(Mutex::new(holders));
+            let released = Arc::clone(&share);
+            let kept = Arc::clone(&holders);
+            let releaser = thread(move || release(&released, &mut kept.lock()));
 
-            release(&share, &mut holders);
-            assert!(waiter.join());
+            // The waiter does not sleep, because a deadlock would abort all tests of this program.
+            let mut waiter = Charge::new(&share);
+            let woken = ask(&mut waiter, LARGE);
+            assert!(releaser.join());
+            if let Some(woken) = woken {
+                assert!(woken.take().is_some(), "the wake-up is lost");
+                assert!(ask(&mut waiter, LARGE).is_none(), "it has no memory");
+            }
+
+            drop(waiter);
             drop(holders);
             assert_free(&share);
         });
