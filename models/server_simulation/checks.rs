@@ -147,6 +147,7 @@ impl World {
         let is_decided = self.recorder.check(&self.clock_errors())?;
         self.is_undecided = !is_decided;
         self.check_clock_refusals()?;
+        self.check_times_of_scripts()?;
         self.check_waits()?;
         self.flush_in_some_runs()?;
         for client in &mut self.clients {

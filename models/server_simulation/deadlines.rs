@@ -9,7 +9,7 @@ use crate::clock::{
 use crate::doubts::{Doubt, INTERVAL, MAX_AGE, MAX_WIDTH, overlap};
 use crate::history::{ClockErrors, EPOCH, Lifetime};
 use crate::plan::{Fault, FaultKind, PAUSES};
-use crate::violation::{TIME_IS_NOT_AHEAD, Violation, WRITES_CONTINUE};
+use crate::violation::{REPLIES_FIT_REQUESTS, TIME_IS_NOT_AHEAD, Violation, WRITES_CONTINUE};
 use crate::world::World;
 use quorate_core::ServerId;
 use quorate_kv::Store;
@@ -91,6 +91,27 @@ impl World {
         };
         let pause = if self.plan.faults.iter().any(stutters) { PAUSES.end } else { 0 };
         (!self.clocks.may_lack_majority(&period)).then_some(error + pause)
+    }
+
+    /// Checks that no script has seen an earlier time than all right clocks, or one that is over a
+    /// second later.
+    pub(crate) fn check_times_of_scripts(&self) -> Result<(), Violation> {
+        let Some(exact_since) = self.committed.lock().exact_since else { return Ok(()) };
+        // A server uses the bounds once its own log has the version. A fault can delay that.
+        let has_learned = exact_since + SECOND;
+        if self.clocks.has_change(1..has_learned) {
+            return Ok(());
+        }
+
+        for time in self.recorder.locks.times.iter().filter(|time| time.sent > has_learned) {
+            let least = unix_time(time.sent) - MAX_OFFSET as u64;
+            let most = unix_time(time.answered + SECOND) + MAX_OFFSET as u64;
+            if !(least..=most).contains(&time.shown) {
+                let why = format!("TIME in a script is not between {least} and {most}: {time:?}");
+                return Err(Violation::new(REPLIES_FIT_REQUESTS, why));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that each CLOCKSKEW has a cause: a wrong clock, or a leader that has no answers yet.

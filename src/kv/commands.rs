@@ -367,16 +367,34 @@ pub(crate) fn parse_in_script(
         Parser::Timed(parse) => parse(request, limits, now),
         Parser::Typed(parse) => return parse(request, limits),
         _ if command.name == "select" => connection::select_database(request),
-        _ => Err(format!("ERR '{}' is not allowed in a script", command.name).into()),
+        _ => Err(not_in_script(command)),
     };
     parsed.map(Typed::Plain)
 }
 
-/// Finds the command of a request, and checks its arity.
-fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
+/// Fails if a script can never use the command of a request, although one in Redis may.
+pub(crate) fn check_in_script(request: &Request<'_>) -> Result<(), Problem> {
+    let command = find_by_name(request)?;
+    match command.parser {
+        Parser::Read(_) | Parser::Write(_) | Parser::Timed(_) | Parser::Typed(_) => Ok(()),
+        _ if command.name == "select" => connection::select_database(request).map(drop),
+        _ => Err(not_in_script(command)),
+    }
+}
+
+fn not_in_script(command: &ClientCommand) -> Problem {
+    format!("ERR '{}' is not allowed in a script", command.name).into()
+}
+
+fn find_by_name(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
     let name = argument(request, 0);
     let command = COMMANDS.iter().find(|command| parse::is(name, command.name));
-    let command = command.ok_or_else(|| unknown_command(request))?;
+    command.ok_or_else(|| unknown_command(request))
+}
+
+/// Finds the command of a request, and checks its arity.
+fn find(request: &Request<'_>) -> Result<&'static ClientCommand, Problem> {
+    let command = find_by_name(request)?;
     match command.accepts(request.len()) {
         true => Ok(command),
         false => Err(parse::wrong_number(command.name)),

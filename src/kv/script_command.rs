@@ -1,7 +1,6 @@
 //! The parsed commands for scripts.
 
-use crate::request::{Question, Step};
-use crate::{Bytes, Limits, Query, Transaction};
+use crate::{Bytes, Limits};
 
 /// A command for scripts.
 #[derive(Clone, PartialEq, Debug)]
@@ -37,30 +36,30 @@ pub struct ScriptCall {
     pub(crate) limits: Limits,
 }
 
-impl ScriptCall {
-    /// Returns the queries that watch and read its keys, in their order. A script without keys needs none.
-    pub fn reads(&self) -> Vec<Query> {
-        let read = |key: &Bytes| {
-            let (key, in_seconds) = (key.clone(), false);
-            let lifetime = Query::TimeToLive { key: key.clone(), now: 0, in_seconds };
-            [Query::Get(key.clone()), Query::ExpiryTime { key, in_seconds }, lifetime]
-                .map(Step::Read)
-        };
-        let steps = self.distinct_keys().iter().flat_map(read).collect();
-        let values = Question::Transaction(Transaction { watched: Vec::new(), steps });
-        match self.keys.is_empty() {
-            true => Vec::new(),
-            false => vec![Question::Watch(self.distinct_keys()).into(), values.into()],
-        }
+impl ScriptCommand {
+    /// Returns the keys that it may use.
+    pub fn keys(&self) -> &[Bytes] {
+        if let ScriptCommand::Call(call) = self { &call.keys } else { &[] }
     }
 
-    pub(crate) fn distinct_keys(&self) -> Vec<Bytes> {
-        let is_first = |(place, key): &(usize, &Bytes)| !self.keys[..*place].contains(key);
-        self.keys.iter().enumerate().filter(is_first).map(|(_, key)| key.clone()).collect()
-    }
-
-    /// Returns the estimated memory of its keys and arguments, in bytes.
+    /// Returns its estimated memory, in bytes.
     pub fn size(&self) -> usize {
-        self.keys.iter().chain(&self.arguments).map(|word| word.len() + size_of::<Bytes>()).sum()
+        let content = match self {
+            ScriptCommand::Call(ScriptCall { source, keys, arguments, .. }) => {
+                let source = match source {
+                    ScriptSource::Text(text) => text.len(),
+                    ScriptSource::Digest(sha1) => sha1.len(),
+                };
+                let words =
+                    keys.iter().chain(arguments).map(|word| word.len() + size_of::<Bytes>());
+                source + words.sum::<usize>()
+            }
+            ScriptCommand::Load(text) => text.len(),
+            ScriptCommand::Exists(digests) => {
+                digests.iter().map(|sha1| sha1.len() + size_of::<String>()).sum()
+            }
+            ScriptCommand::Flush => 0,
+        };
+        size_of::<ScriptCommand>() + content
     }
 }

@@ -3,21 +3,24 @@
 //! **The promise.** A script is strictly serializable, takes effect at most once, and has no effect
 //! if it fails.
 //!
-//! A script never enters the log. The server that receives it takes these steps:
+//! A script never enters the log. The server that receives it takes these steps, for a group of
+//! scripts at once:
 //!
-//! 1. It watches the keys of the script, and then reads all of them in one query.
-//! 2. It runs the script against a private copy of these keys: a [`Workspace`].
-//! 3. If the script has changed nothing, it is serialized at that query. Otherwise, one transaction
+//! 1. It watches the keys of the scripts, and then reads all of them in one query.
+//! 2. It runs them in order against a private copy of these keys: a [`Workspace`].
+//! 3. If they have changed nothing, they are serialized at that query. Otherwise, one transaction
 //!    writes the final state of each changed key, unless a watched key has changed. It is an ordinary
 //!    write, so it takes effect once across a failover. After an abort, the server begins again.
 //!
 //! An interpreter inside the state machine would need a cluster version for each of its fixes, and a
 //! crash in it would repeat on all servers and at each replay.
 
+mod keys;
 mod workspace;
 
 pub use crate::script_command::{ScriptCall, ScriptCommand, ScriptSource};
-pub use workspace::Workspace;
+pub use keys::written_keys;
+pub use workspace::{Halt, Workspace};
 
 use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{self, NOT_AN_INTEGER, Problem, Task, Typed, argument, is, shown, wrong_number};
@@ -64,7 +67,7 @@ fn call(source: ScriptSource, request: &Request<'_>, limits: Limits) -> Result<T
     let (keys, arguments) = (Vec::from_iter(words.by_ref().take(count)), words.collect());
     keys.iter().try_for_each(|key| parse::check_length("key", key.len(), limits.key))?;
     let size = keys.iter().map(|key| key.len()).sum();
-    // The reads name each key four times, and must fit into a frame.
+    // The reads name each key three times, and must fit into a frame.
     parse::check_length("list of keys", size, limits.command / 4)?;
     Ok(Typed::Task(Task::Script(ScriptCommand::Call(ScriptCall {
         source,

@@ -9,7 +9,7 @@ use crate::kv_server::Environment;
 use crate::metrics::Watcher;
 use crate::proposer::StoreProposer;
 use crate::quota::{MemoryLimit, Quota};
-use crate::scripts::Scripts;
+use crate::scripts::Runner;
 use crate::stale_reads::StaleReads;
 use crate::state_machine::{LogCommand, Machine, SharedStore};
 use quorate_kv::Store;
@@ -30,8 +30,9 @@ pub struct ManualKvServer<S: Storage<Command = LogCommand>, N: Sockets> {
     /// The driver and the log writer.
     pub runtime: ManualServer<Machine, S>,
     registry: Arc<ClientRegistry>,
-    /// At least one. The released methods serve the first.
+    /// At least one. The released methods serve the first, and the scripts.
     threads: Vec<ClientThread<N>>,
+    scripts: Runner,
     request_timeout: Duration,
     limits: Limits,
     time: ManualTime,
@@ -90,8 +91,9 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let parts = Parts { machine, storage, recovered, transport, clock, recorder };
         let (runtime, client) = ManualServer::start_with(config, parts, Some(Box::new(proposer)))?;
         links.serve(client.clone());
+        let scripts = Runner::new(client.clone(), cluster.clone(), store.clone(), timeout, true);
         let server = Server {
-            scripts: Scripts::new(true),
+            scripts: scripts.scripts.clone(),
             id,
             client,
             links,
@@ -106,6 +108,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
             runtime,
             registry,
             threads: Vec::new(),
+            scripts,
             request_timeout: timeout,
             limits,
             time,
@@ -173,7 +176,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
 
     /// Returns whether clients can be served without an event of their sockets.
     pub fn clients_are_ready(&self) -> bool {
-        self.is_thread_ready(0)
+        self.is_thread_ready(0) || self.scripts_are_ready()
     }
 
     /// Does the same for one thread, which may not exist.
@@ -186,7 +189,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
 
     /// Returns the time at which clients must be served, if there is no event before.
     pub fn next_deadline(&self) -> Option<Instant> {
-        self.deadline_of_thread(0)
+        self.deadline_of_thread(0).into_iter().chain(self.deadline_of_scripts()).min()
     }
 
     /// Does the same for one thread, which may not exist.
@@ -204,6 +207,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
     ) {
         self.set_time(now, unix_time);
         self.serve_thread(0, events);
+        self.serve_scripts();
     }
 
     /// Does the same for one thread, at the time that was [set](Self::set_time) last.
@@ -217,6 +221,24 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let ClientThread { event_loop, inbox, messages } = &mut self.threads[thread];
         inbox.take_now(messages);
         event_loop.turn(time.monotonic, time.unix_time(), messages, events);
+    }
+
+    /// Returns whether the thread for scripts has work before its deadline.
+    #[doc(hidden)]
+    pub fn scripts_are_ready(&self) -> bool {
+        self.scripts.is_ready()
+    }
+
+    /// Returns that deadline.
+    #[doc(hidden)]
+    pub fn deadline_of_scripts(&self) -> Option<Instant> {
+        self.scripts.next_deadline()
+    }
+
+    /// Gives that thread a turn.
+    #[doc(hidden)]
+    pub fn serve_scripts(&mut self) {
+        self.scripts.turn();
     }
 
     /// Returns the handle for requests from this process. Use only its non-blocking calls.

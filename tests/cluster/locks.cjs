@@ -58,6 +58,26 @@ async function limitsRate(client, key) {
   checks++;
 }
 
+// The limiter begins a new window, and the libraries renew their locks by themselves.
+async function crossesAWindowAndARenewal(client) {
+  const limiter = new RateLimiterRedis({ storeClient: client, points: 1, duration: 1 });
+  await limiter.consume("window");
+  while (!(await limiter.consume("window").catch((why) => assert(why instanceof RateLimiterRes)))) await pause(10);
+
+  async function renewal(key) {
+    const first = await client.pexpiretime(key);
+    while ((await client.pexpiretime(key)) === first) await pause(10);
+    assert((await client.pexpiretime(key)) > first, key);
+  }
+  const mutex = new Mutex(client, "renewed", { lockTimeout: LIFETIME, refreshInterval: 200 });
+  await mutex.acquire();
+  await renewal("mutex:renewed");
+  await mutex.release();
+  const settings = { automaticExtensionThreshold: LIFETIME - 200 };
+  await new Redlock5([client]).using(["renewed"], LIFETIME, settings, () => renewal("renewed"));
+  checks++;
+}
+
 // Each client increments a counter for each library, with GET and SET, while leaders are killed.
 async function countersStayExact(clients) {
   const counts = Object.fromEntries(Object.keys(LIBRARIES).map((name) => [name, 0]));
@@ -99,6 +119,7 @@ async function main(ports) {
     await limitsRate(client, `user${place}`);
     if (place < 2) for (const name of Object.keys(LIBRARIES)) await usesLock(client, name);
   }
+  await crossesAWindowAndARenewal(clients[0]);
   await countersStayExact(clients);
   console.log("passed", checks);
   process.exit();

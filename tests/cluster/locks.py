@@ -50,6 +50,23 @@ def limits_rate(port):
     assert limiter.hit(limit, str(port))
 
 
+def crosses_a_window(port):
+    storage = limits.storage.storage_from_string(f"redis://127.0.0.1:{port}")
+    limit, name = limits.parse("1000/second"), f"window:{port}"
+    fixed = limits.strategies.FixedWindowRateLimiter(storage)
+    assert fixed.hit(limit, name, cost=1000)
+    wait_until(lambda: fixed.hit(limit, name))
+
+    # At the end of a window, the script renames its counter to that of the previous window.
+    sliding = limits.strategies.SlidingWindowCounterRateLimiter(storage)
+
+    def has_previous_window():
+        sliding.hit(limit, name + ":sliding")
+        return storage.get_sliding_window(limit.key_for(name + ":sliding"), 1)[0] > 0
+
+    wait_until(has_previous_window)
+
+
 def follows_and_waits(port):
     client, recipes = redis.Redis(port=port), {}
     for block in PAGE.read_text().split("```python")[1:]:
@@ -111,6 +128,7 @@ def counter_stays_exact(ports):
 def main(ports):
     signal.alarm(120)
     checks = [(check, port) for port in ports[:2] for check in (uses_lock, follows_and_waits)]
+    checks += [(crosses_a_window, ports[0])]
     checks += [(limits_rate, port) for port in ports] + [(counter_stays_exact, ports)]
     for check, argument in checks:
         check(argument)

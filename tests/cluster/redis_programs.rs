@@ -195,7 +195,7 @@ fn redis_py_works_with_both_protocol_versions() {
 #[test]
 #[ignore = "needs Python with the libraries redis-py and limits"]
 fn redis_py_locks_waits_and_limits_rates() {
-    assert_eq!(run_script("python_locks", python(), "locks.py", &[]), 8);
+    assert_eq!(run_script("python_locks", python(), "locks.py", &[]), 9);
 }
 
 fn python() -> Command {
@@ -211,7 +211,7 @@ fn ioredis_works_with_its_defaults() {
 #[test]
 #[ignore = "needs Node.js with ioredis and the libraries for locks"]
 fn ioredis_locks_and_limits_rates() {
-    assert_eq!(run_script("node_locks", node(), "locks.cjs", &[]), 12);
+    assert_eq!(run_script("node_locks", node(), "locks.cjs", &[]), 13);
 }
 
 fn node() -> Command {

@@ -1,5 +1,7 @@
 //! The setting for scripts, and a comparison of scripts with Redis.
 
+mod functions;
+
 use crate::harness::HARNESS;
 use quorate_kv::resp::Value;
 use quorate_support::{Client, Process, TIMEOUT, free_ports, wait_for};
@@ -44,6 +46,13 @@ return { redis.call('PERSIST', KEYS[2]), redis.call('PEXPIREAT', KEYS[1], 4e12),
 return { redis.call('SELECT', 0), #redis.call('TIME'), redis.replicate_commands() }
 return { redis.call('EXPIRE', KEYS[1], 0), redis.call('EXISTS', KEYS[1], KEYS[2]), redis.call('GETDEL', KEYS[2]) }
 return { redis.call('MSET', KEYS[1], 1, KEYS[2], 2), redis.call('DEL', KEYS[1]) }
+return { redis.call('MSETNX', KEYS[1], 1, KEYS[2], 3), redis.call('DEL', KEYS[2]), redis.call('MSETNX', KEYS[1], 'hello', KEYS[2], 3) }
+local r = {} for i = -7, 7 do for j = -7, 7 do r[#r + 1] = redis.call('GETRANGE', KEYS[1], i, j) end end return r
+return { redis.call('EXPIRE', KEYS[1], 1000), redis.call('RENAME', KEYS[1], KEYS[2]), redis.call('TTL', KEYS[2]) > 900 }
+return { redis.pcall('RENAME', KEYS[1], KEYS[2]), redis.call('RENAME', KEYS[2], KEYS[2]), redis.call('GETRANGE', KEYS[1], 0, -1) }
+return { redis.pcall('RENAME', KEYS[1]), redis.pcall('MSETNX', KEYS[1]), redis.pcall('GETRANGE', KEYS[2], 'x', 1) }
+return { math.max('10', '9'), redis.sha1hex(''), redis.sha1hex(ARGV[2]) }
+return redis.error_reply(429)
 return redis.call()
 return redis.call('GET')
 return redis.call('SET', KEYS[1], {})
@@ -62,14 +71,20 @@ fn without_messages(reply: Value) -> Value {
     }
 }
 
+/// Starts a server of Redis, and connects to it.
+fn start_redis() -> (Process, Client) {
+    let port = free_ports(1)[0];
+    let mut command = Command::new("redis-server");
+    command.args(["--save", "", "--bind", "127.0.0.1", "--port", &port.to_string()]);
+    let process = Process(command.stdout(Stdio::null()).spawn().expect("installed"));
+    (process, wait_for(|| Client::connect(port, TIMEOUT).map_err(|error| error.to_string())))
+}
+
 #[test]
 #[ignore = "needs the program redis-server"]
 fn scripts_have_the_replies_and_effects_of_redis() {
-    let (cluster, port) = (HARNESS.start("scripts_of_redis", 1), free_ports(1)[0]);
-    let mut command = Command::new("redis-server");
-    command.args(["--save", "", "--bind", "127.0.0.1", "--port", &port.to_string()]);
-    let _redis = Process(command.stdout(Stdio::null()).spawn().expect("installed"));
-    let redis = wait_for(|| Client::connect(port, TIMEOUT).map_err(|error| error.to_string()));
+    let cluster = HARNESS.start("scripts_of_redis", 1);
+    let (_process, redis) = start_redis();
     let mut clients = [cluster.connect(cluster.leader()), redis];
     let mut compare = |words: &[&str]| {
         let ask = |client: &mut Client| without_messages(client.request(words).expect("a reply"));

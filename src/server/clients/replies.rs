@@ -1,12 +1,10 @@
 //! Turns the results of commands into replies and error messages for clients, and counts the errors.
 
+use crate::error_texts::{MAX_CLIENT_REPLY, text_of, too_large};
 use quorate_kv::Reply;
 use quorate_kv::resp::{self, Protocol, Value};
-use quorate_peers::forwarding::{RequestEffect, RouteError, RouteResult, SessionReply};
+use quorate_peers::forwarding::{RouteError, RouteResult, SessionReply};
 use quorate_runtime::sync::Gauge;
-
-/// The maximum size of a reply, in bytes.
-pub(super) const MAX_CLIENT_REPLY: usize = 4 * 1024 * 1024;
 
 const UNKNOWN_SESSION: &str = "NOSESSION there is no such session, so this copy of the command had no effect; an earlier \
                                copy may have had one; begin a new session with SESSION, in \
@@ -14,8 +12,6 @@ const UNKNOWN_SESSION: &str = "NOSESSION there is no such session, so this copy 
 const OUTDATED: &str = "ERR the reply to this command was confirmed or is over a limit, so it is \
                         no longer kept; this copy had no effect; an earlier copy may have had one; \
                         sending it with a new number can apply the write twice";
-const IN_DOUBT: &str = "INDOUBT the write may still take effect, even after a later read; a retry can \
-                        apply it twice, unless both copies use ONCE with the same session and number";
 
 /// Returns the result of a read whose reply does not fit into the budget.
 pub(super) fn over_budget() -> RouteResult<SessionReply<Reply>> {
@@ -77,7 +73,7 @@ impl ReplyWriter<'_> {
             }
             Ok(SessionReply::UnknownSession) => self.error(UNKNOWN_SESSION),
             Ok(SessionReply::Outdated) => self.error(OUTDATED),
-            Err(error) => self.error(&error_text(&error)),
+            Err(error) => self.error(&text_of(&error)),
         }
     }
 
@@ -104,27 +100,9 @@ impl ReplyWriter<'_> {
     }
 }
 
-fn error_text(error: &RouteError) -> String {
-    match (error.effect(), error) {
-        (RequestEffect::None, RouteError::OutOfSpace(_)) => {
-            format!("OOM {error}; this attempt had no effect")
-        }
-        (RequestEffect::None, _) => format!("TRYAGAIN {error}; this attempt had no effect"),
-        (RequestEffect::Applied, RouteError::ReplyTooLarge(size)) => too_large(*size),
-        (RequestEffect::Applied, _) => format!("ERR the command was executed, but {error}"),
-        (RequestEffect::Unknown, _) => IN_DOUBT.into(),
-    }
-}
-
 /// Returns the size of the keys and values in a result, in bytes.
 pub(super) fn reply_size(result: &RouteResult<SessionReply<Reply>>) -> usize {
     if let Ok(SessionReply::Reply(reply)) = result { reply.size() } else { 0 }
-}
-
-fn too_large(size: usize) -> String {
-    format!(
-        "ERR a reply of {size} bytes is over the limit of {MAX_CLIENT_REPLY} bytes; ask for fewer keys"
-    )
 }
 
 #[test]

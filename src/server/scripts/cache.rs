@@ -1,69 +1,68 @@
 //! The compiled scripts of one server. Libraries send the text again after `NOSCRIPT`.
 
-use super::engine::Bytecode;
-use quorate_runtime::sync::{Guard, Mutex};
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
+use super::engine::{Bytecode, sha1_hex};
+use std::collections::BTreeMap;
 
 /// The memory of all scripts, and that of one besides its bytecode, in bytes.
 const MAX_BYTES: usize = 2 * 1024 * 1024;
 const OVERHEAD: usize = 256;
 
+/// A cache that evicts the least recently used script.
 #[derive(Default)]
-pub(super) struct Cache(Mutex<Content>);
-
-#[derive(Default)]
-struct Content {
-    scripts: BTreeMap<String, Arc<Bytecode>>,
-    /// Their digests, the oldest first.
-    order: VecDeque<String>,
+pub(super) struct Cache {
+    /// Each script by its SHA-1, with the number of its last use.
+    scripts: BTreeMap<String, (Bytecode, u64)>,
+    /// Each SHA-1 by that number.
+    uses: BTreeMap<u64, String>,
+    last_use: u64,
     bytes: usize,
 }
 
 impl Cache {
-    fn lock(&self) -> Guard<'_, Content> {
-        self.0.lock()
+    /// Returns a script, which counts as its use.
+    pub(super) fn get(&mut self, sha1: &str) -> Option<&Bytecode> {
+        let (script, last_use) = self.scripts.get_mut(sha1)?;
+        let sha1 = self.uses.remove(last_use)?;
+        self.last_use += 1;
+        *last_use = self.last_use;
+        self.uses.insert(self.last_use, sha1);
+        Some(script)
     }
 
-    pub(super) fn get(&self, sha1: &str) -> Option<Arc<Bytecode>> {
-        self.lock().scripts.get(sha1).cloned()
-    }
-
-    /// Returns the SHA-1 of a text and its script. A new one replaces the oldest if there is no room.
+    /// Compiles a text, unless it is known. Returns its SHA-1.
     ///
     /// # Errors
-    /// The message of the compiler.
-    pub(super) fn load(&self, text: &[u8]) -> Result<(String, Arc<Bytecode>), String> {
-        let sum = digest(&SHA1_FOR_LEGACY_USE_ONLY, text);
-        let sha1: String = sum.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-        if let Some(known) = self.get(&sha1) {
-            return Ok((sha1, known));
+    /// The reply for the client, with the message of the compiler.
+    pub(super) fn load(&mut self, text: &[u8]) -> Result<String, String> {
+        let sha1 = sha1_hex(text);
+        if self.get(&sha1).is_some() {
+            return Ok(sha1);
         }
-        let script = Arc::new(Bytecode::compile("=user_script", text)?);
-        let Content { scripts, order, bytes } = &mut *self.lock();
-        if scripts.insert(sha1.clone(), Arc::clone(&script)).is_none() {
-            order.push_back(sha1.clone());
-            *bytes += script.len() + OVERHEAD;
-        }
-        while *bytes > MAX_BYTES
-            && let Some(oldest) = order.pop_front()
-        {
-            *bytes -= scripts.remove(&oldest).map_or(0, |script| script.len() + OVERHEAD);
-        }
-        Ok((sha1, script))
-    }
+        let script = Bytecode::of_script(text)
+            .map_err(|why| format!("ERR Error compiling script: {why}"))?;
 
-    pub(super) fn clear(&self) {
-        *self.lock() = Content::default();
+        self.bytes += script.len() + OVERHEAD;
+        while self.bytes > MAX_BYTES {
+            let Some((_, unused)) = self.uses.pop_first() else { break };
+            self.bytes -= self.scripts.remove(&unused).map_or(0, |(old, _)| old.len() + OVERHEAD);
+        }
+
+        self.last_use += 1;
+        self.uses.insert(self.last_use, sha1.clone());
+        self.scripts.insert(sha1.clone(), (script, self.last_use));
+        Ok(sha1)
     }
 }
 
 #[test]
-fn the_oldest_scripts_make_room() {
-    let cache = Cache::default();
-    let load = |number| cache.load(format!("return '{number:16000}'").as_bytes()).expect("valid").0;
+fn the_least_recently_used_scripts_make_room() {
+    let mut cache = Cache::default();
+    let in_use = cache.load(b"return 1").expect("valid");
+    let load = |number| {
+        assert!(cache.get(&in_use).is_some(), "after {number} others");
+        cache.load(format!("return '{number:16000}'").as_bytes()).expect("valid")
+    };
     let digests: Vec<String> = (0..200).map(load).collect();
-    let kept = digests.iter().skip_while(|sha1| cache.get(sha1).is_none()).count();
-    assert!((120..132).contains(&kept) && cache.lock().scripts.len() == kept, "{kept}");
+    let kept = digests.iter().skip_while(|sha1| !cache.scripts.contains_key(*sha1)).count();
+    assert!((120..132).contains(&kept) && cache.scripts.len() == kept + 1, "{kept}");
 }

@@ -16,7 +16,7 @@ mod searches;
 mod summary;
 mod trace;
 
-use cluster::{Scale, embedding, endurance, failover, snapshots, tls, waiters};
+use cluster::{Scale, embedding, endurance, failover, scripts, snapshots, tls, waiters};
 use scratch::ScratchDirectory;
 use std::path::Path;
 use std::process::ExitCode;
@@ -26,12 +26,13 @@ use summary::Summary;
 type Benchmark = (&'static str, fn(&Path, Scale, &mut Summary));
 
 /// All benchmarks. `all` leaves out the last, which takes 90 minutes.
-const BENCHMARKS: [Benchmark; 10] = [
+const BENCHMARKS: [Benchmark; 11] = [
     ("load", |directory, _, summary| cluster::measure_load(directory, summary)),
     ("failover", |directory, _, summary| failover::measure(directory, summary)),
     ("tls", |directory, _, summary| tls::measure(directory, summary)),
     ("embedding", |directory, _, summary| embedding::measure(directory, summary)),
     ("waiters", |directory, _, summary| waiters::measure(directory, summary)),
+    ("scripts", |directory, _, summary| scripts::measure(directory, summary)),
     ("snapshots", snapshots::measure),
     ("searches", |_, _, summary| summary.add("searches", searches::measure())),
     ("replay", |_, _, summary| summary.add("replay", replay::measure())),

@@ -5,11 +5,12 @@
 //! a key only once, and each acknowledged write must be found at the end.
 //!
 //! The keys for transactions and deadlines have a history of their own ([`transactions`]). The order
-//! within a connection has its own check ([`pipelines`]).
+//! within a connection has its own check ([`pipelines`]), and so have the times of scripts ([`locks`]).
 //!
 //! `tests/cluster` includes this module to run the same workload on real processes, without making
 //! it public API. So it does no I/O, reads no clock, and imports nothing from its own crate.
 
+mod locks;
 mod pipelines;
 mod scripts;
 pub(crate) mod transactions;
@@ -17,6 +18,7 @@ pub(crate) mod transactions;
 pub(crate) use transactions::ClockErrors;
 
 use Anomaly::WrongReply;
+use locks::{LockCall, Locks};
 use pipelines::{PipelineCall, Pipelines};
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{Bytes, KeyValue, Request, Response, bytes};
@@ -72,6 +74,10 @@ pub(crate) enum Call {
     Transaction(TransactionCall),
     /// A command of a pipeline whose order is checked.
     Pipeline(PipelineCall),
+    /// A command that checks the times of scripts.
+    Lock(LockCall),
+    /// A script that ends with an error.
+    FailingScript,
     /// A command that no history contains, and its reply.
     Status(&'static str),
     /// A large SET that no history contains. Unlike a status, its reply shows that the cluster works.
@@ -92,7 +98,11 @@ impl Call {
 
     /// Returns whether a server answers without the others.
     pub(crate) fn is_local(&self) -> bool {
-        matches!(self, Call::Echo(_)) || matches!(self, Call::Pipeline(call) if call.is_local())
+        match self {
+            Call::Echo(_) | Call::Lock(LockCall::ReadTime(_)) => true,
+            Call::Pipeline(call) => call.is_local(),
+            _ => false,
+        }
     }
 }
 
@@ -118,6 +128,7 @@ pub(crate) struct Recorder {
     pub(crate) history: History<Request, Response>,
     pub(crate) transactions: TransactionRecorder,
     pub(crate) pipelines: Pipelines,
+    pub(crate) locks: Locks,
     /// The keys that were written once, and their values.
     pub(crate) acknowledged: Vec<(String, String)>,
     /// The keys whose only write the quota has refused.
@@ -150,6 +161,13 @@ impl Recorder {
             8 if self.pipelines.is_enabled => {
                 self.next += 1;
                 self.pipelines.next_calls(client, &format!("{client}-{}", self.next), random)
+            }
+            9 if self.transactions.has_scripts => {
+                if random.bool() {
+                    return self.transactions.next_scripts(client, random, now);
+                }
+                self.next += 1;
+                Locks::next_calls(&format!("{client}-{}", self.next), random, now)
             }
             _ => vec![self.next_call(client, random, now)],
         }
@@ -240,6 +258,10 @@ impl Recorder {
         reply: Value,
         now: Time,
     ) -> Result<bool, Anomaly> {
+        if call == Call::FailingScript && reply == Value::Error(scripts::FAILURE.into()) {
+            return Ok(true);
+        }
+
         // For an error: whether the request may still have an effect.
         let error = match &reply {
             Value::Error(why) => Some(self.note_error(&call, why, now)?),
@@ -269,21 +291,19 @@ impl Recorder {
             (Call::Transaction(call), None) => {
                 self.transactions.complete(call, reply, now).map_err(WrongReply)?;
             }
+            (Call::Lock(call), None) => {
+                self.locks.complete(call, reply, now).map_err(WrongReply)?
+            }
             (Call::Status(expected), None) => {
                 return match reply {
                     Value::Simple(status) if status == expected => Ok(true),
                     other => Err(WrongReply(format!("{other:?}; expected {expected}"))),
                 };
             }
-            (Call::LargeWrite, None) => {
-                if reply != Value::OK {
-                    return Err(WrongReply(format!("a large SET was answered with {reply:?}")));
-                }
-            }
-            (Call::Echo(text), None) => {
-                if reply != Value::bulk(text.as_str()) {
-                    return Err(WrongReply(format!("ECHO {text} was answered with {reply:?}")));
-                }
+            (Call::LargeWrite, None) if reply == Value::OK => {}
+            (Call::Echo(text), None) if reply == Value::bulk(text.as_str()) => {}
+            (call @ (Call::LargeWrite | Call::Echo(_) | Call::FailingScript), None) => {
+                return Err(WrongReply(format!("{call:?} was answered with {reply:?}")));
             }
             (Call::Shared(id), None) => {
                 let response = self.response(id, reply).map_err(WrongReply)?;
@@ -318,10 +338,13 @@ impl Recorder {
             ("CLOCKSKEW", Call::Transaction(call)) if self.transactions.sets_deadline(*call) => {
                 self.clock_refusals.push(now);
             }
-            ("CLOCKSKEW", Call::Status("OK") | Call::LargeWrite) => self.clock_refusals.push(now),
+            ("CLOCKSKEW", Call::Status("OK") | Call::LargeWrite | Call::Lock(_)) => {
+                self.clock_refusals.push(now)
+            }
             ("EXECABORT", Call::Transaction(call)) if self.transactions.has_failed_watch(*call) => {
             }
-            (_, Call::Transaction(_)) if why.contains("needs cluster version") => {}
+            (_, Call::Transaction(_) | Call::Lock(_) | Call::FailingScript)
+                if why.contains("needs cluster version") => {}
             // An earlier copy of the command may have had an effect.
             (code @ ("NOSESSION" | "ERR"), Call::Pipeline(call)) if call.is_in_session() => {
                 if code == "NOSESSION" {
@@ -340,7 +363,8 @@ impl Recorder {
             Call::Transaction(call) => self.transactions.may_grow(*call),
             Call::Pipeline(call) => call.may_grow(),
             Call::Once { .. } | Call::Status("OK") | Call::LargeWrite => true,
-            Call::Status(_) | Call::Echo(_) | Call::Check { .. } => false,
+            Call::Lock(call) => matches!(call, LockCall::Acquire | LockCall::Extend(_)),
+            Call::Status(_) | Call::Echo(_) | Call::Check { .. } | Call::FailingScript => false,
         }
     }
 

@@ -1,5 +1,15 @@
 //! Turns the commands of a transaction into a script with the same replies.
 
+/// The error of a script that fails on purpose.
+pub(super) const FAILURE: &str = "FAILED on purpose";
+
+/// Returns the words of an EVAL that executes the commands, and then fails.
+pub(super) fn failing_script(commands: &[Vec<String>]) -> Vec<String> {
+    let mut words = script(commands);
+    words[1] = format!("(function() {} end)() return {{ err = '{FAILURE}' }}", words[1]);
+    words
+}
+
 /// Returns the words of EVAL. The second word of each command is its only key.
 pub(super) fn script(commands: &[Vec<String>]) -> Vec<String> {
     let (mut calls, mut arguments) = (Vec::new(), Vec::new());

@@ -9,7 +9,7 @@
 //! them. No request that is sent after a deadline may see the key. A request that is under way may,
 //! so each lease is checked on its own.
 
-use super::scripts::script;
+use super::scripts::{failing_script, script};
 use super::{
     Anomaly, Call, Calls, EPOCH, ExactWatches, Lifetime, MAX_TIME_TO_LIVE, Time, may_grow, search,
     text,
@@ -239,6 +239,35 @@ impl TransactionRecorder {
             call(CallKind::Exec { watch: open.map(|open| open.id), is_exact }),
             vec!["EXEC".into()],
         ));
+        calls
+    }
+
+    /// Returns a pipeline of scripts on the shared keys, which their server runs as one group. Some
+    /// fail. The history omits those, so it cannot explain any effect of them.
+    pub(super) fn next_scripts(
+        &mut self,
+        client: u64,
+        random: &mut fastrand::Rng,
+        now: Time,
+    ) -> Calls {
+        let mut calls = Calls::new();
+        for _ in 0..random.u8(2..=3) {
+            let fails = random.u8(..4) == 0;
+            let mut draft = self.draft(random);
+            draft.add_shared_step(now / EPOCH);
+            let Draft { steps, words, deadlines, .. } = draft;
+            if fails {
+                calls.push((Call::FailingScript, failing_script(&words)));
+                continue;
+            }
+
+            let id = self.history.invoke(client, Request::Execute(None, steps), now);
+            for (deadline, time_to_live) in deadlines {
+                self.leases.push(Lease { id, deadline, time_to_live, is_exact: false });
+            }
+            let kind = CallKind::Exec { watch: None, is_exact: false };
+            calls.push((Call::Transaction(TransactionCall { id, kind }), script(&words)));
+        }
         calls
     }
 

@@ -73,6 +73,8 @@ impl Holdings {
         self.has_used_turn = self.charge.has_turn();
         self.command.allowance = match request {
             ClientRequest::Plain(Parsed::Write(command)) if !command.may_return_values() => 0,
+            // The queue reserves the reply to a script.
+            ClientRequest::Task(_) => 0,
             _ => self.granted,
         };
     }
@@ -94,12 +96,11 @@ impl Holdings {
         self.results = 0;
     }
 
-    /// Notes a batch of a task, with its size and number of requests.
-    pub(super) fn on_task_batch(&mut self, size: u64, count: usize) {
-        if count > 0 {
-            self.batch = Cost { requests: REQUEST + size, allowance: count as u64 * self.granted };
-            (self.waited, self.has_used_turn) = (Duration::ZERO, self.charge.has_turn());
-        }
+    /// Notes the read of a wait, with its size.
+    pub(super) fn on_task_batch(&mut self, size: u64) {
+        self.batch = Cost { requests: REQUEST + size, allowance: self.granted };
+        self.waited = Duration::ZERO;
+        self.has_used_turn = self.charge.has_turn();
     }
 
     /// Ends the wait of a command. Returns its share of the request timeout: at most half, so that

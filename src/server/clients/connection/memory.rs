@@ -12,6 +12,7 @@ use super::holdings::{Holdings, LEAST_REPLY, REQUEST};
 use super::read_ahead::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
+use crate::error_texts::NO_MEMORY;
 use quorate_kv::resp::{Request, Value};
 use quorate_kv::{ConnectionState, Parsed};
 use quorate_peers::forwarding::USUAL_ALLOWANCE;
@@ -35,9 +36,6 @@ const READS_WITHOUT_ALLOWANCE: usize = 64;
 /// The interval at which a connection looks whether others need the memory that it holds idly.
 const RECHECK: Duration = Duration::from_millis(100);
 
-pub(super) const NO_MEMORY: &str =
-    "TRYAGAIN other requests fill the memory of this server; this attempt had no effect";
-
 fn has_word(request: &Request<'_>, position: usize, word: &str) -> bool {
     request.get(position).is_some_and(|found| found.eq_ignore_ascii_case(word.as_bytes()))
 }
@@ -55,27 +53,26 @@ fn is_exec(request: &Request<'_>) -> bool {
 
 impl<S: Stream> Connection<S> {
     /// Returns all memory of this connection besides its backlog and its transaction.
-    fn holding(&self) -> u64 {
+    pub(super) fn holding(&self) -> u64 {
         let Holdings { command, batch, results, .. } = &self.memory;
         let requests = command.requests + command.allowance + batch.requests + batch.allowance;
-        let task = self.task.as_ref().map_or(0, |task| task.size());
-        (self.requests.held() + self.socket.unwritten()) as u64 + requests + results + task
+        let buffers = (self.requests.held() + self.socket.unwritten()) as u64;
+        (buffers + requests + results + self.scripts.size).saturating_sub(self.scripts.lent)
     }
 
     /// Returns whether a task may take a step that needs this much memory, and then send a batch.
     pub(super) fn admit_step(&mut self, bytes: u64, context: &LoopContext) -> bool {
-        const QUERIES: u64 = 2;
-        if self.reserve_expected(bytes + REQUEST, QUERIES) {
+        if self.reserve_expected(bytes + REQUEST) {
             return true;
         }
-        self.admit(bytes + REQUEST + QUERIES * LEAST_REPLY, context)
+        self.admit(bytes + REQUEST + LEAST_REPLY, context)
     }
 
-    /// Reserves bytes, and room for some replies like the last ones, if the share can spare that.
+    /// Reserves bytes, and room for a reply like the last ones, if the share can spare that.
     /// Otherwise, the caller must reserve the least allowance.
-    fn reserve_expected(&mut self, bytes: u64, replies: u64) -> bool {
+    fn reserve_expected(&mut self, bytes: u64) -> bool {
         let expected = self.memory.expected;
-        let is_reserved = self.reserve_spare(bytes + replies * expected);
+        let is_reserved = self.reserve_spare(bytes + expected);
         self.memory.granted = if is_reserved { expected } else { LEAST_REPLY };
         is_reserved
     }
@@ -217,7 +214,7 @@ impl<S: Stream> Connection<S> {
 
     /// Reserves memory for a command and its reply. Only the first one of a batch waits for it.
     fn reserve_command(&mut self, requests: u64, context: &LoopContext) -> bool {
-        if self.reserve_expected(requests, 1) {
+        if self.reserve_expected(requests) {
             return true;
         }
         let least = requests + LEAST_REPLY;

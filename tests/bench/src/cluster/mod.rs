@@ -21,6 +21,7 @@ mod limit;
 mod load;
 mod report;
 mod rounds;
+pub(crate) mod scripts;
 mod servers;
 pub(crate) mod snapshots;
 pub(crate) mod tls;

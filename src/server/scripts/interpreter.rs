@@ -1,0 +1,101 @@
+//! Executes one command for scripts: EVAL, EVALSHA or SCRIPT.
+
+use super::cache::Cache;
+use super::meter::{MAX_INSTRUCTIONS, MAX_MEMORY, MAX_TIME, Stop, Stopwatch};
+use quorate_kv::resp::Value;
+use quorate_kv::scripts::{ScriptCall, ScriptCommand, ScriptSource, Workspace};
+
+const TURNED_OFF: &str = "ERR scripts are turned off on this server; start it with --scripts on";
+const NO_SCRIPT: &str = "NOSCRIPT No matching script. Please use EVAL.";
+
+/// The end of a command. Unless it has succeeded, its workspace must be discarded.
+pub(super) enum Execution {
+    /// It has written keys and values of this many bytes.
+    Succeeded {
+        reply: Value,
+        written: usize,
+    },
+    Failed(String),
+    /// It has failed at the limit of its time or its memory.
+    OverLimit(String),
+    /// It has looked at a time while the bounds of the cluster clock are far apart.
+    UncertainTime,
+}
+
+/// The compiled scripts of a server, and its settings for them.
+pub(super) struct Interpreter {
+    is_enabled: bool,
+    /// Whether CPU time counts. In a simulation, it would make runs differ.
+    counts_time: bool,
+    cache: Cache,
+}
+
+impl Interpreter {
+    pub(super) fn new(is_enabled: bool, counts_time: bool) -> Interpreter {
+        Interpreter { is_enabled, counts_time, cache: Cache::default() }
+    }
+
+    pub(super) fn stopwatch(&self) -> Stopwatch {
+        Stopwatch::start(self.counts_time)
+    }
+
+    pub(super) fn execute(
+        &mut self,
+        command: &ScriptCommand,
+        workspace: &mut Workspace,
+    ) -> Execution {
+        self.try_execute(command, workspace).unwrap_or_else(Execution::Failed)
+    }
+
+    fn try_execute(
+        &mut self,
+        command: &ScriptCommand,
+        workspace: &mut Workspace,
+    ) -> Result<Execution, String> {
+        let reply = match command {
+            _ if !self.is_enabled => return Err(TURNED_OFF.into()),
+            ScriptCommand::Call(call) => return self.call(call, workspace),
+            ScriptCommand::Load(text) => Value::bulk(self.cache.load(text)?),
+            ScriptCommand::Exists(digests) => {
+                let exists = |sha1: &String| Value::Integer(self.cache.get(sha1).is_some().into());
+                Value::Array(digests.iter().map(exists).collect())
+            }
+            ScriptCommand::Flush => {
+                self.cache = Cache::default();
+                Value::OK
+            }
+        };
+        Ok(Execution::Succeeded { reply, written: 0 })
+    }
+
+    fn call(&mut self, call: &ScriptCall, workspace: &mut Workspace) -> Result<Execution, String> {
+        let sha1 = match &call.source {
+            ScriptSource::Text(text) => &self.cache.load(text)?,
+            ScriptSource::Digest(sha1) => sha1,
+        };
+        let stopwatch = self.stopwatch();
+        let code = self.cache.get(sha1).ok_or(NO_SCRIPT)?;
+        let (result, line) = code.run(call, workspace, stopwatch);
+
+        // Redis names the place of an error in the same way.
+        let place = line.map(|line| format!(" script: {sha1}, on @user_script:{line}."));
+        let place = place.unwrap_or_default();
+        let limit = match result {
+            Ok(Value::Error(error)) => return Err(format!("{error}{place}")),
+            Ok(reply) => {
+                return Ok(Execution::Succeeded { reply, written: workspace.end_call(call)? });
+            }
+            Err(Stop::Unsupported(error)) => return Err(error + &place),
+            Err(Stop::UncertainTime) => return Ok(Execution::UncertainTime),
+            Err(Stop::Memory) => {
+                format!("{MAX_MEMORY} bytes for its memory, or for its commands and its reply")
+            }
+            Err(Stop::Time) => {
+                format!("{MAX_INSTRUCTIONS} instructions or {} ms", MAX_TIME.as_millis())
+            }
+        };
+        Ok(Execution::OverLimit(format!(
+            "ERR the script is over the limit of {limit}; it had no effect{place}"
+        )))
+    }
+}
