@@ -27,7 +27,7 @@ impl fmt::Display for Violation {
 pub(crate) const HISTORIES_ARE_LINEARIZABLE: &str = "HistoriesAreLinearizable";
 /// Each acknowledged write is found at the end.
 pub(crate) const ACKNOWLEDGED_WRITES_SURVIVE: &str = "AcknowledgedWritesSurvive";
-/// Each reply has the form that its request demands.
+/// Each reply has the form that its request demands, and the times of scripts keep their bounds.
 pub(crate) const REPLIES_FIT_REQUESTS: &str = "RepliesFitRequests";
 /// A write is in doubt only if no leader has answered in time.
 pub(crate) const WRITES_ARE_DECIDED: &str = "WritesAreDecided";

@@ -54,9 +54,32 @@ fn transaction(commands: &[u8]) -> Vec<u8> {
     [b"MULTI\r\n", commands, b"EXEC\r\n"].concat()
 }
 
+/// Returns the name, the connections and the bytes of one of four kinds of scripts.
+fn scripts(kind: usize, key: usize, value: &str, many: usize) -> (&'static str, usize, Vec<u8>) {
+    let key = key.to_string();
+    match kind {
+        0 => {
+            let script = "local text = ('r'):rep(1e6) return { text, text, text }";
+            ("replies to scripts", many, command(["EVAL", script, "0"]).repeat(50))
+        }
+        1 => {
+            let script = "return redis.call('SET', KEYS[1], ('w'):rep(1e6), 'GET')";
+            ("writes of scripts", many, command(["EVAL", script, "1", &key]).repeat(50))
+        }
+        2 => {
+            let words = ["EVAL", "return ARGV", "1", &key, value, value];
+            ("arguments of scripts", many, command(words).repeat(3))
+        }
+        _ => {
+            let read = |n| format!("EVAL return(#redis.call('MGET',unpack(KEYS))) 2 {key} {n}");
+            ("reads of scripts", many, lines(1000, read))
+        }
+    }
+}
+
 impl Burst {
     /// The number of kinds.
-    pub(super) const KINDS: usize = 16;
+    pub(super) const KINDS: usize = 20;
 
     /// Returns a burst of one kind. `session` is a session that a client has opened.
     pub(super) fn new(kind: usize, session: i64, random: &mut fastrand::Rng) -> Burst {
@@ -109,6 +132,7 @@ impl Burst {
             ),
             13 => ("open transactions", many, [b"MULTI\r\n", &set.repeat(3)[..]].concat()),
             14 => ("unfinished commands", many, set[..set.len() - 9].to_vec()),
+            15..19 => scripts(kind - 15, key, &value, many),
             _ if random.u8(..3) == 0 => ("a flush", 1, b"FLUSHDB\r\n".into()),
             _ => ("a long pipeline", few, b"INCR n\r\nPING\r\nDEL n\r\n".repeat(2_000_000)),
         };
