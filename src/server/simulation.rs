@@ -235,10 +235,12 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         self.scripts.next_deadline()
     }
 
-    /// Gives that thread a turn.
+    /// Gives that thread a turn. Returns whether the leader has answered its read or its commit.
     #[doc(hidden)]
-    pub fn serve_scripts(&mut self) {
+    pub fn serve_scripts(&mut self) -> bool {
+        let before = self.scripts.round_trips;
         self.scripts.turn();
+        self.scripts.round_trips > before
     }
 
     /// Returns the handle for requests from this process. Use only its non-blocking calls.

@@ -63,6 +63,8 @@ pub(crate) struct Runner {
     clock: ClusterClock,
     store: SharedStore,
     deadline: Option<Instant>,
+    /// The number of orders that the leader has answered.
+    pub(crate) round_trips: u64,
 }
 
 impl Runner {
@@ -90,6 +92,7 @@ impl Runner {
             clock,
             store,
             deadline: None,
+            round_trips: 0,
         }
     }
 
@@ -158,6 +161,7 @@ impl Runner {
         }
 
         self.pending = None;
+        self.round_trips += u64::from(self.results.iter().all(Result::is_ok));
         let replies = mem::take(&mut self.results).into_iter().map(|result| match result? {
             SessionReply::Reply(reply) => Ok(reply),
             // The router keeps the other replies of its session to itself.

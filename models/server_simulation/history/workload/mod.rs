@@ -96,6 +96,15 @@ impl Call {
         if let Call::Transaction(call) = self { call.timeout() } else { None }
     }
 
+    /// Returns whether it waits in the queue of scripts, for reads and commits.
+    pub(crate) fn is_script_with_keys(&self) -> bool {
+        match self {
+            Call::Transaction(call) => call.is_script(),
+            Call::Lock(LockCall::Extend(_)) | Call::FailingScript => true,
+            _ => false,
+        }
+    }
+
     /// Returns whether a server answers without the others.
     pub(crate) fn is_local(&self) -> bool {
         match self {

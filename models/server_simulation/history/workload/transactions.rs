@@ -59,6 +59,7 @@ pub(crate) struct TransactionCall {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum CallKind {
     Single,
+    Script,
     Watch,
     Exec {
         /// The WATCH before it.
@@ -74,6 +75,10 @@ enum CallKind {
 }
 
 impl TransactionCall {
+    pub(super) fn is_script(self) -> bool {
+        self.kind == CallKind::Script
+    }
+
     pub(super) fn timeout(self) -> Option<Time> {
         if let CallKind::Wait { timeout, .. } = self.kind { Some(timeout) } else { None }
     }
@@ -228,7 +233,7 @@ impl TransactionRecorder {
         }
         let call = |kind| Call::Transaction(TransactionCall { id, kind });
         if is_script {
-            return vec![(call(CallKind::Exec { watch: None, is_exact: false }), script(&words))];
+            return vec![(call(CallKind::Script), script(&words))];
         }
         if !is_multi {
             return words.into_iter().map(|words| (call(CallKind::Single), words)).collect();
@@ -265,7 +270,7 @@ impl TransactionRecorder {
             for (deadline, time_to_live) in deadlines {
                 self.leases.push(Lease { id, deadline, time_to_live, is_exact: false });
             }
-            let kind = CallKind::Exec { watch: None, is_exact: false };
+            let kind = CallKind::Script;
             calls.push((Call::Transaction(TransactionCall { id, kind }), script(&words)));
         }
         calls
@@ -425,11 +430,11 @@ impl TransactionRecorder {
                 return Ok(());
             }
             (CallKind::Single, Request::Execute(_, steps), reply) => responses(steps, vec![reply])?,
-            (CallKind::Exec { .. }, Request::Execute(_, steps), Value::Array(replies))
-                if replies.len() == steps.len() =>
-            {
-                responses(steps, replies)?
-            }
+            (
+                CallKind::Exec { .. } | CallKind::Script,
+                Request::Execute(_, steps),
+                Value::Array(replies),
+            ) if replies.len() == steps.len() => responses(steps, replies)?,
             (_, request, reply) => return Err(format!("{request} was answered with {reply:?}")),
         };
         if let (Request::Execute(_, steps), Response::Committed(replies)) =
