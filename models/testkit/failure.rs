@@ -6,7 +6,8 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Fault {
-    /// A command, query or reply is too large, cannot be encoded, or decodes as another value.
+    /// A command, query or reply is too large or cannot be decoded, or a query or reply decodes as
+    /// another value.
     Encoding,
     /// Fresh instances reply differently to the same commands.
     Nondeterminism,

@@ -5,20 +5,27 @@
 //! must equal that of a fresh instance which has only applied the log. See [`machine`] for an
 //! example, and [`Fault`] for what the check finds.
 //!
-//! # Reading order
-//! 1. `observed`: records what each instance of the state machine does.
-//! 2. `run`: the servers, their clients and their faults.
-//! 3. `verdict`: finds the first wrong reply, and its cause. `failure`: reports it.
+//! As in production, each instance decodes its own copy of a command, and a snapshot is written some
+//! time after `freeze`, and travels in short pieces.
 //!
 //! # Limitations
 //! - A fault shows only if a generated command or query reveals it in a reply.
 //! - All instances share a process and a moment. So the check misses a dependence on the machine, or
 //!   on a clock that counts whole seconds.
 //! - The runs use the real runtime, but neither the log files nor the forwarding of a replica.
+//! - Replies that contain NaN are compared by their `Debug` text, so they need a stable order.
+
+// Reading order:
+// 1. `observed`: records what each instance of the state machine does. `harsh`: what it is given.
+// 2. `run`: the servers, their clients and their faults.
+// 3. `verdict`: finds the first wrong reply. `reference`: finds its cause. `failure`: reports it.
 
 mod failure;
+mod harsh;
 mod observed;
+mod reference;
 mod run;
+mod values;
 mod verdict;
 
 pub use failure::{Failure, Fault};

@@ -2,6 +2,7 @@
 
 use crate::Checkable;
 use crate::failure::{Fault, Finding};
+use crate::harsh::{own_copy, read_snapshot, write_snapshot};
 use quorate_core::Index;
 use quorate_runtime::sync::Mutex;
 use quorate_runtime::sync::panic_text;
@@ -12,6 +13,9 @@ use std::sync::Arc;
 
 /// The distance between the indices of two snapshots.
 const SNAPSHOT_INTERVAL: u64 = 7;
+
+const SHORT_PIECES: &str =
+    "a snapshot is written and read in short pieces, so use `write_all` and `read_exact`";
 
 /// A command or a query.
 pub(crate) enum Call<M: Checkable> {
@@ -89,7 +93,8 @@ impl<M: Checkable> StateMachine for Observed<M> {
 
     fn apply(&mut self, index: Index, command: &M::Command) -> Index {
         self.last_index = index;
-        let reply = self.machine.as_mut().ok().map(|machine| machine.apply(index, command));
+        let reply =
+            self.machine.as_mut().ok().map(|machine| machine.apply(index, &own_copy(command)));
         reply.map_or(index, |reply| self.record(Call::Command(command.clone()), reply))
     }
 
@@ -112,7 +117,7 @@ impl<M: Checkable> StateMachine for Observed<M> {
         );
         Some(Box::new(move |out| {
             writeln!(out, "{}", indices.join(" "))?;
-            without_panic(|| frozen(out)).inspect_err(|error| {
+            without_panic(|| write_snapshot(&mut frozen, out)).inspect_err(|error| {
                 journal.lock().note(Fault::Snapshot, format!("it cannot be written: {error}"));
             })
         }))
@@ -124,7 +129,7 @@ impl<M: Checkable> StateMachine for Observed<M> {
         io::BufRead::read_line(&mut data, &mut line)?;
         let restored_at = Vec::from_iter(line.split_whitespace().flat_map(str::parse).map(Index));
         let last_index = *restored_at.last().ok_or(io::ErrorKind::UnexpectedEof)?;
-        let machine = without_panic(|| M::read(&mut data));
+        let machine = without_panic(|| read_snapshot(&mut data));
         Ok(Observed { machine, last_index, restored_at, owner: None })
     }
 
@@ -135,8 +140,10 @@ impl<M: Checkable> StateMachine for Observed<M> {
             (Ok(own), Ok(new)) => Ok(own.replace(new)),
             (Err(_), new) => new,
             (own, Err(error)) => {
-                let details =
-                    format!("the one at index {} cannot be read: {error}", state.last_index);
+                let details = format!(
+                    "the one at index {} cannot be read: {error}\n{SHORT_PIECES}",
+                    state.last_index
+                );
                 journal.lock().note(Fault::Snapshot, details);
                 std::mem::replace(own, Err(error))
             }

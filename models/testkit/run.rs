@@ -2,10 +2,9 @@
 
 use crate::failure::Fault;
 use crate::observed::{Journal, Observed};
-use crate::verdict::survives;
+use crate::values::admit;
 use crate::{Check, Checkable, Rng};
 use quorate_core::{Configuration, Envelope, Index, LogId, ServerId, ServerSet};
-use quorate_peers::encoding::MAX_REQUEST;
 use quorate_runtime::memory::{Disk, ManualClock, MemoryStorage, MemoryTransport, Network};
 use quorate_runtime::simulation::ManualServer;
 use quorate_runtime::sync::Mutex;
@@ -188,13 +187,10 @@ impl<M: Checkable> Run<'_, M> {
         let (any, Check { commands, queries, .. }) = (self.random.usize(..SERVERS), self.check);
         let (choice, seen) = (self.random.u8(..10), *self.clients.seen.lock());
         let (operation, least) = match (commands, queries) {
-            (Some(draw), _) if choice < 5 => {
-                let command = draw(&mut self.random);
-                if let Err(details) = survives("command", &command, MAX_REQUEST) {
-                    return self.note(Fault::Encoding, details);
-                }
-                (Operation::Write(command), seen.next())
-            }
+            (Some(draw), _) if choice < 5 => match admit(&draw(&mut self.random)) {
+                Ok(command) => (Operation::Write(command), seen.next()),
+                Err(details) => return self.note(Fault::Encoding, details),
+            },
             (_, Some(draw)) if choice < 7 => (Operation::Read(draw(&mut self.random)), seen),
             (_, Some(draw)) if choice < 8 => {
                 let (query, server) = (draw(&mut self.random), self.servers[any].as_ref());

@@ -8,30 +8,44 @@ use quorate_testkit::{Failure, Fault, Report};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, HashSet};
 use std::io::{self, Read};
-use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 const NONE: u8 = 0;
 const FORGETS_A_FIELD: u8 = 1;
 const UNREADABLE_SNAPSHOT: u8 = 2;
 const HASH_ORDER: u8 = 3;
-const SKIPPED_FIELD: u8 = 4;
+const SKIPPED_REPLY: u8 = 4;
 const JSON_REPLY: u8 = 5;
 const STALE_CACHE: u8 = 6;
 const APPLY_PANICS: u8 = 7;
 const QUERY_PANICS: u8 = 8;
 const SNAPSHOT_PANICS: u8 = 9;
+const ORDER_OF_A_COMMAND: u8 = 10;
+const SHORT_WRITE: u8 = 11;
+const SHORT_READ: u8 = 12;
+const SHARED_FREEZE: u8 = 13;
+const REPLACE_MERGES: u8 = 14;
+const REPLACE_FORGETS: u8 = 15;
+
+/// This is no bug: commands have a skipped field and NaN, and replies have NaN.
+const UNEQUAL_COPIES: u8 = 16;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 struct Put {
     key: u8,
     #[serde(skip)]
     note: bool,
+    score: f64,
+    tags: HashSet<u8>,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 enum Reply {
     Number(u64),
     Json(serde_json::Value),
+    Score(f64),
+    Skipped(#[serde(skip)] bool),
 }
 
 /// Gives each key a serial number, and evicts one if there are too many.
@@ -40,6 +54,8 @@ struct Table<const BUG: u8> {
     numbers: BTreeMap<u8, u64>,
     last: u64,
     cached: OnceLock<u64>,
+    /// A copy of `last` that a frozen state can see.
+    shared_last: Arc<AtomicU64>,
 }
 
 impl<const BUG: u8> StateMachine for Table<BUG> {
@@ -47,8 +63,10 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
     type Query = u8;
     type Reply = Reply;
 
-    fn apply(&mut self, _: Index, Put { key, .. }: &Put) -> Reply {
+    fn apply(&mut self, _: Index, Put { key, note, score, tags }: &Put) -> Reply {
+        assert!(!note, "every server applies the decoded command");
         self.last += 1;
+        self.shared_last.store(self.last, Ordering::Relaxed);
         assert!(BUG != APPLY_PANICS || self.last < 20, "too many");
         let old = self.numbers.insert(*key, self.last);
         let evicted = match BUG {
@@ -56,7 +74,13 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
             _ => self.numbers.keys().copied().next(),
         };
         evicted.filter(|_| self.numbers.len() > 5).map(|key| self.numbers.remove(&key));
-        if BUG == JSON_REPLY { Reply::Json(1.into()) } else { Reply::Number(old.unwrap_or(0)) }
+        match BUG {
+            JSON_REPLY => Reply::Json(1.into()),
+            SKIPPED_REPLY => Reply::Skipped(true),
+            UNEQUAL_COPIES => Reply::Score(*score),
+            ORDER_OF_A_COMMAND => Reply::Number(tags.iter().next().copied().unwrap_or(0).into()),
+            _ => Reply::Number(old.unwrap_or(0)),
+        }
     }
 
     fn query(&self, key: &u8) -> Reply {
@@ -69,23 +93,51 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let state = (self.numbers.clone(), if BUG == FORGETS_A_FIELD { 0 } else { self.last });
+        let numbers = self.numbers.clone();
+        let last = if BUG == FORGETS_A_FIELD { 0 } else { self.last };
+        let shared_last = Arc::clone(&self.shared_last);
         Some(Box::new(move |out| {
             assert!(BUG != SNAPSHOT_PANICS, "no string");
-            Ok(serde_json::to_writer(out, &state)?)
+            let last =
+                if BUG == SHARED_FREEZE { shared_last.load(Ordering::Relaxed) } else { last };
+            let data = serde_json::to_vec(&(&numbers, last))?;
+            if BUG == SHORT_WRITE { out.write(&data).map(drop) } else { out.write_all(&data) }
         }))
     }
 
     fn read(data: &mut dyn Read) -> io::Result<Self> {
-        let limit = if BUG == UNREADABLE_SNAPSHOT { 5 } else { u64::MAX };
-        let (numbers, last) = serde_json::from_reader(data.take(limit))?;
-        Ok(Table { numbers, last, ..Table::default() })
+        let mut bytes = Vec::new();
+        if BUG == SHORT_READ {
+            // The buffer is large enough for the whole snapshot.
+            bytes.resize(64, b' ');
+            data.read(&mut bytes).map(drop)?;
+        } else {
+            data.take(if BUG == UNREADABLE_SNAPSHOT { 5 } else { u64::MAX })
+                .read_to_end(&mut bytes)?;
+        }
+        let (numbers, last) = serde_json::from_slice(&bytes)?;
+        Ok(Table { numbers, last, shared_last: Arc::new(last.into()), ..Table::default() })
+    }
+
+    fn replace(&mut self, mut state: Self) -> Self {
+        match BUG {
+            // This is right for a fresh instance.
+            REPLACE_MERGES => state.last += self.last,
+            REPLACE_FORGETS => state.last = self.last,
+            _ => {}
+        }
+        std::mem::replace(self, state)
     }
 }
 
 fn check<const BUG: u8>(seeds: std::ops::Range<u64>) -> Result<Report, Failure> {
     quorate_testkit::machine(Table::<BUG>::default)
-        .commands(|random| Put { key: random.u8(..10), note: BUG == SKIPPED_FIELD })
+        .commands(|random| Put {
+            key: random.u8(..10),
+            note: BUG == UNEQUAL_COPIES,
+            score: if BUG == UNEQUAL_COPIES { f64::NAN } else { 0.0 },
+            tags: (0..if BUG == ORDER_OF_A_COMMAND { 8 } else { 0 }).collect(),
+        })
         .queries(|random| random.u8(..10))
         .seeds(seeds)
         .try_run()
@@ -100,6 +152,11 @@ fn a_correct_machine_passes_runs_with_faults() {
 }
 
 #[test]
+fn a_skipped_field_of_a_command_and_nan_are_no_faults() {
+    check::<UNEQUAL_COPIES>(0..5).expect("the guide allows both");
+}
+
+#[test]
 fn each_bug_is_found_and_named() {
     let seeds = || 0..20;
     for (result, fault, words) in [
@@ -107,7 +164,14 @@ fn each_bug_is_found_and_named() {
         (check::<UNREADABLE_SNAPSHOT>(seeds()), Fault::Snapshot, "cannot be read"),
         (check::<SNAPSHOT_PANICS>(seeds()), Fault::Snapshot, "cannot be written: no string"),
         (check::<HASH_ORDER>(seeds()), Fault::Nondeterminism, "\n  expected Number("),
-        (check::<SKIPPED_FIELD>(seeds()), Fault::Encoding, "note: true } decodes as"),
+        (check::<SKIPPED_REPLY>(seeds()), Fault::Encoding, "the reply Skipped(true) decodes as"),
+        (check::<ORDER_OF_A_COMMAND>(seeds()), Fault::Nondeterminism, "\n  expected Number("),
+        (check::<SHORT_WRITE>(seeds()), Fault::Snapshot, "use `write_all`"),
+        (check::<SHORT_READ>(seeds()), Fault::Snapshot, "`read_exact`"),
+        (check::<SHARED_FREEZE>(seeds()), Fault::Snapshot, "`freeze` does not isolate"),
+        (check::<REPLACE_MERGES>(seeds()), Fault::Snapshot, "`replace` does not take"),
+        (check::<REPLACE_FORGETS>(seeds()), Fault::Snapshot, "`replace` does not take"),
+        (check::<FORGETS_A_FIELD>(seeds()), Fault::Snapshot, "`freeze` and `read` lose"),
         (
             check::<JSON_REPLY>(seeds()),
             Fault::Encoding,
