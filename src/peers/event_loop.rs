@@ -62,7 +62,15 @@ impl<E: fmt::Display> fmt::Display for FoundingError<E> {
     }
 }
 
-impl<E: std::error::Error + 'static> std::error::Error for FoundingError<E> {}
+impl<E: std::error::Error + 'static> std::error::Error for FoundingError<E> {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            FoundingError::Conflict(conflict) => Some(conflict),
+            FoundingError::Log(error) => Some(error),
+            FoundingError::Stopped => None,
+        }
+    }
+}
 
 /// The connections of one server to its peers.
 pub struct EventLoop<D: Dial> {

@@ -36,7 +36,14 @@ impl fmt::Display for IntroductionError {
     }
 }
 
-impl std::error::Error for IntroductionError {}
+impl std::error::Error for IntroductionError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            IntroductionError::NoAnswer(error) => Some(error),
+            IntroductionError::Refused(error) => Some(error),
+        }
+    }
+}
 
 impl From<io::Error> for IntroductionError {
     fn from(error: io::Error) -> IntroductionError {

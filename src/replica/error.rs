@@ -45,4 +45,15 @@ impl fmt::Display for OpenError {
     }
 }
 
-impl std::error::Error for OpenError {}
+impl std::error::Error for OpenError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            OpenError::Configuration(error) => Some(error),
+            OpenError::Listen { error, .. } => Some(error),
+            OpenError::Log(error) => Some(error),
+            OpenError::Membership(error) => Some(error),
+            OpenError::Mesh(error) => Some(error),
+            OpenError::Start(error) => Some(error),
+        }
+    }
+}

@@ -5,7 +5,8 @@
 //! was acknowledged is never lost, and a read returns the latest state.
 //!
 //! ```no_run
-//! use quorate_replica::{Config, Index, Replica, ServerId, StateMachine};
+//! use quorate_replica::{Config, Frozen, Index, Replica, ServerId, SnapshotRule, StateMachine};
+//! use std::io::{self, Read};
 //!
 //! struct Counter(u64);
 //!
@@ -22,6 +23,21 @@
 //!     fn query(&self, (): &()) -> u64 {
 //!         self.0
 //!     }
+//!
+//!     fn snapshot_rule() -> SnapshotRule {
+//!         SnapshotRule::BoundedMemory
+//!     }
+//!
+//!     fn freeze(&self) -> Option<Frozen> {
+//!         let sum = self.0;
+//!         Some(Box::new(move |out| out.write_all(&sum.to_le_bytes())))
+//!     }
+//!
+//!     fn read(data: &mut dyn Read) -> io::Result<Counter> {
+//!         let mut sum = [0; 8];
+//!         data.read_exact(&mut sum)?;
+//!         Ok(Counter(u64::from_le_bytes(sum)))
+//!     }
 //! }
 //!
 //! let id = |number| ServerId::new(number).expect("not zero");
@@ -34,20 +50,17 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! [`Replica::handle`] returns an asynchronous [`Handle`], which also changes the membership and saves
-//! backups. The replica reports elections, connections and problems through `tracing`. The crate
+//! | to | use |
+//! |---|---|
+//! | write and read from any executor | [`Replica::handle`], [`Handle::write`], [`Handle::read`] |
+//! | read the local copy, or subscribe to it | [`Handle::catch_up`], [`StateMachine::replace`] |
+//! | add, replace or remove a server | [`Config::join`], [`Handle::change`] |
+//! | save and restore the state | [`Handle::backup`], [`Replica::restore`] |
+//! | recover from the loss of a majority | [`Replica::rescue`] |
+//! | stop, and free the port and the directory | [`Handle::stop`], [`Replica::shutdown`] |
+//!
+//! The replica reports elections, connections and problems through `tracing`. The crate
 //! `quorate-testkit` checks your state machine under faults.
-//!
-//! `tests/job-queue` is a whole service, with axum.
-//!
-//! # Reading order
-//! 1. [`Replica`] and [`Handle`]. `linked_server`: their server, with its log and connections.
-//! 2. `startup`: the steps of each start, from the log to the connections. `log_messages`: what a
-//!    server reports.
-//! 3. `membership`: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
-//! 4. `Operator`: adds, replaces and removes servers while the cluster runs.
-//! 5. `address_keeper`: records the addresses of servers that have moved. `address_history`: keeps a
-//!    copy of a cluster away from the addresses of its original.
 //!
 //! # Limitations
 //! - A state machine without [snapshots](StateMachine::freeze) needs the whole log, which has a
@@ -56,6 +69,16 @@
 //!   request timeout, a second call may apply it twice.
 //! - Without [certificates](Config::certificates), only servers of the cluster may be able to reach
 //!   the port.
+
+// Reading order:
+// 1. `replica` and `handle`. `linked_server`: their server, with its log and connections.
+// 2. `startup`: the steps of each start, from the log to the connections. `log_messages`: what a
+//    server reports.
+// 3. `membership`: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
+// 4. `operator`: adds, replaces and removes servers while the cluster runs.
+// 5. `address_keeper`: records the addresses of servers that have moved. `address_history`: keeps a
+//    copy of a cluster away from the addresses of its original.
+// 6. `rescue`: gets the data out of the survivors of a cluster.
 
 #[doc(hidden)]
 pub mod address_history;
@@ -70,6 +93,8 @@ pub mod log_messages;
 pub mod membership;
 mod operator;
 mod replica;
+#[doc(hidden)]
+pub mod rescue;
 #[doc(hidden)]
 pub mod startup;
 mod wrong_addresses;
@@ -92,9 +117,10 @@ pub use quorate_peers::certificates::Certificates;
 pub use quorate_peers::forwarding::{Replicated, RequestError};
 pub use quorate_runtime::{
     ChangeError, ChangeProgress, ChangeResult, Client, Error, Frozen, Limits, Problem, RoleName,
-    StateMachine, Status, Timing,
+    SnapshotRule, StateMachine, Status, Timing,
 };
 pub use quorate_wal::{Options as LogOptions, WalError};
 pub use replica::Replica;
+pub use rescue::{RescueError, RescueReport};
 // The fields of these types lead to many more.
 pub use {quorate_core, quorate_peers, quorate_runtime, quorate_wal};

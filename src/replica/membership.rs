@@ -99,7 +99,18 @@ impl fmt::Display for MembershipError {
     }
 }
 
-impl std::error::Error for MembershipError {}
+impl std::error::Error for MembershipError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            MembershipError::Founding(error) => Some(error),
+            MembershipError::Joining(_, error) => Some(error),
+            MembershipError::Peers(_)
+            | MembershipError::OtherServers { .. }
+            | MembershipError::OldId { .. }
+            | MembershipError::Restored => None,
+        }
+    }
+}
 
 impl Settings<'_> {
     /// Returns the identity of the server, given the content of its log.

@@ -7,11 +7,13 @@
 use quorate_core::{Member, Membership, ServerId, Successor};
 use quorate_peers::addresses::with_peer_address;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
+use quorate_peers::introduction::IntroductionError;
 use quorate_runtime::{
     ChangeError, ChangeProgress, ChangeResult, Client, Error, MemberChange, check_new_id,
     check_version,
 };
 use serde::{Deserialize, Serialize};
+use std::num::NonZeroU16;
 use std::sync::Arc;
 
 /// A request of an operator. Addresses are peer addresses: `host:port`.
@@ -30,6 +32,19 @@ pub enum Operation {
     Move(ServerId, String),
     /// Transfers leadership to another server.
     Transfer(Successor),
+}
+
+/// The reason why a change takes no step.
+pub(crate) enum Obstacle {
+    /// Its server does not answer, or has not joined yet. That may be over in a moment.
+    NotReady(String),
+    Error(ChangeError),
+}
+
+impl From<ChangeError> for Obstacle {
+    fn from(error: ChangeError) -> Obstacle {
+        Obstacle::Error(error)
+    }
 }
 
 /// Executes the requests of operators on one server.
@@ -51,6 +66,14 @@ impl<M: Replicated> Operator<M> {
     /// # Errors
     /// This server does not lead or answer, or the change is not possible.
     pub fn execute(&self, operation: &Operation) -> ChangeResult {
+        self.step(operation).map_err(|obstacle| match obstacle {
+            Obstacle::NotReady(why) => ChangeError::Refused(why),
+            Obstacle::Error(error) => error,
+        })
+    }
+
+    /// Does the same for a caller that can wait for a server to start.
+    pub(crate) fn step(&self, operation: &Operation) -> Result<ChangeProgress, Obstacle> {
         let index = self.client.status().cluster.index;
         let change = match operation {
             Operation::Add(id, address) => MemberChange::Add(self.new_member(*id, address)?),
@@ -60,20 +83,20 @@ impl<M: Replicated> Operator<M> {
             }
             Operation::Remove(id) => MemberChange::Remove(*id),
             Operation::Move(id, address) => self.move_to(*id, address)?,
-            Operation::Transfer(successor) => return self.client.transfer(*successor),
+            Operation::Transfer(successor) => return Ok(self.client.transfer(*successor)?),
         };
         match self.client.change(change) {
             // The leader may have recorded another address for the server in the meantime.
             Err(ChangeError::Refused(_)) if self.client.status().cluster.index != index => {
                 Ok(ChangeProgress::Waiting("the membership has just changed".into()))
             }
-            result => result,
+            result => Ok(result?),
         }
     }
 
     /// Returns a server that is to be added, as the log lists it after the first step. Its address
     /// there may differ, because the server advertises another one.
-    fn new_member(&self, id: ServerId, address: &str) -> Result<Member, ChangeError> {
+    fn new_member(&self, id: ServerId, address: &str) -> Result<Member, Obstacle> {
         let membership = self.membership()?;
         match membership.member(id).cloned() {
             Some(listed) if listed.addresses.peers == address => Ok(listed),
@@ -87,13 +110,12 @@ impl<M: Replicated> Operator<M> {
     }
 
     /// Returns the change that gives a server this peer address, and its other current addresses.
-    fn move_to(&self, id: ServerId, address: &str) -> Result<MemberChange, ChangeError> {
+    fn move_to(&self, id: ServerId, address: &str) -> Result<MemberChange, Obstacle> {
         let membership = self.membership()?;
         let Some(listed) = membership.member(id) else {
-            return Err(ChangeError::Refused(format!(
-                "{id} is not a server of the cluster; the servers are {}",
-                membership.configuration
-            )));
+            let servers = &membership.configuration;
+            let why = format!("{id} is not a server of the cluster; the servers are {servers}");
+            return Err(ChangeError::Refused(why).into());
         };
         let moved = match self.ask(id, address, Some(listed)) {
             Err(_) if listed.addresses.peers == address => listed.clone(),
@@ -106,9 +128,8 @@ impl<M: Replicated> Operator<M> {
             Some(advertised)
                 if advertised != address && self.ask(id, &advertised, None).is_ok() =>
             {
-                Err(ChangeError::Refused(format!(
-                    "{id} advertises {advertised}; restart it with the advertised address {address}"
-                )))
+                let remedy = format!("restart it with the advertised address {address}");
+                Err(ChangeError::Refused(format!("{id} advertises {advertised}; {remedy}")).into())
             }
             _ => Ok(MemberChange::Move(id, moved.addresses)),
         }
@@ -129,23 +150,35 @@ impl<M: Replicated> Operator<M> {
         id: ServerId,
         address: &str,
         listed: Option<&Member>,
-    ) -> Result<Member, ChangeError> {
-        let refuse = |why: String| ChangeError::Refused(format!("{id} at {address}: {why}"));
+    ) -> Result<Member, Obstacle> {
+        let refuse =
+            |why| Obstacle::Error(ChangeError::Refused(format!("{id} at {address}: {why}")));
         let start = "start it there with `Config::join` first";
-        let who = self.links.ask(address).map_err(|error| refuse(format!("{error}; {start}")))?;
+        let not_ready = |why| Obstacle::NotReady(format!("{id} at {address}: {why}; {start}"));
+
+        let who = self.links.ask(address).map_err(|error| match error {
+            IntroductionError::NoAnswer(_) if has_port(address) => not_ready(error.to_string()),
+            _ => refuse(format!("{error}; {start}")),
+        })?;
         if who.id() != id {
             return Err(refuse(format!("{} runs there; correct the id or the address", who.id())));
-        }
-        if !who.has_started() {
-            return Err(refuse(format!("it has not joined this cluster; {start}")));
         }
         if listed.is_some_and(|listed| listed.log != who.member.log) {
             let what = "the server there has another log, so it is another server";
             return Err(refuse(format!("{what}; start it with an id that was never used")));
         }
+        if !who.has_started() {
+            return Err(not_ready("it has not joined this cluster".into()));
+        }
+
         let version = self.client.status().cluster.membership.version;
         check_version(id, who.version, version).map_err(ChangeError::Refused)?;
         let addresses = with_peer_address(&who.member.addresses, address);
         Ok(Member { addresses, ..who.member })
     }
+}
+
+/// Returns whether a server could ever answer at an address.
+fn has_port(address: &str) -> bool {
+    address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<NonZeroU16>().is_ok())
 }

@@ -2,10 +2,11 @@
 
 use crate::config::Config;
 use crate::error::OpenError;
-use crate::handle::{Handle, backup};
+use crate::handle::{Handle, HandleError, backup};
 use crate::linked_server::{CommandOf, LinkedServer, Parts, connect};
 use crate::log_messages;
 use crate::operator::{Operation, Operator};
+use crate::rescue::{self, Damage, RescueError, RescueReport};
 use crate::startup::{Connected, Startup};
 use quorate_core::{Addresses, ServerId};
 use quorate_peers::forwarding::{
@@ -15,7 +16,7 @@ use quorate_runtime::{
     ChangeResult, Client, Clock, Error, Proposer, StartError, Storage, SystemClock,
 };
 use std::net::TcpListener;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// A replica that runs in this process, with blocking calls. Dropping it stops it, unless a
@@ -44,7 +45,7 @@ impl<M: Replicated> Replica<M> {
             startup.connect(listener, addresses, log_progress, || false)?;
         let mut runtime = quorate_runtime::Config::new(config.id, founders);
         (runtime.timing, runtime.limits) = (config.timing, config.limits);
-        // Without a proposer no entry needs a newer version, which would only prevent a downgrade.
+        // No entry needs a newer version, and released programs may rely on a downgrade.
         runtime.hold_version = true;
         let parts = Parts {
             machine,
@@ -95,14 +96,43 @@ impl<M: Replicated> Replica<M> {
         Ok(Replica { handle: Handle::start(LinkedServer::start(config, parts, proposer)?)? })
     }
 
-    /// Creates the log of an initial member of a new cluster, from a file of [`Handle::backup`].
-    /// Restore the same file for each initial member, and then open them. The indices that
+    /// Creates the log of an initial member of a new cluster, from a file of [`Handle::backup`]
+    /// or [`Replica::rescue`]. Restore the same file for each initial member, and then open them. The indices that
     /// [`apply`](crate::StateMachine::apply) gets begin again.
     ///
     /// # Errors
     /// The file is damaged, the state machine cannot read it, or the directory has a log already.
     pub fn restore(config: &Config, backup: impl AsRef<Path>) -> Result<(), OpenError> {
         backup::restore::<M>(config, backup.as_ref()).map_err(OpenError::Log)
+    }
+
+    /// Saves a backup from the directories of stopped servers, after their cluster has lost its
+    /// majority for good. It applies the most recent log to `machine`, which is in its initial state.
+    ///
+    /// Writes that only the missing servers stored are lost, and a write without a reply may have
+    /// taken effect. Never start a server of the old cluster again, or two clusters may accept writes.
+    ///
+    /// # Errors
+    /// A server still runs, a log is damaged or belongs to another cluster, the state machine has no
+    /// snapshots, or the file cannot be written. The directories are never changed.
+    pub fn rescue(
+        directories: &[PathBuf],
+        machine: M,
+        backup: impl AsRef<Path>,
+    ) -> Result<RescueReport, RescueError> {
+        rescue::save(directories, machine, backup.as_ref(), Damage::Refuse)
+    }
+
+    /// Does the same, but uses a damaged log up to its damage. Its later writes are lost.
+    ///
+    /// # Errors
+    /// As for [`Replica::rescue`].
+    pub fn rescue_damaged(
+        directories: &[PathBuf],
+        machine: M,
+        backup: impl AsRef<Path>,
+    ) -> Result<RescueReport, RescueError> {
+        rescue::save(directories, machine, backup.as_ref(), Damage::Accept)
     }
 
     /// Returns the asynchronous handle.
@@ -130,6 +160,14 @@ impl<M: Replicated> Replica<M> {
         let pending = self.handle.submit_read(query);
         let result = pending.and_then(|answer| answer.recv().unwrap_or(Err(RouteError::NoLeader)));
         result.map_err(RouteError::for_blocking_read)
+    }
+
+    /// Blocks until this server has applied every write that was acknowledged before the call.
+    ///
+    /// # Errors
+    /// As for [`Handle::catch_up`].
+    pub fn catch_up(&self) -> Result<(), HandleError> {
+        self.handle.finish_catch_up(self.handle.begin_catch_up()?.recv())
     }
 
     /// Returns a router for a thread that serves clients without blocking.

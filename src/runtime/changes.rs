@@ -65,7 +65,14 @@ impl fmt::Display for ChangeError {
     }
 }
 
-impl std::error::Error for ChangeError {}
+impl std::error::Error for ChangeError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            ChangeError::Failed(error) => Some(error),
+            ChangeError::Refused(_) => None,
+        }
+    }
+}
 
 /// The outcome of a request for a change.
 pub type ChangeResult = Result<ChangeProgress, ChangeError>;

@@ -29,7 +29,15 @@ impl fmt::Display for StartError {
     }
 }
 
-impl std::error::Error for StartError {}
+impl std::error::Error for StartError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        match self {
+            StartError::Config(error) => Some(error),
+            StartError::Recovered(_) => None,
+            StartError::Thread(error) => Some(error),
+        }
+    }
+}
 
 impl From<InvalidConfig> for StartError {
     fn from(invalid: InvalidConfig) -> StartError {

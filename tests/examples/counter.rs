@@ -5,7 +5,10 @@
 
 use quorate_core::{Configuration, Index, ServerId, ServerSet};
 use quorate_runtime::memory::{Disk, Network};
-use quorate_runtime::{Config, Error, Parts, Server, StateMachine, SystemClock};
+use quorate_runtime::{
+    Config, Error, Frozen, Parts, Server, SnapshotRule, StateMachine, SystemClock,
+};
+use std::io::{self, Read};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -27,6 +30,21 @@ impl StateMachine for Counter {
 
     fn query(&self, _query: &()) -> i64 {
         self.0
+    }
+
+    fn snapshot_rule() -> SnapshotRule {
+        SnapshotRule::BoundedMemory
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        let sum = self.0;
+        Some(Box::new(move |out| out.write_all(&sum.to_le_bytes())))
+    }
+
+    fn read(data: &mut dyn Read) -> io::Result<Counter> {
+        let mut sum = [0; 8];
+        data.read_exact(&mut sum)?;
+        Ok(Counter(i64::from_le_bytes(sum)))
     }
 }
 

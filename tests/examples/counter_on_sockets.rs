@@ -4,9 +4,9 @@
 //! three copies of itself. Each copy reads numbers to add from its standard input, and prints the
 //! sum.
 
-use quorate_replica::{Config, Index, Replica, ServerId, StateMachine};
+use quorate_replica::{Config, Frozen, Index, Replica, ServerId, SnapshotRule, StateMachine};
 use std::error::Error;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 
@@ -25,6 +25,21 @@ impl StateMachine for Counter {
     fn query(&self, (): &()) -> u64 {
         self.0
     }
+
+    fn snapshot_rule() -> SnapshotRule {
+        SnapshotRule::BoundedMemory
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        let sum = self.0;
+        Some(Box::new(move |out| out.write_all(&sum.to_le_bytes())))
+    }
+
+    fn read(data: &mut dyn Read) -> io::Result<Counter> {
+        let mut sum = [0; 8];
+        data.read_exact(&mut sum)?;
+        Ok(Counter(u64::from_le_bytes(sum)))
+    }
 }
 
 /// Runs one of the servers 1, 2 and 3.
@@ -34,7 +49,7 @@ fn serve(server: u32, data: &str, addresses: &[String]) -> Result<(), Box<dyn Er
     let mut config = Config::new("counters", me[0].0, format!("{data}/{server}"), &me[0].1);
     (config.peers, config.create) = (peers, true);
     let counter = Replica::open(config, Counter(0))?;
-    for line in std::io::stdin().lines() {
+    for line in io::stdin().lines() {
         match line?.as_str() {
             "leader" => println!("{}", counter.leader().map_or(0, ServerId::get)),
             amount => println!("{}", counter.write(amount.parse()?)?),

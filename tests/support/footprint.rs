@@ -10,12 +10,17 @@ const TICKS: f64 = 100.0;
 
 /// Returns the resident memory of a process in bytes, if the system reports it.
 pub fn memory(pid: u32) -> Option<u64> {
-    resident_in(&fs::read_to_string(format!("/proc/{pid}/status")).ok()?)
+    bytes_in(&fs::read_to_string(format!("/proc/{pid}/status")).ok()?, "VmRSS:")
 }
 
-/// Returns the resident memory in a `/proc/PID/status` in bytes. The file states it in kB.
-fn resident_in(status: &str) -> Option<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+/// Returns the most resident memory that it has had.
+pub fn peak_memory(pid: u32) -> Option<u64> {
+    bytes_in(&fs::read_to_string(format!("/proc/{pid}/status")).ok()?, "VmHWM:")
+}
+
+/// Returns a field of a `/proc/PID/status` in bytes. The file states it in kB.
+fn bytes_in(status: &str, field: &str) -> Option<u64> {
+    let line = status.lines().find_map(|line| line.strip_prefix(field))?;
     let kilobytes: u64 = line.trim().strip_suffix("kB")?.trim_end().parse().ok()?;
     Some(kilobytes << 10)
 }
@@ -65,14 +70,17 @@ fn cpu_seconds_in(stat: &str, user_field: usize) -> Option<f64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{cpu_seconds_in, resident_in, thread_cpu_seconds};
+    use super::{bytes_in, cpu_seconds_in, thread_cpu_seconds};
     use crate::wait::wait_until;
 
     #[test]
     fn resident_memory_is_read_in_kilobytes() {
-        assert_eq!(resident_in("Name:\tx\nVmHWM:\t  9 kB\nVmRSS:\t   2048 kB\n"), Some(2 << 20));
+        assert_eq!(
+            bytes_in("Name:\tx\nVmHWM:\t  9 kB\nVmRSS:\t   2048 kB\n", "VmRSS:"),
+            Some(2 << 20)
+        );
         for wrong in ["", "VmRSS:\t x kB", "VmRSS:\t 1 MB", "VmHWM:\t 9 kB"] {
-            assert_eq!(resident_in(wrong), None, "{wrong:?}");
+            assert_eq!(bytes_in(wrong, "VmRSS:"), None, "{wrong:?}");
         }
     }
 

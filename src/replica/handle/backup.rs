@@ -4,19 +4,17 @@
 //! entry, and freezes its own state machine once it has applied that entry.
 
 use super::HandleError;
+use super::catch_up::after_barrier;
 use crate::config::{Config, random_id, random_log_id};
-use quorate_peers::forwarding::{
-    PendingBatch, Replicated, Requests, Router, SessionCommand, SessionReply, Sessions,
-};
-use quorate_runtime::sync::thread;
+use quorate_peers::forwarding::{Replicated, Router, Sessions};
 use quorate_runtime::{Client, StateMachine};
 use quorate_wal::{Owner, RealFiles, SnapshotReader, Wal, WalError, save_snapshot};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-/// How often a backup looks whether its entry is committed and applied.
-const POLL: Duration = Duration::from_millis(5);
+/// The reason why a state cannot be saved.
+pub(crate) const NO_SNAPSHOTS: &str =
+    "the state machine has no snapshots; implement `freeze` and `read`";
 
 /// The number of bits that are left for the sessions of a restored cluster. Small ids need less
 /// space in the log.
@@ -38,19 +36,8 @@ pub(super) fn save<M: Replicated>(
     if path.exists() && !path.is_file() {
         return Err(unusable("expected a regular file, which is replaced"));
     }
-    let barrier = commit_barrier(&mut router)?;
-    let deadline = Instant::now() + router.timeout();
-    let freeze =
-        |state: &Sessions<M>| state.has_registered(barrier).then(|| state.machine().freeze());
-    let frozen = loop {
-        match client.read_machine(freeze).flatten() {
-            Some(frozen) => break frozen,
-            None if Instant::now() < deadline => thread::sleep(POLL),
-            None => return Err(HandleError::Unavailable("this server has not caught up".into())),
-        }
-    };
-    let no_snapshots = "the state machine has no snapshots; implement `freeze` and `read`";
-    let mut frozen = frozen.ok_or_else(|| HandleError::Refused(no_snapshots.into()))?;
+    let frozen = after_barrier(client, &mut router, M::freeze)?;
+    let mut frozen = frozen.ok_or_else(|| HandleError::Refused(NO_SNAPSHOTS.into()))?;
     let last_id = last_session_of_backup();
     let write =
         &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
@@ -62,26 +49,14 @@ pub(super) fn save<M: Replicated>(
     })
 }
 
-/// Commits the only entry that needs no command of the application: a new session. Returns its id.
-fn commit_barrier<M: Replicated>(router: &mut Router<M>) -> Result<u64, HandleError> {
-    let register = Requests::Writes(vec![SessionCommand::Register]);
-    let mut batch = PendingBatch::start(register, 0, Instant::now(), router);
-    loop {
-        router.submit();
-        match batch.advance(Instant::now(), router).and_then(|mut results| results.pop()) {
-            Some(Ok(SessionReply::Registered(id))) => return Ok(id),
-            Some(result) => {
-                let why = result.err().map(|error| format!(": {error}")).unwrap_or_default();
-                return Err(HandleError::Unavailable(format!("the cluster commits no entry{why}")));
-            }
-            None => thread::sleep(POLL),
-        }
-    }
-}
-
 /// Creates a log that begins with a backup, if the state machine can read it.
 pub(crate) fn restore<M: Replicated>(config: &Config, path: &Path) -> Result<(), WalError> {
     let unreadable = |source| WalError::Io { doing: "restore it", path: path.into(), source };
+    if path.is_dir() {
+        let why = "it is a directory; `Replica::rescue` writes a backup from that of a server";
+        return Err(unreadable(io::Error::new(ErrorKind::IsADirectory, why)));
+    }
+
     let open = || SnapshotReader::open(RealFiles, path.into());
     // The bytes are copied as they are. The initial members must begin with equal ones, and a second
     // `freeze` might order them differently.

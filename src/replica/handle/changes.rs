@@ -1,7 +1,7 @@
 //! Completes a membership change from any server, by asking the leader for one step after another.
 
 use super::HandleError;
-use crate::operator::{Operation, Operator};
+use crate::operator::{Obstacle, Operation, Operator};
 use quorate_core::{Index, ServerId, Successor, Term};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_runtime::sync::thread;
@@ -49,12 +49,12 @@ fn step<M: Replicated>(
     links: Arc<PeerLinks<M>>,
     operation: &Operation,
 ) -> Step {
-    match Operator::new(client.clone(), links).execute(operation) {
+    match Operator::new(client.clone(), links).step(operation) {
         Ok(ChangeProgress::Done(index)) => Step::Done(index),
         Ok(ChangeProgress::Begun(index)) => Step::Waiting(format!("a step began at index {index}")),
-        Ok(ChangeProgress::Waiting(why)) => Step::Waiting(why),
-        Err(ChangeError::Refused(why)) => Step::Refused(why),
-        Err(ChangeError::Failed(error)) => Step::Waiting(error.to_string()),
+        Ok(ChangeProgress::Waiting(why)) | Err(Obstacle::NotReady(why)) => Step::Waiting(why),
+        Err(Obstacle::Error(ChangeError::Refused(why))) => Step::Refused(why),
+        Err(Obstacle::Error(ChangeError::Failed(error))) => Step::Waiting(error.to_string()),
     }
 }
 

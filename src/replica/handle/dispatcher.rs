@@ -1,8 +1,10 @@
 //! The thread that routes the requests of all callers, and owns their server.
 //!
 //! Writes that have accumulated form one batch, so they share a packet and a step of the leader. Each
-//! read is a batch of its own, because a query that cannot be forwarded must fail alone.
+//! read is a batch of its own, because a query that cannot be forwarded must fail alone. A
+//! request first waits for room in the `queue`.
 
+use super::queue::{Answer, Queue, Request};
 use crate::linked_server::LinkedServer;
 use quorate_peers::forwarding::{
     PendingBatch, Replicated, Requests, RouteError, Router, SessionCommand, SessionReply,
@@ -12,6 +14,7 @@ use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{Error, SHUT_DOWN};
 use std::collections::BTreeMap;
 use std::io;
+use std::mem::take;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -20,21 +23,15 @@ const BATCH_WRITES: usize = 1024;
 /// The most bytes in a batch of several writes. It then fits into a frame.
 const BATCH_BYTES: usize = 1024 * 1024;
 
-/// The sender of the result of one request.
-pub(super) type Answer<R> = oneshot::Sender<Result<R, RouteError>>;
-
-/// A write that was admitted.
-pub(super) struct Write<M: Replicated> {
-    pub(super) command: M::Command,
-    /// The size of its encoding in bytes.
-    pub(super) size: usize,
-    pub(super) answer: Answer<M::Reply>,
+/// What a caller asks for.
+pub(super) enum Call<M: Replicated> {
+    Write(M::Command),
+    Read(M::Query),
 }
 
 /// The messages to the thread.
 pub(super) struct Inbox<M: Replicated> {
-    pub(super) writes: Vec<Write<M>>,
-    pub(super) reads: Vec<(M::Query, Answer<M::Reply>)>,
+    pub(super) requests: Vec<Request<Call<M>, M::Reply>>,
     /// The numbers of the batches that have something to poll.
     woken: Vec<usize>,
     /// Whether the server is to stop after the pending requests.
@@ -43,16 +40,13 @@ pub(super) struct Inbox<M: Replicated> {
 
 impl<M: Replicated> Default for Inbox<M> {
     fn default() -> Inbox<M> {
-        Inbox { writes: Vec::new(), reads: Vec::new(), woken: Vec::new(), is_stopping: false }
+        Inbox { requests: Vec::new(), woken: Vec::new(), is_stopping: false }
     }
 }
 
 impl<M: Replicated> Content for Inbox<M> {
     fn is_empty(&self) -> bool {
-        self.writes.is_empty()
-            && self.reads.is_empty()
-            && self.woken.is_empty()
-            && !self.is_stopping
+        self.requests.is_empty() && self.woken.is_empty() && !self.is_stopping
     }
 }
 
@@ -73,9 +67,11 @@ pub(super) fn start<M: Replicated>(
     let dispatcher = Dispatcher {
         router: router.never_running_the_driver(),
         mailbox: Arc::clone(&mailbox),
+        queue: Queue::new(server.timeout()),
         batches: BTreeMap::new(),
         last_number: 0,
         deadline: None,
+        is_stopping: false,
     };
     let thread = thread::Builder::new().name("requests".into()).spawn(move || {
         dispatcher.run();
@@ -88,76 +84,121 @@ pub(super) fn start<M: Replicated>(
 struct Dispatcher<M: Replicated> {
     router: Router<M>,
     mailbox: Arc<Mailbox<Inbox<M>>>,
+    queue: Queue<Call<M>, M::Reply>,
     batches: BTreeMap<usize, OpenBatch<M>>,
     last_number: usize,
     /// No batch needs a poll before this time, unless it is woken.
     deadline: Option<Instant>,
+    is_stopping: bool,
 }
 
 struct OpenBatch<M: Replicated> {
     pending: PendingBatch<M>,
-    answers: Vec<Answer<M::Reply>>,
+    callers: Callers<M::Reply>,
+}
+
+/// The callers of one batch.
+struct Callers<R> {
+    answers: Vec<Answer<R>>,
+    /// The room that their requests take in the queue.
+    weight: usize,
+    /// The arrival of the first, from which the request timeout counts.
+    arrival: Option<Instant>,
+}
+
+impl<R> Default for Callers<R> {
+    fn default() -> Callers<R> {
+        Callers { answers: Vec::new(), weight: 0, arrival: None }
+    }
+}
+
+impl<R> Callers<R> {
+    fn add(&mut self, answer: Answer<R>, weight: usize, arrival: Instant) {
+        self.answers.push(answer);
+        self.weight += weight;
+        self.arrival.get_or_insert(arrival);
+    }
 }
 
 impl<M: Replicated> Dispatcher<M> {
     /// Routes requests until the server is to stop, and all have their results.
     fn run(mut self) {
-        let (mut inbox, mut is_stopping) = (Inbox::default(), false);
-        while !(is_stopping && self.batches.is_empty()) {
+        let mut inbox = Inbox::default();
+        while !(self.is_stopping && self.batches.is_empty()) {
             self.sleep();
             self.mailbox.take_now(&mut inbox);
             let now = Instant::now();
-            self.start_writes(&mut inbox.writes, now);
-            for (query, answer) in inbox.reads.drain(..) {
-                self.start(Requests::Reads(vec![query]), vec![answer], now);
+            for request in inbox.requests.drain(..) {
+                self.queue.push(request, now);
             }
-            if std::mem::take(&mut inbox.is_stopping) {
-                is_stopping = true;
+            if take(&mut inbox.is_stopping) {
+                self.is_stopping = true;
                 self.router.stop();
             }
-            if self.deadline.take_if(|deadline| *deadline <= now || is_stopping).is_some() {
+
+            if self.is_stopping || self.deadline.is_some_and(|deadline| deadline <= now) {
+                self.deadline = None;
                 inbox.woken.extend(self.batches.keys());
             }
             inbox.woken.drain(..).for_each(|number| self.poll(number, now));
+
+            self.queue.expire(now);
+            self.start_batches(now);
+            self.queue.sweep();
             self.router.submit();
         }
     }
 
     fn sleep(&self) {
         // Only this thread closes the mailbox.
-        let _ = match self.deadline {
+        let _ = match self.deadline.into_iter().chain(self.queue.deadline()).min() {
             Some(deadline) => self.mailbox.wait_for(deadline - Instant::now()),
             None => self.mailbox.wait(),
         };
     }
 
-    /// Starts as few batches as the limits allow.
-    fn start_writes(&mut self, writes: &mut Vec<Write<M>>, now: Instant) {
-        let mut writes = writes.drain(..).peekable();
-        while writes.peek().is_some() {
-            let (mut commands, mut answers, mut bytes) = (Vec::new(), Vec::new(), 0);
-            while let Some(Write { command, size, answer }) = writes.next_if(|next| {
-                answers.is_empty()
-                    || answers.len() < BATCH_WRITES && bytes + next.size <= BATCH_BYTES
-            }) {
-                commands.push(SessionCommand::Always(command));
-                answers.push(answer);
-                bytes += size;
+    /// Starts the requests for which the queue has room, in as few batches as the limits allow.
+    fn start_batches(&mut self, now: Instant) {
+        let mut commands = Vec::new();
+        let mut writers = Callers::default();
+        while let Some((request, arrival)) = self.queue.admit() {
+            let weight = request.weight();
+            match request.content {
+                Call::Read(query) => {
+                    let mut reader = Callers::default();
+                    reader.add(request.answer, weight, arrival);
+                    self.start(Requests::Reads(vec![query]), reader, now);
+                }
+                Call::Write(command) => {
+                    if commands.len() == BATCH_WRITES || writers.weight + weight > BATCH_BYTES {
+                        self.start(Requests::Writes(take(&mut commands)), take(&mut writers), now);
+                    }
+                    commands.push(SessionCommand::Always(command));
+                    writers.add(request.answer, weight, arrival);
+                }
             }
-            self.start(Requests::Writes(commands), answers, now);
         }
+        self.start(Requests::Writes(commands), writers, now);
     }
 
+    /// Starts a batch, unless it is empty.
     fn start(
         &mut self,
         requests: Requests<SessionCommand<M::Command>, M::Query>,
-        answers: Vec<Answer<M::Reply>>,
+        callers: Callers<M::Reply>,
         now: Instant,
     ) {
+        let Some(arrival) = callers.arrival else { return };
         self.last_number = self.last_number.wrapping_add(1);
-        let pending = PendingBatch::start(requests, self.last_number, now, &mut self.router);
+        let mut pending = PendingBatch::start(requests, self.last_number, now, &mut self.router);
+        pending.shorten(now - arrival);
         self.poll_by(pending.deadline());
-        self.batches.insert(self.last_number, OpenBatch { pending, answers });
+        self.batches.insert(self.last_number, OpenBatch { pending, callers });
+
+        // A batch learns of the stop only when it is polled.
+        if self.is_stopping {
+            self.router.waker(self.last_number)();
+        }
     }
 
     fn poll_by(&mut self, time: Instant) {
@@ -171,8 +212,9 @@ impl<M: Replicated> Dispatcher<M> {
             let deadline = pending.deadline();
             return self.poll_by(deadline);
         };
-        let answers = self.batches.remove(&number).into_iter().flat_map(|batch| batch.answers);
-        for (answer, result) in answers.zip(results) {
+        let Some(OpenBatch { callers, .. }) = self.batches.remove(&number) else { return };
+        self.queue.release(callers.weight);
+        for (answer, result) in callers.answers.into_iter().zip(results) {
             // The caller may have dropped its future.
             let _ = answer.send(result.and_then(|reply| match reply {
                 SessionReply::Reply(reply) => Ok(reply),
@@ -184,11 +226,10 @@ impl<M: Replicated> Dispatcher<M> {
 }
 
 impl<M: Replicated> Drop for Dispatcher<M> {
-    /// Ends the requests that have just arrived, also after a panic in the application's types.
+    /// Ends the requests that were never admitted, also after a panic in the application's types.
     fn drop(&mut self) {
-        let late = self.mailbox.close_and_take();
-        let reads = late.reads.into_iter().map(|(_, answer)| answer);
-        for answer in late.writes.into_iter().map(|write| write.answer).chain(reads) {
+        let late = self.mailbox.close_and_take().requests.into_iter().map(|request| request.answer);
+        for answer in self.queue.take_callers().chain(late) {
             let _ = answer.send(Err(shut_down()));
         }
     }

@@ -1,23 +1,28 @@
 //! The asynchronous handle of a replica.
 //!
 //! Its futures only wait for other threads, so they run on any executor. `dispatcher` routes writes
-//! and reads. `changes` and `backup` block, so each of their calls has a thread of its own.
+//! and reads. `changes`, `backup` and `catch_up` block, so they have threads of their own.
 
 pub(crate) mod backup;
+mod catch_up;
 mod changes;
 mod dispatcher;
 mod error;
+mod queue;
 
 pub use error::HandleError;
 
 use crate::linked_server::LinkedServer;
 use crate::log_messages::Watch;
 use crate::operator::Operation;
+use catch_up::CatchUps;
 use changes::Changes;
-use dispatcher::{DispatcherThread, Inbox, Write, shut_down};
+use dispatcher::{Call, DispatcherThread, Inbox, shut_down};
+use queue::Request;
 use quorate_core::Index;
 use quorate_peers::encoding::{MAX_REQUEST, read_back};
 use quorate_peers::forwarding::{PeerLinks, Replicated, RouteError, Router, Sessions};
+use quorate_peers::weigh;
 use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::sync::{Flag, Mutex, OnceLock, thread};
 use quorate_runtime::{Client, Error, Problem, SHUT_DOWN, Status, describe_removal};
@@ -36,7 +41,12 @@ type Pending<R> = Result<oneshot::Receiver<Result<R, RouteError>>, RouteError>;
 /// Dropping a future is safe. A write, backup or stop that has begun may still take effect, and a
 /// membership change ends after its current step.
 ///
+/// At most 32 MiB of writes and reads are under way. Further ones wait for room, and fail without
+/// effect at the request timeout. Dropping a future that still waits may discard its request.
+///
 /// The server runs until [`Handle::stop`], or until the replica and all its handles are dropped.
+/// Dropping the last handle never blocks, so its port and its directory stay in use for a moment.
+/// To open them again, await [`Handle::stop`] first.
 pub struct Handle<M: Replicated>(Arc<Shared<M>>);
 
 struct Shared<M: Replicated> {
@@ -51,11 +61,15 @@ struct Shared<M: Replicated> {
     ended: OnceLock<Result<(), Error>>,
     /// Held during a backup, because two with the same path would share their unfinished file.
     backup: Mutex<()>,
+    catch_ups: CatchUps,
 }
 
 impl<M: Replicated> Handle<M> {
     /// Replicates a command and applies it, on any server of the cluster. If the leader fails, the
     /// next one gets the command. It takes effect only once, and ends within the request timeout.
+    ///
+    /// Concurrent writes can take effect in any order, even those of one task. To order two writes,
+    /// await the first.
     ///
     /// # Errors
     /// There is no reply. The error tells whether the command had an effect.
@@ -78,6 +92,18 @@ impl<M: Replicated> Handle<M> {
             Err(error) => Err(error),
         };
         result.map_err(|error| self.classify(HandleError::of(error, false)))
+    }
+
+    /// Returns when this server has applied every write that was acknowledged before the call. Its
+    /// own copy of the state is then current enough for a local read or a new subscription.
+    ///
+    /// It costs an entry in the log, which concurrent calls share. So it does not suit every read.
+    ///
+    /// # Errors
+    /// The cluster commits no entry within the request timeout, or this server does not apply it
+    /// within another one. A retry is safe.
+    pub async fn catch_up(&self) -> Result<(), HandleError> {
+        self.finish_catch_up(self.begin_catch_up()?.await)
     }
 
     /// Returns the current status of this server.
@@ -112,6 +138,9 @@ impl<M: Replicated> Handle<M> {
 
     /// Completes a membership change or a leadership transfer, on any server of the cluster. Returns
     /// the index at which the cluster is as requested.
+    ///
+    /// It waits for a new server that is still starting. A server with another id or log is refused
+    /// at once.
     ///
     /// # Errors
     /// The change is not possible, or is [`Unfinished`](HandleError::Unfinished) after twelve request
@@ -171,7 +200,7 @@ impl<M: Replicated> Handle<M> {
             let _ = sender.send(result);
         };
         let spawned = thread::Builder::new().name(name.into()).spawn(run);
-        spawned.map_err(|error| HandleError::Unavailable(format!("no thread starts: {error}")))?;
+        spawned.map_err(no_thread)?;
         receiver.await.unwrap_or_else(|_| Err(HandleError::Refused(format!("the {name} panicked"))))
     }
 
@@ -201,6 +230,7 @@ impl<M: Replicated> Handle<M> {
             thread: Mutex::new(Some(thread)),
             ended: OnceLock::new(),
             backup: Mutex::new(()),
+            catch_ups: CatchUps::default(),
         })))
     }
 
@@ -208,20 +238,36 @@ impl<M: Replicated> Handle<M> {
     pub(crate) fn submit_write(&self, command: &M::Command) -> Pending<M::Reply> {
         let refuse = |error| RouteError::Refused(format!("the command {error}"));
         let (command, size) = read_back(command, MAX_REQUEST).map_err(refuse)?;
-        let (answer, receiver) = oneshot::channel();
-        self.push(|inbox| inbox.writes.push(Write { command, size, answer })).map(|()| receiver)
+        self.submit(Call::Write(command), size)
     }
 
     pub(crate) fn submit_read(&self, query: M::Query) -> Pending<M::Reply> {
-        let (answer, receiver) = oneshot::channel();
-        self.push(|inbox| inbox.reads.push((query, answer))).map(|()| receiver)
+        let size = weigh(&query) as usize;
+        self.submit(Call::Read(query), size)
     }
 
-    fn push(&self, fill: impl FnOnce(&mut Inbox<M>)) -> Result<(), RouteError> {
+    fn submit(&self, content: Call<M>, size: usize) -> Pending<M::Reply> {
         if self.0.is_stopping.get() {
             return Err(shut_down());
         }
-        self.0.mailbox.push(fill).map_err(|_| shut_down())
+        let (answer, receiver) = oneshot::channel();
+        let request = Request { content, size, answer };
+        self.0.mailbox.push(|inbox| inbox.requests.push(request)).map_err(|_| shut_down())?;
+        Ok(receiver)
+    }
+
+    pub(crate) fn begin_catch_up(
+        &self,
+    ) -> Result<oneshot::Receiver<Result<(), HandleError>>, HandleError> {
+        self.0.catch_ups.add(&self.0.client, || self.router(|_| {}).never_running_the_driver())
+    }
+
+    pub(crate) fn finish_catch_up(
+        &self,
+        received: Result<Result<(), HandleError>, oneshot::RecvError>,
+    ) -> Result<(), HandleError> {
+        let panicked = |_| Err(HandleError::Refused("the catch-up panicked".into()));
+        received.unwrap_or_else(panicked).map_err(|error| self.classify(error))
     }
 
     pub(crate) fn client(&self) -> &Client<Sessions<M>> {
@@ -251,6 +297,10 @@ impl<M: Replicated> Handle<M> {
         };
         self.0.ended.get_or_init(join).clone()
     }
+}
+
+fn no_thread(error: io::Error) -> HandleError {
+    HandleError::Unavailable(format!("no thread starts: {error}"))
 }
 
 impl<M: Replicated> Shared<M> {

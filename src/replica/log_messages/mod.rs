@@ -16,13 +16,17 @@ pub use rate_limit::RateLimit;
 
 use quorate_core::ServerId;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
-use quorate_runtime::Client;
 use quorate_runtime::mailbox::StopSignal;
 use quorate_runtime::sync::thread::{self, JoinHandle};
+use quorate_runtime::{Client, SNAPSHOT_INTERVAL, SnapshotRule};
 use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 use tracing::Span;
+
+const LONG_HISTORY: &str = "the commands since the last snapshot take over 96 MiB of memory, and \
+    can take much more; implement `freeze` and `read`, and let `StateMachine::snapshot_rule` return \
+    `SnapshotRule::BoundedMemory`";
 
 /// Returns a list like `n1, n2`.
 pub fn names(servers: impl IntoIterator<Item = ServerId>) -> String {
@@ -51,6 +55,7 @@ impl Watch {
         let run = move || {
             let _entered = span(client.status().id).entered();
             let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
+            let mut may_warn = M::snapshot_rule() == SnapshotRule::DiskLimit;
             loop {
                 let is_ended = stopped.wait_for(POLL).is_err();
                 let ((events, lost), status) = (client.take_logged_events(), client.status());
@@ -58,6 +63,10 @@ impl Watch {
                 let duplicates = links.duplicates(Instant::now());
                 if !monitor.update(&status, &client.problems(), &duplicates) {
                     return;
+                }
+                if may_warn && client.memory().log() > SNAPSHOT_INTERVAL {
+                    may_warn = false;
+                    tracing::warn!("{LONG_HISTORY}");
                 }
                 if is_ended {
                     return tracing::info!("stops");

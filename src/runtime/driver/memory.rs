@@ -13,7 +13,7 @@ use crate::budget::{Budget, Memory};
 use crate::clock::Clock;
 use crate::config::Timing;
 use crate::log_memory::LogMemory;
-use crate::machine::{StateMachine, StateSize};
+use crate::machine::{SnapshotRule, StateMachine, StateSize};
 use crate::transport::{Transport, is_sign_of_life};
 use crate::waiting_writes::Room;
 use quorate_core::{Envelope, Flow, Index, Log, Message};
@@ -144,8 +144,17 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     /// Returns the index after which the memory of the log makes a snapshot due. It depends only on
     /// the last snapshot and the entries, so servers agree on it, unless the store has grown fast.
     pub(super) fn snapshot_index(&self) -> Option<Index> {
-        let interval = self.memory.budget.snapshot_interval(self.applier.frozen_size()?);
-        self.memory.entries.reaching(self.snapshots.latest(), interval.min(self.log_share() / 2))
+        let size = match (self.applier.frozen_size(), M::snapshot_rule()) {
+            (Some(size), _) => size,
+            (None, SnapshotRule::DiskLimit) => return None,
+            (None, SnapshotRule::BoundedMemory) => {
+                StateSize { snapshot: self.snapshots.length(), ..StateSize::default() }
+            }
+        };
+        let interval = self.memory.budget.snapshot_interval(size).min(self.log_share() / 2);
+        // A state machine without snapshots is asked only once in each interval.
+        let start = self.snapshots.latest().max(self.applier.declined_at());
+        self.memory.entries.reaching(start, interval)
     }
 
     /// Returns whether a long command must wait for the end of a snapshot. Both hold a copy of the
@@ -166,9 +175,10 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         self.memory.budget.is_limited() && self.memory.entries.has_garbage()
     }
 
-    /// Tells other threads how much memory they can borrow.
+    /// Tells other threads how much memory the log takes, and how much they can borrow.
     pub(super) fn publish_memory(&self) {
         let LogGate { shared, budget, entries, .. } = &self.memory;
+        shared.publish_log(entries.after(Index::ZERO));
         if budget.is_limited() {
             let frozen = if self.snapshots.is_saving() { self.memory.saved_bytes } else { 0 };
             let size = self.state_size();
@@ -177,7 +187,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             // The size of the leader's store is unknown until its snapshot has arrived.
             let spare =
                 if self.snapshots.is_fetching() { 0 } else { budget.store + budget.unassigned };
-            shared.publish(entries.after(Index::ZERO), spare.saturating_sub(needed));
+            shared.publish_spare(spare.saturating_sub(needed));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! A job queue with leases, as a replicated state machine.
 
-use quorate_replica::{Frozen, Index, StateMachine};
+use quorate_replica::{Frozen, Index, SnapshotRule, StateMachine};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
@@ -84,6 +84,10 @@ impl StateMachine for Queue {
     fn query(&self, (): &()) -> Reply {
         let (ready, leased) = (self.ready.len(), self.leased.len());
         Reply::Counts { ready, leased, finished: self.numbers.len() - ready - leased }
+    }
+
+    fn snapshot_rule() -> SnapshotRule {
+        SnapshotRule::BoundedMemory
     }
 
     fn freeze(&self) -> Option<Frozen> {

@@ -3,9 +3,9 @@
 //! The operator states the size of the cluster with `--servers`.
 
 use crate::cli::operate::members::names;
-use crate::cli::operate::restore::survivor::Survivor;
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::ServerId;
+use quorate_replica::rescue::Survivor;
 use std::collections::BTreeSet;
 
 /// Checks that `--servers` is given exactly if the log of a survivor needs it.

@@ -4,9 +4,10 @@ use crate::application::{Counter, Data, Older, SUM};
 use crate::{block_on, configs, find, folder, id, open_all, open_with};
 use quorate_replica::{Config, Handle, HandleError, Operation, Replica, Successor};
 use quorate_support::wait_for;
-use std::fs;
+use std::net::TcpListener;
 use std::pin::pin;
 use std::task::{Context, Waker};
+use std::{fs, thread};
 use tokio::task::JoinHandle;
 
 fn handles(configs: &[Config]) -> Vec<Handle<Counter>> {
@@ -105,6 +106,36 @@ fn any_server_changes_the_membership() {
         ));
         assert_eq!(fourth.write(Data::Number(3)).await, Ok(Data::Number(3)));
     });
+}
+
+#[test]
+fn a_change_waits_for_a_server_that_starts_but_refuses_another_one() {
+    let first = configs("starting", 1);
+    let mut new = configs("starting_new", 2).remove(1);
+    new.cluster.clone_from(&first[0].cluster);
+    new.create = false;
+    new.peers.clear();
+    new.join = Some(first[0].listen.clone());
+    let leader = open_all::<Counter>(&first).remove(0);
+    leader.catch_up().expect("it leads");
+    let handle = leader.handle();
+
+    // The new server has not answered the first attempt, and starts only after it.
+    let silent = TcpListener::bind(&new.listen).expect("a free port");
+    let add = Operation::Add(id(2), new.listen.clone());
+    let adding = thread::spawn({
+        let handle = handle.clone();
+        move || block_on(handle.change(add))
+    });
+    drop(silent.accept().expect("the leader asks"));
+    drop(silent);
+    let _second = Replica::open(new.clone(), Counter::default()).expect("it joins");
+    adding.join().expect("no panic").expect("it has waited");
+
+    for address in [new.listen, "no port".into()] {
+        let refused = block_on(handle.change(Operation::Add(id(3), address)));
+        assert!(matches!(refused, Err(HandleError::Refused(_))), "{refused:?}");
+    }
 }
 
 #[test]

@@ -2,14 +2,17 @@
 
 mod application;
 mod boundary;
+mod catch_up;
 #[path = "../../../../tests/examples/counter_on_sockets.rs"]
 #[allow(dead_code, reason = "an example is a program")]
 mod example;
 mod handle;
 mod join;
+mod memory;
 mod messages;
 mod older_leader;
 mod open;
+mod rescue;
 
 use quorate_replica::{Config, Replica, Replicated, ServerId};
 use quorate_support::{free_ports, wait_for};

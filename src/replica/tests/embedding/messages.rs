@@ -36,12 +36,20 @@ fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
         older.client().problems().iter().any(is_reported)
     });
     logs("messages of n1 cannot be decoded");
+    let hoarding = open_all::<Counter>(&crate::configs("history", 1)).remove(0);
+    for _ in 0..25 {
+        hoarding.write(Data::Text("x".repeat(4 << 20))).expect("it leads");
+    }
+    logs("`StateMachine::snapshot_rule`");
+    assert_eq!(hoarding.client().status().snapshot.last.index.0, 0, "the default rule stays");
+    drop(hoarding);
     // A program that ends right after a failure still learns its cause.
     let failing = open_all::<Counter>(&crate::configs("fatal", 1)).remove(0);
     assert!(failing.write(Data::Fatal).is_err());
     drop(failing);
     let text = fs::read_to_string(&path).expect("readable");
     assert!(text.contains("has stopped by itself: it panicked: fatal"), "{text}");
+    assert_eq!(text.matches("snapshot_rule").count(), 1);
 }
 
 #[test]

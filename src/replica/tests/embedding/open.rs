@@ -2,6 +2,7 @@
 
 use crate::example::Counter;
 use quorate_replica::{Config, Replica, ServerId};
+use std::error::Error;
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
@@ -20,4 +21,13 @@ fn address_without_a_port_is_refused_at_the_first_start() {
     let result = result.recv_timeout(Duration::from_secs(20)).expect("an answer, not a bootstrap");
     let error = result.expect_err("no port").to_string();
     assert!(error.contains("\"localhost\" of n2 has no port; write host:port"), "{error}");
+}
+
+#[test]
+fn the_sources_of_an_error_lead_to_that_of_the_system() {
+    let mut config = crate::configs("sources", 1).remove(0);
+    config.data = Path::new(env!("CARGO_MANIFEST_PATH")).join("below a file");
+    let error = Replica::open(config, Counter(0)).map(drop).expect_err("no directory");
+    let mut sources = std::iter::successors(error.source(), |error| (*error).source());
+    assert!(sources.any(|source| source.is::<std::io::Error>()), "{error}");
 }

@@ -2,13 +2,17 @@
 //!
 //! Three replicas and three servers of `quorate serve` run at the same time, with real logs and
 //! values of the same size, and take turns. The time of the replicas includes that of their callers.
+//!
+//! Three other replicas show that memory follows the state: their peak after ten times as many writes.
 
 use super::load::{Operation, SMALL, Until, fill, retry, run_at};
 use super::servers::{Options, Servers};
 use crate::figure::{Figure, Goal};
 use crate::summary::Summary;
-use quorate_replica::{Config, Frozen, Handle, Index, Replica, ServerId, StateMachine};
-use quorate_support::footprint::cpu_seconds;
+use quorate_replica::{
+    Config, Frozen, Handle, Index, Replica, ServerId, SnapshotRule, StateMachine,
+};
+use quorate_support::footprint::{cpu_seconds, peak_memory};
 use quorate_support::{TIMEOUT, free_ports, try_wait_for};
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -20,14 +24,13 @@ use std::time::{Duration, Instant};
 const ROUNDS: usize = 9;
 const TIME: Duration = Duration::from_millis(700);
 
-/// The number of writes between two snapshots.
-const SNAPSHOT_INTERVAL: u64 = 100_000;
+/// A number of writes that causes two snapshots.
+const FEW_WRITES: f64 = 600_000.0;
 
 /// The counterpart of `SET`, with numbers as keys.
 #[derive(Default)]
 struct Map {
     values: BTreeMap<usize, String>,
-    writes: u64,
 }
 
 impl StateMachine for Map {
@@ -37,23 +40,21 @@ impl StateMachine for Map {
 
     fn apply(&mut self, _: Index, (key, value): &(usize, String)) {
         self.values.entry(*key).or_default().clone_from(value);
-        self.writes += 1;
     }
 
     fn query(&self, (): &()) {}
 
-    fn wants_snapshot(&self) -> bool {
-        self.writes.is_multiple_of(SNAPSHOT_INTERVAL)
+    fn snapshot_rule() -> SnapshotRule {
+        SnapshotRule::BoundedMemory
     }
 
     fn freeze(&self) -> Option<Frozen> {
-        let state = (self.values.clone(), self.writes);
+        let state = self.values.clone();
         Some(Box::new(move |out| Ok(serde_json::to_writer(out, &state)?)))
     }
 
     fn read(data: &mut dyn io::Read) -> io::Result<Map> {
-        let (values, writes) = serde_json::from_reader(BufReader::new(data))?;
-        Ok(Map { values, writes })
+        Ok(Map { values: serde_json::from_reader(BufReader::new(data))? })
     }
 }
 
@@ -108,21 +109,33 @@ impl Replicas {
         Ok(replicas)
     }
 
-    /// Returns the CPU time of all replicas for one write at the leader, in microseconds.
-    fn sample(&mut self, callers: usize) -> Result<f64, String> {
-        let seconds =
-            |all: &[Child]| all.iter().map(|one| cpu_seconds(one.id())).sum::<Option<f64>>();
+    /// Lets the leader write for a moment. Returns the number of writes.
+    fn write(&mut self, callers: usize) -> Result<f64, String> {
         let ask = |child: &mut Child| {
             let mut line = String::new();
             writeln!(child.stdin.as_mut()?, "{callers}").ok()?;
             BufReader::new(child.stdout.as_mut()?).read_line(&mut line).ok()?;
             line.trim().parse::<f64>().ok()
         };
-        let before = seconds(&self.0);
         let writes =
             self.0.iter_mut().map(ask).sum::<Option<f64>>().ok_or("a replica has failed")?;
+        if writes > 0.0 { Ok(writes) } else { Err("no replica leads".into()) }
+    }
+
+    /// Returns the CPU time of all replicas for one write at the leader, in microseconds.
+    fn sample(&mut self, callers: usize) -> Result<f64, String> {
+        let seconds =
+            |all: &[Child]| all.iter().map(|one| cpu_seconds(one.id())).sum::<Option<f64>>();
+        let before = seconds(&self.0);
+        let writes = self.write(callers)?;
         let spent = seconds(&self.0).zip(before).map_or(f64::NAN, |(after, before)| after - before);
-        if writes > 0.0 { Ok(spent * 1e6 / writes) } else { Err("no replica leads".into()) }
+        Ok(spent * 1e6 / writes)
+    }
+
+    /// Returns the most memory that any replica has had, in MiB.
+    fn peak(&self) -> f64 {
+        let peak = self.0.iter().filter_map(|child| peak_memory(child.id())).max();
+        peak.map_or(f64::NAN, |bytes| bytes as f64 / f64::from(1 << 20))
     }
 }
 
@@ -134,6 +147,36 @@ impl Drop for Replicas {
 
 pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     summary.add("embedding", rounds(directory).map(|rounds| figures(&rounds)));
+    summary.add("memory of replicas", memory(&directory.join("memory")));
+}
+
+fn memory(directory: &Path) -> Result<Vec<Figure>, String> {
+    let mut replicas = Replicas::start(directory).map_err(|error| error.to_string())?;
+    let mut writes = 0.0;
+    let mut peak_after = |goal: f64| {
+        while writes < goal {
+            writes += try_wait_for(TIMEOUT, || replicas.write(256))?;
+        }
+        Ok::<_, String>((writes, replicas.peak()))
+    };
+    let (few, early) = peak_after(FEW_WRITES)?;
+    let (_, late) = peak_after(10.0 * few)?;
+
+    let figure = |name: &str, value, unit, goal| Figure {
+        name: name.into(),
+        rounds: vec![value],
+        unit,
+        goal,
+    };
+    Ok(vec![
+        figure("peak memory after two snapshots", early, "MiB", None),
+        figure(
+            "the same after ten times as many writes",
+            late / early,
+            "x",
+            Some(Goal::at_most(1.2)),
+        ),
+    ])
 }
 
 /// The samples of a round, in microseconds for a write.

@@ -1,0 +1,167 @@
+//! Chooses the most recent log of the survivors, applies it, and says what may be lost.
+
+use super::{History, RescueError, Survivor};
+use crate::log_messages::names;
+use quorate_core::{Payload, ServerId};
+use quorate_peers::forwarding::{Replicated, SessionCommand, Sessions};
+use quorate_runtime::StateMachine;
+use quorate_wal::{RealFiles, SnapshotReader};
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The survivors of one cluster, and the most recent of their logs. It holds no other log.
+pub struct Survivors<C> {
+    all: Vec<Survivor>,
+    /// The place of the survivor with that log.
+    chosen: usize,
+    history: History<C>,
+}
+
+impl<C> Survivors<C> {
+    /// Adds a survivor to those that are known, if there are any.
+    ///
+    /// # Errors
+    /// It belongs to another cluster.
+    pub fn add(
+        known: Option<Survivors<C>>,
+        survivor: Survivor,
+        history: History<C>,
+    ) -> Result<Survivors<C>, RescueError> {
+        let Some(mut known) = known else {
+            return Ok(Survivors { all: vec![survivor], chosen: 0, history });
+        };
+        let best = known.best();
+        if survivor.cluster != best.cluster {
+            let name = &survivor.cluster.name;
+            let expected = &best.cluster.name;
+            let other = if name == expected { "another" } else { "the" };
+            return Err(RescueError::OtherCluster(format!(
+                "{}: belongs to {other} cluster {name}; expected the cluster {expected} of {}",
+                survivor.directory.display(),
+                best.directory.display()
+            )));
+        }
+
+        // Logs that end with the same entry are equal, and an intact one knows its configuration.
+        let rank = |survivor: &Survivor| (survivor.last, survivor.damage.is_none());
+        if rank(&survivor) > rank(best) {
+            known.chosen = known.all.len();
+            known.history = history;
+        }
+        known.all.push(survivor);
+        Ok(known)
+    }
+
+    /// Returns the survivors in the order in which they were added.
+    pub fn all(&self) -> &[Survivor] {
+        &self.all
+    }
+
+    /// Returns the survivor with the most recent log.
+    pub fn best(&self) -> &Survivor {
+        &self.all[self.chosen]
+    }
+
+    /// Returns whether a survivor has begun a new log under the id of a member. It then lacks what
+    /// that member has acknowledged.
+    pub fn has_other_log(&self, survivor: &Survivor) -> bool {
+        let member = self.best().membership.as_ref().and_then(|last| last.member(survivor.id));
+        member.is_some_and(|member| member.log != survivor.log_id)
+    }
+
+    fn is_intact(&self, id: ServerId) -> bool {
+        let mut copies = self.all.iter().filter(|survivor| survivor.id == id);
+        copies.any(|survivor| survivor.damage.is_none() && !self.has_other_log(survivor))
+    }
+
+    /// Returns whether the intact logs could elect the most recent one.
+    pub(super) fn are_a_majority(&self) -> bool {
+        let membership = self.best().membership.as_ref();
+        membership.is_some_and(|last| last.configuration.has_majority(|id| self.is_intact(id)))
+    }
+
+    /// Says which acknowledged writes the most recent log may lack.
+    pub fn loss(&self) -> String {
+        let lost = "acknowledged writes may be lost";
+        let Some(membership) = &self.best().membership else {
+            return format!("{lost}: all that are not in the readable part of this log");
+        };
+        let (present, missing): (Vec<_>, Vec<_>) =
+            membership.configuration.all_voters().iter().partition(|voter| self.is_intact(*voter));
+        if self.are_a_majority() {
+            let present = names(present);
+            return format!("no acknowledged write is lost: a majority has survived ({present})");
+        }
+        format!(
+            "{lost}: all that only {} stored; the intact directories of a majority would rule this out",
+            names(missing)
+        )
+    }
+}
+
+impl<C> Survivors<Arc<SessionCommand<C>>> {
+    /// Applies the most recent log to a state machine in its initial state.
+    ///
+    /// # Errors
+    /// The snapshot with which that log begins cannot be read.
+    pub fn replay<M: Replicated<Command = C>>(
+        &self,
+        machine: M,
+    ) -> Result<Sessions<M>, RescueError> {
+        let mut state = Sessions::new(machine);
+        if let Some(path) = &self.history.snapshot {
+            let unreadable = |error| RescueError::Snapshot { path: path.clone(), error };
+            state.replace(read_snapshot(path).map_err(unreadable)?);
+        }
+        for (index, entry) in self.history.log.indexed_entries() {
+            if let Payload::Command(command) = &entry.payload {
+                state.apply(index, command);
+            }
+        }
+        Ok(state)
+    }
+}
+
+fn read_snapshot<M: Replicated>(path: &Path) -> io::Result<Sessions<M>> {
+    let mut data = SnapshotReader::open(RealFiles, path.into())?;
+    let state = Sessions::read(&mut data);
+    // Damage explains any error of the state machine, and may lie behind what that has read.
+    io::copy(&mut SnapshotReader::open(RealFiles, path.into())?, &mut io::sink())?;
+    state
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{History, Survivor, Survivors};
+    use crate::rescue::Cluster;
+    use quorate_core::{Addresses, Founders, Log, LogId, Member, ServerId};
+
+    /// Returns survivors of three servers, given by id and log. Server `n` is a member with log `n`.
+    fn survivors(survivors: [(u32, u128); 2]) -> Survivors<()> {
+        let id = |number| ServerId::new(number).unwrap();
+        let member =
+            |n| Member { id: id(n), log: LogId(n.into()), addresses: Addresses::default() };
+        let members = Founders::new((1..=3).map(member).collect()).unwrap();
+        let log = Log::default();
+        let all = survivors.map(|(number, log_id)| Survivor {
+            directory: "data".into(),
+            id: id(number),
+            log_id: LogId(log_id),
+            cluster: Cluster { name: "test".into(), origin: LogId(1) },
+            last: log.last_position(),
+            membership: members.membership().ok(),
+            candidates: None,
+            damage: None,
+        });
+        Survivors { all: all.into(), chosen: 0, history: History { snapshot: None, log } }
+    }
+
+    #[test]
+    fn a_new_log_under_the_id_of_a_member_does_not_count_for_a_majority() {
+        assert!(survivors([(1, 1), (3, 3)]).loss().contains("no acknowledged write is lost"));
+        let replaced = survivors([(1, 1), (3, 99)]);
+        assert!(replaced.has_other_log(&replaced.all[1]));
+        assert!(replaced.loss().contains("may be lost: all that only n2, n3 stored"));
+    }
+}
