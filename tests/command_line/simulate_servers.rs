@@ -13,8 +13,8 @@ fn same_seed_prints_the_same_log() {
     let [first, second] = [(), ()].map(|()| session.run(line));
     assert_eq!(first.code, Some(0), "{}", first.stderr);
     assert!(first.stderr.contains("fault 1: n"), "{}", first.stderr);
-    let subjects =
-        ["n", "fault", "change", "the operator", "thresholds"].map(|word| format!(" INFO {word}"));
+    let subjects = ["n", "fault", "change", "the operator", "thresholds", "slow and large clients"]
+        .map(|word| format!(" INFO {word}"));
     let is_known = |line: &str| subjects.iter().any(|subject| line.contains(subject));
     assert!(first.stderr.lines().all(is_known), "{}", first.stderr);
     assert_eq!(first.stderr, second.stderr);

@@ -99,9 +99,12 @@ fn error_prefixes_are_those_of_the_source() {
     let paths = [
         "src/kv",
         "src/server/clients",
+        "src/server/error_texts.rs",
         "src/server/operator.rs",
         "src/server/proposer.rs",
-        "src/server/scripts/mod.rs",
+        "src/server/scripts/group.rs",
+        "src/server/scripts/interpreter.rs",
+        "src/server/scripts/scheduler.rs",
     ];
     let source = paths.map(|path| source::files(path).concat()).concat();
     let steps = PAGE.names("step").into_iter().map(|reply| first_word(&reply));
