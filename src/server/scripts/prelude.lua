@@ -42,7 +42,7 @@ local function text(value)
   return type(value) == "number" and format("%.14g", value) or expect("string", value)
 end
 
--- Redis reads a number only up to a zero byte.
+-- Redis reads a number or an error only up to a zero byte.
 local function before_zero(digits)
   local zero = find(digits, "\0", 1, true)
   return zero and sub(digits, 1, zero - 1) or digits
@@ -233,6 +233,7 @@ redis = {
   end,
   status_reply = of_one_string(function(status) return { ok = status } end),
   error_reply = of_one_string(function(why)
+    why = before_zero(why)
     if sub(why, 1, 1) == "-" then why = sub(why, 2) end
     -- A single word is a message, and not a prefix.
     return { err = find(why, " ", 1, true) and why or "ERR " .. why }
