@@ -33,7 +33,7 @@ tests:
       - { series: 'quorate_log_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x60 }
       - { series: 'quorate_store_bytes{job="quorate-a", instance="db1"}', values: 700x60 }
       - { series: 'quorate_store_limit_bytes{job="quorate-a", instance="db1"}', values: 1000x60 }
-      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db1", prefix="TRYAGAIN"}', values: 3x20 50x39 }
+      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db1", prefix="TRYAGAIN"}', values: 3x60 }
       - { series: 'quorate_quota_refusals_total{job="quorate-a", instance="db1"}', values: 3x60 }
       - { series: 'quorate_sync_latency_seconds_sum{job="quorate-a", instance="db1"}', values: 0+5x60 }
       - { series: 'quorate_sync_latency_seconds_count{job="quorate-a", instance="db1"}', values: 0+1000x60 }
@@ -100,6 +100,7 @@ tests:
       - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="out_of_space"}', values: 0x14 50x15 }
       - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="done"}', values: 0+1x30 }
       - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="in_doubt"}', values: 0x9 64x20 }
+      - { series: 'quorate_error_replies_total{job="quorate-a", instance="db2", prefix="TRYAGAIN"}', values: 3x9 50x20 }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 30m, exp_samples: [] }
 
