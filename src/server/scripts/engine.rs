@@ -3,7 +3,7 @@
 //! Lua is C code that clients drive. So a script gets only the functions of `prelude.lua`, is loaded
 //! only as text, and shares nothing with any other run.
 
-use super::meter::{MAX_MEMORY, Meter, Stop, Stopwatch};
+use super::meter::{MAX_MEMORY, Meter, Stop};
 use super::values::{from_lua, to_lua, to_word};
 use mlua::chunk::ChunkMode;
 use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Variadic, VmState};
@@ -87,9 +87,9 @@ impl Bytecode {
         &self,
         call: &ScriptCall,
         workspace: &mut Workspace,
-        stopwatch: Stopwatch,
+        meter: Meter,
     ) -> (Result<Value, Stop>, Option<usize>) {
-        let meter = Rc::new(Meter::new(stopwatch));
+        let meter = Rc::new(meter);
         let line = Cell::new(None);
         let reply = self.try_run(call, workspace, &meter, &line).unwrap_or_else(|error| {
             note_memory(&error, &meter);
@@ -199,7 +199,7 @@ fn execute(
         ));
     }
 
-    workspace.execute(call, &words, MAX_MEMORY).map_err(|halt| {
+    workspace.execute(call, &words, meter.limit).map_err(|halt| {
         meter.stop(match halt {
             Halt::TooLarge => Stop::Memory,
             Halt::UncertainTime => Stop::UncertainTime,

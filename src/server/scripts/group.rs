@@ -2,7 +2,7 @@
 
 use super::interpreter::{Execution, Interpreter};
 use super::job::Job;
-use super::meter::Stopwatch;
+use super::meter::{MAX_MEMORY, Stopwatch, USUAL_OUTPUT};
 use super::values::size_of_value;
 use quorate_kv::Bytes;
 use quorate_kv::resp::Value;
@@ -165,6 +165,7 @@ impl Group {
                 results.push(result);
             }
             *calls = results.len();
+            job.memory.shrink();
         }
         self.members.extract_if(.., |member| member.calls == 0).map(|member| member.job).collect()
     }
@@ -186,12 +187,24 @@ impl Run<'_> {
         self.output >= MAX_OUTPUT || self.stopwatch.is_over()
     }
 
+    /// Executes a command on a copy of the workspace, so it leaves no trace unless it succeeds.
+    fn execute(&mut self, job: &mut Job, position: usize) -> (Execution, Workspace) {
+        let command = &job.pipeline.commands[position];
+        let mut with_room = |room| {
+            let mut copy = self.workspace.clone();
+            (self.interpreter.execute(command, &mut copy, room), copy)
+        };
+        let first = with_room(USUAL_OUTPUT);
+        if matches!(first.0, Execution::NeedsRoom) && job.memory.try_reserve(MAX_MEMORY as u64) {
+            drop(first);
+            return with_room(MAX_MEMORY);
+        }
+        first
+    }
+
     /// Runs the command at a position of a job. Returns `None` if it must wait for another group.
     fn call(&mut self, job: &mut Job, position: usize) -> Option<CallResult> {
-        // The call works on a copy, so it leaves no trace unless it succeeds.
-        let mut copy = self.workspace.clone();
-        let command = &job.pipeline.commands[position];
-        let execution = self.interpreter.execute(command, &mut copy);
+        let (execution, copy) = self.execute(job, position);
         job.pipeline.was_over_limit = matches!(execution, Execution::OverLimit(_));
 
         let has_succeeded = matches!(execution, Execution::Succeeded { .. });
@@ -199,6 +212,10 @@ impl Run<'_> {
             Execution::Succeeded { reply, written } => (reply, written),
             Execution::Failed(error) | Execution::OverLimit(error) => {
                 (Value::Error(error.into()), 0)
+            }
+            Execution::NeedsRoom => {
+                job.memory.lack(MAX_MEMORY as u64);
+                return None;
             }
             Execution::UncertainTime => {
                 if self.now < *job.awaits_clocks_since.get_or_insert(self.now) + CLOCK_PATIENCE {
@@ -212,7 +229,6 @@ impl Run<'_> {
         if self.written > 0 && self.written + written > MAX_OUTPUT {
             return None;
         }
-        // So far, the fixed part of the server's budget has covered the output of this one call.
         let reply_size = size_of_value(&reply);
         let memory = (reply_size + COPIES_OF_A_WRITE * written) as u64;
         if !job.memory.try_use(memory) {

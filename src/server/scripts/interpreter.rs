@@ -1,7 +1,7 @@
 //! Executes one command for scripts: EVAL, EVALSHA or SCRIPT.
 
 use super::cache::Cache;
-use super::meter::{MAX_INSTRUCTIONS, MAX_MEMORY, MAX_TIME, Stop, Stopwatch};
+use super::meter::{MAX_INSTRUCTIONS, MAX_MEMORY, MAX_TIME, Meter, Stop, Stopwatch};
 use quorate_kv::resp::Value;
 use quorate_kv::scripts::{ScriptCall, ScriptCommand, ScriptSource, Workspace};
 
@@ -18,6 +18,8 @@ pub(super) enum Execution {
     Failed(String),
     /// It has failed at the limit of its time or its memory.
     OverLimit(String),
+    /// It has run out of memory, but did not have the most room for its output.
+    NeedsRoom,
     /// It has looked at a time while the bounds of the cluster clock are far apart.
     UncertainTime,
 }
@@ -39,22 +41,25 @@ impl Interpreter {
         Stopwatch::start(self.counts_time)
     }
 
+    /// Executes a command whose output may have `room` bytes.
     pub(super) fn execute(
         &mut self,
         command: &ScriptCommand,
         workspace: &mut Workspace,
+        room: usize,
     ) -> Execution {
-        self.try_execute(command, workspace).unwrap_or_else(Execution::Failed)
+        self.try_execute(command, workspace, room).unwrap_or_else(Execution::Failed)
     }
 
     fn try_execute(
         &mut self,
         command: &ScriptCommand,
         workspace: &mut Workspace,
+        room: usize,
     ) -> Result<Execution, String> {
         let reply = match command {
             _ if !self.is_enabled => return Err(TURNED_OFF.into()),
-            ScriptCommand::Call(call) => return self.call(call, workspace),
+            ScriptCommand::Call(call) => return self.call(call, workspace, room),
             ScriptCommand::Load(text) => Value::bulk(self.cache.load(text)?),
             ScriptCommand::Exists(digests) => {
                 let exists = |sha1: &String| Value::Integer(self.cache.get(sha1).is_some().into());
@@ -68,14 +73,19 @@ impl Interpreter {
         Ok(Execution::Succeeded { reply, written: 0 })
     }
 
-    fn call(&mut self, call: &ScriptCall, workspace: &mut Workspace) -> Result<Execution, String> {
+    fn call(
+        &mut self,
+        call: &ScriptCall,
+        workspace: &mut Workspace,
+        room: usize,
+    ) -> Result<Execution, String> {
         let sha1 = match &call.source {
             ScriptSource::Text(text) => &self.cache.load(text)?,
             ScriptSource::Digest(sha1) => sha1,
         };
-        let stopwatch = self.stopwatch();
+        let meter = Meter::new(self.stopwatch(), room);
         let code = self.cache.get(sha1).ok_or(NO_SCRIPT)?;
-        let (result, line) = code.run(call, workspace, stopwatch);
+        let (result, line) = code.run(call, workspace, meter);
 
         // Redis names the place of an error in the same way.
         let place = line.map(|line| format!(" script: {sha1}, on @user_script:{line}."));
@@ -87,6 +97,7 @@ impl Interpreter {
             }
             Err(Stop::Unsupported(error)) => return Err(error + &place),
             Err(Stop::UncertainTime) => return Ok(Execution::UncertainTime),
+            Err(Stop::Memory) if room < MAX_MEMORY => return Ok(Execution::NeedsRoom),
             Err(Stop::Memory) => {
                 format!("{MAX_MEMORY} bytes for its memory, or for its commands and its reply")
             }

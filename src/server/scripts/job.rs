@@ -66,7 +66,7 @@ pub(super) struct JobMemory {
 struct Owner {
     slot: Arc<ReplySlot<Option<Returned>>>,
     returned: Option<Returned>,
-    wake: Option<Box<dyn FnOnce() + Send>>,
+    wake: Option<Box<dyn FnOnce() + Send + Sync>>,
 }
 
 impl Drop for Owner {
@@ -87,7 +87,7 @@ impl Job {
         held: u64,
         begun: Instant,
         timeout: Duration,
-        wake: impl FnOnce() + Send + 'static,
+        wake: impl FnOnce() + Send + Sync + 'static,
     ) -> (Job, Arc<ReplySlot<Option<Returned>>>) {
         let slot = Arc::new(ReplySlot::default());
         let job = Job {
@@ -185,6 +185,11 @@ impl JobMemory {
     pub(super) fn try_spare(&mut self, bytes: u64) -> bool {
         let total = self.held + self.used + bytes;
         self.charge.try_spare(total.max(self.charge.bytes()))
+    }
+
+    /// Frees what is reserved beyond the used bytes.
+    pub(super) fn shrink(&mut self) {
+        self.charge.set(self.held + self.used);
     }
 
     /// Notes that the first command has lacked these bytes. It waits for them before its next group.

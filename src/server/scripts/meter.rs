@@ -11,8 +11,12 @@ pub(super) const MAX_INSTRUCTIONS: u32 = 100_000;
 pub(super) const MAX_TIME: Duration = Duration::from_millis(50);
 
 /// The memory of the interpreter, and again of what leaves it, in bytes. Only one script runs at a
-/// time, so both are in the fixed part of the server's budget.
+/// time, so the interpreter is in the fixed part of the server's budget.
 pub(super) const MAX_MEMORY: usize = 4 * 1024 * 1024;
+
+/// The output that the fixed part covers too, in bytes. A script that needs more runs again, with
+/// memory from the share of requests.
+pub(super) const USUAL_OUTPUT: usize = 256 * 1024;
 
 /// The memory of an argument or an item of a reply besides its bytes.
 const ITEM: usize = 64;
@@ -54,6 +58,8 @@ impl Stopwatch {
 }
 
 pub(super) struct Meter {
+    /// The most bytes of its output, and of the reply to one of its commands.
+    pub(super) limit: usize,
     /// The bytes that may still leave the interpreter, as commands or as the reply.
     room: Cell<usize>,
     instructions: Cell<u32>,
@@ -63,8 +69,14 @@ pub(super) struct Meter {
 }
 
 impl Meter {
-    pub(super) fn new(stopwatch: Stopwatch) -> Meter {
-        Meter { room: MAX_MEMORY.into(), instructions: 0.into(), stopwatch, stop: OnceCell::new() }
+    pub(super) fn new(stopwatch: Stopwatch, room: usize) -> Meter {
+        Meter {
+            limit: room,
+            room: room.into(),
+            instructions: 0.into(),
+            stopwatch,
+            stop: OnceCell::new(),
+        }
     }
 
     /// Ends the script. Returns the first reason for that.
@@ -97,7 +109,7 @@ impl Meter {
 
 #[test]
 fn a_slow_instruction_counts_by_its_time() {
-    let meter = Meter::new(Stopwatch::start(true));
+    let meter = Meter::new(Stopwatch::start(true), 0);
     while meter.count(0).is_ok() {}
     assert_eq!(meter.verdict(), Err(Stop::Time));
 }
