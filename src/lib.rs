@@ -96,5 +96,6 @@ guide! {
     run_as_a_service,
     simulate_whole_servers,
     tour,
+    upgrade,
     wait_for_a_change,
 }
