@@ -6,6 +6,7 @@
 
 use crate::address::{CLIENTS, ip, machine_at};
 use crate::clock::Time;
+use crate::machine::Machine;
 use crate::network::{DialRequest, Direction};
 use crate::plan::{RETRANSMISSION, SECOND};
 use crate::process::Process;
@@ -100,7 +101,7 @@ impl World {
                 (self.now + 2 * self.latency(), None)
             }
             true => (self.now + limit.as_nanos() as Time, None),
-            false => (self.now + 2 * self.latency(), to),
+            false => (self.now + 2 * self.latency(), Some(address.clone())),
         };
         let process = self.machines[from].process.as_ref();
         let incarnation = process.map_or(0, |process| process.incarnation);
@@ -108,18 +109,15 @@ impl World {
     }
 
     /// Completes a connection attempt. An attempt does not outlive its process.
-    pub(crate) fn dialed(
-        &mut self,
-        owner: usize,
-        peer: usize,
-        to: Option<usize>,
-        incarnation: u64,
-    ) {
+    pub(crate) fn dialed(&mut self, owner: usize, peer: usize, to: Option<&str>, incarnation: u64) {
         let from = match self.owner(owner) {
             Owner::Client(client) => return self.client_has_dialed(client),
             Owner::Machine(machine) => machine,
         };
-        let is_there = to.filter(|to| self.machines[*to].process.is_some());
+        // The server may have stopped or moved since the attempt began.
+        let listens =
+            |machine: &Machine| machine.process.is_some() && Some(machine.address().as_str()) == to;
+        let is_there = self.machines.iter().position(listens);
         let dialed = match is_there {
             Some(to) => {
                 let [ours, theirs] = self.network.connect([from, to]);

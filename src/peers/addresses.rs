@@ -9,6 +9,7 @@ use crate::introduction::reachable;
 use quorate_core::{Addresses, ServerId};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::num::NonZeroU16;
 
 /// The addresses that a running server announces, and those at which it is connected.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -63,6 +64,12 @@ pub fn is_loopback(address: &str) -> bool {
         || address.starts_with("localhost:")
 }
 
+/// Returns whether an address ends with a port at which a server can listen.
+#[doc(hidden)]
+pub fn has_port(address: &str) -> bool {
+    address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<NonZeroU16>().is_ok())
+}
+
 /// Returns the port of `address` on the host of `other`.
 pub fn with_host_of(address: &str, other: &str) -> String {
     match address.rsplit_once(':').zip(other.rsplit_once(':')) {
@@ -95,6 +102,8 @@ pub(crate) struct AddressBook {
     pub(crate) relayed: Option<String>,
     /// The last address at which the peer has answered.
     pub(crate) answered: Option<Answer>,
+    /// The new address of a peer that has moved since it has last answered.
+    moved_to: Option<String>,
     /// The address at which the peer has last connected to this server.
     pub(crate) dials: Option<String>,
     /// The addresses that have accepted no connection at the last attempt, since the peer has last
@@ -117,7 +126,7 @@ pub(crate) struct Answer {
 
 impl AddressBook {
     /// Returns the addresses to try, in order. Those that time out come last, so they do not delay
-    /// each reconnection.
+    /// each reconnection. The first of them is where the peer was last known to be.
     pub(crate) fn candidates(&self) -> Vec<String> {
         let mut all: Vec<String> = Vec::new();
         let known = [&self.configured, &self.listed, &self.announced, &self.relayed];
@@ -131,8 +140,27 @@ impl AddressBook {
             all.retain(|address| !is_wildcard(address) || self.is_configured(address));
         }
         let answered = self.answered.as_ref().map(|answer| &answer.address);
-        all.sort_by_key(|address| self.slow.contains(address).then(|| Some(address) != answered));
+        let last_known = self.moved_to.as_ref().or(answered);
+        all.sort_by_key(|address| self.slow.contains(address).then(|| Some(address) != last_known));
         all
+    }
+
+    /// Records that the peer has answered.
+    pub(crate) fn note_answer(&mut self, answer: Answer) {
+        self.note_attempt(&answer.address, false);
+        self.answered = Some(answer);
+        self.moved_to = None;
+    }
+
+    /// Records that the peer has connected to this server, with the address that it announces.
+    pub(crate) fn note_connection(&mut self, announced: Option<String>, dialed: Option<String>) {
+        if self.announced.is_some() && self.announced != announced {
+            self.moved_to.clone_from(&announced);
+        }
+        self.announced = announced;
+        self.relayed = None;
+        self.dials = dialed;
+        self.vacant.clear();
     }
 
     /// Returns whether the settings name this address.
@@ -158,6 +186,11 @@ mod tests {
         AddressBook { configured, listed, announced, ..AddressBook::default() }
     }
 
+    fn answer_at(address: &str) -> Answer {
+        let announced = Default::default();
+        Answer { address: address.into(), announced, is_advertised: false, incarnation: 1 }
+    }
+
     #[test]
     fn wildcard_is_the_last_resort() {
         assert_eq!(book(["", "0.0.0.0:1", ""]).candidates(), ["0.0.0.0:1"]);
@@ -171,12 +204,29 @@ mod tests {
         book.note_attempt("b:1", false);
         assert_eq!(book.candidates(), ["b:1", "c:1", "a:1"]);
         // The machine of the peer is switched off.
-        let (address, announced) = ("c:1".into(), Default::default());
-        book.answered = Some(Answer { address, announced, is_advertised: false, incarnation: 1 });
+        book.note_answer(answer_at("c:1"));
         book.note_attempt("b:1", true);
         book.note_attempt("c:1", true);
         assert_eq!(book.candidates(), ["c:1", "a:1", "b:1"]);
         book.note_attempt("a:1", false);
         assert_eq!(book.candidates(), ["a:1", "c:1", "b:1"]);
+    }
+
+    #[test]
+    fn after_a_cut_the_new_address_of_a_peer_that_has_moved_comes_first() {
+        let mut book = book(["old:1", "new:1", "old:1"]);
+        book.note_answer(answer_at("old:1"));
+        book.note_attempt("old:1", true);
+        book.note_attempt("new:1", true);
+        book.note_connection(Some("old:1".into()), None);
+        assert_eq!(book.candidates(), ["old:1", "new:1"]);
+        book.note_connection(Some("new:1".into()), None);
+        assert_eq!(book.candidates(), ["new:1", "old:1"]);
+
+        // Behind NAT, the announced address is of no use.
+        book.note_answer(answer_at("old:1"));
+        book.note_attempt("old:1", true);
+        book.note_connection(Some("new:1".into()), None);
+        assert_eq!(book.candidates(), ["old:1", "new:1"]);
     }
 }

@@ -366,8 +366,7 @@ impl Dialer {
         self.answers.set_limit(reverse_channel::MAX_FRAME);
         let (address, announced) = (self.address.clone(), who.member.addresses);
         let incarnation = who.incarnation;
-        peer.addresses().answered = Some(Answer { address, announced, is_advertised, incarnation });
-        peer.addresses().note_attempt(&self.address, false);
+        peer.addresses().note_answer(Answer { address, announced, is_advertised, incarnation });
         let (now, timings) = (context.now, &context.peers.config.timings);
         self.phase = Phase::Open { since: now, last_progress: now };
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));

@@ -66,9 +66,7 @@ impl<S> Dialers<S> {
             return;
         }
         let entry = self.entry(new.id, Some(now), peers, now);
-        let mut book = entry.peer.addresses();
-        (book.announced, book.relayed, book.dials) = (announced, None, new.dialed);
-        book.vacant.clear();
+        entry.peer.addresses().note_connection(announced, new.dialed);
         entry.dialer.redial(now);
     }
 

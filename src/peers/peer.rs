@@ -1,6 +1,6 @@
 //! The configuration of a mesh, and the shared state of each peer.
 
-use crate::addresses::{AddressBook, Announcement};
+use crate::addresses::{AddressBook, Announcement, has_port};
 use crate::certificates::Certificates;
 use crate::handshake::Identity;
 use crate::network::PeerStatus;
@@ -102,8 +102,7 @@ pub fn validate_peers(me: ServerId, peers: &[(ServerId, String)]) -> Result<(), 
         if *peer == me || !seen.insert(*peer) {
             return Err(format!("server id {peer} is given twice; each server needs its own"));
         }
-        let port = address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok());
-        if port.is_none_or(|port| port == 0) {
+        if !has_port(address) {
             return Err(format!(
                 "address {address:?} of {peer} has no port; write host:port, such as 10.0.0.2:7000"
             ));

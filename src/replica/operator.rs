@@ -5,7 +5,7 @@
 //! knows only an older cluster version is refused before anything changes.
 
 use quorate_core::{Member, Membership, ServerId, Successor};
-use quorate_peers::addresses::with_peer_address;
+use quorate_peers::addresses::{has_port, with_peer_address};
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_peers::introduction::IntroductionError;
 use quorate_runtime::{
@@ -13,7 +13,6 @@ use quorate_runtime::{
     check_version,
 };
 use serde::{Deserialize, Serialize};
-use std::num::NonZeroU16;
 use std::sync::Arc;
 
 /// A request of an operator. Addresses are peer addresses: `host:port`.
@@ -176,9 +175,4 @@ impl<M: Replicated> Operator<M> {
         let addresses = with_peer_address(&who.member.addresses, address);
         Ok(Member { addresses, ..who.member })
     }
-}
-
-/// Returns whether a server could ever answer at an address.
-fn has_port(address: &str) -> bool {
-    address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<NonZeroU16>().is_ok())
 }
