@@ -97,8 +97,8 @@ impl<M: Replicated> Replica<M> {
     }
 
     /// Creates the log of an initial member of a new cluster, from a file of [`Handle::backup`]
-    /// or [`Replica::rescue`]. Restore the same file for each initial member, and then open them. The indices that
-    /// [`apply`](crate::StateMachine::apply) gets begin again.
+    /// or [`Replica::rescue`]. Restore the same file for each initial member, and then open them.
+    /// The indices that [`apply`](crate::StateMachine::apply) gets begin again.
     ///
     /// # Errors
     /// The file is damaged, the state machine cannot read it, or the directory has a log already.

@@ -58,14 +58,18 @@ pub(crate) fn restore<M: Replicated>(config: &Config, path: &Path) -> Result<(),
     }
 
     let open = || SnapshotReader::open(RealFiles, path.into());
-    // The bytes are copied as they are. The initial members must begin with equal ones, and a second
-    // `freeze` might order them differently.
-    let mut copy = |out: &mut dyn Write| io::copy(&mut open()?, out).map(drop);
-    copy(&mut io::sink()).map_err(unreadable)?;
-    if let Err(error) = Sessions::<M>::read(&mut open().map_err(unreadable)?) {
+    let mut data = open().map_err(unreadable)?;
+    let state = Sessions::<M>::read(&mut data).map(drop);
+    // Damage explains any error of the state machine, and may lie behind what that has read.
+    io::copy(&mut data, &mut io::sink()).map_err(unreadable)?;
+    if let Err(error) = state {
         let why = format!("it is intact, but this state machine cannot read it: {error}");
         return Err(unreadable(io::Error::new(ErrorKind::InvalidData, why)));
     }
+
+    // The bytes are copied as they are. The initial members must begin with equal ones, and a second
+    // `freeze` might order them differently.
+    let mut copy = |out: &mut dyn Write| io::copy(&mut open()?, out).map(drop);
     let owner = Owner { cluster: config.cluster.clone(), server: config.id };
     let Config { data, log: options, .. } = config;
     Wal::<M::Command>::restore(RealFiles, data, &owner, random_log_id(), *options, &mut copy)

@@ -60,16 +60,16 @@ impl Survivor {
         };
 
         let initial = founders.and_then(|founders| founders.membership().ok());
-        let membership = log.last_membership().cloned().or(initial);
         // The record that names the membership at a snapshot may lie behind the damage.
         let is_known = damage.is_none() || log.snapshot().last.index == Index::ZERO;
+        let membership = if is_known { log.last_membership().cloned().or(initial) } else { None };
         let survivor = Survivor {
             directory: directory.into(),
             id: owner.server,
             log_id,
             cluster: Cluster { name: owner.cluster, origin },
             last: log.last_position(),
-            membership: membership.filter(|_| is_known),
+            membership,
             candidates: None,
             damage: damage.map(|damage| damage.fault()),
         };

@@ -127,7 +127,7 @@ fn read_snapshot<M: Replicated>(path: &Path) -> io::Result<Sessions<M>> {
     let mut data = SnapshotReader::open(RealFiles, path.into())?;
     let state = Sessions::read(&mut data);
     // Damage explains any error of the state machine, and may lie behind what that has read.
-    io::copy(&mut SnapshotReader::open(RealFiles, path.into())?, &mut io::sink())?;
+    io::copy(&mut data, &mut io::sink())?;
     state
 }
 

@@ -5,8 +5,10 @@ use crate::{block_on, configs, open_all};
 use quorate_replica::{Frozen, HandleError, Index, Replica, SnapshotRule, StateMachine};
 use quorate_support::wait_until;
 use std::io::{self, Read};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
 const MIB: usize = 1 << 20;
@@ -121,4 +123,21 @@ fn without_a_leader_they_fail_at_the_timeout_and_have_no_effect() {
             assert!(time >= timeout, "{time:?}");
         }
     });
+}
+
+#[test]
+fn dropped_futures_do_not_pile_up_without_a_leader() {
+    let configs = configs("dropped_futures", 2);
+    let replica = open_all::<Counter>(&configs).remove(0);
+    let handle = replica.handle();
+    block_on(handle.wait(|status| status.leader.is_none())).expect("it runs");
+    for _ in 0..32 {
+        let write = pin!(handle.write(Data::Text("x".repeat(4 * MIB))));
+        assert!(write.poll(&mut Context::from_waker(Waker::noop())).is_pending());
+    }
+
+    // Whatever the handle has kept takes effect now, before the write that reads the sum.
+    let _peer = Replica::open(configs[1].clone(), Counter::default()).expect("it opens");
+    let Ok(Data::Number(kept)) = replica.write(Data::Number(0)) else { panic!("no sum") };
+    assert!(kept < 16, "{kept} of 32 writes were kept, and only 7 fit");
 }
