@@ -80,16 +80,23 @@ pub(crate) struct Problem {
     /// Whether this error in the arguments of a queued command discards the whole transaction.
     /// Otherwise EXEC returns it among its replies, because Redis reads arguments only then.
     pub(crate) aborts: bool,
+    /// Whether Redis would execute the command. A script then cannot catch the error.
+    pub(crate) is_unsupported: bool,
 }
 
 impl Problem {
     pub(crate) const fn new(text: &'static str) -> Problem {
-        Problem { text: Cow::Borrowed(text), aborts: false }
+        Problem { text: Cow::Borrowed(text), aborts: false, is_unsupported: false }
     }
 
     /// Returns the same error, which discards a transaction.
     pub(crate) fn aborting(self) -> Problem {
         Problem { aborts: true, ..self }
+    }
+
+    /// Returns the same error, as one that Redis would not give.
+    pub(crate) fn unsupported(self) -> Problem {
+        Problem { is_unsupported: true, ..self }
     }
 }
 
@@ -101,7 +108,7 @@ impl From<&'static str> for Problem {
 
 impl From<String> for Problem {
     fn from(text: String) -> Problem {
-        Problem { text: text.into(), aborts: false }
+        Problem { text: text.into(), aborts: false, is_unsupported: false }
     }
 }
 
@@ -134,7 +141,7 @@ pub(crate) fn shown(bytes: &[u8], max: usize) -> String {
 pub(crate) fn check_length(what: &str, length: usize, limit: usize) -> Result<(), Problem> {
     if length > limit {
         let text = format!("ERR a {what} of {length} bytes is over the limit of {limit} bytes");
-        return Err(Problem::from(text).aborting());
+        return Err(Problem::from(text).aborting().unsupported());
     }
     Ok(())
 }

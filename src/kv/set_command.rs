@@ -57,5 +57,6 @@ fn unknown_option(option: &[u8]) -> Problem {
         return SYNTAX;
     }
     let name = String::from_utf8_lossy(option).to_uppercase();
-    format!("ERR SET option {name} is not supported: use NX, XX or IFEQ").into()
+    let text = format!("ERR SET option {name} is not supported: use NX, XX or IFEQ");
+    Problem::from(text).unsupported()
 }

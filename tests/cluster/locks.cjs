@@ -60,6 +60,10 @@ async function limitsRate(client, key) {
 
 // The limiter begins a new window, and the libraries renew their locks by themselves.
 async function crossesAWindowAndARenewal(client) {
+  const daily = new RateLimiterRedis({ storeClient: client, points: 1, duration: 86400 });
+  await daily.consume("day");
+  await assert.rejects(daily.consume("day"), RateLimiterRes);
+
   const limiter = new RateLimiterRedis({ storeClient: client, points: 1, duration: 1 });
   await limiter.consume("window");
   while (!(await limiter.consume("window").catch((why) => assert(why instanceof RateLimiterRes)))) await pause(10);

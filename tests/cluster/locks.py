@@ -54,6 +54,8 @@ def crosses_a_window(port):
     storage = limits.storage.storage_from_string(f"redis://127.0.0.1:{port}")
     limit, name = limits.parse("1000/second"), f"window:{port}"
     fixed = limits.strategies.FixedWindowRateLimiter(storage)
+    daily = limits.parse("1/day")
+    assert fixed.hit(daily, name) and not fixed.hit(daily, name)
     assert fixed.hit(limit, name, cost=1000)
     wait_until(lambda: fixed.hit(limit, name))
 

@@ -43,7 +43,7 @@ struct Original {
 /// The keys of one group of scripts. A clone is cheap.
 #[derive(Clone)]
 pub struct Workspace {
-    /// Its time has surely come, so no key ends early here.
+    /// Its time is at most the earlier bound of the clock, so no key expires early.
     store: Store,
     originals: Arc<[Original]>,
     watched: Arc<Watched>,
@@ -214,9 +214,11 @@ fn set_deadline(key: &Bytes, expiry: Option<Expiry>, condition: DeadlineConditio
 
 /// Returns the command that sets a key, with this deadline or without any.
 fn set(key: &Bytes, value: &Bytes, expiry: Option<Expiry>) -> Command {
-    let (key, value, condition, get) = (key.clone(), value.clone(), Condition::Always, false);
+    let key = key.clone();
+    let value = value.clone();
+    let condition = Condition::Always;
     match expiry.map(|expiry| Deadline { now: 0, expiry }) {
-        None => Command::Set { key, value, condition, get },
-        deadline => Command::SetExpiring { key, value, condition, get, deadline },
+        None => Command::Set { key, value, condition, get: false },
+        deadline => Command::SetExpiring { key, value, condition, get: false, deadline },
     }
 }

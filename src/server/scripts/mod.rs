@@ -7,7 +7,7 @@
 //! # Reading order
 //! 1. `job`: the consecutive scripts of one connection. `queue`: which of them form the next group.
 //! 2. `group`: runs its calls. `scheduler`: the life of a group, without I/O.
-//! 3. `courtesy`: how the servers take turns on a hot key.
+//! 3. `pauses`: how the servers take turns on a hot key.
 //! 4. `runner`: the mailbox and the thread around the scheduler.
 //! 5. `interpreter`: executes one command, with its `cache`. `engine` and `prelude.lua`: one run of
 //!    Lua. `values`: what enters and leaves it. `meter`: its limits.
@@ -15,12 +15,12 @@
 #![expect(clippy::disallowed_types, reason = "the callbacks of Lua share cells")]
 
 mod cache;
-mod courtesy;
 mod engine;
 mod group;
 mod interpreter;
 mod job;
 mod meter;
+mod pauses;
 mod queue;
 mod runner;
 mod scheduler;

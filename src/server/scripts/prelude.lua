@@ -178,7 +178,12 @@ function string.format(pattern, ...)
   for kind in gmatch(text(pattern), "%%[-+ #0-9.]*(.?)") do
     if kind ~= "%" then
       place = place + 1
-      local value = kind == "s" and text(values[place]) or kind ~= "q" and double(values[place])
+      local value = false
+      if kind == "s" then
+        value = text(values[place])
+      elseif kind ~= "q" then
+        value = double(values[place])
+      end
       local has_zero = kind == "s" and find(value, "\0", 1, true) or kind == "c" and value % 256 == 0
       local is_negative_unsigned = find(kind, "[ouxX]") and value < 0
       if has_zero or is_negative_unsigned or find(kind, "[aAFpq]") then differ("this %" .. kind .. " in string.format") end

@@ -7,9 +7,9 @@
 //!   starve an unrelated lock. New calls on the keys of a part join it.
 //! - After an error that one call may have caused, each call runs alone.
 
-use super::courtesy::Courtesy;
 use super::group::{Group, Member, memory_to_read};
 use super::job::{Admission, Job, Wake};
+use super::pauses::KeyPauses;
 use quorate_kv::Bytes;
 use std::collections::BTreeMap;
 use std::mem;
@@ -67,10 +67,12 @@ impl Queue {
         let shared =
             components.iter().copied().max_by_key(size).filter(|largest| size(largest) > 1);
 
-        self.last_part += 2;
+        let suspect_part = self.last_part + 1;
+        let other_part = self.last_part + 2;
+        self.last_part = other_part;
         for (Member { mut job, calls, .. }, &component) in members.into_iter().zip(&components) {
             let is_suspect = shared.map_or(component % 2 == 0, |shared| shared == component);
-            job.part = Some(self.last_part - u64::from(is_suspect));
+            job.part = Some(if is_suspect { suspect_part } else { other_part });
             job.most_calls = calls.div_ceil(2);
             job.memory.release();
             self.push(job);
@@ -92,7 +94,7 @@ impl Queue {
     pub(super) fn take_group(
         &mut self,
         kind: Kind,
-        courtesy: &Courtesy,
+        pauses: &KeyPauses,
         now: Instant,
     ) -> Option<Group> {
         let is_of_kind = |job: &Job| job.first_keys().is_empty() == (kind == Kind::WithoutKeys);
@@ -105,7 +107,7 @@ impl Queue {
         let mut group = Group::new(now);
         for mut job in mem::take(&mut self.jobs) {
             if job.part.is_none() {
-                job.not_before = job.not_before.max(courtesy.pause_of(job.first_keys()));
+                job.not_before = job.not_before.max(pauses.pause_of(job.first_keys()));
             }
             let is_due = job.not_before.is_none_or(|time| time <= now);
             if !(is_due && is_of_kind(&job) && group.accepts(&job)) {

@@ -119,8 +119,8 @@ impl Runner {
         self.take_results();
         let moment = self.moment();
         self.scheduler.expire(moment.now);
-        if let Some(mut pending) = self.pending.take_if(|_| !self.scheduler.awaits_results()) {
-            pending.cancel(&mut self.router);
+        if !self.scheduler.awaits_results() {
+            self.cancel_pending();
         }
 
         if let Some(order) = self.scheduler.begin(moment.now) {
@@ -133,6 +133,12 @@ impl Runner {
 
         let batch = self.pending.as_ref().map(PendingBatch::deadline);
         self.deadline = batch.into_iter().chain(self.scheduler.next_deadline(moment.now)).min();
+    }
+
+    fn cancel_pending(&mut self) {
+        if let Some(mut pending) = self.pending.take() {
+            pending.cancel(&mut self.router);
+        }
     }
 
     fn moment(&self) -> Moment {

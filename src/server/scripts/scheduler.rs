@@ -10,10 +10,10 @@
 //! No call gets its reply before the commit, even if it has only read or has failed. It may have
 //! seen the writes of earlier calls.
 
-use super::courtesy::Courtesy;
 use super::group::{CallResult, Group, KEY_ALLOWANCE, Member};
 use super::interpreter::Interpreter;
 use super::job::{Job, Wake};
+use super::pauses::KeyPauses;
 use super::queue::{Kind, Queue};
 use crate::conflicts::Conflicts;
 use crate::error_texts::text_of;
@@ -72,7 +72,7 @@ pub(super) struct Scheduler {
     /// The group whose order is under way.
     flight: Option<(Group, Stage)>,
     interpreter: Interpreter,
-    courtesy: Courtesy,
+    pauses: KeyPauses,
 }
 
 impl Scheduler {
@@ -85,7 +85,7 @@ impl Scheduler {
             queue: Queue::new(wake),
             flight: None,
             interpreter,
-            courtesy: Courtesy::new(conflicts),
+            pauses: KeyPauses::new(conflicts),
         }
     }
 
@@ -106,7 +106,7 @@ impl Scheduler {
 
     /// Runs one group of commands without keys. Returns whether there was one.
     pub(super) fn run_without_keys(&mut self, moment: Moment) -> bool {
-        let group = self.queue.take_group(Kind::WithoutKeys, &self.courtesy, moment.now);
+        let group = self.queue.take_group(Kind::WithoutKeys, &self.pauses, moment.now);
         let Some(group) = group else { return false };
         self.run(group, &[], moment);
         true
@@ -117,7 +117,7 @@ impl Scheduler {
         if self.awaits_results() {
             return None;
         }
-        let mut group = self.queue.take_group(Kind::WithKeys, &self.courtesy, now)?;
+        let mut group = self.queue.take_group(Kind::WithKeys, &self.pauses, now)?;
 
         // The first member holds the memory of all values.
         let memory = &mut group.members[0].job.memory;
@@ -209,6 +209,12 @@ impl Scheduler {
             group.members.into_iter().for_each(Member::finish);
             return None;
         };
+        if group.deadline() <= moment.now {
+            // A commit would leave the calls in doubt, and might take a lock that nobody owns.
+            group.members.into_iter().for_each(|member| member.job.fail([NO_KEYS]));
+            return None;
+        }
+
         let allowance = KEY_ALLOWANCE * group.keys.len() as u64;
         let order =
             Order { kind: OrderKind::Commit(command), allowance, deadline: group.deadline() };
@@ -219,12 +225,16 @@ impl Scheduler {
     fn on_commit(&mut self, mut group: Group, reply: &Reply, now: Instant) {
         match reply.has_committed() {
             Ok(true) => {
-                self.courtesy.on_commit(&group.keys, now - group.begun, now);
+                self.pauses.on_commit(&group.keys, now - group.begun, now);
                 group.members.into_iter().for_each(Member::finish);
             }
             Ok(false) => {
-                self.courtesy.on_abort(&group.keys);
-                for late in group.members.extract_if(.., |member| member.job.gives_up_at <= now) {
+                self.pauses.on_abort(&group.keys);
+                // Before its first split, a call may only have shared its group with a hot key.
+                let gives_up = |member: &mut Member| {
+                    member.job.gives_up_at <= now && member.job.part.is_some()
+                };
+                for late in group.members.extract_if(.., gives_up) {
                     late.job.fail([CONFLICTS]);
                 }
                 self.queue.repeat_apart(group.members);

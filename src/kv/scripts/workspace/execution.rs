@@ -70,6 +70,7 @@ impl Workspace {
                 check_in_script(request)?;
                 match parse_in_script(request, &call.limits, self.now) {
                     Ok(typed) => self.apply(call, typed, name, room),
+                    Err(problem) if problem.is_unsupported => Err(problem.into()),
                     Err(problem) => Ok(Value::Error(problem.text)),
                 }
             }),
@@ -150,9 +151,13 @@ impl Workspace {
     fn write(&mut self, mut command: Command) -> Reply {
         // A lifetime counts from `now`, but must not move the time of the store there.
         let mut is_lifetime = None;
-        if let Command::SetExpiring { deadline: Some(deadline), .. }
-        | Command::SetDeadline { deadline: Some(deadline), .. } = &mut command
+        if let Command::SetExpiring { key, deadline: Some(deadline), .. }
+        | Command::SetDeadline { key, deadline: Some(deadline), .. } = &mut command
         {
+            // A lifetime of 0 or less may be computed from a time that has not come yet.
+            if deadline.expiry == Expiry::After(0) && self.pinned.contains(key) {
+                deadline.expiry = Expiry::At(self.now);
+            }
             deadline.now = 0;
             is_lifetime = Some(matches!(deadline.expiry, Expiry::After(_)));
             if let Expiry::After(lifetime @ 1..) = deadline.expiry {

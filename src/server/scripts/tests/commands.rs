@@ -21,8 +21,9 @@ fn draw(random: &mut fastrand::Rng) -> String {
 
 #[test]
 fn a_script_has_the_replies_and_the_effect_of_its_commands() {
-    let (mut random, mut scripted, mut plain) =
-        (fastrand::Rng::with_seed(1), Server::new(), Server::new());
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut scripted = Server::new();
+    let mut plain = Server::new();
     for _ in 0..500 {
         let commands: Vec<String> = (0..random.usize(1..5)).map(|_| draw(&mut random)).collect();
         let mut script = "return {".to_owned();
@@ -81,6 +82,8 @@ fn a_script_cannot_catch_an_error_that_redis_would_not_raise() {
     for (attempt, cause) in [
         ("redis.pcall('SET', 'other', 1)", "not among its KEYS"),
         ("pcall(redis.call, 'GET', 'other')", "not among its KEYS"),
+        ("redis.pcall('SET', string.rep('k', 70000), 1)", "over the limit"),
+        ("redis.pcall('SET', 'k', 1, 'IFNE', 2)", "not supported"),
         ("redis.pcall('LPUSH', 'k', 1)", "unknown command"),
         ("pcall(string.format, '%d', 3.7)", "no integer representation"),
         ("pcall(function() return cjson.encode(1) end)", "'cjson' does not exist"),

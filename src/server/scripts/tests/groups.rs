@@ -1,6 +1,6 @@
 //! Tests the calls that share a commit.
 
-use super::{Mishap, NOW, Server, eval, has_prefix};
+use super::{Mishap, Moment, NOW, OrderKind, Server, TIMEOUT, eval, has_prefix};
 use quorate_kv::resp::Value;
 
 const INCREMENT: &str = "return redis.call('INCR', KEYS[1])";
@@ -111,4 +111,28 @@ fn a_hot_key_starves_no_earlier_call_of_its_pipeline() {
     assert_eq!(replies[..2], [1, 1].map(Value::Integer));
     assert!(replies.len() == 3 && has_prefix(&replies[2], "TRYAGAIN "), "{replies:?}");
     assert_eq!(server.ask(&["GET", "c"]), Value::Null);
+}
+
+#[test]
+fn a_call_that_has_waited_long_still_gets_away_from_a_hot_key() {
+    let mut server = Server::new();
+    heat(&mut server);
+    let mut clients = ["hot", "lock"].map(|key| server.connect(vec![eval(INCREMENT, key)]));
+    server.now += TIMEOUT / 2;
+    server.serve(&mut clients);
+    assert_eq!(clients[1].replies, [Value::Integer(1)]);
+}
+
+#[test]
+fn keys_that_arrive_after_the_timeout_lead_to_no_commit() {
+    let mut server = Server::new();
+    let mut client = server.connect(vec![eval(INCREMENT, "n")]);
+    let order = server.scheduler.begin(server.now).expect("a group begins");
+    let OrderKind::Read(queries) = order.kind else { panic!("it reads first") };
+    let replies = queries.iter().map(|query| server.read(query)).collect();
+
+    let late = Moment { now: server.now + TIMEOUT, bounds: server.bounds };
+    assert!(server.scheduler.on_results(Ok(replies), late).is_none());
+    server.collect(&mut client);
+    assert!(has_prefix(&client.replies[0], "TRYAGAIN "), "{:?}", client.replies);
 }

@@ -134,18 +134,24 @@ impl Server {
     /// Submits the pipelines of some clients at once, and returns their replies. A client gets none
     /// behind a script that was not executed.
     fn run<const N: usize>(&mut self, pipelines: [Vec<ScriptCommand>; N]) -> [Vec<Value>; N] {
-        let mut clients = pipelines.map(|commands| {
-            let pipeline = Pipeline { commands: commands.into(), ..Pipeline::default() };
-            Client { slot: Some(self.submit(pipeline)), replies: Vec::new() }
-        });
+        let mut clients = pipelines.map(|commands| self.connect(commands));
+        self.serve(&mut clients);
+        clients.map(|client| client.replies)
+    }
+
+    fn connect(&mut self, commands: Vec<ScriptCommand>) -> Client {
+        let pipeline = Pipeline { commands: commands.into(), ..Pipeline::default() };
+        Client { slot: Some(self.submit(pipeline)), replies: Vec::new() }
+    }
+
+    fn serve(&mut self, clients: &mut [Client]) {
         while clients.iter().any(|client| client.slot.is_some()) {
             self.turn();
-            for client in &mut clients {
+            for client in &mut *clients {
                 self.collect(client);
             }
         }
         assert_eq!(self.share.used(), 0, "the scripts have freed their memory");
-        clients.map(|client| client.replies)
     }
 
     fn submit(&mut self, pipeline: Pipeline) -> Arc<ReplySlot<Option<Returned>>> {

@@ -24,6 +24,20 @@ fn an_extension_never_shortens_a_lock() {
 }
 
 #[test]
+fn a_computed_lifetime_of_zero_ends_no_lock_early() {
+    let shorten = "redis.call('PEXPIRE', KEYS[1], redis.call('PTTL', KEYS[1]) - 5000)";
+    for (after, rest) in [(0, 5000), (9000, 9000)] {
+        let mut server = server_with_lock(0, after);
+        server.ask(&["EVAL", shorten, "1", "lock"]);
+        assert_eq!(server.ask(&["PTTL", "lock"]), Value::Integer(rest));
+    }
+
+    let mut server = server_with_lock(0, 9000);
+    server.ask(&["EVAL", "redis.call('PEXPIRE', KEYS[1], 0)", "1", "lock"]);
+    assert_eq!(server.ask(&["GET", "lock"]), Value::Null, "this script has seen no time");
+}
+
+#[test]
 fn a_lifetime_counts_from_the_commit_however_uncertain_the_time_is() {
     for after in [9000, 60_000, u64::MAX] {
         let mut server = server_with_lock(0, after);

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 const MAX_PAUSE: Duration = Duration::from_millis(200);
 
 /// The pauses of one server.
-pub(super) struct Courtesy {
+pub(super) struct KeyPauses {
     conflicts: Arc<Conflicts>,
     buckets: Vec<Bucket>,
 }
@@ -29,9 +29,9 @@ struct Bucket {
     until: Option<Instant>,
 }
 
-impl Courtesy {
-    pub(super) fn new(conflicts: Arc<Conflicts>) -> Courtesy {
-        Courtesy { conflicts, buckets: vec![Bucket::default(); BUCKETS] }
+impl KeyPauses {
+    pub(super) fn new(conflicts: Arc<Conflicts>) -> KeyPauses {
+        KeyPauses { conflicts, buckets: vec![Bucket::default(); BUCKETS] }
     }
 
     /// Returns the time before which no new call should use these keys.
