@@ -12,9 +12,11 @@
 //! 3. `resp`: the Redis wire protocol.
 //! 4. `commands`: the client commands. `member_commands`: membership changes and leadership
 //!    transfers. `ConnectionState`: the state of one connection. `Access`: its rights.
+//! 5. `scripts`: the commands for Lua scripts, and the private copy of the keys on which a script
+//!    runs. The interpreter is in `quorate-server`.
 //!
 //! # Limitations
-//! - All values are strings. There are no scripts.
+//! - All values are strings.
 
 #![cfg_attr(doc, doc(hidden))]
 

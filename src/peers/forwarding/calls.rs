@@ -1,7 +1,8 @@
-//! Calls to the leader that are no requests to its state machine, such as membership changes.
+//! Administrative RPCs to the leader, such as membership changes.
 //!
-//! The caller and the handler agree on the bytes. A call or its answer can be lost, so only
-//! operations that may be repeated use this.
+//! A call does not go to the state machine. Its content is opaque bytes, which only the caller and
+//! the handler interpret. A call or its answer can be lost, so calls suit only operations that are
+//! safe to repeat.
 
 use crate::forwarding::packet::BatchId;
 use quorate_runtime::ReplySlot;

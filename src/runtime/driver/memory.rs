@@ -1,12 +1,14 @@
-//! The gate of the log's share of the memory.
+//! Applies backpressure when the in-memory log exceeds its budget.
 //!
-//! Entries count from their append until they are freed, whether or not they have an effect.
+//! The log has a *share* of the server's memory: see `budget`. An entry counts against it from its
+//! append until it is freed, whether or not the entry has an effect.
 //!
 //! - When new entries take a third of the share, a snapshot is due until one succeeds.
-//! - When a quarter is left, the core drops the entries that it keeps for slow followers.
-//! - A full leader keeps its writes waiting, and refuses them after half a request timeout. Their
-//!   clients then still learn that they had no effect.
-//! - A full follower takes no commands, if a snapshot can make room without them.
+//! - When only a quarter is free, the core drops the entries that it keeps for slow followers.
+//! - A leader whose share is full keeps new writes waiting, and refuses them after half a request
+//!   timeout. That is early enough for their clients to learn that the writes had no effect.
+//! - A follower whose share is full accepts no further commands, provided that a snapshot of the
+//!   entries that are already committed can make room.
 
 use super::Driver;
 use crate::budget::{Budget, Memory};
