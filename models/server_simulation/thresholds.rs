@@ -128,11 +128,15 @@ impl Thresholds {
 
     fn choose_queues(&mut self, plan: &Plan, chooser: &mut Chooser) {
         let Thresholds { limits, parameters, .. } = self;
-        // Each client has one batch of requests under way, usually of one request.
+        // Each client has one batch under way, with the requests that it has made during a sync. A
+        // queue for less than half of them would always be full, and then serves clients by chance.
         let clients = plan.clients.max(1) as f64;
+        let during_a_sync = f64::from(plan.rate) * plan.lasting_sync as f64 / SECOND as f64;
+        let under_way = clients.max(during_a_sync);
         let chosen_before = chooser.chosen.len();
         let mut lower = |name, size: &mut usize| {
-            *size = chooser.size(name, clients / 2.0 + 2.0, 2.0 * clients + 3.0).unwrap_or(*size);
+            let chosen = chooser.size(name, under_way / 2.0 + 2.0, 2.0 * under_way + 3.0);
+            *size = chosen.unwrap_or(*size);
         };
         lower("client mailbox", &mut limits.client_mailbox);
         lower("peer mailbox", &mut limits.peer_mailbox);
