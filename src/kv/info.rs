@@ -72,9 +72,12 @@ pub(crate) fn info(
         format!("# {name}\r\n{}", lines.collect::<String>())
     };
     // Libraries parse the values of the usual sections, so sentences appear only on request.
-    let wants_health = request.iter().skip(1).any(|word: &[u8]| is(word, "Health"));
+    let is_named = |section| request.iter().skip(1).any(|word: &[u8]| is(word, section));
+    let health = is_named("Health").then(|| ("Health", sentences(host.health_fields())));
+    let restart = is_named("Restart").then(|| ("Restart", sentences(host.restart_fields())));
+
     let sections = sections.into_iter().filter(|(name, _)| is_wanted(name));
-    let sections = sections.chain(wants_health.then(|| ("Health", health(host)))).map(section);
+    let sections = sections.chain(health).chain(restart).map(section);
     Ok(Parsed::Reply(Value::Text(sections.collect::<Vec<_>>().join("\r\n"))))
 }
 
@@ -96,9 +99,8 @@ fn server(info: &Info) -> Vec<Line> {
     ]
 }
 
-fn health(host: &dyn Host) -> Vec<Line> {
-    let fields = host.health_fields().into_iter();
-    fields.map(|(name, text)| (name, text.replace(char::is_control, " "))).collect()
+fn sentences(fields: Vec<Line>) -> Vec<Line> {
+    fields.into_iter().map(|(name, text)| (name, text.replace(char::is_control, " "))).collect()
 }
 
 fn clients(info: &Info, usage: Usage) -> Vec<Line> {

@@ -135,7 +135,7 @@ impl<D: Dial> EventLoop<D> {
     /// Sets the addresses that the operator has replaced. Must precede the first turn.
     #[doc(hidden)]
     pub fn set_overrides(&mut self, overrides: Overrides) {
-        self.peers.overrides.get_or_init(|| overrides);
+        self.peers.set_overrides(overrides);
     }
 
     /// Returns the peers, to which other threads send packets.

@@ -12,6 +12,7 @@
 //! [`quorate_core::Founding`] decides the next stage.
 
 use crate::addresses::{Announcement, Overrides};
+use crate::addressing::Addressing;
 use crate::certificates::Certificates;
 use crate::clocks::{ClockBounds, ClockReading};
 use crate::event_loop::{EventLoop, FoundingError};
@@ -211,6 +212,13 @@ impl MeshThread {
     #[doc(hidden)]
     pub fn set_overrides(&mut self, overrides: Overrides) {
         self.event_loop.set_overrides(overrides);
+    }
+
+    /// Returns a handle with which another thread can change the overrides later.
+    #[doc(hidden)]
+    pub fn addressing(&self) -> Addressing {
+        let peers = Arc::downgrade(&self.event_loop.peers());
+        Addressing { peers, inbox: Arc::downgrade(&self.inbox) }
     }
 
     /// Takes part in bootstrapping the cluster, until this server may start.
@@ -418,6 +426,10 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
 
     fn overrides(&self) -> Overrides {
         self.sender.overrides()
+    }
+
+    fn configured(&self, peer: ServerId) -> Option<String> {
+        self.sender.configured(peer)
     }
 
     fn is_receiving(&self, peer: ServerId) -> bool {

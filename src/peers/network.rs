@@ -76,6 +76,12 @@ pub trait Network<P>: Send + Sync {
         Overrides::default()
     }
 
+    /// Returns the address of a peer in the settings.
+    #[doc(hidden)]
+    fn configured(&self, _peer: ServerId) -> Option<String> {
+        None
+    }
+
     /// Returns whether a long packet from this peer has begun to arrive.
     fn is_receiving(&self, _peer: ServerId) -> bool {
         false

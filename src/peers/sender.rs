@@ -12,8 +12,9 @@ use crate::peer::{Config, Peer, count};
 use crate::reverse_channel::ReverseChannels;
 use crate::socket::Stream;
 use quorate_core::ServerId;
-use quorate_runtime::sync::{Guard, Mutex, OnceLock, RwLock};
+use quorate_runtime::sync::{Guard, Mutex, RwLock};
 use quorate_runtime::{ClusterStatus, SnapshotSource};
+use std::mem;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -25,20 +26,31 @@ pub struct Peers<S> {
     pub(crate) reverse: ReverseChannels,
     /// The list is replaced as a whole.
     all: RwLock<Arc<[Arc<Peer<S>>]>>,
-    /// The members of the cluster, if the event loop has not seen them.
-    new_cluster: Mutex<Option<Arc<ClusterStatus>>>,
+    listing: Mutex<Listing>,
     clocks: Mutex<Clocks>,
     duplicates: Mutex<Duplicates>,
-    pub(crate) overrides: OnceLock<Overrides>,
+}
+
+/// The addresses in the log, and those of them that must not be dialed.
+#[derive(Default)]
+struct Listing {
+    cluster: Option<Arc<ClusterStatus>>,
+    overrides: Arc<Overrides>,
+    /// Whether the event loop has not seen the last change.
+    is_new: bool,
 }
 
 impl<S> Peers<S> {
     pub(crate) fn new(config: Config, is_advertised: bool) -> Peers<S> {
-        let (all, new_cluster) = (RwLock::new(Arc::default()), Mutex::default());
-        let (reverse, clocks) =
-            (ReverseChannels::default(), Mutex::new(Clocks::new(config.me.id())));
-        let (duplicates, overrides) = (Mutex::default(), OnceLock::new());
-        Peers { config, is_advertised, reverse, all, new_cluster, clocks, duplicates, overrides }
+        Peers {
+            is_advertised,
+            reverse: ReverseChannels::default(),
+            all: RwLock::new(Arc::default()),
+            listing: Mutex::default(),
+            clocks: Mutex::new(Clocks::new(config.me.id())),
+            duplicates: Mutex::default(),
+            config,
+        }
     }
 
     /// No code panics or takes another lock while it holds this one.
@@ -52,8 +64,27 @@ impl<S> Peers<S> {
         is_refused && !self.all().iter().any(|peer| peer.is_connected())
     }
 
-    pub(crate) fn overrides(&self) -> &Overrides {
-        self.overrides.get_or_init(Overrides::default)
+    pub(crate) fn overrides(&self) -> Arc<Overrides> {
+        Arc::clone(&self.listing.lock().overrides)
+    }
+
+    /// Replaces the overrides. The event loop acts in its next turn.
+    pub(crate) fn set_overrides(&self, overrides: Overrides) {
+        let mut listing = self.listing.lock();
+        listing.overrides = Arc::new(overrides);
+        listing.is_new = listing.cluster.is_some();
+    }
+
+    /// Returns the members of the cluster, once the protocol core knows them.
+    pub(crate) fn cluster(&self) -> Option<Arc<ClusterStatus>> {
+        self.listing.lock().cluster.clone()
+    }
+
+    /// Returns the addresses at which the connected peers have reached this server.
+    pub(crate) fn reached_at(&self) -> Vec<String> {
+        let all = self.all();
+        let connected = all.iter().filter(|peer| peer.is_connected());
+        connected.filter_map(|peer| peer.addresses().dials.clone()).collect()
     }
 
     pub(crate) fn clocks(&self) -> Guard<'_, Clocks> {
@@ -69,13 +100,14 @@ impl<S> Peers<S> {
         *self.all.write() = all;
     }
 
-    /// Returns the members of the cluster if they have changed since the last call.
+    /// Returns the members of the cluster if they or the overrides have changed since the last call.
     pub(crate) fn take_new_cluster(&self) -> Option<Arc<ClusterStatus>> {
-        self.new_cluster.lock().take()
+        let mut listing = self.listing.lock();
+        if mem::take(&mut listing.is_new) { listing.cluster.clone() } else { None }
     }
 
     pub(crate) fn has_new_cluster(&self) -> bool {
-        self.new_cluster.lock().is_some()
+        self.listing.lock().is_new
     }
 
     pub(crate) fn get(&self, id: ServerId) -> Option<Arc<Peer<S>>> {
@@ -165,8 +197,9 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     /// The event loop acts in its next turn.
     fn follow(&self, cluster: &Arc<ClusterStatus>) {
         self.peers.clocks().follow(cluster.membership.configuration);
-        let mut new_cluster = self.peers.new_cluster.lock();
-        *new_cluster = Some(Arc::clone(cluster));
+        let mut listing = self.peers.listing.lock();
+        listing.cluster = Some(Arc::clone(cluster));
+        listing.is_new = true;
     }
 
     fn clock_bounds(&self, now: ClockReading) -> ClockBounds {
@@ -187,12 +220,11 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
 
     fn announcements(&self) -> Vec<Announcement> {
         let (me, all) = (self.me(), self.peers.all());
-        let connected = all.iter().filter(|peer| peer.is_connected());
         let own = Announcement {
             server: me.id(),
             addresses: me.member.addresses.clone(),
             is_advertised: self.peers.is_advertised,
-            reached_at: connected.filter_map(|peer| peer.addresses().dials.clone()).collect(),
+            reached_at: self.peers.reached_at(),
             configured: None,
             is_reached_as_configured: false,
             incarnation: me.incarnation,
@@ -213,7 +245,12 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     }
 
     fn overrides(&self) -> Overrides {
-        self.peers.overrides().clone()
+        Overrides::clone(&self.peers.overrides())
+    }
+
+    fn configured(&self, peer: ServerId) -> Option<String> {
+        let named = self.peers.config.peers.iter().find(|(id, _)| *id == peer);
+        named.map(|(_, address)| address.clone())
     }
 
     fn is_receiving(&self, peer: ServerId) -> bool {

@@ -8,9 +8,11 @@
 //! - If this server has moved too, and no member has an unchanged address, the earlier addresses of
 //!   all members are replaced. This covers servers that joined, which the settings need not name.
 //!
-//! Addresses that the cluster learns later are used as usual.
+//! Addresses that the cluster learns later are used as usual. A name may lead to its server only a
+//! while after the start, so `own_address` keeps checking whether this server has really moved.
 
 mod file;
+pub(crate) mod own_address;
 #[cfg(test)]
 mod tests;
 
@@ -18,7 +20,7 @@ use quorate_core::{Member, ServerId};
 use quorate_peers::addresses::Overrides;
 use quorate_wal::Recovered;
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
+use std::net::SocketAddr;
 
 /// The settings of earlier starts, and the addresses that they have replaced.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -60,6 +62,7 @@ impl AddressHistory {
         let mut next = AddressHistory::default();
         if !memberships.is_empty() {
             next = self.clone();
+            next.undo_mistaken_move(start, memberships.last().copied().unwrap_or_default());
             next.override_changed(start, memberships);
         }
         for peer @ (id, address) in start.peers {
@@ -68,6 +71,25 @@ impl AddressHistory {
         }
         next.join = start.join.map(String::from).or(next.join);
         next
+    }
+
+    /// Takes back what an earlier start has replaced because its name did not lead to it yet.
+    ///
+    /// Only a move replaces the address of the server itself. If the log still has that name, and it
+    /// leads here now, there was no move. No peer has a say in this, because the original of a copy
+    /// has all the right ids.
+    fn undo_mistaken_move(&mut self, start: &Start<'_>, members: &[Member]) {
+        let Some(own) = listed_address(start.id, members) else { return };
+        if !(is_name(own) && self.overrides.replaces(start.id, own) && (start.is_own)(own)) {
+            return;
+        }
+
+        // An address in the settings may replace the one in the log for a reason of its own.
+        let is_named = |id| start.peers.iter().any(|(peer, _)| *peer == id);
+        for member in members.iter().filter(|member| !is_named(member.id)) {
+            self.overrides.replaced.remove(&(member.id, member.addresses.peers.clone()));
+        }
+        self.overrides.seed = None;
     }
 
     /// Replaces the earlier addresses of the servers whose settings have changed.
@@ -102,35 +124,15 @@ impl AddressHistory {
             self.overrides.seed = new_join.filter(|_| !names_members).map(String::from);
         }
     }
-
-    /// Returns a warning for each other member whose replaced address leaves it without any.
-    pub(crate) fn warnings(&self, start: &Start<'_>, members: &[Member]) -> Vec<String> {
-        let is_unnamed = |id| id != start.id && start.peers.iter().all(|(peer, _)| *peer != id);
-        let warning = |Member { id, addresses, .. }: &Member| {
-            let address = &addresses.peers;
-            (is_unnamed(*id) && self.overrides.replaces(*id, address)).then(|| {
-                format!(
-                    "does not look for {id} at {address}, because the addresses in the settings have \
-                     changed; if {id} does not connect, name its address in `Config::peers`, without \
-                     `Config::join`"
-                )
-            })
-        };
-        members.iter().filter_map(warning).collect()
-    }
 }
 
-/// Returns whether `host:port` leads to a listener of this machine, without NAT.
-pub(crate) fn leads_to(address: &str, listener: SocketAddr) -> bool {
-    // Connecting a UDP socket sends nothing. It picks the source address, which equals a local target.
-    let is_local = |target: SocketAddr| {
-        let socket = UdpSocket::bind(if target.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" });
-        let source = socket.and_then(|socket| socket.connect(target).and(socket.local_addr()));
-        source.is_ok_and(|source| source.ip() == target.ip())
-    };
-    let is_reached = |target: SocketAddr| match listener.ip().is_unspecified() {
-        true => target.port() == listener.port() && is_local(target),
-        false => target == listener,
-    };
-    address.to_socket_addrs().is_ok_and(|mut targets| targets.any(is_reached))
+/// Returns the peer address of a server among these members.
+fn listed_address(id: ServerId, members: &[Member]) -> Option<&str> {
+    let member = members.iter().find(|member| member.id == id);
+    member.map(|member| member.addresses.peers.as_str())
+}
+
+/// Returns whether an address needs a lookup, whose result can change.
+fn is_name(address: &str) -> bool {
+    address.parse::<SocketAddr>().is_err()
 }

@@ -77,7 +77,8 @@
 // 3. `membership`: checks that a log belongs to the cluster, bootstraps a new one, or joins one.
 // 4. `operator`: adds, replaces and removes servers while the cluster runs.
 // 5. `address_keeper`: records the addresses of servers that have moved. `address_history`: keeps a
-//    copy of a cluster away from the addresses of its original.
+//    copy of a cluster away from the addresses of its original. `wrong_addresses` and `rehearsal`
+//    find out whether the servers would meet again after a restart.
 // 6. `rescue`: gets the data out of the survivors of a cluster.
 
 #[doc(hidden)]
@@ -92,6 +93,8 @@ pub mod log_messages;
 #[doc(hidden)]
 pub mod membership;
 mod operator;
+#[doc(hidden)]
+pub mod rehearsal;
 mod replica;
 #[doc(hidden)]
 pub mod rescue;

@@ -8,16 +8,17 @@
 //! and [`Replica::start`](crate::Replica::start) to report progress, to cancel a start that waits
 //! for other servers, or to announce more addresses.
 
-use crate::address_history::{AddressHistory, Start, leads_to, memberships};
+use crate::address_history::memberships;
+use crate::address_history::own_address::{AddressSettings, OwnAddress};
 use crate::config::{Config, random_id, random_log_id};
 use crate::error::OpenError;
 use crate::membership::{self, Settings};
-use quorate_core::{Addresses, Member, Membership};
-use quorate_peers::addresses::Overrides;
+use quorate_core::{Addresses, Membership};
 use quorate_peers::mesh::MeshThread;
 use quorate_peers::network::Event;
 use quorate_wal::{Owner, RealFiles, Recovered, Wal, WalError};
 use serde::de::DeserializeOwned;
+use std::io;
 use std::net::TcpListener;
 
 /// A server that has opened its log of commands `C`, and has not yet contacted its peers.
@@ -28,6 +29,8 @@ pub struct Startup<'a, C> {
     /// The error from the attempt to create the log, if it already existed.
     already_created: Option<WalError>,
     is_advertised: bool,
+    /// The address at which the settings would let a server join.
+    join: Option<&'a str>,
 }
 
 /// The current activity of a starting server.
@@ -77,7 +80,8 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
             }
         }
         let (wal, recovered) = Wal::open(RealFiles, data, &owner, *options)?;
-        Ok(Startup { config, wal, recovered, already_created, is_advertised: false })
+        let join = config.join.as_deref();
+        Ok(Startup { config, wal, recovered, already_created, is_advertised: false, join })
     }
 
     /// Refuses [`Config::create`] after the cluster has started. An interrupted bootstrap may be
@@ -97,6 +101,14 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
     #[must_use]
     pub fn advertising(self, is_advertised: bool) -> Startup<'a, C> {
         Startup { is_advertised, ..self }
+    }
+
+    /// Sets the address to join in settings that initial members share with later servers. An initial
+    /// member does not use it, but must not take it for a changed setting at a later start.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn remembering_join(self, join: Option<&'a str>) -> Startup<'a, C> {
+        Startup { join, ..self }
     }
 
     /// Returns the content of the log.
@@ -120,13 +132,26 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         observer: impl Fn(Progress<'_>),
         mut is_stopped: impl FnMut() -> bool,
     ) -> Result<Connected<C>, OpenError> {
-        let Startup { config, mut wal, recovered, is_advertised, .. } = self;
+        let Startup { config, mut wal, recovered, is_advertised, join, .. } = self;
         let Config { cluster, peers, certificates, .. } = config;
         let incarnation = random_id();
         let settings = Settings { cluster, id: config.id, addresses, peers, incarnation };
         let mut me = settings.identity(&recovered).map_err(OpenError::Membership)?;
-        let overrides = remember_addresses(config, &memberships(&recovered), &listener, &observer)
-            .map_err(OpenError::Log)?;
+
+        let addresses = AddressSettings {
+            id: config.id,
+            peers,
+            join,
+            listener: listener.local_addr().map_err(no_mesh)?,
+            directory: config.data.clone(),
+        };
+        let mut own_address =
+            OwnAddress::new(addresses, &memberships(&recovered)).map_err(OpenError::Log)?;
+        // A full disk must not prevent an upgrade. The next start finds the same changes again.
+        if let Err(error) = own_address.store() {
+            observer(Progress::Addresses(&error.to_string()));
+        }
+
         if let Some(address) = config.join.as_deref().filter(|_| !me.has_started()) {
             observer(Progress::Joining);
             let report = |reason: &str| observer(Progress::JoinDelayed(reason));
@@ -140,7 +165,9 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         mesh_config.certificates = certificates.clone();
         let mut mesh = MeshThread::announcing(mesh_config, is_advertised, listener)
             .map_err(OpenError::Mesh)?;
-        mesh.set_overrides(overrides);
+        mesh.set_overrides(own_address.overrides());
+        own_address.keep_searching(mesh.addressing()).map_err(no_mesh)?;
+
         let report = |event: &Event| observer(Progress::Connection(event));
         membership::found(&mut wal, &mut mesh, report, is_stopped)
             .map_err(OpenError::Membership)?;
@@ -149,24 +176,6 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
     }
 }
 
-/// Records the addresses in the settings, and returns those that they replace.
-fn remember_addresses(
-    config: &Config,
-    memberships: &[&[Member]],
-    listener: &TcpListener,
-    observer: &dyn Fn(Progress<'_>),
-) -> Result<Overrides, WalError> {
-    let is_own = &|address: &str| listener.local_addr().is_ok_and(|own| leads_to(address, own));
-    let start = Start { id: config.id, peers: &config.peers, join: config.join.as_deref(), is_own };
-    let before = AddressHistory::read(&RealFiles, &config.data)?;
-    let history = before.after(&start, memberships);
-    let mut warnings = history.warnings(&start, memberships.last().copied().unwrap_or_default());
-    // A full disk must not prevent an upgrade. The next start finds the same changes again.
-    if history != before
-        && let Err(error) = history.write(&RealFiles, &config.data)
-    {
-        warnings.push(error.to_string());
-    }
-    warnings.iter().for_each(|warning| observer(Progress::Addresses(warning)));
-    Ok(history.overrides)
+fn no_mesh(error: io::Error) -> OpenError {
+    OpenError::Mesh(error.into())
 }

@@ -10,6 +10,9 @@ use quorate_kv::Store;
 use quorate_runtime::sync::Mutex;
 use std::io::{self, BufWriter, Write};
 
+/// The number of checksums that a server reports.
+const KEPT: usize = 2;
+
 /// Returns the checksum of a store, if a snapshot is due in this state.
 pub(crate) fn due_checksum(store: &Store) -> io::Result<Option<u32>> {
     store.wants_snapshot().then(|| checksum(store)).transpose()
@@ -31,7 +34,16 @@ impl Checksums {
         let mut last = self.0.lock();
         last.retain(|(known, _)| *known < index);
         last.insert(0, (index, checksum));
-        last.truncate(2);
+        last.truncate(KEPT);
+    }
+
+    /// Adds the checksums of an earlier start. One that was computed again stays as it is.
+    pub(crate) fn recall(&self, mut earlier: Vec<(Index, u32)>) {
+        let mut last = self.0.lock();
+        let oldest = last.last().map(|(index, _)| *index);
+        earlier.retain(|(index, _)| oldest.is_none_or(|oldest| *index < oldest));
+        last.extend(earlier);
+        last.truncate(KEPT);
     }
 
     pub(crate) fn last(&self) -> Vec<(Index, u32)> {

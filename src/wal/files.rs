@@ -357,6 +357,17 @@ pub(crate) fn read_all<F: Files>(
     Ok(())
 }
 
+/// Replaces a small file atomically and durably, through one with the extension `tmp`.
+#[doc(hidden)]
+pub fn replace_file(files: &impl Files, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let temporary = path.with_extension("tmp");
+    let file = files.create(&temporary)?;
+    write_all(files, &file, 0, bytes)?;
+    files.sync(&file)?;
+    files.rename(&temporary, path)?;
+    path.parent().map_or(Ok(()), |directory| files.sync_directory(directory))
+}
+
 /// Writes all bytes at an offset. A short write is not an error: the next call continues it or
 /// returns the cause.
 #[doc(hidden)]

@@ -63,6 +63,8 @@ mod wal;
 #[doc(hidden)]
 pub use compat::format_1::Format1Log;
 pub use error::WalError;
+#[doc(hidden)]
+pub use files::replace_file;
 pub use files::{Aside, Files, RealFiles, RealLock, write_all};
 pub use identity::Owner;
 #[doc(hidden)]

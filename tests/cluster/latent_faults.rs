@@ -119,6 +119,21 @@ fn a_server_with_another_value_is_named_whatever_its_settings_are() {
             && why.contains(&format!("n{} has {checksum}", odd + 1)),
         "{why}"
     );
+
+    // A later snapshot has no checksum, and the server restarts from that.
+    cluster.stop(odd);
+    cluster.start_server(odd, &["--max-log-bytes", "32M"]);
+    wait_until("it has saved another snapshot", || {
+        assert_eq!(client.request_until_done(&["SET", "other", &value], &["TRYAGAIN"]), Value::OK);
+        let snapshot = &status(&cluster, odd)["snapshot"];
+        snapshot["last_index"].as_u64() > snapshot["checksum_index"].as_u64()
+    });
+    cluster.kill(odd);
+    cluster.start_server(odd, &[]);
+    wait_for_check(&cluster, leader, 1, &format!("n{} has {checksum}", odd + 1));
+    let file = fs::read_to_string(cluster.data(odd).join("checksums")).expect("a file");
+    assert!(file.starts_with("quorate checksums 1\nlog ") && file.contains(&checksum), "{file}");
+
     let new = replace(&mut cluster, odd);
     wait_until_healthy(&cluster, new);
 }

@@ -7,6 +7,7 @@ mod commands;
 mod copies;
 mod faults;
 mod full_disk;
+mod full_restarts;
 mod guide;
 mod harness;
 mod latent_faults;

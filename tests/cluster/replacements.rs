@@ -10,7 +10,7 @@ use crate::recordings::audit;
 use quorate_support::{Cluster, wait_until};
 use std::time::Duration;
 
-fn setting(name: &str, default: u64) -> u64 {
+pub(crate) fn setting(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect("a number"))
 }
 

@@ -87,19 +87,23 @@ impl Connection {
 
     /// Asks the server for its state.
     pub(crate) fn info(&mut self) -> Result<Facts, ClientError> {
-        let request = ["INFO", "server", "clients", "replication", "quorate", "health"];
-        let text = match self.request(&request)? {
-            Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-            Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
-            other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
-        };
-        let pairs = text.lines().filter_map(|line| line.split_once(':'));
-        let facts: Facts = pairs.map(|(name, value)| (name.into(), value.into())).collect_map();
+        let facts = self.sections(&["server", "clients", "replication", "quorate", "health"])?;
         if facts.contains_key("quorate_version") && facts.contains_key("commit_index") {
             Ok(facts)
         } else {
             Err(ClientError::WrongAnswer("its INFO lacks quorate_version".into()))
         }
+    }
+
+    /// Returns the fields in some sections of `INFO`.
+    pub(crate) fn sections(&mut self, names: &[&str]) -> Result<Facts, ClientError> {
+        let text = match self.request(&[&["INFO"], names].concat())? {
+            Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
+            Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
+            other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
+        };
+        let pairs = text.lines().filter_map(|line| line.split_once(':'));
+        Ok(pairs.map(|(name, value)| (name.into(), value.into())).collect_map())
     }
 
     /// Sends one command and reads the reply.

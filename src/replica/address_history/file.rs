@@ -39,13 +39,7 @@ impl AddressHistory {
     /// The file cannot be written.
     pub fn write(&self, files: &impl Files, directory: &Path) -> Result<(), WalError> {
         let path = directory.join(NAME);
-        let temporary = path.with_extension("tmp");
-        let written = files.create(&temporary).and_then(|file| {
-            quorate_wal::write_all(files, &file, 0, self.text().as_bytes())?;
-            files.sync(&file)?;
-            files.rename(&temporary, &path)?;
-            files.sync_directory(directory)
-        });
+        let written = quorate_wal::replace_file(files, &path, self.text().as_bytes());
         written.map_err(|source| WalError::Io { doing: "write", path, source })
     }
 

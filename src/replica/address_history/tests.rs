@@ -1,6 +1,7 @@
 //! The addresses that each change of the settings replaces.
 
-use super::{AddressHistory, Start, leads_to};
+use super::own_address::{Lookup, look_up};
+use super::{AddressHistory, Start};
 use quorate_core::{Member, ServerId};
 use quorate_peers::testing::member;
 use quorate_wal::Files;
@@ -54,6 +55,9 @@ fn only_changed_settings_replace_addresses() {
         (&["a join=balancer", "x 2=y join=balancer"], all, None),
         (&["a join=b", "x join=y", "x join=y"], all, Some("y")),
         (&["x join=y"], all, Some("y")),
+        // The own name has led elsewhere only at first.
+        (&["a 2=b", "x join=y", "a join=y"], "2=old 3=c", None),
+        (&["a 2=b", "x 2=y", "a 2=y"], "2=b 2=old 3=c", None),
     ];
     for (starts, replaced, seed) in cases {
         let found = history(starts).overrides;
@@ -81,7 +85,10 @@ fn the_file_keeps_the_history_and_no_part_of_it_opens() {
 
 #[test]
 fn an_own_address_has_the_port_and_a_host_of_the_listener() {
-    let is_own = |address, listener: &str| leads_to(address, listener.parse().expect("valid"));
+    let lookup = |address, listener: &str| look_up(address, listener.parse().expect("valid"));
+    assert_eq!(lookup("no port", "0.0.0.0:7"), Lookup::Failed);
+
+    let is_own = |address, listener| lookup(address, listener) == Lookup::Here;
     assert!(is_own("localhost:7", "127.0.0.1:7") && is_own("127.0.0.1:7", "0.0.0.0:7"));
     assert!(!is_own("127.0.0.1:8", "0.0.0.0:7") && !is_own("127.0.0.1:7", "127.0.0.2:7"));
     assert!(!is_own("0.0.0.0:7", "0.0.0.0:7") && !is_own("", "0.0.0.0:7"));

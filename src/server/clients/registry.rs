@@ -6,7 +6,7 @@ use crate::clients::inbox::NewConnection;
 use crate::clients::replies::{ErrorCounts, ReplyWriter};
 use crate::clients::settings::ClientSettings;
 use crate::cluster_clock::ClusterClock;
-use crate::health::{Findings, Health, StoreGauges};
+use crate::health::{Findings, Health, NextStart, StoreGauges};
 use crate::member_list::MemberList;
 use crate::quota::MemoryLimit;
 use crate::scripts::Scripts;
@@ -72,6 +72,7 @@ pub(crate) struct ClientRegistry {
     pub(crate) counters: Counters,
     pub(crate) budget: Arc<ClientBudget>,
     pub(crate) findings: Arc<Findings>,
+    pub(crate) next_start: Arc<NextStart>,
     pub(crate) store_gauges: StoreGauges,
     overflows: RateLimit,
     refusals: RateLimit,
@@ -97,6 +98,7 @@ impl ClientRegistry {
             open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
             findings: Arc::default(),
+            next_start: Arc::default(),
             store_gauges: StoreGauges::default(),
             overflows: RateLimit::new(LOG_INTERVAL),
             refusals: RateLimit::new(LOG_INTERVAL),
@@ -250,7 +252,7 @@ impl ClientRegistry {
 
     /// Returns the readiness and the problems of the server.
     pub(crate) fn health(&self) -> Health {
-        Health::of(&self.server.client, &self.server.links, &self.findings)
+        Health::of(&self.server.client, &self.server.links, &self.findings, &self.next_start)
     }
 
     /// Returns the time since the start.
@@ -377,6 +379,10 @@ impl Host for ClientRegistry {
             checksums.map(|(index, sum)| format!("{index}={sum:08x}")).collect();
         fields.push(("store_checksums".to_owned(), checksums.join(",")));
         fields
+    }
+
+    fn restart_fields(&self) -> Vec<(String, String)> {
+        self.next_start.request()
     }
 
     fn client_times(&self, id: u64) -> Option<ClientTimes> {

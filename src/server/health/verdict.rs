@@ -1,6 +1,7 @@
 //! The readiness and the problems of a server, in an operator's words. Nothing here waits for the
 //! driver or locks the store.
 
+use super::next_start::NextStart;
 use super::watchdog::{Findings, has_applied_its_term};
 use crate::cluster_clock::unix_time;
 use crate::options::with_options;
@@ -25,6 +26,8 @@ pub struct Health {
     pub runtime: Vec<Problem>,
     /// A hung driver, and second processes with the identity of a server. The texts are stable.
     pub processes: Vec<String>,
+    /// The reason why the next start of this server would be refused.
+    pub next_start: Option<String>,
     /// The clock of each peer minus that of this server, in milliseconds.
     pub clock_offsets: Vec<(ServerId, i64)>,
 }
@@ -34,6 +37,7 @@ impl Health {
         client: &Client<Machine>,
         links: &PeerLinks<Machine>,
         findings: &Findings,
+        next_start: &NextStart,
     ) -> Health {
         let (now, status, runtime) = (Instant::now(), client.status(), client.problems());
         let mut processes = links.duplicates(now);
@@ -47,7 +51,7 @@ impl Health {
         });
         // The system clock is read after `now`, so a pause can only lower the offsets.
         let clock_offsets = links.clock_offsets(now, unix_time());
-        Health { readiness, runtime, processes, clock_offsets }
+        Health { readiness, runtime, processes, next_start: next_start.refusal(), clock_offsets }
     }
 
     /// Describes each peer whose clock is ahead. A delayed sample looks like a slow clock, but
@@ -65,7 +69,7 @@ impl Health {
     /// and clocks have a gauge of their own.
     pub(crate) fn faults(&self) -> usize {
         let runtime = self.runtime.iter().filter(|problem| **problem != Problem::NeedsSnapshot);
-        runtime.count() + self.processes.len()
+        runtime.count() + self.processes.len() + self.next_start.iter().len()
     }
 
     /// Returns the number of problems through which acknowledged writes can be lost.
@@ -78,7 +82,12 @@ impl Health {
     pub(crate) fn problems(&self) -> Vec<String> {
         let runtime = self.runtime.iter().map(with_options);
         let clocks = self.fast_clocks().map(|(_, text)| text);
-        runtime.chain(self.processes.iter().cloned()).chain(clocks).collect()
+        runtime.chain(self.other_problems()).chain(clocks).collect()
+    }
+
+    /// Returns the problems that concern neither the runtime nor the clocks.
+    pub fn other_problems(&self) -> Vec<String> {
+        self.processes.iter().chain(&self.next_start).cloned().collect()
     }
 }
 
@@ -137,7 +146,8 @@ fn a_fast_clock_is_a_problem_but_a_late_sample_is_not() {
     let peers = (1..).filter_map(ServerId::new);
     let clock_offsets = peers.zip([-9000, 1000, 31_536_000_000]).collect();
     let readiness = Ok(String::new());
-    let health = Health { readiness, runtime: vec![], processes: vec![], clock_offsets };
+    let health =
+        Health { readiness, runtime: vec![], processes: vec![], next_start: None, clock_offsets };
     let expected =
         "the clock of n3 is 31536000.0 s ahead of this server's clock; run NTP on all servers";
     assert_eq!(health.problems(), [expected]);

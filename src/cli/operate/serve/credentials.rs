@@ -5,7 +5,7 @@ use quorate_core::ServerId;
 use quorate_peers::certificates::{Certificates, certified_name};
 use quorate_server::Users;
 use std::io::ErrorKind;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -16,6 +16,8 @@ const MAX_USERS_BYTES: u64 = 16 << 20;
 
 /// How often the files are checked for changes.
 const INTERVAL: Duration = Duration::from_secs(5);
+/// The same while they cannot be used.
+const SHORT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long before a certificate expires the warnings begin.
 const RENEWAL: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// The interval between warnings about an expiring certificate.
@@ -31,10 +33,14 @@ pub(crate) struct Credentials {
     pub(crate) users: Users,
     /// The contents of the users file, if there is one.
     users_text: Option<String>,
+    /// The ports that need protection, each with the name of its option.
+    ports: Vec<(&'static str, SocketAddr)>,
     /// The time of the last comparison.
     compared: Instant,
     /// The reason why the files cannot be used, and whether it is reported.
     problem: Option<(String, bool)>,
+    /// The reason why the next start would refuse the files, and whether it has been found twice.
+    refusal: Option<(String, bool)>,
     /// The time of the last warning about an expiry.
     reminded: Option<Instant>,
 }
@@ -46,20 +52,28 @@ impl Credentials {
         is_insecure: bool,
         (id, cluster): (ServerId, &str),
     ) -> Result<Credentials, Failure> {
+        let name = certified_name(id, cluster);
+        let mut credentials = Credentials::read(folder.cloned(), name, is_insecure)?;
+        credentials.remind(Instant::now());
+        Ok(credentials)
+    }
+
+    fn read(folder: Option<PathBuf>, name: String, is_insecure: bool) -> Result<Self, Failure> {
         let mut credentials = Credentials {
-            folder: folder.cloned(),
-            name: certified_name(id, cluster),
+            folder,
+            name,
             is_insecure,
             certificates: Certificates::new(is_insecure),
             users: Users::default(),
             users_text: None,
+            ports: Vec::new(),
             compared: Instant::now(),
             problem: None,
+            refusal: None,
             reminded: None,
         };
         let loaded = credentials.load();
         loaded.map_err(|why| Failure::new(Exit::NoInput, format_args!("credentials: {why}")))?;
-        credentials.remind(Instant::now());
         Ok(credentials)
     }
 
@@ -85,16 +99,25 @@ impl Credentials {
 
     /// Checks that a listener is not open to unauthenticated clients on other machines, unless
     /// `--insecure` allows it.
-    pub(crate) fn protect(&self, name: &str, listener: &TcpListener) -> Result<(), Failure> {
+    pub(crate) fn protect(
+        &mut self,
+        name: &'static str,
+        listener: &TcpListener,
+    ) -> Result<(), Failure> {
         let address = listener.local_addr().ok().filter(|address| !address.ip().is_loopback());
         let Some(address) = address else { return Ok(()) };
+        if self.is_insecure {
+            tracing::warn!("--{name}: --insecure lets unauthenticated clients use {address}");
+            return Ok(());
+        }
+        self.ports.push((name, address));
+        self.check_port(name, address)
+    }
+
+    fn check_port(&self, name: &str, address: SocketAddr) -> Result<(), Failure> {
         // Peers authenticate with their certificates.
         let needs_users = name != "peer-listen";
         let expected = match &self.folder {
-            _ if self.is_insecure => {
-                tracing::warn!("--{name}: --insecure lets unauthenticated clients use {address}");
-                return Ok(());
-            }
             None => "expected certificates in --credentials; try quorate help certificates".into(),
             Some(folder) if needs_users && self.users_text.is_none() => {
                 let file = folder.join(USERS);
@@ -108,12 +131,36 @@ impl Credentials {
         )))
     }
 
-    /// Reloads the files if they have changed.
+    /// Does what the next start would do with the files, and keeps nothing of it.
+    fn try_start(&self) -> Result<(), Failure> {
+        let next = Credentials::read(self.folder.clone(), self.name.clone(), self.is_insecure)?;
+        self.ports.iter().try_for_each(|(name, address)| next.check_port(name, *address))
+    }
+
+    /// Returns the reason why the next start would refuse the files, as of the last comparison.
+    pub(super) fn refusal(&self) -> Option<&str> {
+        self.refusal.as_ref().map(|(why, _)| why.as_str())
+    }
+
+    /// Does the same, unless the files may have been only partly updated.
+    pub(super) fn lasting_refusal(&self) -> Option<&str> {
+        self.refusal.as_ref().filter(|(_, is_lasting)| *is_lasting).map(|(why, _)| why.as_str())
+    }
+
+    /// Reloads the files from time to time.
     pub(super) fn update(&mut self, now: Instant) {
-        if self.folder.is_none() || now.saturating_duration_since(self.compared) < INTERVAL {
-            return;
+        let interval = if self.refusal.is_some() { SHORT_INTERVAL } else { INTERVAL };
+        if now.saturating_duration_since(self.compared) >= interval {
+            self.reload(now);
         }
+    }
+
+    /// Reloads the files if they have changed.
+    pub(super) fn reload(&mut self, now: Instant) {
         self.compared = now;
+        let is_lasting = self.refusal.is_some();
+        self.refusal = self.try_start().err().map(|failure| (failure.message, is_lasting));
+
         match self.load() {
             Ok(false) => self.problem = None,
             Ok(true) => {

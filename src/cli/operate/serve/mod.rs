@@ -1,6 +1,7 @@
 //! `quorate serve`: runs one server of a cluster.
 
 mod advertised;
+mod checksum_file;
 mod config_file;
 pub(crate) mod credentials;
 mod failures;
@@ -9,6 +10,7 @@ mod first_start;
 mod logging;
 mod lost_log;
 mod monitor;
+mod next_start;
 mod relative_paths;
 pub(crate) mod settings;
 mod system_memory;
@@ -172,7 +174,7 @@ fn serve(
     clients.certificates = credentials.certificates.clone();
     clients.users = credentials.users.clone();
     // Ports are opened before the disk is touched, because another process may use them.
-    let ports = Ports::open(settings, &credentials)?;
+    let ports = Ports::open(settings, &mut credentials)?;
     let addresses = ports.addresses();
     let (peers_at, clients_at) = (addresses.peers.clone(), addresses.clients.clone());
     let config = arguments.replica(identity, first, &clients);
@@ -181,6 +183,8 @@ fn serve(
     let http = http.map_err(|error| no_thread(&error))?;
     let startup = open_log(&config, first)?;
     let startup = startup.advertising(settings.peer_advertise.is_some());
+    let startup = startup.remembering_join(settings.join.as_deref());
+    let log_id = startup.recovered().log_id;
     // The client port is closed during the bootstrap. A command that waited there could take effect
     // long after its client has given up.
     let client_port = startup.recovered().is_started.then_some(ports.clients);
@@ -224,7 +228,8 @@ fn serve(
     if let Some(http) = &http {
         http.show(node.watcher());
     }
-    watch(node, identity.id, settings.max_memory, credentials, &stop)?;
+    next_start::start(&node, credentials, &identity.data, log_id).map_err(|why| no_thread(&why))?;
+    watch(node, identity.id, settings.max_memory, &stop)?;
     drop(http);
     lost_log.check()?;
     tracing::info!("has stopped");
@@ -252,11 +257,10 @@ fn watch(
     node: KvServer,
     id: ServerId,
     max_memory: MaxMemory,
-    credentials: Credentials,
     stop: &Receiver<()>,
 ) -> Result<(), Failure> {
     let events = monitor::log_events(node.client().clone()).map_err(|error| no_thread(&error))?;
-    monitor::watch(&node, max_memory, credentials, stop);
+    monitor::watch(&node, max_memory, stop);
     tracing::info!("stops");
     node.client().hand_over();
     let client = node.client().clone();
@@ -289,8 +293,8 @@ struct Ports {
 }
 
 impl Ports {
-    fn open(settings: &Settings, credentials: &Credentials) -> Result<Ports, Failure> {
-        let bind = |name: &str, address: &str| {
+    fn open(settings: &Settings, credentials: &mut Credentials) -> Result<Ports, Failure> {
+        let mut bind = |name, address: &str| {
             let listener = listen(name, address)?;
             credentials.protect(name, &listener).map(|()| listener)
         };

@@ -3,7 +3,6 @@
 
 mod memory;
 
-use crate::cli::operate::serve::credentials::Credentials;
 use crate::cli::operate::serve::settings::MaxMemory;
 use memory::MemoryMonitor;
 use quorate_core::ServerId;
@@ -45,19 +44,14 @@ pub(crate) fn connection_log(
 }
 
 /// Polls a server until a signal or an error stops it, and logs problems with the disk, the log and
-/// the clock. Also reloads changed certificates, and sets the memory limits.
-pub(crate) fn watch(
-    node: &KvServer,
-    max_memory: MaxMemory,
-    mut credentials: Credentials,
-    stop: &Receiver<()>,
-) {
+/// the clock. Also sets the memory limits.
+pub(crate) fn watch(node: &KvServer, max_memory: MaxMemory, stop: &Receiver<()>) {
     let mut memory = MemoryMonitor::start(node, max_memory);
     let (mut clock, mut fast_clocks) = (Clock::default(), FastClocks::default());
     let (mut monitor, watcher) = (Monitor::new(&node.client().status()), node.watcher());
     while stop.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
         let (status, health) = (node.client().status(), watcher.health());
-        if !monitor.update(&status, &health.runtime, &health.processes) {
+        if !monitor.update(&status, &health.runtime, &health.other_problems()) {
             return;
         }
         fast_clocks.update(&health, Instant::now());
@@ -65,7 +59,6 @@ pub(crate) fn watch(
         if let Some(memory) = &mut memory {
             memory.update(node, status.cluster.membership.version, Instant::now());
         }
-        credentials.update(Instant::now());
     }
 }
 

@@ -4,6 +4,7 @@ mod check;
 mod checksums;
 mod overview;
 mod reply;
+mod restart;
 
 use crate::cli::operate::client::{Facts, TIMEOUT, info};
 use crate::cli::operate::known_cluster::Contact;
@@ -48,7 +49,8 @@ pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
         let states = overview::rows(&named.members, &replies);
         print(&format!("{states}\n{}", overview::health_rows(&named.members, &replies)))?;
         if arguments.check {
-            if let Some(why) = check::obstacle(&named, &replies) {
+            let obstacle = check::obstacle(&named, &replies);
+            if let Some(why) = obstacle.or_else(|| restart::obstacle(&named, &replies)) {
                 return Err(Failure::new(Exit::Violated, format_args!("not healthy: {why}")));
             }
             print("\nhealthy: any one server may be stopped\n")?;
