@@ -108,6 +108,7 @@ impl<M: Replicated> Replica<M> {
 
     /// Saves a backup from the directories of stopped servers, after their cluster has lost its
     /// majority for good. It applies the most recent log to `machine`, which is in its initial state.
+    /// The path `backup` may be a link, a device or a pipe, as for [`Handle::backup`](crate::Handle::backup).
     ///
     /// Writes that only the missing servers stored are lost, and a write without a reply may have
     /// taken effect. Never start a server of the old cluster again, or two clusters may accept writes.

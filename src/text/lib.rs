@@ -5,9 +5,13 @@
 //! - It has no byte order marks, not even where files were concatenated.
 //! - Lines end with `\n`, and have no trailing white space. They keep their numbers.
 //!
+//! The module `output` writes the files that users name.
+//!
 //! This crate serves the other crates of quorate, so its items are documented only in the source.
 
 #![cfg_attr(doc, doc(hidden))]
+
+pub mod output;
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};

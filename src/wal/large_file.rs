@@ -6,7 +6,7 @@
 //! then waits for at most one block.
 
 use crate::files::{Files, read_all, write_all};
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::Instant;
 
@@ -43,7 +43,7 @@ impl<'a, F: Files> LargeFile<'a, F> {
     }
 
     /// Appends bytes. They are durable after [`LargeFile::finish`].
-    pub(crate) fn put(&mut self, mut bytes: &[u8]) -> io::Result<()> {
+    fn put(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             let room = self.begin + BLOCK - self.end;
             let (now, later) = bytes.split_at(room.min(bytes.len()));
@@ -70,5 +70,16 @@ impl<'a, F: Files> LargeFile<'a, F> {
     pub(crate) fn finish(&mut self) -> io::Result<()> {
         self.write_block()?;
         self.files.sync(&self.file)
+    }
+}
+
+impl<F: Files> Write for LargeFile<'_, F> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.put(bytes).map(|()| bytes.len())
+    }
+
+    /// Does nothing, because only the last block may be incomplete.
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }

@@ -35,6 +35,7 @@
 //!   when it reads it.
 //! - Checksums protect against accidents, not against forgery.
 
+mod backup_file;
 mod base;
 mod chain;
 mod compat;
@@ -61,6 +62,8 @@ pub mod testing;
 mod wal;
 
 #[doc(hidden)]
+pub use backup_file::save_backup;
+#[doc(hidden)]
 pub use compat::format_1::Format1Log;
 pub use error::WalError;
 #[doc(hidden)]
@@ -72,7 +75,7 @@ pub use inspect::{Verdict, inspect, inspect_any};
 pub use options::Options;
 pub use recovery::{Notes, Recovered, Trimmed};
 #[doc(hidden)]
-pub use snapshot_file::{SnapshotReader, save_snapshot};
+pub use snapshot_file::{SnapshotReader, Written, save_snapshot};
 pub use snapshots::SnapshotFiles;
 #[doc(hidden)]
 pub use snapshots::snapshots_in;

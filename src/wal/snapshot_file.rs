@@ -8,6 +8,7 @@ use crate::files::{Files, read_all};
 use crate::large_file::LargeFile;
 use quorate_core::{Index, LogPosition, Term};
 use quorate_runtime::{Part, WriteData};
+use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 
@@ -88,27 +89,53 @@ pub(crate) fn save_from<F: Files>(
     Ok(checksum)
 }
 
+/// The summary of a complete file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Written {
+    /// The length of the file in bytes.
+    pub length: u64,
+    /// The CRC32C of its data.
+    pub checksum: u32,
+}
+
 /// Writes data in pieces.
-struct PieceWriter<'a, F: Files> {
-    file: LargeFile<'a, F>,
+pub(crate) struct PieceWriter<W> {
+    file: W,
     /// The data of the next piece.
     data: Vec<u8>,
+    /// Where that piece begins in the file.
+    offset: u64,
     /// CRC32C of all data before it.
     checksum: u32,
 }
 
-impl<'a, F: Files> PieceWriter<'a, F> {
+impl<'a, F: Files> PieceWriter<LargeFile<'a, F>> {
     /// Creates a file, or resumes one after the first `offset` bytes of data.
-    fn open(files: &'a F, path: &Path, offset: u64) -> io::Result<PieceWriter<'a, F>> {
+    pub(crate) fn open(files: &'a F, path: &Path, offset: u64) -> io::Result<Self> {
         if offset == 0 {
-            let mut file = LargeFile::open(files, path, 0)?;
-            file.put(&MAGIC)?;
-            return Ok(PieceWriter { file, data: Vec::new(), checksum: 0 });
+            return PieceWriter::begin(LargeFile::open(files, path, 0)?);
         }
         let mut reader = SnapshotReader::open(files.clone(), path.to_owned())?;
         let (checksum, data) = reader.skip_to(offset)?;
-        let file = LargeFile::open(files, path, begin_of(offset / PIECE as u64))?;
-        Ok(PieceWriter { file, data, checksum })
+        let offset = begin_of(offset / PIECE as u64);
+        let file = LargeFile::open(files, path, offset)?;
+        Ok(PieceWriter { file, data, offset, checksum })
+    }
+
+    /// Writes the end, and makes the file durable.
+    pub(crate) fn finish(&mut self) -> io::Result<Written> {
+        let written = self.end()?;
+        self.file.finish()?;
+        Ok(written)
+    }
+}
+
+impl<W: Write> PieceWriter<W> {
+    /// Writes the beginning of a file.
+    pub(crate) fn begin(mut file: W) -> io::Result<PieceWriter<W>> {
+        file.write_all(&MAGIC)?;
+        Ok(PieceWriter { file, data: Vec::new(), offset: begin_of(0), checksum: 0 })
     }
 
     fn put_piece(&mut self) -> io::Result<()> {
@@ -117,24 +144,25 @@ impl<'a, F: Files> PieceWriter<'a, F> {
         let mut head = [0; HEAD];
         head[..4].copy_from_slice(&(data.len() as u32).to_le_bytes());
         head[4..].copy_from_slice(&self.checksum.to_le_bytes());
-        self.file.put(&head)?;
-        self.file.put(&data)?;
+        self.file.write_all(&head)?;
+        self.file.write_all(&data)?;
+        self.offset += (HEAD + data.len()) as u64;
         self.data = data;
         self.data.clear();
         Ok(())
     }
 
-    /// Writes the end, and makes the file durable.
-    fn finish(&mut self) -> io::Result<()> {
+    /// Writes the remaining data, and the empty piece that ends the file.
+    pub(crate) fn end(&mut self) -> io::Result<Written> {
         if !self.data.is_empty() {
             self.put_piece()?;
         }
         self.put_piece()?;
-        self.file.finish()
+        Ok(Written { length: self.offset, checksum: self.checksum })
     }
 }
 
-impl<F: Files> Write for PieceWriter<'_, F> {
+impl<W: Write> Write for PieceWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = bytes.len().min(PIECE - self.data.len());
         self.data.extend_from_slice(&bytes[..count]);
@@ -154,6 +182,8 @@ impl<F: Files> Write for PieceWriter<'_, F> {
 pub struct SnapshotReader<F> {
     files: F,
     path: PathBuf,
+    /// The source of the bytes, if they can be read only once. The path then only names it.
+    stream: Option<File>,
     /// Where the next piece begins.
     offset: u64,
     data: Cursor<Vec<u8>>,
@@ -169,8 +199,28 @@ impl<F: Files> SnapshotReader<F> {
     /// # Errors
     /// If there is no such file, or it is not a snapshot.
     pub fn open(files: F, path: PathBuf) -> io::Result<SnapshotReader<F>> {
-        let (data, is_complete) = (Cursor::new(Vec::new()), false);
-        let mut reader = SnapshotReader { files, path, offset: 0, data, checksum: 0, is_complete };
+        SnapshotReader::begin(files, path, None)
+    }
+
+    /// Reads from a pipe or a device, which errors call `name`. An error ends the reading.
+    ///
+    /// # Errors
+    /// If the stream does not begin like a snapshot.
+    pub fn of_stream(files: F, name: PathBuf, stream: File) -> io::Result<SnapshotReader<F>> {
+        SnapshotReader::begin(files, name, Some(stream))
+    }
+
+    fn begin(files: F, path: PathBuf, stream: Option<File>) -> io::Result<SnapshotReader<F>> {
+        let data = Cursor::new(Vec::new());
+        let mut reader = SnapshotReader {
+            files,
+            path,
+            stream,
+            offset: 0,
+            data,
+            checksum: 0,
+            is_complete: false,
+        };
         let magic = reader.next_bytes(MAGIC.len())?;
         if magic != MAGIC {
             reader.offset = 0;
@@ -188,6 +238,11 @@ impl<F: Files> SnapshotReader<F> {
     /// Returns the CRC32C of the data, once all of it has been read.
     pub fn checksum(&self) -> u32 {
         self.checksum
+    }
+
+    /// Returns the length of the file, once all of its data has been read.
+    pub fn file_length(&self) -> u64 {
+        self.offset
     }
 
     fn damaged(&self, found: &str) -> io::Error {
@@ -211,7 +266,10 @@ impl<F: Files> SnapshotReader<F> {
     /// Returns the next bytes of the file.
     fn next_bytes(&mut self, count: usize) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; count];
-        let read = read_all(&self.files, &self.path, self.offset, &mut bytes);
+        let read = match &mut self.stream {
+            Some(stream) => stream.read_exact(&mut bytes),
+            None => read_all(&self.files, &self.path, self.offset, &mut bytes),
+        };
         read.map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof => self.damaged("the end of the file, too early"),
             kind @ ErrorKind::NotFound => {
@@ -238,8 +296,10 @@ impl<F: Files> SnapshotReader<F> {
 
     fn next_piece(&mut self) -> io::Result<()> {
         let begin = self.offset;
-        // While the caller uses this piece, the disk reads later ones.
-        self.files.read_ahead(&self.path, begin + AHEAD, (HEAD + PIECE) as u64);
+        if self.stream.is_none() {
+            // While the caller uses this piece, the disk reads later ones.
+            self.files.read_ahead(&self.path, begin + AHEAD, (HEAD + PIECE) as u64);
+        }
         let (length, stated) = self.next_head()?;
         let data = self.next_bytes(length)?;
         let checksum = crc32c::crc32c_append(self.checksum, &data);

@@ -14,6 +14,7 @@ mod inductive;
 mod invariants;
 mod liveness;
 mod on_disk;
+mod output_files;
 mod process_limits;
 #[cfg(feature = "distributed")]
 mod processes;

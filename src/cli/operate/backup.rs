@@ -8,18 +8,19 @@ use crate::cli::operate::client::no_answer;
 use crate::cli::operate::compat::marker::Marker;
 use crate::cli::operate::known_cluster::{Contact, KnownCluster};
 use crate::cli::operate::operator::OperatorCredentials;
-use crate::cli::operate::snapshot::{describe, read, write};
+use crate::cli::operate::snapshot::{describe_written, is_dash, verify, write};
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::output_file::must_be_writable;
-use crate::cli::shell::terminal::print;
+use crate::cli::shell::output_file;
+use crate::cli::shell::terminal::{is_terminal, note, print};
 use crate::cli::shell::values::{Expected, client_address};
 use quorate_peers::certificates::Certificates;
 use quorate_peers::handshake::Identity;
 use quorate_peers::snapshots::fetch_state_of;
 use quorate_runtime::StateMachine;
 use quorate_server::Machine;
-use quorate_wal::{RealFiles, save_snapshot};
+use quorate_text::output::{Destination, Stream};
+use quorate_wal::save_backup;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::thread;
@@ -38,7 +39,7 @@ pub(crate) struct BackupArguments {
     /// Client address (--client-listen) of any server in the cluster; a bare port means localhost
     #[arg(value_name = "ADDRESS")]
     first: Option<PathBuf>,
-    /// Backup file; an existing file is replaced once the backup is complete
+    /// Backup file, or - for standard output; an existing file is replaced once the backup is complete
     #[arg(value_name = "FILE")]
     second: Option<PathBuf>,
     /// The same address as an option, instead of ADDRESS
@@ -72,11 +73,8 @@ fn parse_address(word: &str, line: &CommandLine) -> Result<String, Failure> {
 
 pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exit, Failure> {
     let (address, file) = arguments.address_and_file(line)?;
-    must_be_writable("FILE", Some(file))?;
-    if file.exists() && !file.is_file() {
-        let text = format!("FILE: {}; expected a regular file, which is replaced", file.display());
-        return Err(Failure::new(Exit::CannotWrite, text));
-    }
+    let destination = destination(file)?;
+
     let (mut attempt, mut others) = (1, Vec::new());
     let state = loop {
         match fetch(&Contact::with_member(&address)?, &mut others) {
@@ -86,11 +84,45 @@ pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exi
         }
         thread::sleep(PAUSE);
     };
-    let unusable = |why: String| Failure::new(Exit::CannotWrite, why);
-    save_snapshot(&RealFiles, file, &mut |out| write(&state, out))
-        .map_err(|error| unusable(format!("{}: {error}", file.display())))?;
-    print(&describe(file, &read(file).map_err(unusable)?))?;
+
+    let report = save(&state, file, &destination)?;
+    if destination.is_standard_output() {
+        note(report.trim_end());
+    } else {
+        print(&report)?;
+    }
     Ok(Exit::Holds)
+}
+
+/// Returns the place to which the argument `FILE` leads.
+fn destination(file: &Path) -> Result<Destination, Failure> {
+    let destination = if is_dash(file) {
+        Destination::Stream(Stream::StandardOutput)
+    } else {
+        output_file::destination("FILE", file)?
+    };
+    if destination.is_standard_output() && is_terminal() {
+        let remedy =
+            "redirect standard output to a file or a pipe; with docker, use no terminal (-T)";
+        return Err(Failure::usage(format_args!(
+            "FILE: a terminal cannot take a backup; {remedy}"
+        )));
+    }
+    Ok(destination)
+}
+
+/// Saves the backup, and describes it.
+fn save(state: &Machine, file: &Path, destination: &Destination) -> Result<String, Failure> {
+    let name = if is_dash(file) { Path::new("standard output") } else { file };
+    let written = save_backup(destination, &mut |out| write(state, out)).map_err(|error| {
+        Failure::new(Exit::CannotWrite, format_args!("{}: {error}", name.display()))
+    })?;
+
+    // Only the checksums are verified, because decoding would hold the data in memory twice.
+    if let Destination::File(target) = destination {
+        verify(target).map_err(|damage| Failure::new(Exit::CannotWrite, damage))?;
+    }
+    Ok(describe_written(name, state, written))
 }
 
 /// Fetches the data from the leader that `named` knows. `others` has the ids of the clusters that

@@ -22,6 +22,7 @@ use quorate_peers::certificates::{
     ANY_SERVER, Certificates, FILES, certified_name, expiry, is_certifiable, operator_name,
 };
 use quorate_replica::random_id;
+use quorate_text::output;
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
@@ -29,9 +30,7 @@ use rcgen::{
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
 use std::fmt::Display;
-use std::fs::{self, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -299,13 +298,9 @@ fn create(folder: &Path) -> Result<(), Failure> {
     fs::create_dir_all(folder).map_err(|error| failed(folder, &error))
 }
 
-/// Writes a file that only its owner can read.
+/// Writes a file. Only its owner can read a new one.
 fn write(file: &Path, content: &str) -> Result<(), Failure> {
-    let mut options = OpenOptions::new();
-    let opened = options.write(true).create(true).truncate(true).mode(0o600).open(file);
-    opened
-        .and_then(|mut opened| opened.write_all(content.as_bytes()))
-        .map_err(|error| failed(file, &error))
+    output::write(file, content.as_bytes(), output::PRIVATE).map_err(|error| failed(file, &error))
 }
 
 #[test]

@@ -4,17 +4,20 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::{count, grouped, shown};
+use quorate_core::LogPosition;
 use quorate_runtime::StateMachine;
 use quorate_server::Machine;
-use quorate_wal::{RealFiles, SnapshotReader, snapshots_in};
-use std::fs;
-use std::io::{self, ErrorKind, Write};
+use quorate_wal::{RealFiles, SnapshotReader, Written, snapshots_in};
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, ErrorKind, IsTerminal, Read, Write};
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 
 /// Describe snapshots or backups and verify that they are intact
 #[derive(clap::Args)]
 pub(crate) struct SnapshotArguments {
-    /// A server's data directory (--data), or a single file
+    /// A server's data directory (--data), a single file, or - for standard input
     #[arg(value_name = "DIR|FILE")]
     path: PathBuf,
 }
@@ -22,10 +25,32 @@ pub(crate) struct SnapshotArguments {
 /// The contents of an intact file.
 pub(crate) struct Content {
     pub(crate) state: Machine,
+    summary: Summary,
+}
+
+/// The properties of an intact file, whatever it encodes.
+struct Summary {
+    name: PathBuf,
+    /// The log position of a snapshot. A backup has none.
+    last: Option<LogPosition>,
+    /// The length of the file in bytes.
+    length: u64,
     /// The checksum of the data.
     checksum: u32,
-    /// The log position of the snapshot. A backup has none.
-    position: String,
+}
+
+impl Summary {
+    /// Describes the file and its content in one line.
+    fn line(&self, content: &str) -> String {
+        let position = self.last.map(|last| format!("all entries up to {last}, "));
+        format!(
+            "SOUND: {}: {}{content}, {} bytes, checksum {:08x}\n",
+            shown(&self.name),
+            position.unwrap_or_default(),
+            grouped(self.length),
+            self.checksum
+        )
+    }
 }
 
 pub(crate) fn run(arguments: &SnapshotArguments) -> Result<Exit, Failure> {
@@ -36,6 +61,7 @@ pub(crate) fn run(arguments: &SnapshotArguments) -> Result<Exit, Failure> {
         Failure::new(Exit::NoInput, message)
     };
     let files = match path.is_dir() {
+        _ if is_dash(path) => vec![path.clone()],
         true => snapshots_in(&RealFiles, path).map_err(|error| missing(&error.to_string()))?,
         false if path.exists() => vec![path.clone()],
         false => return Err(missing("no such file or directory")),
@@ -45,12 +71,15 @@ pub(crate) fn run(arguments: &SnapshotArguments) -> Result<Exit, Failure> {
     }
     let mut exit = Exit::Holds;
     for file in &files {
-        let line = match read(file) {
-            Ok(content) => describe(file, &content),
-            Err(_) => describe_foreign(file).unwrap_or_else(|damage| {
+        let line = match read_any(file) {
+            Ok(Intact { summary, state: Ok(state) }) => summary.line(&keys(&state)),
+            Ok(Intact { summary, state: Err(_) }) => {
+                summary.line("data of another program, or of a newer release")
+            }
+            Err(damage) => {
                 exit = Exit::BadData;
                 format!("DAMAGED: {damage}\n")
-            }),
+            }
         };
         print(&line)?;
     }
@@ -63,45 +92,102 @@ pub(crate) fn write(state: &Machine, out: &mut dyn Write) -> io::Result<()> {
     data(out)
 }
 
+/// Returns whether an argument stands for standard input or standard output.
+pub(crate) fn is_dash(path: &Path) -> bool {
+    path.as_os_str() == "-"
+}
+
 /// Describes an intact file in one line.
-pub(crate) fn describe(file: &Path, Content { state, checksum, position }: &Content) -> String {
+pub(crate) fn describe(Content { state, summary }: &Content) -> String {
+    summary.line(&keys(state))
+}
+
+/// Describes a backup that has just been written.
+pub(crate) fn describe_written(name: &Path, state: &Machine, written: Written) -> String {
+    let Written { length, checksum, .. } = written;
+    Summary { name: name.to_owned(), last: None, length, checksum }.line(&keys(state))
+}
+
+fn keys(state: &Machine) -> String {
     let (keys, _) = state.machine().keys();
-    line(file, &format!("{position}{}", count(keys, "key")), *checksum)
+    count(keys, "key")
 }
 
-/// Describes a file that encodes no store, if its checksums hold.
-fn describe_foreign(file: &Path) -> io::Result<String> {
-    let data = verify(file)?;
-    let content = format!("{}data of another program, or of a newer release", position(&data));
-    Ok(line(file, &content, data.checksum()))
-}
-
-fn line(file: &Path, content: &str, checksum: u32) -> String {
-    let length = grouped(fs::metadata(file).map_or(0, |metadata| metadata.len()));
-    format!("SOUND: {}: {content}, {length} bytes, checksum {checksum:08x}\n", shown(file))
-}
-
-fn position(data: &SnapshotReader<RealFiles>) -> String {
-    data.last().map(|last| format!("all entries up to {last}, ")).unwrap_or_default()
-}
-
-/// Verifies the checksums of a whole file.
-fn verify(file: &Path) -> io::Result<SnapshotReader<RealFiles>> {
+/// Verifies the checksums of a whole regular file.
+pub(crate) fn verify(file: &Path) -> io::Result<()> {
     let mut data = SnapshotReader::open(RealFiles, file.to_owned())?;
-    io::copy(&mut data, &mut io::sink()).map(|_| data)
+    io::copy(&mut data, &mut io::sink()).map(drop)
 }
 
-/// Reads a whole file. The error names the file and the first damage, and says what to do.
+/// Reads a whole file, a pipe, or standard input. The error names the file and the first damage,
+/// and says what to do.
 pub(crate) fn read(file: &Path) -> Result<Content, String> {
-    let data = SnapshotReader::open(RealFiles, file.to_owned());
-    let mut data = data.map_err(|error| error.to_string())?;
-    match Machine::read(&mut data) {
-        Ok(state) => Ok(Content { state, checksum: data.checksum(), position: position(&data) }),
-        // The bytes may be damaged, or they may be intact but not encode a store.
+    let Intact { summary, state } = read_any(file).map_err(|damage| damage.to_string())?;
+    match state {
+        Ok(state) => Ok(Content { state, summary }),
         Err(error) => {
-            verify(file).map_err(|damage| damage.to_string())?;
             let expected = "expected a file of `quorate serve` or `quorate backup`";
-            Err(format!("{}: no keys and values: {error}; {expected}", file.display()))
+            Err(format!("{}: no keys and values: {error}; {expected}", summary.name.display()))
         }
+    }
+}
+
+/// A file whose checksums hold. It may not encode a store.
+struct Intact {
+    summary: Summary,
+    state: io::Result<Machine>,
+}
+
+/// Reads a file of any program. It reads each byte once, because a pipe cannot be read again.
+fn read_any(file: &Path) -> io::Result<Intact> {
+    let name = if is_dash(file) { Path::new("standard input") } else { file };
+    let mut source = Source { data: open(file, name)?, damage: None };
+    let state = Machine::read(&mut source);
+
+    // Damage explains any error of the store, and may lie behind what the store has read.
+    let Source { mut data, damage } = source;
+    if let Some(damage) = damage {
+        return Err(damage);
+    }
+    io::copy(&mut data, &mut io::sink())?;
+
+    let summary = Summary {
+        name: name.to_owned(),
+        last: data.last(),
+        length: data.file_length(),
+        checksum: data.checksum(),
+    };
+    Ok(Intact { summary, state })
+}
+
+fn open(file: &Path, name: &Path) -> io::Result<SnapshotReader<RealFiles>> {
+    let stream = if is_dash(file) {
+        io::stdin().as_fd().try_clone_to_owned().map(File::from)
+    } else if file.exists() && !file.is_file() {
+        File::open(file)
+    } else {
+        return SnapshotReader::open(RealFiles, file.to_owned());
+    };
+
+    let unusable = |why: &dyn Display| io::Error::other(format!("{}: {why}", name.display()));
+    let stream = stream.map_err(|error| unusable(&error))?;
+    if stream.is_terminal() {
+        return Err(unusable(&"a terminal; redirect a backup to it, as in < orders.backup"));
+    }
+    SnapshotReader::of_stream(RealFiles, name.to_owned(), stream)
+}
+
+/// Keeps the first error of a file apart from the errors of the store that decodes it.
+struct Source {
+    data: SnapshotReader<RealFiles>,
+    damage: Option<io::Error>,
+}
+
+impl Read for Source {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.data.read(buffer).map_err(|error| {
+            self.damage.get_or_insert(error);
+            ErrorKind::InvalidData.into()
+        })
     }
 }

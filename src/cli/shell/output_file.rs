@@ -1,8 +1,9 @@
 //! Output files that a command writes when it finishes. Their paths are checked up front, so that
-//! an hour of work is not lost to a typo.
+//! an hour of work is not lost to a typo. `quorate_text::output` has the rule for links and pipes.
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::text::shell_word;
+use quorate_text::output::{self, Destination};
 use std::path::{Path, PathBuf};
 
 /// The suggested file name for a counterexample.
@@ -10,7 +11,16 @@ pub(crate) const COUNTEREXAMPLE: &str = "counterexample.txt";
 
 /// Checks that a file could be written to the path that an option names.
 pub(crate) fn must_be_writable(option: &str, file: Option<&Path>) -> Result<(), Failure> {
-    let Some(file) = file else { return Ok(()) };
+    file.map_or(Ok(()), |file| destination(option, file).map(drop))
+}
+
+/// Returns the place to which the path of an option leads, if a file could be written there.
+pub(crate) fn destination(option: &str, file: &Path) -> Result<Destination, Failure> {
+    let error = match Destination::of(file) {
+        Ok(destination) => return Ok(destination),
+        Err(error) => error,
+    };
+
     let parent = file.parent().filter(|parent| !parent.as_os_str().is_empty());
     let parent = parent.unwrap_or(Path::new("."));
     let show = file.display();
@@ -21,9 +31,14 @@ pub(crate) fn must_be_writable(option: &str, file: Option<&Path>) -> Result<(), 
         let parent = shell_word(&parent.to_string_lossy());
         format!("{option}: {show:?}; expected a directory that exists; try mkdir -p {parent}")
     } else {
-        return Ok(());
+        format!("{option}: {show:?}: {error}")
     };
     Err(Failure::new(Exit::CannotWrite, message))
+}
+
+/// Returns whether a path leads to a device or a pipe, which has no earlier output to read.
+pub(crate) fn is_stream(file: &Path) -> bool {
+    matches!(Destination::of(file), Ok(Destination::Stream(_)))
 }
 
 /// Checks that no output would overwrite an input or another output.
@@ -31,17 +46,11 @@ pub(crate) fn must_differ(
     inputs: &[PathBuf],
     outputs: &[(&str, Option<&Path>)],
 ) -> Result<(), Failure> {
-    let resolve = |file: &Path| {
-        let absolute = std::path::absolute(file).ok()?;
-        let new = || Some(absolute.parent()?.canonicalize().ok()?.join(absolute.file_name()?));
-        absolute.canonicalize().ok().or_else(new)
-    };
-    // Devices such as /dev/stdout lose nothing.
-    let can_lose = |file: &&Path| file.is_file() || !file.exists();
     let mut used: Vec<PathBuf> =
         inputs.iter().filter_map(|file| file.canonicalize().ok()).collect();
     for (option, file) in outputs {
-        let Some(path) = file.filter(can_lose).and_then(resolve) else { continue };
+        // A stream loses nothing.
+        let Some(Ok(Destination::File(path))) = file.map(Destination::of) else { continue };
         if used.contains(&path) {
             let found = format!("{option}: {:?}, which this command also uses", path.display());
             return Err(Failure::usage(format_args!("{found}; expected another file")));
@@ -54,5 +63,5 @@ pub(crate) fn must_differ(
 /// Writes a file.
 pub(crate) fn write(file: &Path, text: &str) -> Result<(), Failure> {
     let fail = |error| Failure::new(Exit::CannotWrite, format_args!("{}: {error}", file.display()));
-    std::fs::write(file, text).map_err(fail)
+    output::write(file, text.as_bytes(), output::PUBLIC).map_err(fail)
 }

@@ -30,6 +30,11 @@ pub(crate) fn print_unescaped(text: &str) -> Result<(), Failure> {
     }
 }
 
+/// Returns whether standard output is a terminal.
+pub(crate) fn is_terminal() -> bool {
+    io::stdout().is_terminal()
+}
+
 /// Prints one line to standard error, and ignores a failure to do so.
 pub(crate) fn note(line: &str) {
     let _ = writeln!(io::stderr().lock(), "{}", escape::line(line));
@@ -68,7 +73,7 @@ pub(crate) enum Colour {
 /// colours off.
 pub(crate) fn coloured(verdict: &str, colour: Colour) -> String {
     let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-    if !io::stdout().is_terminal() || is_set("NO_COLOR") {
+    if !is_terminal() || is_set("NO_COLOR") {
         return verdict.to_owned();
     }
     let end = verdict.find([' ', ':', ',']).unwrap_or(verdict.len());

@@ -8,7 +8,8 @@ use super::catch_up::after_barrier;
 use crate::config::{Config, random_id, random_log_id};
 use quorate_peers::forwarding::{Replicated, Router, Sessions};
 use quorate_runtime::{Client, StateMachine};
-use quorate_wal::{Owner, RealFiles, SnapshotReader, Wal, WalError, save_snapshot};
+use quorate_text::output::Destination;
+use quorate_wal::{Owner, RealFiles, SnapshotReader, Wal, WalError, save_backup};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
@@ -32,21 +33,25 @@ pub(super) fn save<M: Replicated>(
     mut router: Router<M>,
     path: &Path,
 ) -> Result<(), HandleError> {
-    let unusable = |why: &str| HandleError::Refused(format!("{}: {why}", path.display()));
-    if path.exists() && !path.is_file() {
-        return Err(unusable("expected a regular file, which is replaced"));
-    }
+    let failure = |error: io::Error| {
+        let text = format!("{}: {error}", path.display());
+        match error.kind() {
+            ErrorKind::NotFound
+            | ErrorKind::NotADirectory
+            | ErrorKind::PermissionDenied
+            | ErrorKind::ResourceBusy => HandleError::Refused(text),
+            _ => HandleError::Unavailable(text),
+        }
+    };
+    let destination = Destination::of(path)
+        .map_err(|error| HandleError::Refused(format!("{}: {error}", path.display())))?;
+
     let frozen = after_barrier(client, &mut router, M::freeze)?;
     let mut frozen = frozen.ok_or_else(|| HandleError::Refused(NO_SNAPSHOTS.into()))?;
     let last_id = last_session_of_backup();
     let write =
         &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
-    save_snapshot(&RealFiles, path, write).map(drop).map_err(|error| match error.kind() {
-        ErrorKind::NotFound | ErrorKind::NotADirectory | ErrorKind::PermissionDenied => {
-            unusable(&error.to_string())
-        }
-        _ => HandleError::Unavailable(format!("{}: {error}", path.display())),
-    })
+    save_backup(&destination, write).map(drop).map_err(failure)
 }
 
 /// Creates a log that begins with a backup, if the state machine can read it.

@@ -159,6 +159,9 @@ impl<M: Replicated> Handle<M> {
     /// acknowledged before the call. An existing file is replaced once the new one is durable.
     /// [`Replica::restore`](crate::Replica::restore) begins a new cluster with it.
     ///
+    /// Symbolic links are followed. A device or a pipe receives the backup as a stream, so the call
+    /// waits for the reader of a pipe.
+    ///
     /// # Errors
     /// The cluster commits nothing, the state machine has no snapshots, or the file cannot be written.
     /// The path then has the earlier file, or a whole new one that may not be durable.

@@ -19,7 +19,8 @@ use crate::handle::backup::{NO_SNAPSHOTS, last_session_of_backup};
 use crate::linked_server::CommandOf;
 use quorate_core::ServerId;
 use quorate_peers::forwarding::{Replicated, Sessions};
-use quorate_wal::{RealFiles, save_snapshot};
+use quorate_text::output::Destination;
+use quorate_wal::save_backup;
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -56,7 +57,8 @@ pub(crate) fn save<M: Replicated>(
     damage: Damage,
 ) -> Result<RescueReport, RescueError> {
     let unwritable = |error| RescueError::Backup { path: backup.into(), error };
-    check_destination(backup, directories).map_err(unwritable)?;
+    let destination = Destination::of(backup).map_err(unwritable)?;
+    check_destination(&destination, directories).map_err(unwritable)?;
 
     let mut survivors: Option<Survivors<CommandOf<M>>> = None;
     for directory in directories {
@@ -74,21 +76,19 @@ pub(crate) fn save<M: Replicated>(
     let last_id = last_session_of_backup();
     let write =
         &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
-    save_snapshot(&RealFiles, backup, write).map_err(unwritable)?;
+    save_backup(&destination, write).map_err(unwritable)?;
 
     let server = survivors.best().id;
     Ok(RescueReport { server, is_complete: survivors.are_a_majority(), loss: survivors.loss() })
 }
 
 /// Refuses a path whose replacement could destroy the data that is to be rescued.
-fn check_destination(backup: &Path, directories: &[PathBuf]) -> io::Result<()> {
-    let refuse = |why: &str| Err(io::Error::new(ErrorKind::InvalidInput, why));
-    if backup.exists() && !backup.is_file() {
-        return refuse("expected a regular file, which is replaced");
-    }
-    let folder = std::path::absolute(backup)?.parent().map(Path::canonicalize).transpose()?;
-    if directories.iter().any(|directory| directory.canonicalize().ok() == folder) {
-        return refuse("expected a path outside of the directories, which are never changed");
+fn check_destination(destination: &Destination, directories: &[PathBuf]) -> io::Result<()> {
+    let Destination::File(file) = destination else { return Ok(()) };
+    if directories.iter().any(|directory| directory.canonicalize().ok().as_deref() == file.parent())
+    {
+        let why = "expected a path outside of the directories, which are never changed";
+        return Err(io::Error::new(ErrorKind::InvalidInput, why));
     }
     Ok(())
 }

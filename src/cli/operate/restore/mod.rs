@@ -8,7 +8,7 @@ mod survivor;
 
 use crate::cli::operate::serve::refused;
 use crate::cli::operate::serve::settings::{cluster_name, uncertifiable};
-use crate::cli::operate::snapshot::{describe, read, write};
+use crate::cli::operate::snapshot::{describe, is_dash, read, write};
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::values::{number, server};
@@ -23,8 +23,8 @@ use std::path::{self, Path, PathBuf};
 /// Create a server's log for a new cluster from a backup, or from surviving servers
 #[derive(clap::Args)]
 pub(crate) struct RestoreArguments {
-    /// File from `quorate backup`, or the --data of each stopped server that has survived; use the
-    /// same for every server of the new cluster
+    /// File from `quorate backup`, - for standard input, or the --data of each stopped server that
+    /// has survived; use the same for every server of the new cluster
     #[arg(value_name = "FILE|DIR", required = true)]
     sources: Vec<PathBuf>,
     /// Server id
@@ -52,7 +52,7 @@ pub(crate) fn run(arguments: &RestoreArguments) -> Result<Exit, Failure> {
         note(&format!("quorate: warning: {warning}"));
     }
     let (report, next) = match &sources[..] {
-        [file] if file.is_file() => (restore_file(file, arguments)?, "the same file"),
+        [file] if is_backup(file) => (restore_file(file, arguments)?, "the same file"),
         _ => (restore_survivors(arguments)? + OLD_SERVERS, "this file or the same directories"),
     };
     print(&format!(
@@ -65,23 +65,28 @@ pub(crate) fn run(arguments: &RestoreArguments) -> Result<Exit, Failure> {
 /// If a majority of them returned, two clusters would accept writes.
 const OLD_SERVERS: &str = "never start a server of the old cluster again\n";
 
+/// Returns whether a source is a file, a pipe or standard input.
+fn is_backup(source: &Path) -> bool {
+    is_dash(source) || (source.exists() && !source.is_dir())
+}
+
 /// Checks that a source is the only file, or a directory that the new log leaves unchanged.
 fn check_source(source: &Path, arguments: &RestoreArguments) -> Result<(), Failure> {
     let (shown, help) = (source.display(), "try quorate help restore");
-    if !source.is_file() && !source.is_dir() {
+    if !is_backup(source) && !source.is_dir() {
         let expected = "expected a file of quorate backup, or the --data of a server";
         let text = format!("{shown}: no such file or directory; {expected}; {help}");
         return Err(Failure::new(Exit::NoInput, text));
     }
-    if source.is_file() && arguments.sources.len() > 1 {
+    if is_backup(source) && arguments.sources.len() > 1 {
         let expected = "expected one file, or only directories";
         return Err(Failure::usage(format_args!("{shown}: a file; {expected}; {help}")));
     }
-    if source.is_file() && arguments.servers.is_some() {
+    if is_backup(source) && arguments.servers.is_some() {
         let expected = "expected only with logs of format 1";
         return Err(Failure::usage(format_args!("--servers: {expected}; leave it out")));
     }
-    if source.is_dir() && is_within(&arguments.data, source) {
+    if !is_backup(source) && is_within(&arguments.data, source) {
         let (data, expected) = (arguments.data.display(), "which is never changed");
         return Err(Failure::usage(format_args!(
             "--data: {data}; expected a new directory outside of {shown}, {expected}; {help}"
@@ -104,7 +109,7 @@ fn restore_file(file: &Path, arguments: &RestoreArguments) -> Result<String, Fai
     let content = read(file).map_err(|why| Failure::new(Exit::BadData, why))?;
     let state = content.state.for_new_cluster(content.state.machine().for_new_cluster());
     create_log(arguments, |out| write(&state, out))?;
-    Ok(describe(file, &content))
+    Ok(describe(&content))
 }
 
 /// Restores the most recent log of some survivors. Describes them, and the snapshot of the new log.
@@ -118,7 +123,7 @@ fn restore_survivors(arguments: &RestoreArguments) -> Result<String, Failure> {
         .map_err(|error| unreadable(format!("{}: {error}", data.display())))?;
     // The snapshot of a new log has the smallest index.
     if let Some(file) = files.first() {
-        report += &describe(file, &read(file).map_err(unreadable)?);
+        report += &describe(&read(file).map_err(unreadable)?);
     }
     Ok(report)
 }

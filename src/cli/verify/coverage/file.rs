@@ -1,19 +1,16 @@
 //! The coverage file format: one JSON object with a version and the names of all items, reached or
 //! not. So a later release can tell an item that the runs missed from one that they did not know.
 //!
-//! The reader rejects unknown names, because a renamed item may have changed its meaning. The
-//! writer creates a temporary file and renames it, so that a killed process leaves the old file
-//! intact.
+//! The reader rejects unknown names, because a renamed item may have changed its meaning.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::output_file;
 use crate::cli::shell::text_file::TextFile;
 use crate::cli::verify::compat::old_coverage;
 use quorate_cluster::CollectMap;
 use quorate_models::{Coverage, Item, Kind};
 use serde_json::{Map, Value, json};
-use std::fs::{self, File};
-use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The name of the format, which the file contains.
 const FORMAT: &str = "quorate coverage";
@@ -120,21 +117,7 @@ fn written(coverage: &Coverage) -> String {
 
 /// Writes a file or replaces it.
 pub(crate) fn write(file: &Path, coverage: &Coverage) -> Result<(), Failure> {
-    let mut new = file.as_os_str().to_owned();
-    new.push(format!(".{}.tmp", std::process::id()));
-    let new = PathBuf::from(new);
-    let replaced = create(&new, &written(coverage)).and_then(|()| fs::rename(&new, file));
-    replaced.map_err(|error| {
-        let _ = fs::remove_file(&new);
-        Failure::new(Exit::CannotWrite, format_args!("{}: {error}", file.display()))
-    })
-}
-
-/// Creates a file whose content is durable before the rename.
-fn create(file: &Path, text: &str) -> io::Result<()> {
-    let mut out = File::create(file)?;
-    out.write_all(text.as_bytes())?;
-    out.sync_all()
+    output_file::write(file, &written(coverage))
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ mod file;
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::output_file::must_be_writable;
+use crate::cli::shell::output_file::{is_stream, must_be_writable};
 use crate::cli::shell::terminal::{Colour, coloured, print};
 use crate::cli::shell::text::{count, labelled, shell_word, shown, wrapped};
 use crate::cli::shell::values::{self, Format};
@@ -63,7 +63,15 @@ fn missing(coverage: &Coverage, unknown: &[Item]) -> Vec<Item> {
 /// Checks before a run that its coverage can be added to a file.
 pub(crate) fn must_be_mergeable(file: Option<&Path>) -> Result<(), Failure> {
     must_be_writable("--coverage", file)?;
-    file.map_or(Ok(()), |file| file::read(file).map(drop))
+    file.map_or(Ok(()), |file| earlier_runs(file).map(drop))
+}
+
+/// Returns the coverage that an output file already has.
+fn earlier_runs(file: &Path) -> Result<Option<Coverage>, Failure> {
+    if is_stream(file) {
+        return Ok(None);
+    }
+    Ok(file::read(file)?.map(|content| content.coverage))
 }
 
 /// Adds the coverage of a run to a file. Returns the coverage of all runs in the file.
@@ -73,8 +81,8 @@ pub(crate) fn merge(
 ) -> Result<Option<Coverage>, Failure> {
     let (Some(file), Some(mut coverage)) = (file, coverage) else { return Ok(None) };
     // The file is read again, because another run may have changed it.
-    if let Some(before) = file::read(file)? {
-        coverage.add(&before.coverage);
+    if let Some(before) = earlier_runs(file)? {
+        coverage.add(&before);
     }
     file::write(file, &coverage)?;
     Ok(Some(coverage))

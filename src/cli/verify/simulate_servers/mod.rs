@@ -9,7 +9,7 @@ pub(crate) mod render;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
-use crate::cli::shell::output_file::{must_be_writable, write};
+use crate::cli::shell::output_file::{is_stream, must_be_writable, write};
 use crate::cli::shell::terminal::{ProgressLine, print};
 use crate::cli::shell::values::Format;
 use arguments::SimulateServersArguments;
@@ -26,8 +26,10 @@ pub(crate) fn run(
     line: &CommandLine,
 ) -> Result<Exit, Failure> {
     must_be_writable("--save", arguments.save.as_deref())?;
-    let file = arguments.progress.as_deref();
-    must_be_writable("--progress", file)?;
+    must_be_writable("--progress", arguments.progress.as_deref())?;
+    // A stream has nothing to resume from, and receives only the last progress.
+    let stream = arguments.progress.as_deref().filter(|path| is_stream(path));
+    let file = arguments.progress.as_deref().filter(|path| !is_stream(path));
     let begin = match file.map(progress::read).transpose()?.flatten() {
         Some(total) => total,
         None => Total { next_seed: arguments.seed, ..Total::default() },
@@ -57,6 +59,9 @@ pub(crate) fn run(
     };
     let choices = arguments.choices();
     let (total, failure) = run_series(&choices, begin, goal, arguments.threads, &is_stopped, &show);
+    if let Some(stream) = stream {
+        shown.lock().unwrap_or_else(PoisonError::into_inner).1 = progress::write(stream, &total);
+    }
     let elapsed = begun.elapsed();
     let (progress_line, written) = shown.into_inner().unwrap_or_else(PoisonError::into_inner);
     progress_line.end();

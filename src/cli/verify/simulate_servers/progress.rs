@@ -1,6 +1,7 @@
 //! Reports the progress of a long simulation on the terminal, and saves it in a file.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::output_file;
 use crate::cli::shell::text::{count, grouped, seconds};
 use crate::cli::shell::text_file::TextFile;
 use quorate_simulation::{Goal, Total};
@@ -81,11 +82,7 @@ pub(crate) fn write(file: &Path, total: &Total) -> Result<(), Failure> {
         "undecided": total.undecided,
         "next_seed": total.next_seed,
     });
-    let (new, fail) = (file.with_extension("new"), |error| {
-        Failure::new(Exit::CannotWrite, format_args!("--progress: {}: {error}", file.display()))
-    });
-    std::fs::write(&new, format!("{text:#}\n")).map_err(fail)?;
-    std::fs::rename(&new, file).map_err(fail)
+    output_file::write(file, &format!("{text:#}\n"))
 }
 
 fn counted(number: u64, noun: &str) -> String {

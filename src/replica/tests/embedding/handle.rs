@@ -141,9 +141,11 @@ fn a_change_waits_for_a_server_that_starts_but_refuses_another_one() {
 #[test]
 fn a_backup_of_any_server_begins_a_new_cluster() {
     let (servers, file) = (handles(&configs("backup", 3)), folder("backup").join("file"));
+    let link = folder("backup").join("link");
+    std::os::unix::fs::symlink(&file, &link).expect("linked");
     for (round, server) in (1..).zip(&servers) {
         block_on(servers[0].write(Data::Number(1))).expect("a leader");
-        block_on(server.backup(&file)).expect("a leader");
+        block_on(server.backup(&link)).expect("a leader");
         let restored = configs("restored", if round == 3 { 3 } else { 1 });
         restored
             .iter()

@@ -5,6 +5,7 @@ use crate::{configs, find, folder, open_all};
 use quorate_replica::{Config, Replica, RescueError};
 use std::error::Error;
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 /// Returns the sum of a new cluster that begins with a backup.
@@ -36,13 +37,15 @@ fn the_most_recent_survivor_gives_its_snapshot_and_its_later_entries() {
     drop(replicas);
 
     let backup = folder("survivors").join("backup");
+    let link = folder("survivors").join("link");
+    symlink(&backup, &link).expect("linked");
     let mut survivors = vec![configs[lagging].data.clone()];
     let report = Replica::rescue(&survivors, Counter::default(), &backup).expect("it is intact");
     assert!(!report.is_complete && report.to_string().contains("may be lost"), "{report}");
     assert!(matches!(sum_in(&backup, "rescued"), Data::Number(old) if 0 < old && old <= sum));
 
     survivors.push(configs[current.get() as usize - 1].data.clone());
-    let report = Replica::rescue(&survivors, Counter::default(), &backup).expect("they are intact");
+    let report = Replica::rescue(&survivors, Counter::default(), &link).expect("they are intact");
     assert!(report.is_complete && report.server == current, "{report}");
     assert_eq!(sum_in(&backup, "rescued"), Data::Number(sum + 1000));
 }
@@ -65,6 +68,9 @@ fn each_refusal_names_its_remedy_and_writes_no_backup() {
     assert!(refusal(&both, &backup).ends_with("leave one of them out"));
     assert!(refusal(&[], &backup).starts_with("no directory"));
     assert!(refusal(&both[..1], &both[0].join("backup")).contains("outside of the directories"));
+    let link = folder("refused_a").join("link");
+    symlink(both[0].join("backup"), &link).expect("linked");
+    assert!(refusal(&both[..1], &link).contains("outside of the directories"));
     let error = Replica::rescue(&both[..1], Older, &backup).expect_err("it has no snapshots");
     assert!(
         error.source().is_some() && error.to_string().contains("implement `freeze`"),
