@@ -178,7 +178,7 @@ fn done(operation: &Operation, index: Index) -> String {
         Operation::Add(id, address) => format!("{id} is a server at {address}, index {index}"),
         Operation::Promote(id) => format!("{id} has a vote, index {index}"),
         Operation::Replace(old, new, _) => format!("{new} has replaced {old}, index {index}"),
-        Operation::Remove(id) => format!("{id} is no server of the cluster, index {index}"),
+        Operation::Remove(id) => format!("{id} has been removed, index {index}"),
         Operation::Move(id, address) => format!("{id} is at {address}, index {index}"),
         Operation::Transfer(Successor::Server(id)) => format!("{id} leads"),
         Operation::Transfer(Successor::Any) => "another server leads".into(),

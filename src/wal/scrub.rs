@@ -128,22 +128,22 @@ impl<F: Files> Scrubber<F> {
     }
 
     /// Returns whether a needed file is missing.
-    fn lacks_a_file(&self) -> bool {
+    fn lacks_a_file(&self) -> Result<bool, Denied> {
         let before = self.extent.get();
         let names = match self.directory.files.list(&self.directory.path) {
             Ok(names) => names,
-            Err(error) => return !is_shortage(&error),
+            Err(error) => return shows_loss(&error),
         };
         let after = self.extent.get();
-        before.files().any(|file| after.has(file) && !names.contains(&file.name()))
+        Ok(before.files().any(|file| after.has(file) && !names.contains(&file.name())))
     }
 
     /// Returns whether the last batch is not in the file of its segment's name. The log would then
     /// write to a file that no start finds, as after the directory was replaced by a copy.
-    fn lacks_the_last_batch(&self) -> bool {
+    fn lacks_the_last_batch(&self) -> Result<bool, Denied> {
         let Extent { last_segment: segment, last_batch: Some(offset), .. } = self.extent.get()
         else {
-            return false;
+            return Ok(false);
         };
         let (mut header, place) = ([0; HEADER], Place { segment, offset });
         let is_lost = match read_all(
@@ -154,9 +154,9 @@ impl<F: Files> Scrubber<F> {
         ) {
             Ok(()) => BatchHeader::decode_within(&header, u64::MAX, place, self.log)
                 .is_none_or(|found| found.kind == BatchKind::Seal),
-            Err(error) => !is_shortage(&error),
+            Err(error) => shows_loss(&error)?,
         };
-        is_lost && self.extent.get().has(File::Segment(segment))
+        Ok(is_lost && self.extent.get().has(File::Segment(segment)))
     }
 
     fn open(&self, file: File) -> io::Result<Reader> {
@@ -178,20 +178,54 @@ impl<F: Files> Scrubber<F> {
         })
     }
 
-    /// Reads the next piece of the current pass.
-    fn advance(&mut self) {
-        let Some(&file) = self.queue.last() else { return };
+    /// Reads the next piece of the current pass. A file that could not be read stays next.
+    fn advance(&mut self) -> Result<(), Denied> {
+        let Some(&file) = self.queue.last() else { return Ok(()) };
         let reader = self.reader.take().map_or_else(|| self.open(file), Ok);
         let is_intact = match reader.and_then(|mut read| Ok((!read()?).then_some(read))) {
-            Ok(Some(unfinished)) => return self.reader = Some(unfinished),
+            Ok(Some(unfinished)) => {
+                self.reader = Some(unfinished);
+                return Ok(());
+            }
             Ok(None) => true,
-            Err(error) if is_shortage(&error) => return,
-            Err(_) => false,
+            Err(error) if shows_loss(&error)? => false,
+            Err(_) => return Ok(()),
         };
         self.queue.pop();
         self.damaged.retain(|known| *known != file);
         self.damaged.extend((!is_intact).then_some(file));
+        Ok(())
     }
+
+    /// Takes one step, and returns what is known to be missing or damaged.
+    fn find_problem(&mut self, now: Duration) -> Result<Option<Problem>, Denied> {
+        if self.lacks_a_file()? || self.lacks_the_last_batch()? {
+            return Ok(Some(Problem::FilesMissing));
+        }
+        if self.queue.is_empty() && now.saturating_sub(self.last_pass) >= self.interval {
+            (self.last_pass, self.queue) = (now, self.extent.get().files().collect());
+        } else if self.queue.is_empty() && now.saturating_sub(self.last_recheck) >= RECHECK {
+            (self.last_recheck, self.queue) = (now, self.damaged.clone());
+        }
+        self.advance()?;
+        let extent = self.extent.get();
+        self.damaged.retain(|file| extent.has(*file));
+        Ok(self.damaged.first().map(|file| match *file {
+            File::Snapshot(last) => Problem::of_snapshot(last),
+            File::Segment(number) => Problem::of_segment(number),
+        }))
+    }
+}
+
+/// The system has denied access to a file, which may well be intact.
+struct Denied;
+
+/// Returns whether an error shows that a file is missing or damaged.
+fn shows_loss(error: &io::Error) -> Result<bool, Denied> {
+    if error.kind() == io::ErrorKind::PermissionDenied {
+        return Err(Denied);
+    }
+    Ok(!is_shortage(error))
 }
 
 /// Returns whether an error is that of the process, and tells nothing about a file.
@@ -202,20 +236,6 @@ fn is_shortage(error: &io::Error) -> bool {
 
 impl<F: Files> Scrub for Scrubber<F> {
     fn step(&mut self, now: Duration) -> Option<Problem> {
-        if self.lacks_a_file() || self.lacks_the_last_batch() {
-            return Some(Problem::FilesMissing);
-        }
-        if self.queue.is_empty() && now.saturating_sub(self.last_pass) >= self.interval {
-            (self.last_pass, self.queue) = (now, self.extent.get().files().collect());
-        } else if self.queue.is_empty() && now.saturating_sub(self.last_recheck) >= RECHECK {
-            (self.last_recheck, self.queue) = (now, self.damaged.clone());
-        }
-        self.advance();
-        let extent = self.extent.get();
-        self.damaged.retain(|file| extent.has(*file));
-        self.damaged.first().map(|file| match *file {
-            File::Snapshot(last) => Problem::of_snapshot(last),
-            File::Segment(number) => Problem::of_segment(number),
-        })
+        self.find_problem(now).unwrap_or(Some(Problem::FilesInaccessible))
     }
 }

@@ -41,6 +41,32 @@ fn deleted_directories_are_reported_while_a_backup_still_works() {
 }
 
 #[test]
+fn the_remedy_of_a_leader_without_its_directory_works() {
+    let options = [&ONE_LEADER[..], &["--max-log-bytes", "1M", "--segment-bytes", "256K"]].concat();
+    let mut cluster = HARNESS.concurrent().start_with("leader_without_files", 3, &options);
+    let leader = cluster.leader();
+    let other = (leader + 1) % 3;
+    // A new server will need the snapshot, which this leader can no longer send.
+    wait_until("the log begins after a snapshot", || {
+        let words = ["SET", "key", &"x".repeat(100_000)];
+        cluster.connect(leader).request_until_done(&words, &["TRYAGAIN", "INDOUBT", "OOM"]);
+        status(&cluster, leader)["snapshot"]["last_index"].as_u64() > Some(20)
+    });
+    fs::remove_dir_all(cluster.data(leader)).expect("it exists");
+
+    let remedy = wait_for_check(&cluster, other, 1, "reports: the data directory");
+    let commands: Vec<&str> = remedy.split('`').skip(1).step_by(2).collect();
+    assert_eq!(
+        commands,
+        ["quorate backup", "quorate restore", "quorate transfer", "quorate member replace"]
+    );
+    backup(&cluster, other).expect("the data are in memory");
+    must_succeed(&format!("transfer {} --at {}", other + 1, cluster.ports[other].clients));
+    let new = replace(&mut cluster, leader);
+    wait_until_healthy(&cluster, new);
+}
+
+#[test]
 fn a_damaged_segment_is_reported_and_its_server_replaced_while_it_runs() {
     let options = [&ONE_LEADER[..], &["--scrub-interval", "1s", "--segment-bytes", "64K"]].concat();
     let mut cluster = HARNESS.concurrent().start_with("scrubbed", 3, &options);
@@ -155,7 +181,7 @@ fn the_leader_itself_refuses_to_remove_a_voter_as_a_learner() {
     );
     let output =
         must_succeed(&format!("member remove 3 --if-learner --at {}", cluster.ports[0].clients));
-    assert!(output.contains("n3 is no server") && !output.contains("warning"), "{output}");
+    assert!(output.contains("n3 has been removed") && !output.contains("warning"), "{output}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use crate::common::{SimulatedWal, contents, entry, init, open, segment, with_con
 use quorate_core::{Index, LogPosition, Snapshot, Term};
 use quorate_runtime::{Part, Problem, Scrub, SnapshotStore, Storage};
 use quorate_wal::Files;
-use quorate_wal::testing::SimulatedFiles;
+use quorate_wal::testing::{Fault, SimulatedFiles};
 use std::io;
 use std::time::Duration;
 
@@ -101,6 +101,24 @@ fn a_missing_or_replaced_file_is_reported_at_the_next_step() {
     append(&mut wal, &mut length, 3000);
     files.remove(&segment(1)).expect("it exists");
     assert_eq!(scrubber.step(Duration::ZERO), Some(Problem::FilesMissing));
+}
+
+#[test]
+fn denied_access_is_neither_loss_nor_damage_and_ends_by_itself() {
+    let files = SimulatedFiles::new();
+    init(&files);
+    let mut wal = open(&files).expect("intact").0;
+    let mut scrubber = wal.scrubber().expect("it has files");
+    append(&mut wal, &mut 0, 10);
+
+    // The first calls of a pass list the directory, read the last batch, and read the segment.
+    let mut now = Duration::ZERO;
+    for call in 0..3 {
+        now += DAY;
+        files.fault_after(call, Fault::Fail(io::ErrorKind::PermissionDenied));
+        assert_eq!(scrubber.step(now), Some(Problem::FilesInaccessible), "call {call}");
+        assert_eq!(scrubber.step(now), None, "call {call}");
+    }
 }
 
 #[test]
