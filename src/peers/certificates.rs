@@ -13,7 +13,7 @@
 //!
 //! A certificate names one id, so a stolen one impersonates only one server.
 
-use crate::connect::connect;
+use crate::connect::{connect, left};
 use crate::pem;
 use crate::tls_stream::MaybeTlsStream;
 use mio::net::TcpStream;
@@ -175,13 +175,28 @@ impl Certificates {
     }
 
     /// Connects to the server at `host:port`. Reads and writes block, and each of them needs a
-    /// time limit ([`MaybeTlsStream::block`]).
+    /// time limit ([`MaybeTlsStream::block`]). The time of the name lookup postpones `until`.
     ///
     /// # Errors
     /// No server of the cluster answers there in time.
     #[doc(hidden)]
     pub fn connect(&self, address: &str, until: Instant) -> io::Result<MaybeTlsStream> {
-        self.dialed(TcpStream::from_std(connect(address, until)?), until)
+        self.connect_within(address, left(until)).map(|(stream, _)| stream)
+    }
+
+    /// Connects like `connect`. Also returns the end of the `timeout`, which begins after the name
+    /// lookup.
+    ///
+    /// # Errors
+    /// No server of the cluster answers there in time.
+    #[doc(hidden)]
+    pub fn connect_within(
+        &self,
+        address: &str,
+        timeout: Duration,
+    ) -> io::Result<(MaybeTlsStream, Instant)> {
+        let (tcp, until) = connect(address, timeout)?;
+        Ok((self.dialed(TcpStream::from_std(tcp), until)?, until))
     }
 
     /// Begins TLS on a connection to a server, if there are certificates.

@@ -13,7 +13,7 @@ use quorate_runtime::NEWEST_VERSION;
 use std::fmt;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 /// The usual time limit of [`ask`].
 pub const TIMEOUT: Duration = Duration::from_secs(2);
@@ -61,7 +61,8 @@ impl From<HandshakeError> for IntroductionError {
 }
 
 /// Asks the server at `host:port` for its identity, which names the initial members of its cluster.
-/// The server belongs to a cluster with the same name as that of `me`.
+/// The server belongs to a cluster with the same name as that of `me`. The `timeout` begins after
+/// the name lookup.
 ///
 /// # Errors
 /// No server answers in time, or it belongs to another cluster.
@@ -90,9 +91,8 @@ pub(crate) fn begin(
     certificates: &Certificates,
     timeout: Duration,
 ) -> Result<(Identity, MaybeTlsStream), IntroductionError> {
-    let until = Instant::now() + timeout;
     let me = Identity { stage: Stage::Asking, ..me.clone() };
-    let mut stream = certificates.connect(address, until)?;
+    let (mut stream, until) = certificates.connect_within(address, timeout)?;
     stream.block_until(until)?;
     stream.write_all(&Hello { from: me.clone(), to: me.id() }.encode())?;
     let (mut answer, mut buffer) = (Decoder::new(LIMIT), [0; LIMIT + HEADER]);

@@ -2,16 +2,22 @@
 
 use crate::cli::operate::operator::OperatorCredentials;
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::values::host_and_port;
 use quorate_cluster::CollectMap;
 use quorate_kv::resp::{self, Value, decode};
 use quorate_peers::tls_stream::MaybeTlsStream;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::io::{self, Read, Write};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 /// The timeout for one reply. A leader spends up to two seconds trying to reach a new server.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The additional time for a request with a host name, which the leader looks up before it replies.
+/// A resolver waits five seconds for each name server that is down.
+const LOOKUP: Duration = Duration::from_secs(15);
 
 /// The maximum size of a reply, in bytes.
 const MAX_LENGTH: usize = 1 << 20;
@@ -74,9 +80,8 @@ pub(crate) struct Connection {
 impl Connection {
     /// Connects to a server, and logs in if the operator has a password.
     pub(crate) fn open(address: &str, timeout: Duration) -> Result<Connection, ClientError> {
-        let until = Instant::now() + timeout;
         let operator = OperatorCredentials::get()?;
-        let stream = operator.certificates.connect(address, until)?;
+        let (stream, until) = operator.certificates.connect_within(address, timeout)?;
         let mut connection = Connection { stream, timeout, until, received: Vec::new() };
         if let Some(password) = &operator.password {
             // A server without users rejects the login but executes later commands.
@@ -111,7 +116,7 @@ impl Connection {
         let mut out = Vec::new();
         resp::write_array(&mut out, words.len());
         words.iter().for_each(|word| resp::write_bulk(&mut out, word.as_bytes()));
-        self.until = Instant::now() + self.timeout;
+        self.until = Instant::now() + self.timeout + lookup_time(words);
         self.stream.block_until(self.until)?;
         self.stream.write_all(&out)?;
         self.read()
@@ -136,4 +141,24 @@ impl Connection {
             }
         }
     }
+}
+
+/// Returns the time that a server may need for the name lookups of a request.
+fn lookup_time(words: &[&str]) -> Duration {
+    let has_name =
+        |word: &str| host_and_port(word).is_some() && word.parse::<SocketAddr>().is_err();
+    match words {
+        ["MEMBER", arguments @ ..] => {
+            let mut parts = arguments.iter().flat_map(|argument| argument.split('='));
+            if parts.any(has_name) { LOOKUP } else { Duration::ZERO }
+        }
+        _ => Duration::ZERO,
+    }
+}
+
+#[test]
+fn only_a_member_with_a_host_name_gets_time_for_a_lookup() {
+    assert_eq!(lookup_time(&["MEMBER", "ADD", "4=db4.example:7379"]), LOOKUP);
+    assert_eq!(lookup_time(&["MEMBER", "ADD", "4=10.0.0.4:7379"]), Duration::ZERO);
+    assert_eq!(lookup_time(&["AUTH", "operator", "secret:1"]), Duration::ZERO);
 }
