@@ -1,6 +1,7 @@
 //! Tests of the command `quorate` with real processes, sockets and disks.
 
 mod addresses;
+mod backup_streams;
 mod backups;
 mod cluster_command;
 mod commands;
@@ -10,6 +11,7 @@ mod full_disk;
 mod full_restarts;
 mod guide;
 mod harness;
+mod health_command;
 mod latent_faults;
 mod limits;
 mod load;

@@ -6,6 +6,8 @@ mod certificates;
 mod client;
 mod cluster;
 mod compat;
+mod health;
+mod http_client;
 mod known_cluster;
 mod log;
 mod member;
@@ -31,6 +33,7 @@ pub(crate) enum OperateCommand {
     Cluster(cluster::ClusterArguments),
     Serve(Box<serve::ServeArguments>),
     Status(status::StatusArguments),
+    Health(health::HealthArguments),
     Member(member::MemberArguments),
     Transfer(transfer::TransferArguments),
     ResetTime(reset_time::ResetTimeArguments),
@@ -48,6 +51,7 @@ impl OperateCommand {
             OperateCommand::Cluster(arguments) => cluster::run(&arguments),
             OperateCommand::Serve(arguments) => serve::run(*arguments, line),
             OperateCommand::Status(arguments) => status::run(&arguments),
+            OperateCommand::Health(arguments) => health::run(&arguments),
             OperateCommand::Member(arguments) => member::run(&arguments, line),
             OperateCommand::Transfer(arguments) => transfer::run(&arguments, line),
             OperateCommand::ResetTime(arguments) => reset_time::run(&arguments),

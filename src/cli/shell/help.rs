@@ -12,7 +12,17 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Run servers", &["cluster", "serve", "certificates"]),
     (
         "Operate a cluster",
-        &["status", "member", "transfer", "reset-time", "backup", "restore", "log", "snapshot"],
+        &[
+            "status",
+            "health",
+            "member",
+            "transfer",
+            "reset-time",
+            "backup",
+            "restore",
+            "log",
+            "snapshot",
+        ],
     ),
     ("Install", &["completions", "man"]),
 ];

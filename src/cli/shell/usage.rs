@@ -9,10 +9,11 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use std::error::Error as _;
 
 /// The subcommands that a build without the feature `servers` lacks.
-pub(crate) const SERVER_COMMANDS: [&str; 12] = [
+pub(crate) const SERVER_COMMANDS: [&str; 13] = [
     "cluster",
     "serve",
     "status",
+    "health",
     "member",
     "transfer",
     "reset-time",

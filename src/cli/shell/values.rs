@@ -24,6 +24,8 @@ use std::time::Duration;
 const CLIENT_PORT: u16 = 6379;
 /// The default peer port.
 const PEER_PORT: u16 = 7379;
+/// The HTTP port in examples.
+const HTTP_PORT: u16 = 8080;
 
 /// The error of a parser.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -179,6 +181,11 @@ pub(crate) fn client_address(text: &str) -> Result<String, Expected> {
 /// Parses the address of a peer port.
 pub(crate) fn peer_address(text: &str) -> Result<String, Expected> {
     destination(text).ok_or_else(|| expected_address(text, PEER_PORT))
+}
+
+/// Parses the address of an HTTP port.
+pub(crate) fn http_address(text: &str) -> Result<String, Expected> {
+    destination(text).ok_or_else(|| expected_address(text, HTTP_PORT))
 }
 
 /// Returns a parser of addresses to listen on, whose corrections have this port. As for other

@@ -38,6 +38,12 @@ fn options(text: &str) -> Result<Vec<OsString>, String> {
     let (mut options, mut seen) = (Vec::new(), BTreeSet::new());
     for (key, value) in table.get_ref() {
         let (key, at): (&str, usize) = (key.get_ref().as_ref(), line(key.span().start));
+        // The nearest key would also bootstrap after the loss of a disk, so it is not suggested.
+        if is_name(key, "init") {
+            let remedy = "pass --init on the command line, at the first start only";
+            return Err(format!(":{at}: key: {key:?}; expected a setting; {remedy}"));
+        }
+
         let setting = command.get_arguments().find_map(|argument| {
             Some((argument.get_long().filter(|name| is_name(key, name))?, argument))
         });
@@ -48,6 +54,13 @@ fn options(text: &str) -> Result<Vec<OsString>, String> {
         if !seen.insert(name) {
             return Err(format!(":{at}: key: {key:?}; expected {name} once, in one spelling"));
         }
+        if matches!(setting.get_action(), ArgAction::SetTrue) {
+            if is_on(name, value.get_ref()).map_err(|why| format!(":{at}: {why}"))? {
+                options.push(format!("--{name}").into());
+            }
+            continue;
+        }
+
         let is_list = matches!(setting.get_action(), ArgAction::Append);
         let values = values(value, is_list).ok_or_else(|| {
             let kind = value.get_ref().type_str();
@@ -65,6 +78,17 @@ fn options(text: &str) -> Result<Vec<OsString>, String> {
         }
     }
     Ok(options)
+}
+
+/// Returns the value of a setting whose option takes none.
+fn is_on(name: &str, value: &DeValue<'_>) -> Result<bool, String> {
+    let is_any = |text: &str, words: [&str; 3]| words.iter().any(|word| is_name(text, word));
+    match value {
+        DeValue::Boolean(is_on) => Ok(*is_on),
+        DeValue::String(text) if is_any(text, ["true", "yes", "on"]) => Ok(true),
+        DeValue::String(text) if is_any(text, ["false", "no", "off"]) => Ok(false),
+        _ => Err(format!("{name}: another value; expected {name} = true, or {name} = false")),
+    }
 }
 
 /// Returns the TOML for a line like `heartbeat = 50ms` or `cluster: orders`.
@@ -123,6 +147,18 @@ mod tests {
     }
 
     #[test]
+    fn only_switches_that_are_on_become_options() {
+        let text = "hold-version = 'on'\ninit_if_empty = true\ninsecure = false\n";
+        assert_eq!(options(text), Ok(vec!["--hold-version".into(), "--init-if-empty".into()]));
+        assert_eq!(options("insecure = 'no'"), Ok(vec![]));
+        let error = options("insecure = 'maybe'").expect_err("it is neither");
+        assert!(
+            error.starts_with(":1: insecure: another value; expected insecure = true"),
+            "{error}"
+        );
+    }
+
+    #[test]
     fn errors_name_the_line_and_a_correct_one() {
         let cases = [
             ("id = 1\nid = 2\n", ":2: duplicate key"),
@@ -142,7 +178,7 @@ mod tests {
                 "log-format = \"jsno\"\n",
                 ":1: log-format: \"jsno\"; expected one of human, json; try log-format = \"json\"",
             ),
-            ("init = true\n", ":1: key: \"init\"; expected one of"),
+            ("init = true\n", ":1: key: \"init\"; expected a setting; pass --init on"),
             ("data = true\n", ":1: data: a value of type boolean; expected a string or a number"),
             ("[server]\nid = 1\n", ":1: key: \"server\"; expected one of"),
             ("id 1\n", ":1: "),

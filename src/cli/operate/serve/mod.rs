@@ -52,19 +52,8 @@ pub(crate) struct ServeArguments {
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Bootstrap a cluster with all --peer servers, at the first start: create the log
-    #[arg(long)]
+    #[arg(long, conflicts_with = "init_if_empty")]
     init: bool,
-    /// Like --init, but for every start: use the log if there is one. --peer may also name this
-    /// server; with --join, a server that --peer does not name joins instead
-    #[arg(long, conflicts_with = "init")]
-    init_if_empty: bool,
-    /// Keep the version of log and messages when all servers know a newer one, so that they can
-    /// return to the previous release
-    #[arg(long)]
-    hold_version: bool,
-    /// Let other machines connect without encryption, if the network is trusted
-    #[arg(long)]
-    insecure: bool,
     /// Stop also at the end of standard input
     #[arg(long)]
     stop_on_eof: bool,
@@ -88,6 +77,9 @@ impl ServeArguments {
             let is_peer = |option: &OsString| option.to_string_lossy().starts_with("--peer=");
             options.retain(|option| !is_peer(option));
         }
+        if self.init {
+            options.retain(|option| option != "--init-if-empty");
+        }
         // The last value of an option counts.
         options.extend_from_slice(line.options());
         let command = Options::new("serve").no_binary_name(true).args_override_self(true);
@@ -102,7 +94,8 @@ impl ServeArguments {
 
     /// Returns what the server does without a log, and adjusts the peers to that.
     fn first_start(&mut self) -> Result<FirstStart, Failure> {
-        let options = first_start::Options { init: self.init, init_if_empty: self.init_if_empty };
+        let options =
+            first_start::Options { init: self.init, init_if_empty: self.settings.init_if_empty };
         FirstStart::new(&options, &mut self.settings)
     }
 
@@ -159,7 +152,7 @@ fn serve(
 ) -> Result<Exit, Failure> {
     let settings = &arguments.settings;
     let mut runtime = settings.runtime(identity)?;
-    runtime.hold_version = arguments.hold_version;
+    runtime.hold_version = settings.hold_version;
     let recorder = settings.recorder(&identity.cluster)?;
     let (sender, stop) = stop_signals()?;
     if arguments.stop_on_eof {
@@ -170,7 +163,7 @@ fn serve(
     clients.max_clients = available_clients(clients.max_clients);
     let owner = (identity.id, identity.cluster.as_str());
     let mut credentials =
-        Credentials::open(settings.credentials.as_ref(), arguments.insecure, owner)?;
+        Credentials::open(settings.credentials.as_ref(), settings.insecure, owner)?;
     clients.certificates = credentials.certificates.clone();
     clients.users = credentials.users.clone();
     // Ports are opened before the disk is touched, because another process may use them.
