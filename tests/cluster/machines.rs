@@ -3,6 +3,7 @@
 //! `cargo xtask test machines` begins with an empty network and an empty `/run`, in which nobody
 //! needs to be root. They disappear with the test.
 
+mod compose;
 mod late_names;
 mod stateful_set;
 

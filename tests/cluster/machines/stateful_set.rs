@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 const PAGE: &str = include_str!("../../../src/guide/run_as_a_service.md");
 
 /// Runs its arguments with the file `hosts`.
-const WITH_HOSTS: [&str; 6] =
+pub(super) const WITH_HOSTS: [&str; 6] =
     ["unshare", "--mount", "sh", "-c", "mount --bind hosts /etc/hosts && exec \"$@\"", "sh"];
 
 /// Up to five pods, with their volumes and secrets in one directory.

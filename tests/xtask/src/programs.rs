@@ -271,6 +271,14 @@ pub(crate) const IP: Program = Program {
     install: "install iproute2 with the system's package manager",
 };
 
+/// Validates `compose.yaml`, which needs no Docker engine.
+pub(crate) const COMPOSE: Program = Program {
+    name: "docker-compose",
+    probe: &["docker-compose", "version"],
+    package: Some("docker-compose"),
+    install: "install docker-compose 1.27 or later with the system's package manager",
+};
+
 /// Reports the state and the memory of a process where there is no `/proc`.
 pub(crate) const PS: Program = Program {
     name: "ps",

@@ -3,8 +3,8 @@
 use crate::ci_packages;
 use crate::commands::{LOOM, Line, PEERS_LOOM, QUORATE, line};
 use crate::programs::{
-    CARGO, CLIPPY, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE, OPENSSL, PS,
-    PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
+    CARGO, CLIPPY, COMPOSE, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE,
+    OPENSSL, PS, PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
 use crate::tally::Tally;
@@ -282,7 +282,7 @@ pub(crate) const CI: &[Step] = &[
     },
     Step {
         name: "machines",
-        needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL],
+        needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL, COMPOSE],
         work: Work::Lines(&[line(MACHINES)]),
     },
     Step { name: "without-proc", needs: &[CARGO, MOUNT, PS], work: Work::Call(without_proc) },
