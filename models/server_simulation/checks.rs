@@ -221,7 +221,7 @@ impl World {
                 // The server may execute the requests of a client one after the other.
                 let since = (*sent)
                     .max(client.replied_at)
-                    .max(client.blocked_until)
+                    .max(client.end_of_wait(machine.disturbed_at))
                     .max(machine.disturbed_at);
                 if self.now > since + self.plan.request_timeout + REQUEST_DELAY {
                     let why = format!(

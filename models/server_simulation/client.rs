@@ -54,7 +54,7 @@ pub(crate) struct Client {
     /// The time since which no request has succeeded, if one was sent.
     pub(crate) waits_since: Option<Time>,
     /// The timeout of its last WAITWATCH. Until then, it waits by its own choice.
-    pub(crate) blocked_until: Time,
+    blocked_until: Time,
     /// The time of the last reply.
     pub(crate) replied_at: Time,
     /// The time of the last success.
@@ -213,6 +213,13 @@ impl Client {
         }
         self.input.drain(..taken);
         Ok(())
+    }
+
+    /// Returns the time until which the client waits by its own choice. The timeout of a WAITWATCH
+    /// begins when the server reads it, which a server that was disturbed does only afterwards.
+    pub(crate) fn end_of_wait(&self, disturbed_at: Time) -> Time {
+        let timeout = self.pending.front().and_then(|(call, _)| call.timeout());
+        self.blocked_until.max(timeout.map_or(0, |timeout| disturbed_at.saturating_add(timeout)))
     }
 
     /// Sends one request, or a few at once.
