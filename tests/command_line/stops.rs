@@ -150,11 +150,12 @@ fn closed_output_is_no_error() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
 fn a_full_disk_does_not_lose_the_counterexample() {
-    let run = Session::new("unsaved").run("check small --elections 2 --wipes 1 --save /dev/full");
+    let no_room = "-f 0 && trap '' XFSZ";
+    let line = "check small --elections 2 --wipes 1 --save run.txt";
+    let run = Session::new("unsaved").run_under(no_room, line);
     assert!(run.stdout.starts_with("VIOLATED "), "{}", run.stdout);
-    assert!(run.stderr.contains("/dev/full: No space left on device"), "{}", run.stderr);
+    assert!(run.stderr.contains("run.txt: File too large"), "{}", run.stderr);
     assert_eq!(run.code, Some(73));
 }
 
