@@ -11,6 +11,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 const NAME: &str = "checksums";
+const MAX_BYTES: u64 = 4096;
 
 /// The file of one server.
 pub(super) struct ChecksumFile {
@@ -55,7 +56,7 @@ impl ChecksumFile {
 }
 
 fn read(path: &Path, header: &str) -> io::Result<Vec<(Index, u32)>> {
-    let text = match std::fs::read_to_string(path) {
+    let text = match quorate_text::read(path, MAX_BYTES) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         text => text?,
     };
