@@ -37,7 +37,7 @@ fn no_client_aborts_a_server_with_a_small_quota() {
         3,
         &["--max-memory", "32M", "--client-threads", "2"],
     );
-    cluster.launcher = limited::<400>;
+    cluster.launcher = limited::<410>;
     cluster.launchers.insert(2, limited::<1024>);
     run(cluster, 1, Duration::ZERO);
 }

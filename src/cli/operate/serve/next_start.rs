@@ -20,6 +20,9 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Instant;
 
+/// The stack of the thread, in bytes. Under a memory limit, it counts against the heap.
+const STACK_SIZE: usize = 512 * 1024;
+
 /// The state of the thread.
 struct Keeper {
     client: Client<Machine>,
@@ -46,7 +49,8 @@ pub(super) fn start(
         directory: directory.into(),
     };
     keeper.findings.offer_rehearsals();
-    thread::Builder::new().name("next-start".into()).spawn(|| keeper.run()).map(drop)
+    let thread = thread::Builder::new().name("next-start".into()).stack_size(STACK_SIZE);
+    thread.spawn(|| keeper.run()).map(drop)
 }
 
 impl Keeper {
