@@ -32,6 +32,14 @@ pub(crate) enum Event {
     },
 }
 
+impl Event {
+    /// Returns the end of the snapshot with which its log begins.
+    pub(crate) fn snapshot(&self) -> Option<LogPosition> {
+        let (Event::State(state) | Event::Restart(state)) = self else { return None };
+        if let Base::Snapshot(last) = state.base { Some(last) } else { None }
+    }
+}
+
 /// The memory of a server.
 pub(crate) struct State {
     pub(crate) seq: Option<u64>,
@@ -73,6 +81,8 @@ impl Role {
     }
 }
 
+const DUMMY: &str = r#"entries: the first has term 0, like a dummy; if its index is 0, leave it out; if it is 1, add "entries":[{"term":0}] to the header"#;
+
 /// Reads the fields of one kind of event.
 type Reader = fn(&Fields<'_>, &mut Header) -> Result<Event, Refusal>;
 
@@ -104,16 +114,46 @@ impl Line {
 fn state(fields: &Fields<'_>, header: &mut Header) -> Result<State, Refusal> {
     let declares = header.has_configuration(&fields.configuration, Changes::OnApply)?;
     let declared = declares.then(|| header.members(&fields.configuration)).transpose()?;
-    Ok(State {
-        declared: declared.map(|declared| declared.map(Box::new)),
-        seq: fields.seq.optional_number("seq")?,
-        term: Term(fields.term.number("term")?),
-        vote: vote(&fields.vote, header)?,
-        role: fields.role.word("role", &ROLES)?,
-        commit: Index(fields.commit.number("commit")?),
-        base: base(fields)?,
-        entries: header.entries(fields)?,
-    })
+    if header.changes == Changes::Never && !fields.configuration.is_empty() {
+        header.ignored.has_configuration = true;
+    }
+
+    let seq = fields.seq.optional_number("seq")?;
+    let term = Term(fields.term.number("term")?);
+    let vote = vote(&fields.vote, header)?;
+    let role = fields.role.word("role", &ROLES)?;
+    let commit = index(&fields.commit, "commit")?;
+    let base = base(fields)?;
+    let entries = entries(fields, base, header)?;
+    let declared = declared.map(|declared| declared.map(Box::new));
+    Ok(State { seq, term, vote, role, commit, declared, base, entries })
+}
+
+/// Reads an index, which is 0 before the first entry.
+fn index(field: &Field<'_>, name: &str) -> Result<Index, Refusal> {
+    if matches!(field, Field::Other(number) if number.as_i64() == Some(-1)) {
+        return Err(field.refused(name, "0; if your first entry has index 0, add 1 to each index"));
+    }
+    field.number(name).map(Index)
+}
+
+fn entries(fields: &Fields<'_>, base: Base, header: &mut Header) -> Result<Vec<Entry>, Refusal> {
+    let after = match base {
+        Base::Unchanged => return Ok(Vec::new()),
+        Base::Kept(keep) => keep,
+        Base::Snapshot(last) => last.index,
+    };
+    if let (Base::Snapshot(last), Some(snapshot)) = (base, &fields.snapshot) {
+        header.ignored.note_snapshot(last.index, last.term, snapshot);
+    }
+
+    // No leader has term 0. A wrong guess at the index of a dummy would shift all others.
+    let entries = header.entries(fields, after)?;
+    let is_first = after == Index::ZERO && header.entries.is_empty();
+    if is_first && entries.first().is_some_and(|entry| entry.term == Term::ZERO) {
+        return Err(Refusal::Malformed(DUMMY.into()));
+    }
+    Ok(entries)
 }
 
 fn vote(field: &Field<'_>, header: &mut Header) -> Result<Option<ServerId>, Refusal> {
@@ -164,17 +204,19 @@ fn send(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
     let term = Term(fields.term.number("term")?);
     Ok(match is_vote {
         true => Event::SendVote { term, candidate: header.server(&fields.to, "to")? },
-        false => Event::SendAck { term, index: Index(fields.index.number("index")?) },
+        false => Event::SendAck { term, index: index(&fields.index, "index")? },
     })
 }
 
 fn apply(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {
     let index = Index(fields.index.number("index")?);
     if index == Index::ZERO {
-        return Err(fields.index.refused("index", "1 for the first entry"));
+        return Err(fields
+            .index
+            .refused("index", "1 for the first entry; if yours has 0, add 1 to each index"));
     }
     let missing = || Field::Absent.refused("entry", r#"an object like {"term":1,"value":"x"}"#);
-    Ok(Event::Apply(index, header.entry(fields.entry.as_ref().ok_or_else(missing)?)?))
+    Ok(Event::Apply(index, header.entry(fields.entry.as_ref().ok_or_else(missing)?, index)?))
 }
 
 fn membership(fields: &Fields<'_>, header: &mut Header) -> Result<Event, Refusal> {

@@ -2,11 +2,12 @@
 //!
 //! In version 2, a further server gets its id when a line first names it.
 
+use crate::ignored::Ignored;
 use crate::json::{Field, Fields, Inner};
 use crate::logs::Entry;
 use crate::refusal::Refusal;
 use quorate_cluster::cold_sort;
-use quorate_core::{Configuration, ServerId, ServerSet};
+use quorate_core::{Configuration, Index, ServerId, ServerSet};
 use std::collections::BTreeSet;
 
 const EXAMPLE: &str = r#"{"format":"raft-trace","version":1,"voters":["a","b","c"]}"#;
@@ -30,6 +31,13 @@ pub(crate) enum Changes {
     OnApply,
 }
 
+impl Changes {
+    /// Returns whether the proof covers this kind.
+    pub(crate) fn is_proved(self) -> bool {
+        self != Changes::OnApply
+    }
+}
+
 const CHANGES: [(&str, Changes); 2] = [("append", Changes::OnAppend), ("apply", Changes::OnApply)];
 
 /// The header. Its servers have the ids 1, 2, ..., in the order of `names`.
@@ -44,8 +52,8 @@ pub(crate) struct Header {
     pub(crate) configuration: Configuration,
     /// The committed entries that these have at the start.
     pub(crate) entries: Vec<Entry>,
-    /// The fields of configurations that have been ignored so far.
-    pub(crate) unknown_fields: BTreeSet<String>,
+    /// What the check has ignored so far, in this line and in all others.
+    pub(crate) ignored: Ignored,
 }
 
 /// Returns the place of a server in lists of all servers.
@@ -64,7 +72,7 @@ fn too_large() -> Refusal {
 }
 
 impl Header {
-    pub(crate) fn parse(line: &str) -> Result<Header, Refusal> {
+    pub(crate) fn parse(line: &str, ignored: Ignored) -> Result<Header, Refusal> {
         let fields = Fields::parse(line)?;
         if fields.format != Field::Text("raft-trace".into()) {
             return Err(fields.format.refused("format", &format!("a first line like {EXAMPLE}")));
@@ -98,9 +106,9 @@ impl Header {
         let configuration = Configuration::try_from(sets)
             .map_err(|_| fields.voters.refused("voters", "a list with at least one name"))?;
         let voters = ids(voters).collect();
-        let (entries, unknown_fields) = Default::default();
-        let mut header = Header { changes, names, voters, configuration, entries, unknown_fields };
-        header.entries = header.entries(&fields)?;
+        let entries = Vec::new();
+        let mut header = Header { changes, names, voters, configuration, entries, ignored };
+        header.entries = header.entries(&fields, Index::ZERO)?;
         if !header.entries.is_sorted_by_key(|entry| entry.term) {
             return Err(Refusal::Malformed("entries: a term decreases; expected a log".into()));
         }
@@ -134,13 +142,21 @@ impl Header {
         ids(self.names.len()).zip(&self.names).find(|(_, known)| *known == name).map(|(id, _)| id)
     }
 
-    /// Returns the list `entries` of a line, which may be absent.
-    pub(crate) fn entries(&mut self, fields: &Fields<'_>) -> Result<Vec<Entry>, Refusal> {
-        fields.entries.iter().flatten().flatten().map(|entry| self.entry(entry)).collect()
+    /// Returns the list `entries` of a line, which may be absent. They follow the index `after`.
+    pub(crate) fn entries(
+        &mut self,
+        fields: &Fields<'_>,
+        after: Index,
+    ) -> Result<Vec<Entry>, Refusal> {
+        let entries = (1..).zip(fields.entries.iter().flatten().flatten());
+        entries.map(|(n, entry)| self.entry(entry, Index(after.0.saturating_add(n)))).collect()
     }
 
-    pub(crate) fn entry(&mut self, fields: &Inner<'_>) -> Result<Entry, Refusal> {
-        let (mut entry, field) = (fields.entry()?, &fields.configuration);
+    pub(crate) fn entry(&mut self, fields: &Inner<'_>, index: Index) -> Result<Entry, Refusal> {
+        let mut entry = fields.entry()?;
+        self.ignored.note_entry(index, entry.term, fields, self.changes != Changes::Never);
+
+        let field = &fields.configuration;
         if self.has_configuration(field, Changes::OnAppend)? {
             let empty = || field.refused("configuration", "at least one voter");
             entry.configuration = Some(Box::new(self.members(field)?.ok_or_else(empty)?));
@@ -168,7 +184,7 @@ impl Header {
             return Err(field.refused("configuration", r#"an object like {"voters":["a","b"]}"#));
         }
         let is_known = |key: &str| matches!(key, "voters" | "learners") || OUTGOING.contains(&key);
-        self.unknown_fields.extend(field.keys().filter(|key| !is_known(key)).cloned());
+        self.ignored.in_configurations.extend(field.keys().filter(|key| !is_known(key)).cloned());
         let mut set = |what| {
             let (list, mut set) = (field.get(what), ServerSet::EMPTY);
             for name in list.names().ok_or_else(|| list.refused(what, "a list of names"))? {

@@ -40,13 +40,14 @@ pub(crate) struct Fields<'a> {
 }
 
 /// The fields of an entry or a snapshot.
-#[derive(Default, Deserialize)]
-#[serde(default, bound(deserialize = "'de: 'a"), expecting = "an object with a term")]
+#[derive(Default)]
 pub(crate) struct Inner<'a> {
     pub(crate) term: Field<'a>,
-    value: Field<'a>,
+    pub(crate) value: Field<'a>,
     pub(crate) configuration: Field<'a>,
     pub(crate) index: Field<'a>,
+    /// The fields that the format does not have, with their names.
+    others: Vec<(Cow<'a, str>, Field<'a>)>,
 }
 
 /// The value of a field. The usual ones need no allocation.
@@ -84,7 +85,11 @@ impl<'a> Fields<'a> {
     }
 }
 
-impl Inner<'_> {
+impl<'a> Inner<'a> {
+    pub(crate) fn others(&self) -> impl Iterator<Item = (&str, &Field<'a>)> {
+        self.others.iter().map(|(name, content)| (name.as_ref(), content))
+    }
+
     /// Returns the term and the value.
     pub(crate) fn entry(&self) -> Result<Entry, Refusal> {
         let term = Term(self.term.number("term of an entry")?);
@@ -178,6 +183,53 @@ impl fmt::Display for Field<'_> {
 impl<'de: 'a, 'a> Deserialize<'de> for Field<'a> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Field<'a>, D::Error> {
         from.deserialize_any(AnyValue)
+    }
+}
+
+impl<'de: 'a, 'a> Deserialize<'de> for Inner<'a> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Inner<'a>, D::Error> {
+        from.deserialize_struct("entry", &[], AnyInner)
+    }
+}
+
+/// Keeps the other fields of an entry. `#[serde(flatten)]` would copy the known ones too.
+struct AnyInner;
+
+impl<'de> Visitor<'de> for AnyInner {
+    type Value = Inner<'de>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object with a term")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<Inner<'de>, A::Error> {
+        let mut inner = Inner::default();
+        while let Some((Field::Text(name), content)) = fields.next_entry()? {
+            let known = match name.as_ref() {
+                "term" => &mut inner.term,
+                "value" => &mut inner.value,
+                "configuration" => &mut inner.configuration,
+                "index" => &mut inner.index,
+                _ => {
+                    inner.others.push((name, content));
+                    continue;
+                }
+            };
+            if std::mem::replace(known, content) != Field::Absent {
+                return Err(Error::custom(format_args!("duplicate field `{name}`")));
+            }
+        }
+        Ok(inner)
+    }
+
+    /// Reads the short form `[term, value]`, as a derived reader would.
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Inner<'de>, A::Error> {
+        let mut inner = Inner::default();
+        for field in [&mut inner.term, &mut inner.value, &mut inner.configuration, &mut inner.index]
+        {
+            *field = items.next_element()?.unwrap_or_default();
+        }
+        Ok(inner)
     }
 }
 

@@ -21,14 +21,20 @@
 //!
 //! # Reading order
 //! 1. A `source` has lines of `json` with exact `integers`: the `header`, and then each `event`.
+//!    `ignored` watches the fields that the format does not have.
 //! 2. Each `server` turns its events into values of `step`. Its `logs` are nodes of one tree.
-//! 3. The `protocol` performs a step, or answers with a `refusal`.
+//! 3. The `protocol` performs a step, or answers with a `refusal`. It also knows the safe `designs`
+//!    that the proof does not cover. `applied` compares the indices that the servers apply.
 //! 4. `merge` orders the lines of all files, and writes the `report`, with `frames` for a viewer.
+//!    After a violation, it looks for `unsynced` writes that explain it, and for `harm`.
 //! 5. The `monitor` evaluates formulas of your own.
 
+mod applied;
 mod event;
 mod frames;
+mod harm;
 mod header;
+mod ignored;
 mod integers;
 mod json;
 mod logs;
@@ -42,8 +48,9 @@ mod source;
 mod step;
 #[cfg(test)]
 mod tests;
+mod unsynced;
 
 pub use merge::{Options, audit};
 pub use refusal::rules;
-pub use report::{Finding, Report, ServerSummary};
+pub use report::{Deviation, Finding, Harm, Report, ServerSummary};
 pub use source::{Source, Unreadable};

@@ -41,7 +41,7 @@ impl Entry {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Log(u32);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Node {
     entry: Entry,
     index: u32,
@@ -54,6 +54,7 @@ struct Node {
 }
 
 /// The tree.
+#[derive(Clone)]
 pub(crate) struct Logs {
     nodes: Vec<Node>,
     /// The children that are not the first of their parent.

@@ -3,22 +3,26 @@
 //! What a guard needs of other servers stays true. So each file advances as far as it can, and if
 //! all files wait, no other order would have passed. One file is the special case without a choice.
 
-use crate::event::{Base, Event, Line};
-use crate::frames::{Recent, label};
+mod after_violation;
+mod lane;
+mod verdict;
+
+use crate::event::{Event, Line};
+use crate::frames::Recent;
 use crate::header::{Header, ids, place_of};
-use crate::integers::exact;
+use crate::ignored::Ignored;
 use crate::logs::Log;
 use crate::monitor::{Monitor, must_be_readable};
-use crate::protocol::Protocol;
+use crate::protocol::{Departure, Protocol};
 use crate::refusal::{Broken, Refusal};
-use crate::report::{Finding, Report, ServerSummary};
+use crate::report::Report;
 use crate::server::{Server, Stored};
 use crate::source::{Source, Unreadable};
-use crate::step::Step;
-use quorate_cluster::cold_sort;
+use crate::step::Steps;
+use lane::{Current, End, Lane};
 use quorate_core::{Index, ServerId, Term};
 use quorate_specification::custom::Properties;
-use std::collections::{BTreeSet, VecDeque};
+use std::mem;
 
 /// The number of events between two reports of progress.
 const PROGRESS: u64 = 1 << 12;
@@ -50,11 +54,13 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
     }
     let mut lanes: Vec<Lane<'_>> = sources.into_iter().map(Lane::new).collect();
     let mut first: Option<(Header, String)> = None;
-    let mut unknown_fields = BTreeSet::new();
+    let mut ignored = Ignored::default();
     for lane in &mut lanes {
-        let mut header = lane.read(Header::parse)?;
+        let mut header = lane.read(|line| Header::parse(line, ignored.clone()))?;
         // Headers may differ in the fields that are ignored.
-        header.iter_mut().for_each(|header| unknown_fields.append(&mut header.unknown_fields));
+        if let Some(header) = &mut header {
+            ignored = mem::take(&mut header.ignored);
+        }
         match (header, &first) {
             (Some(header), None) => first = Some((header, lane.source.name.clone())),
             (Some(header), Some((known, name))) if header != *known => {
@@ -74,80 +80,15 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
         missing.extend(lanes.is_empty().then(|| "there is no file".to_owned()));
         return Ok(Report { missing, is_merged: lanes.len() > 1, ..Report::default() });
     };
-    Merge::new(Header { unknown_fields, ..header }, lanes, options).run()
+    Merge::new(Header { ignored, ..header }, lanes, options).run()
 }
 
-/// The reason why a file has no further lines.
-enum End {
-    Marked,
-    /// The file is cut short, or has a line that is not supported.
-    Early(String),
-}
-
-/// A line that has not passed yet.
-struct Current {
+/// A step outside the proved protocol, and its line.
+struct Met {
+    departure: Departure,
     server: ServerId,
-    label: &'static str,
-    is_restart: bool,
-    /// The event, until it is translated into steps.
-    event: Option<Event>,
-}
-
-/// A file, and the progress in it.
-struct Lane<'a> {
-    source: Source<'a>,
-    current: Option<Current>,
-    steps: VecDeque<Step>,
-    end: Option<End>,
-}
-
-impl<'a> Lane<'a> {
-    fn new(source: Source<'a>) -> Lane<'a> {
-        Lane { source, current: None, steps: VecDeque::new(), end: None }
-    }
-
-    /// Parses the next line, unless the file ends.
-    fn read<T>(
-        &mut self,
-        parse: impl FnOnce(&str) -> Result<T, Refusal>,
-    ) -> Result<Option<T>, Unreadable> {
-        if self.end.is_some() {
-            return Ok(None);
-        }
-        if !self.source.advance()? {
-            let why = format!(r#"{} ends without the mark {{"event":"end"}}"#, self.source.name);
-            self.end = Some(End::Early(why));
-            return Ok(None);
-        }
-        let parsed = parse(&exact(&self.source.text));
-        match parsed {
-            Ok(line) => Ok(Some(line)),
-            Err(refusal) => self.stop(refusal).map(|_| None),
-        }
-    }
-
-    /// Ends the file at its current line, unless that only breaks a rule.
-    fn stop(&mut self, refusal: Refusal) -> Result<Option<Broken>, Unreadable> {
-        let why = match refusal {
-            Refusal::Broken(broken) => return Ok(Some(broken)),
-            Refusal::Malformed(why) => return Err(self.source.malformed(&why)),
-            Refusal::Unsupported(why) => format!("{}: {why}", self.source.place()),
-            Refusal::Unfinished => {
-                let why = "an unfinished object; expected one whole JSON object in each line";
-                let (error, place) = (self.source.malformed(why), self.source.place());
-                if self.source.advance()? {
-                    return Err(error);
-                }
-                format!("{place}: the file ends within this line")
-            }
-        };
-        (self.end, self.current) = (Some(End::Early(why)), None);
-        Ok(None)
-    }
-
-    fn gap(&self) -> Option<String> {
-        if let Some(End::Early(why)) = &self.end { Some(why.clone()) } else { None }
-    }
+    lane: usize,
+    line: u64,
 }
 
 struct Merge<'a, 'b> {
@@ -160,6 +101,10 @@ struct Merge<'a, 'b> {
     homes: Vec<Option<usize>>,
     recent: Option<Recent>,
     monitor: Option<Monitor>,
+    /// The first departure of each design, and those that another file may yet excuse.
+    departures: Vec<Met>,
+    /// The designs that no other file can excuse any more.
+    certain: Vec<&'static str>,
     /// The number of events that have passed.
     passed: u64,
     report: Report,
@@ -186,6 +131,8 @@ impl<'a, 'b> Merge<'a, 'b> {
             homes,
             recent,
             monitor,
+            departures: Vec::new(),
+            certain: Vec::new(),
             passed: 0,
             report,
         }
@@ -196,16 +143,12 @@ impl<'a, 'b> Merge<'a, 'b> {
             let (before, mut waiting) = (self.progress(), Vec::new());
             for lane in 0..self.lanes.len() {
                 match self.advance(lane)? {
-                    Some(broken) if broken.is_final => {
-                        self.report.violation = self.explain(lane, broken, true);
-                        return Ok(self.finish());
-                    }
+                    Some(broken) if broken.is_final => return Ok(self.violated(lane, broken)),
                     broken => waiting.extend(broken.map(|broken| (lane, broken))),
                 }
             }
             if self.progress() == before {
-                self.judge(waiting)?;
-                return Ok(self.finish());
+                return self.judge(waiting);
             }
         }
     }
@@ -224,9 +167,7 @@ impl<'a, 'b> Merge<'a, 'b> {
                 self.report.applies += u64::from(matches!(event, Event::Apply(..)));
                 self.report.sends +=
                     u64::from(matches!(event, Event::SendVote { .. } | Event::SendAck { .. }));
-                let (label, is_restart) = (label(&event), matches!(event, Event::Restart(_)));
-                self.lanes[lane].current =
-                    Some(Current { server, label, is_restart, event: Some(event) });
+                self.lanes[lane].current = Some(Current::new(server, event));
             }
             if let Err(refusal) = self.perform(lane) {
                 return self.lanes[lane].stop(refusal);
@@ -284,26 +225,41 @@ impl<'a, 'b> Merge<'a, 'b> {
 
     /// Performs what remains of the current line of a file.
     fn perform(&mut self, lane: usize) -> Result<(), Refusal> {
-        let Lane { current: Some(current), steps, .. } = &mut self.lanes[lane] else {
+        let Lane { source, current: Some(current), steps, .. } = &mut self.lanes[lane] else {
             return Ok(());
         };
-        let mut snapshot = Log::default();
-        if let Some(Event::State(state) | Event::Restart(state)) = &current.event
-            && let Base::Snapshot(last) = state.base
-        {
-            snapshot = self.protocol.snapshot(current.server, last)?;
-        }
+        let Current { server, is_restart, .. } = *current;
+        let line = source.line;
+
+        let last = current.event.as_ref().and_then(Event::snapshot);
+        let snapshot = last.map(|last| self.protocol.snapshot(server, last)).transpose()?;
         if let Some(event) = current.event.take() {
-            let server = &mut self.servers[place_of(current.server)];
-            let taken = server.take(event, snapshot, &mut self.protocol.logs, steps);
-            taken.inspect_err(|_| steps.clear())?;
+            let snapshot = snapshot.unwrap_or_default();
+            let logs = &mut self.protocol.logs;
+            let taken = self.servers[place_of(server)].take(event, line, snapshot, logs, steps);
+            taken.inspect_err(|_| *steps = Steps::default())?;
         }
-        while let Some(step) = steps.front() {
-            self.protocol.perform(current.server, step)?;
-            steps.pop_front();
+
+        while let Some(step) = self.lanes[lane].steps.first() {
+            if let Some(departure) = self.protocol.perform(server, step)? {
+                self.note(Met { departure, server, lane, line });
+            }
+            self.lanes[lane].steps.pop();
         }
+
         let Some(monitor) = &mut self.monitor else { return Ok(()) };
-        monitor.check(&self.servers[place_of(current.server)], current.is_restart, &self.protocol)
+        monitor.check(&self.servers[place_of(server)], is_restart, &self.protocol)
+    }
+
+    fn note(&mut self, met: Met) {
+        let (design, _) = met.departure.design();
+        if self.certain.contains(&design) {
+            return;
+        }
+        if !(self.report.is_merged && met.departure.may_be_excused()) {
+            self.certain.push(design);
+        }
+        self.departures.push(met);
     }
 
     fn committed(&self) -> Index {
@@ -318,94 +274,5 @@ impl<'a, 'b> Merge<'a, 'b> {
             recent.push(source, label, &self.servers[place_of(*server)], self.committed());
         }
         self.recent = Some(recent);
-    }
-
-    /// Describes the rule that the current line of a file breaks.
-    fn explain(&mut self, lane: usize, mut broken: Broken, is_shown: bool) -> Option<Finding> {
-        if is_shown {
-            self.remember(lane);
-        }
-        let Lane { source, current, steps, .. } = &self.lanes[lane];
-        let server = current.as_ref()?.server;
-        if let Some(step) = steps.front() {
-            self.protocol.explains = true;
-            if let Err(Refusal::Broken(exact)) = self.protocol.perform(server, step) {
-                broken = exact;
-            }
-            broken.why = format!("{server} {}, but {}", step.describe(), broken.why);
-        }
-        Some(Finding {
-            is_formula: steps.is_empty() && self.options.properties.contains(&broken.rule),
-            rule: broken.rule,
-            why: self.header.with_names(&broken.why) + &broken.quoted,
-            server: self.header.name(server).to_owned(),
-            file: source.name.clone(),
-            line: source.line,
-        })
-    }
-
-    /// Gives the verdict when no file can advance. Lines that wait are a violation only if no
-    /// missing line could have let them pass.
-    fn judge(&mut self, mut waiting: Vec<(usize, Broken)>) -> Result<(), Unreadable> {
-        // The cause is most likely in the earliest term, whose followers wait for their leader.
-        cold_sort(&mut waiting, |(lane, _)| {
-            let Lane { current, steps, .. } = &self.lanes[*lane];
-            let term = current.as_ref().map(|line| self.servers[place_of(line.server)].memory.term);
-            (term, !matches!(steps.front(), Some(Step::Lead { .. } | Step::Commit { .. })))
-        });
-        let mut missing: Vec<String> = self.lanes.iter().filter_map(Lane::gap).collect();
-        let is_late = |(lane, _): &(usize, Broken)| {
-            let line = self.lanes[*lane].current.as_ref();
-            line.is_some_and(|line| self.servers[place_of(line.server)].may_begin_late())
-        };
-        if self.protocol.leaders == 0 && !waiting.is_empty() && waiting.iter().all(is_late) {
-            missing.push("the trace begins in the middle of a run, after an election".into());
-        }
-        let mut findings = Vec::new();
-        for (lane, broken) in &waiting {
-            findings.extend(self.explain(*lane, broken.clone(), findings.is_empty()));
-        }
-        // The rest of a file that waits can release no line, but it shows which servers it has.
-        for (lane, _) in waiting {
-            while self.next_event(lane)?.is_some() {}
-        }
-        let present = self.homes.iter().flatten().count();
-        if self.report.is_merged || (present == 1 && !findings.is_empty()) {
-            let voters = self.header.voters.iter().copied();
-            let absent = voters.filter(|voter| self.homes[place_of(*voter)].is_none());
-            missing.extend(
-                absent.map(|id| self.header.with_names(&format!("no file has a line of {id}"))),
-            );
-        }
-        if missing.is_empty() && !findings.is_empty() {
-            self.report.violation = Some(findings.remove(0));
-        } else if missing.is_empty() && self.protocol.leaders == 0 {
-            missing.push("no server becomes leader, so the trace shows next to nothing".into());
-        }
-        (self.report.missing, self.report.waiting) = (missing, findings);
-        Ok(())
-    }
-
-    fn finish(self) -> Report {
-        let logs = &self.protocol.logs;
-        let summary = |server: &Server| ServerSummary {
-            name: self.header.name(server.id).to_owned(),
-            events: server.events,
-            restarts: server.restarts,
-            term: server.memory.term.0,
-            last_index: logs.last_index(server.memory.log).0,
-        };
-        let found = self.report.violation.as_ref();
-        let frames = self.recent.as_ref().map(|recent| recent.frames(&self.header, logs, found));
-        Report {
-            is_direct: !self.protocol.is_proved(self.report.is_merged),
-            changes: self.header.changes,
-            leaders: self.protocol.leaders,
-            committed: self.committed().0,
-            servers: self.servers.iter().map(summary).collect(),
-            frames: frames.unwrap_or_default(),
-            unknown_fields: self.header.unknown_fields.iter().cloned().collect(),
-            ..self.report
-        }
     }
 }

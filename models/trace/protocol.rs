@@ -6,21 +6,29 @@
 //! calculate with them, so this [`Projection`] changes no verdict.
 
 mod changes;
+mod designs;
 
+pub(crate) use designs::Departure;
+
+use crate::applied::Fates;
+use crate::harm::Claims;
 use crate::header::{Changes, Header, ids, place_of};
 use crate::logs::{Entry, Log, Logs};
 use crate::refusal::{
     ACK_IS_DURABLE, Broken, ENTRIES_ARE_THE_LEADERS, Refusal, SNAPSHOT_IS_CHOSEN,
-    STATE_MACHINE_SAFETY, TRUNCATE_ON_CONFLICT, VOTE_IS_DURABLE,
+    STATE_MACHINE_SAFETY, VOTE_IS_DURABLE,
 };
 use crate::step::Step;
 use quorate_cluster::CollectMap;
 use quorate_core::{
     AbstractAction, Configuration, Index, LogPosition, Payload, ServerId, ServerSet, Term,
 };
-use quorate_specification::{Abstract, AbstractServer, Leadership};
+use quorate_specification::{Abstract, AbstractServer, GuardFailed, Leadership};
 use std::collections::BTreeMap;
 use std::iter;
+
+/// The verdict on a step. It may pass although it is no action of the proved protocol.
+pub(crate) type Verdict = Result<Option<Departure>, Refusal>;
 
 /// The entries that guards see.
 #[derive(Clone, Copy)]
@@ -66,13 +74,17 @@ struct Part {
     vote: Option<ServerId>,
     /// Its log at the start of its election.
     candidate: Option<Log>,
+    /// The same, even if the candidacy is only in memory.
+    standing: Option<Log>,
+    /// Whether it has stored the elected leader as its vote, although it could not vote for it.
+    has_leader_as_vote: bool,
     acked: Index,
     /// Its last log in this term.
     log: Log,
 }
 
 /// The facts of one term. They stay true, so the order of other servers' steps does not matter.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Facts {
     /// The parts of the servers, up to the last one that has entered the term.
     parts: Vec<Part>,
@@ -80,18 +92,18 @@ struct Facts {
 }
 
 /// The state of the abstract protocol.
+#[derive(Clone)]
 pub(crate) struct Protocol {
     pub(crate) logs: Logs,
     changes: Changes,
     /// The initial configuration.
     configuration: Configuration,
-    /// The commits that only the quorum of a later configuration in the log has justified.
-    early_commits: Vec<(Term, Index)>,
     /// The durable term and log of each server.
     servers: Vec<(Term, Log)>,
     terms: BTreeMap<Term, Facts>,
     /// The log that the leader of each term has committed. That of a later term is longer.
     chosen: BTreeMap<Term, Log>,
+    fates: Fates,
     /// The number of terms with a leader.
     pub(crate) leaders: u64,
     /// Whether guards see whole logs. That is slow, but their reasons then have the true indices.
@@ -104,9 +116,9 @@ impl Protocol {
         let log = logs.extend(Log::default(), &header.entries);
         let term = header.entries.last().map_or(Term::ZERO, |entry| entry.term);
         Protocol {
+            fates: Fates::new(logs.last_index(log)),
             logs,
             changes: header.changes,
-            early_commits: Vec::new(),
             configuration: header.configuration,
             servers: vec![(term, log); header.configuration.members().len()],
             terms: BTreeMap::new(),
@@ -144,36 +156,60 @@ impl Protocol {
         Err(Broken::so_far(SNAPSHOT_IS_CHOSEN, format!("{has}, but that index {fault}")))
     }
 
+    /// Returns what the servers have claimed in the steps so far.
+    pub(crate) fn claims(&self) -> Claims {
+        let leader = |(term, facts): (&Term, &Facts)| Some((*term, facts.leader?.0));
+        let leaders = self.terms.iter().filter_map(leader).collect_map();
+        Claims::new(leaders, self.chosen().1, self.fates.clone())
+    }
+
     /// Performs a step of a server.
-    pub(crate) fn perform(&mut self, server: ServerId, step: &Step) -> Result<(), Refusal> {
+    pub(crate) fn perform(&mut self, server: ServerId, step: &Step) -> Verdict {
         match *step {
-            Step::Store { term, vote } => self.store(server, term, vote),
-            Step::Lead { term, log, declared } => self.lead(server, term, log, declared),
-            Step::Replicate { term, log } => self.replicate(server, term, log),
+            Step::Store { term, vote } => return self.store(server, term, vote),
+            Step::Replicate { term, log } => return self.replicate(server, term, log),
             Step::Commit { term, log, index, declared } => {
-                self.commit(server, term, log, index, declared)
+                return self.commit(server, term, log, index, declared);
             }
-            Step::Learn { log, index } => self.is_chosen(server, log, index, self.chosen()),
-            Step::Apply { index, ref entry } => {
-                let (term, chosen) = self.chosen();
-                let log = match index <= self.logs.last_index(chosen) {
-                    true => self.logs.push(self.logs.prefix(chosen, index.previous()), entry),
-                    false => Log::default(),
-                };
-                if self.changes == Changes::OnApply && log != Log::default() {
-                    self.is_copied(log, chosen, index)
-                        .map_err(|broken| Broken { rule: STATE_MACHINE_SAFETY.into(), ..broken })?;
-                }
-                self.is_chosen(server, log, index, (term, chosen))
+            Step::Stand { term, log } => self.stand(server, term, log),
+            Step::Lead { term, log, declared } => self.lead(server, term, log, declared)?,
+            Step::Learn { log, index } | Step::Rewrite { log, index } => {
+                self.is_chosen(server, log, index, self.chosen())?;
             }
-            Step::SendVote { term, candidate } => {
-                if self.part(term, server).vote == Some(candidate) {
-                    return Ok(());
-                }
-                Err(Broken::finally(VOTE_IS_DURABLE, "it has synced no such vote".into()).into())
+            Step::Apply { index, ref entry, after } => {
+                self.apply(server, index, entry)?;
+                self.fates.note(server, after, index)?;
             }
-            Step::SendAck { term, index } => self.is_durable(server, term, index),
+            Step::SendVote { term, candidate } => self.has_voted(server, term, candidate)?,
+            Step::SendAck { term, index } => self.is_durable(server, term, index)?,
         }
+        Ok(None)
+    }
+
+    fn apply(&mut self, server: ServerId, index: Index, entry: &Entry) -> Result<(), Refusal> {
+        let (term, chosen) = self.chosen();
+        let log = match index <= self.logs.last_index(chosen) {
+            true => self.logs.push(self.logs.prefix(chosen, index.previous()), entry),
+            false => Log::default(),
+        };
+        if self.changes == Changes::OnApply && log != Log::default() {
+            self.is_copied(log, chosen, index)
+                .map_err(|broken| Broken { rule: STATE_MACHINE_SAFETY.into(), ..broken })?;
+        }
+        self.is_chosen(server, log, index, (term, chosen))
+    }
+
+    /// Checks that a server has a durable vote for a candidate.
+    fn has_voted(&self, server: ServerId, term: Term, candidate: ServerId) -> Result<(), Broken> {
+        let part = self.part(term, server);
+        if part.vote == Some(candidate) {
+            return Ok(());
+        }
+        let why = match part.has_leader_as_vote {
+            true => "it has only recorded the leader, for which it could not vote",
+            false => "it has synced no such vote",
+        };
+        Err(Broken::finally(VOTE_IS_DURABLE, why.into()))
     }
 
     fn projection(&self, a: Index, b: Index) -> Projection {
@@ -215,7 +251,7 @@ impl Protocol {
         self.terms.get(&term)?.leader
     }
 
-    fn leader_log(&self, term: Term) -> Log {
+    pub(crate) fn leader_log(&self, term: Term) -> Log {
         self.leader(term).map(|(_, log)| log).unwrap_or_default()
     }
 
@@ -224,37 +260,72 @@ impl Protocol {
         among.members().iter().filter(|id| test(self.part(term, *id))).collect()
     }
 
+    fn part_mut(&mut self, term: Term, server: ServerId) -> &mut Part {
+        let parts = &mut self.facts(term).parts;
+        parts.resize(parts.len().max(place_of(server) + 1), Part::default());
+        &mut parts[place_of(server)]
+    }
+
     /// Sets the durable term and log of a server, and returns its part in that term.
     fn enter(&mut self, server: ServerId, term: Term, log: Log) -> &mut Part {
         self.servers[place_of(server)] = (term, log);
-        let parts = &mut self.facts(term).parts;
-        parts.resize(parts.len().max(place_of(server) + 1), Part::default());
-        let part = &mut parts[place_of(server)];
+        let part = self.part_mut(term, server);
         part.log = log;
         part
     }
 
-    fn store(
-        &mut self,
-        server: ServerId,
-        term: Term,
-        vote: Option<ServerId>,
-    ) -> Result<(), Refusal> {
+    fn store(&mut self, server: ServerId, term: Term, vote: Option<ServerId>) -> Verdict {
+        let no_entries = self.projection(Index::ZERO, Index::ZERO);
+        let departure = match vote {
+            None => {
+                self.view(no_entries, server, term).bump_term(server, term)?;
+                self.may_erase_vote(server, term)?;
+                None
+            }
+            Some(vote) if vote == server => {
+                match self.view(no_entries, server, term).become_candidate(server, term) {
+                    Ok(()) => None,
+                    Err(failed) => self.split_vote(server, term, failed)?,
+                }
+            }
+            Some(candidate) => {
+                let theirs = self.part(term, candidate).candidate;
+                match self.grant_vote(server, term, candidate, theirs) {
+                    Ok(()) => None,
+                    Err(failed) => self.other_vote(server, term, candidate, failed)?,
+                }
+            }
+        };
+
         let (_, log) = self.servers[place_of(server)];
-        let theirs = vote.and_then(|vote| self.part(term, vote).candidate).unwrap_or_default();
-        let seen = self.projection(self.logs.last_index(log), self.logs.last_index(theirs));
-        let mut view = self.view(seen, server, term);
-        match vote {
-            None => view.bump_term(server, term)?,
-            Some(vote) if vote == server => view.become_candidate(server, term)?,
-            Some(candidate) => view.grant_vote(server, candidate, term)?,
-        }
         let part = self.enter(server, term, log);
-        part.vote = vote.or(part.vote);
+        if departure == Some(Departure::LeaderAsVote) {
+            part.has_leader_as_vote = true;
+        } else if vote.is_some() {
+            part.vote = vote;
+        }
         if vote == Some(server) {
             part.candidate = Some(log);
         }
-        Ok(())
+        Ok(departure)
+    }
+
+    /// Checks the guards of a vote for a candidate that stands with the log `theirs`.
+    fn grant_vote(
+        &self,
+        server: ServerId,
+        term: Term,
+        candidate: ServerId,
+        theirs: Option<Log>,
+    ) -> Result<(), GuardFailed> {
+        let (_, own) = self.servers[place_of(server)];
+        let [own_end, their_end] =
+            [own, theirs.unwrap_or_default()].map(|log| self.logs.last_index(log));
+        let seen = self.projection(own_end, their_end);
+
+        let mut view = self.view(seen, server, term);
+        view.candidates.extend(theirs.map(|log| ((term, candidate), seen.log(&self.logs, log))));
+        view.grant_vote(server, candidate, term)
     }
 
     /// Makes a server the leader of a term unless it is, and appends its new entries.
@@ -274,7 +345,13 @@ impl Protocol {
             let votes = self.those(term, founders, |part| part.vote == Some(server));
             let seen = self.projection(Index::ZERO, Index::ZERO);
             let mut view = Abstract { founders, ..self.view(seen, server, term) };
-            view.become_leader(server, term, votes).map_err(|failed| self.refusal(failed))?;
+            if let Err(mut failed) = view.become_leader(server, term, votes) {
+                // The trace shows a candidate, but the guard sees only the disk.
+                if failed.guard == "is_candidate" && self.part(term, server).standing.is_some() {
+                    failed.why = "its own vote is not durable".into();
+                }
+                return Err(self.refusal(failed));
+            }
             self.election_is_safe(term, elected)?;
             self.facts(term).leader = Some((server, elected));
             self.leaders += 1;
@@ -297,38 +374,22 @@ impl Protocol {
         Ok(())
     }
 
-    fn replicate(&mut self, server: ServerId, term: Term, log: Log) -> Result<(), Refusal> {
+    fn replicate(&mut self, server: ServerId, term: Term, log: Log) -> Verdict {
         let (_, old) = self.servers[place_of(server)];
         let (previous, last) = (self.logs.common(old, log), self.logs.last_index(log));
         if previous == last {
-            return Err(self.truncation(term, old, last.next()));
+            let departure = self.lone_truncation(term, old, last.next())?;
+            self.enter(server, term, log);
+            return Ok(departure);
         }
+
         let seen = self.projection(previous, last);
         let mut view = self.view(seen, server, term);
         view.replicate(server, term, seen.index(previous), seen.index(last))?;
         self.is_copied(log, self.leader_log(term), last)?;
         let part = self.enter(server, term, log);
         part.acked = last.max(part.acked);
-        Ok(())
-    }
-
-    /// Judges the removal of the entries from an index on, which no abstract action performs alone.
-    fn truncation(&self, term: Term, log: Log, first: Index) -> Refusal {
-        let removes = format!("it removes the entries from index {first} on");
-        match self.leader(term) {
-            None => {
-                let why = format!("{removes}, and term {term} has no leader");
-                Broken::so_far(TRUNCATE_ON_CONFLICT, why).into()
-            }
-            Some((_, led)) if self.logs.common(log, led) >= first => {
-                let why = format!("{removes}, although the leader has the same entry there");
-                Broken::finally(TRUNCATE_ON_CONFLICT, why).into()
-            }
-            Some(_) => Refusal::Unsupported(format!(
-                "the server removes conflicting entries from index {first} on, and appends none in \
-                 the same state; the proved protocol does both at once"
-            )),
-        }
+        Ok(None)
     }
 
     /// Checks that a log equals a leader's up to an index. Guards compare only terms.
@@ -360,28 +421,51 @@ impl Protocol {
         log: Log,
         index: Index,
         declared: Option<Configuration>,
-    ) -> Result<(), Refusal> {
+    ) -> Verdict {
         // A leader may also learn what an earlier leader has committed.
         let is_older = self.logs.at(log, index).is_some_and(|entry| entry.term < term);
         if is_older && self.is_chosen(server, log, index, self.chosen_until(term)).is_ok() {
-            return Ok(());
+            return Ok(None);
         }
+
         let committed = self.logs.prefix(self.leader_log(term), index);
-        let (seen, founders) = (self.projection(index, index), self.deciding(committed, declared)?);
+        let seen = self.projection(index, index);
+        let founders = self.deciding(committed, declared)?;
         let acknowledged = self.those(term, founders, |part| part.acked >= index);
         let mut view = Abstract { founders, ..self.view(seen, server, term) };
-        match view.commit(term, seen.index(index), acknowledged) {
+        let departure = match view.commit(term, seen.index(index), acknowledged) {
+            Ok(()) => None,
             Err(failed) if self.is_early_commit(&failed, term, index) => {
-                self.early_commits.push((term, index))
+                Some(Departure::EarlyCommit { term, index })
             }
-            verdict => verdict.map_err(|failed| self.refusal(failed))?,
-        }
+            Err(GuardFailed { guard: "entry_is_of_term", .. })
+                if is_older && self.is_stored_by_all(term, committed, founders) =>
+            {
+                Some(Departure::OlderCommit { term, index })
+            }
+            Err(failed) => return Err(self.refusal(failed)),
+        };
+
         self.commit_is_safe(term, committed)?;
+        self.choose(term, committed);
+        Ok(departure)
+    }
+
+    /// Records that the leader of a term has committed a log.
+    fn choose(&mut self, term: Term, committed: Log) {
+        let length = self.logs.last_index(committed);
         let chosen = self.chosen.entry(term).or_default();
-        if self.logs.last_index(*chosen) < index {
-            *chosen = committed;
+        if self.logs.last_index(*chosen) >= length {
+            return;
         }
-        Ok(())
+        *chosen = committed;
+
+        // A later leader that has committed only older entries may now add nothing.
+        while let Some((&later, &log)) = self.chosen.range(term..).nth(1)
+            && self.logs.last_index(log) <= length
+        {
+            self.chosen.remove(&later);
+        }
     }
 
     /// Checks the guards of `apply` for a log in memory, against the entries chosen in a term.

@@ -4,28 +4,35 @@ use quorate_specification::{GUARDS, GuardFailed};
 
 pub(crate) const DURABLE_WRITES_SURVIVE: &str = "DurableWritesSurvive";
 pub(crate) const VOTE_IS_DURABLE: &str = "VoteIsDurable";
+pub(crate) const VOTE_IS_KEPT: &str = "VoteIsKept";
 pub(crate) const ACK_IS_DURABLE: &str = "AckIsDurable";
 pub(crate) const ENTRIES_ARE_THE_LEADERS: &str = "EntriesAreTheLeaders";
 pub(crate) const TRUNCATE_ON_CONFLICT: &str = "TruncateOnConflict";
 pub(crate) const SNAPSHOT_IS_CHOSEN: &str = "SnapshotIsChosen";
 pub(crate) const APPLIED_IN_ORDER: &str = "AppliedInOrder";
+pub(crate) const NO_ENTRY_IS_SKIPPED: &str = "NoEntryIsSkipped";
 pub(crate) const DECLARED_QUORUM: &str = "DeclaredQuorum";
 pub(crate) const ELECTION_SAFETY: &str = "ElectionSafety";
 pub(crate) const LEADER_COMPLETENESS: &str = "LeaderCompleteness";
 pub(crate) const STATE_MACHINE_SAFETY: &str = "StateMachineSafety";
 
 /// The rules that tie events to abstract actions, which have no disks, messages or values.
-const LINKS: [(&str, &str); 7] = [
+const LINKS: [(&str, &str); 9] = [
     (DURABLE_WRITES_SURVIVE, "A restart finds every state that was synced, or a later one."),
     (VOTE_IS_DURABLE, "A server sends a vote only after it is durable."),
+    (VOTE_IS_KEPT, "A vote stays for its term, unless another server has won without it."),
     (ACK_IS_DURABLE, "A server acknowledges the leader's entries only after they are durable."),
     (ENTRIES_ARE_THE_LEADERS, "Each entry has the term and the value that its leader gave it."),
     (TRUNCATE_ON_CONFLICT, "A server removes entries only if they conflict with the leader's."),
     (SNAPSHOT_IS_CHOSEN, "A snapshot ends at a committed entry."),
     (APPLIED_IN_ORDER, "Between two restarts, a server applies increasing indices."),
+    (
+        NO_ENTRY_IS_SKIPPED,
+        "If one server applies an index, no other skips it, except behind a snapshot or a restart.",
+    ),
 ];
 
-/// The rules for membership changes that the proof does not cover.
+/// The rules for the designs and the membership changes that the proof does not cover.
 pub(crate) const DIRECT: [(&str, &str); 4] = [
     (
         DECLARED_QUORUM,
@@ -37,7 +44,7 @@ pub(crate) const DIRECT: [(&str, &str); 4] = [
 ];
 
 /// The guards that nothing which another server does later can make true.
-const FINAL_GUARDS: [&str; 10] = [
+const FINAL_GUARDS: [&str; 11] = [
     "bump_term.term_not_left",
     "become_candidate.term_not_seen",
     "grant_vote.term_not_left",
@@ -48,6 +55,7 @@ const FINAL_GUARDS: [&str; 10] = [
     "change_configuration.configuration_is_chosen",
     "change_configuration.configuration_is_near",
     "replicate.term_not_left",
+    "apply.holds_chosen_entry",
 ];
 
 /// Returns the name and the meaning of each rule: the guards, and then those about events.
@@ -96,10 +104,16 @@ impl From<Broken> for Refusal {
     }
 }
 
-impl From<GuardFailed> for Refusal {
-    fn from(GuardFailed { action, guard, why }: GuardFailed) -> Refusal {
+impl From<GuardFailed> for Broken {
+    fn from(GuardFailed { action, guard, why }: GuardFailed) -> Broken {
         let rule = [action, guard].join(".");
         let is_final = FINAL_GUARDS.contains(&rule.as_str());
-        Refusal::Broken(Broken { rule, why, quoted: String::new(), is_final })
+        Broken { rule, why, quoted: String::new(), is_final }
+    }
+}
+
+impl From<GuardFailed> for Refusal {
+    fn from(failed: GuardFailed) -> Refusal {
+        Refusal::Broken(failed.into())
     }
 }

@@ -10,16 +10,27 @@ use serde_json::Value;
 pub struct Report {
     /// The first violation.
     pub violation: Option<Finding>,
+    /// With a violation: the first harm in the trace, at the violation or after it.
+    pub harm: Option<Harm>,
+    /// With a violation: whether all lines were searched for harm, without finding any.
+    pub is_harmless: bool,
     /// The next line of each other file, if no order of the files lets it pass.
     pub waiting: Vec<Finding>,
     /// The reasons why a trace without a violation proves less than it should.
     pub missing: Vec<String>,
     /// The names of the fields inside a `configuration` that the check has ignored.
     pub unknown_fields: Vec<String>,
+    /// What the check has ignored or let pass, although it may hide a bug. These sentences include
+    /// `unknown_fields`.
+    pub warnings: Vec<String>,
     /// Whether there are several files, so that the check chose the order of their lines.
     pub is_merged: bool,
-    /// Whether the proof does not cover the membership changes, so that safety was checked directly.
+    /// Whether the proof does not cover the design or the membership changes, so that safety was
+    /// checked directly.
     pub is_direct: bool,
+    /// The first step of each safe design that is no action of the proved protocol.
+    pub deviations: Vec<Deviation>,
+    pub(crate) has_pending_writes: bool,
     pub(crate) changes: Changes,
     /// The number of terms with a leader.
     pub leaders: u64,
@@ -47,6 +58,34 @@ pub struct Finding {
     pub why: String,
     /// The name of the server.
     pub server: String,
+    /// The name of the file.
+    pub file: String,
+    /// The number of the line, from 1.
+    pub line: u64,
+    /// If that line is a `sync` or a `restart`: the line of the state that it makes durable.
+    pub state_line: Option<u64>,
+}
+
+/// A line that contradicts another one: two leaders in a term, or replicas that differ.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Harm {
+    /// What has happened.
+    pub what: String,
+    /// The name of the file.
+    pub file: String,
+    /// The number of the line, from 1.
+    pub line: u64,
+}
+
+/// The first step of a safe design that the proof does not cover.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Deviation {
+    /// The name of the design, such as `split-vote`.
+    pub design: &'static str,
+    /// What the server does.
+    pub what: String,
     /// The name of the file.
     pub file: String,
     /// The number of the line, from 1.
@@ -85,21 +124,21 @@ impl Report {
         rules().filter(|rule| match rule.0 {
             DECLARED_QUORUM => self.changes == Changes::OnApply,
             "become_leader.votes_are_a_quorum" => self.changes != Changes::OnApply,
-            "commit.acknowledgers_are_a_quorum" => !self.is_direct,
+            "commit.acknowledgers_are_a_quorum" => self.changes != Changes::OnApply,
             name if name.starts_with("change_configuration") => self.changes == Changes::OnAppend,
             _ => self.is_direct || !DIRECT.contains(rule),
         })
     }
 
-    /// Says how membership changes were checked, if the version of the trace has them.
+    /// Says how the trace was checked, unless that was by the guards alone, without membership changes.
     pub fn method(&self) -> Option<&'static str> {
         Some(match self.changes {
-            Changes::Never => return None,
-            Changes::OnAppend if self.is_direct => {
-                "Election safety, leader completeness and state machine safety, directly. A leader \
-                 commits an entry with the quorum of a later configuration, which Raft allows and \
-                 the proof does not cover. All other guards apply."
+            Changes::Never | Changes::OnAppend if self.is_direct => {
+                "Election safety, leader completeness and state machine safety, directly. The trace \
+                 has steps that are known to be safe, but that the proof does not cover. All other \
+                 steps pass its guards."
             }
+            Changes::Never => return None,
             Changes::OnAppend => {
                 "The guards of the proved protocol, with configurations that take effect when they \
                  are appended."
@@ -117,7 +156,7 @@ impl Report {
         let limits = [
             (true, "The check trusts the events, and covers this run only."),
             (true, "A disk that lies about a sync shows only at a restart."),
-            (true, "Reads, replies to clients and liveness are not checked."),
+            (true, "Reads, the results of commands and liveness are not checked."),
             (
                 self.changes == Changes::OnApply,
                 "A wrong configuration shows only if it does harm in this run.",
@@ -135,10 +174,10 @@ impl Report {
                 "Without apply events, the state machines are not checked.",
             ),
             (
-                self.violation.is_some(),
-                "A step outside the proved protocol need not have done harm, and a missing event \
-                 can look like one.",
+                self.violation.is_none() && self.has_pending_writes,
+                "A state that is never synced is checked only as far as a server relies on it.",
             ),
+            (self.violation.is_some(), "A missing event can look like a violation."),
         ];
         limits.into_iter().filter(|(applies, _)| *applies).map(|(_, limit)| limit).collect()
     }

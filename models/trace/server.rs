@@ -4,11 +4,12 @@
 //! they rest on what other servers have made durable.
 
 use crate::event::{Base, Event, Role, State};
-use crate::logs::{Log, Logs};
+use crate::logs::{Entry, Log, Logs};
 use crate::refusal::{APPLIED_IN_ORDER, Broken, DURABLE_WRITES_SURVIVE, Refusal};
-use crate::step::Step;
+use crate::step::{Step, Steps};
 use quorate_core::{Configuration, Index, ServerId, ServerSet, Term};
 use std::collections::VecDeque;
+use std::mem;
 
 const BEGINS_LATE: &str = "the trace of this server begins in the middle of a run";
 
@@ -24,6 +25,8 @@ pub(crate) struct Stored {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Write {
     seq: Option<u64>,
+    /// The line of its state.
+    pub(crate) line: u64,
     pub(crate) stored: Stored,
     /// Whether the server leads with this log, once the write is durable.
     begins_to_lead: bool,
@@ -39,9 +42,23 @@ pub(crate) struct Server {
     pub(crate) disk: Stored,
     /// The oldest write comes first.
     pub(crate) pending: VecDeque<Write>,
+    /// The line of its last restart, and the writes that were pending then.
+    pub(crate) lost: (u64, Vec<Write>),
     pub(crate) role: Role,
     pub(crate) commit: Index,
     pub(crate) applied: Index,
+    /// The last index of its last snapshot since its last start.
+    snapshot: Index,
+    /// The same for the snapshot from which it has started.
+    restored: Index,
+    /// Until its first `apply` after a restart: the last index that its state machine may have kept.
+    kept: Index,
+    /// The first line that lowers its commit index without a restart.
+    pub(crate) lowers_commit_at: Option<u64>,
+    /// The first line that applies an entry of the snapshot from which it has started.
+    pub(crate) applies_restored_at: Option<u64>,
+    /// The line of its last event.
+    line: u64,
     /// The number of the last state since the last start.
     seq: Option<u64>,
     has_state: bool,
@@ -59,9 +76,16 @@ impl Server {
             memory: initial,
             disk: initial,
             pending: VecDeque::new(),
+            lost: (0, Vec::new()),
             role: Role::Follower,
             commit: Index::ZERO,
             applied: Index::ZERO,
+            snapshot: Index::ZERO,
+            restored: Index::ZERO,
+            kept: Index::ZERO,
+            lowers_commit_at: None,
+            applies_restored_at: None,
+            line: 0,
             seq: None,
             has_state: false,
             begins_after_a_leader: false,
@@ -81,7 +105,8 @@ impl Server {
 
     /// Returns a copy with only the oldest pending writes.
     pub(crate) fn abridged(&self, writes: usize) -> Server {
-        Server { pending: self.pending.iter().take(writes).copied().collect(), ..*self }
+        let pending = self.pending.iter().take(writes).copied().collect();
+        Server { pending, lost: (0, Vec::new()), ..*self }
     }
 
     /// Returns whether the lines so far may follow a leader that the trace does not show.
@@ -89,15 +114,18 @@ impl Server {
         !self.has_state || self.begins_after_a_leader
     }
 
-    /// Takes an event, and appends its steps. `snapshot` is the log of its snapshot, if it has one.
+    /// Takes the event of a line, and appends its steps. `snapshot` is the log of its snapshot, if it
+    /// has one.
     pub(crate) fn take(
         &mut self,
         event: Event,
+        line: u64,
         snapshot: Log,
         logs: &mut Logs,
-        steps: &mut VecDeque<Step>,
+        steps: &mut Steps,
     ) -> Result<(), Refusal> {
         self.events += 1;
+        self.line = line;
         if let Event::State(state) | Event::Restart(state) = &event
             && let Some(declared) = &state.declared
         {
@@ -122,32 +150,60 @@ impl Server {
                     let has_committed = state.commit > logs.last_index(self.memory.log);
                     self.begins_after_a_leader = has_entries || has_committed;
                 }
+                self.snapshot = self.snapshot.max(logs.last_index(snapshot));
                 self.change(&state, stored, logs, steps)?;
             }
-            Event::Restart(state) => {
-                let found = self.stored(&state, snapshot, logs)?;
-                let recovered = self.recover(found, logs, steps);
-                self.pending.clear();
-                (self.memory, self.disk, self.seq) = (found, found, None);
-                (self.commit, self.applied) = (Index::ZERO, Index::ZERO);
-                self.restarts += 1;
-                self.change(&state, found, logs, steps)?;
-                recovered?;
-            }
+            Event::Restart(state) => self.restart(&state, snapshot, logs, steps)?,
             Event::Sync(seq) => self.sync(seq, steps)?,
-            Event::Apply(index, entry) => {
-                if index <= self.applied {
-                    let why = format!("{} applies index {index} after {}", self.id, self.applied);
-                    return Err(Broken::finally(APPLIED_IN_ORDER, why).into());
-                }
-                self.applied = index;
-                steps.push_back(Step::Apply { index, entry });
-            }
+            Event::Apply(index, entry) => self.apply(index, entry, steps)?,
             Event::SendVote { term, candidate } => {
-                steps.push_back(Step::SendVote { term, candidate });
+                steps.push(Step::SendVote { term, candidate });
             }
-            Event::SendAck { term, index } => steps.push_back(Step::SendAck { term, index }),
+            Event::SendAck { term, index } => steps.push(Step::SendAck { term, index }),
         }
+        Ok(())
+    }
+
+    fn restart(
+        &mut self,
+        state: &State,
+        snapshot: Log,
+        logs: &mut Logs,
+        steps: &mut Steps,
+    ) -> Result<(), Refusal> {
+        let found = self.stored(state, snapshot, logs)?;
+        let recovered = self.recover(found, logs, steps);
+
+        // A state machine that is durable continues wherever it was.
+        if self.has_state {
+            self.kept = self.kept.max(self.applied).max(logs.last_index(found.log));
+        }
+        self.snapshot = logs.last_index(snapshot);
+        self.restored = self.snapshot;
+        self.applied = Index::ZERO;
+        self.commit = Index::ZERO;
+
+        self.lost = (self.line, self.pending.drain(..).collect());
+        self.memory = found;
+        self.disk = found;
+        self.seq = None;
+        self.restarts += 1;
+        self.change(state, found, logs, steps)?;
+        recovered
+    }
+
+    fn apply(&mut self, index: Index, entry: Entry, steps: &mut Steps) -> Result<(), Broken> {
+        if index <= self.applied {
+            let why = format!("{} applies index {index} after {}", self.id, self.applied);
+            return Err(Broken::finally(APPLIED_IN_ORDER, why));
+        }
+        if index <= self.restored {
+            self.applies_restored_at.get_or_insert(self.line);
+        }
+
+        let had = self.applied.max(self.snapshot).max(mem::take(&mut self.kept));
+        steps.push(Step::Apply { index, entry, after: had.min(index.previous()) });
+        self.applied = index;
         Ok(())
     }
 
@@ -174,7 +230,7 @@ impl Server {
         state: &State,
         stored: Stored,
         logs: &Logs,
-        steps: &mut VecDeque<Step>,
+        steps: &mut Steps,
     ) -> Result<(), Refusal> {
         if let (Some(last), Some(seq)) = (self.seq, state.seq)
             && seq < last
@@ -187,26 +243,54 @@ impl Server {
         // An only voter needs no answer, so it leads in memory before its vote is durable.
         let begins_to_lead = leads && self.disk.term < term && self.is_only_voter(logs);
         if stored != self.memory {
-            self.pending.push_back(Write { seq: state.seq, stored, begins_to_lead });
+            let write = Write { seq: state.seq, line: self.line, stored, begins_to_lead };
+            self.pending.push_back(write);
         }
+        if self.begins_to_stand(state) {
+            steps.push(Step::Stand { term, log });
+        }
+
         let declared = self.declared;
         if leads && !begins_to_lead {
             // One input may commit a configuration, and only then append the next one.
             let changes = logs.last_change(log) > logs.last_index(self.memory.log);
             let has_led = self.role == Role::Leader && self.memory.term == term;
             if changes && has_led && index > self.commit && !self.may_change(logs) {
-                steps.push_back(Step::Commit { term, log, index, declared });
+                steps.push(Step::Commit { term, log, index, declared });
                 self.commit = index;
             }
-            steps.push_back(Step::Lead { term, log, declared });
+            steps.push(Step::Lead { term, log, declared });
         }
         if index > self.commit {
             let commit = Step::Commit { term, log, index, declared };
-            steps.push_back(if leads { commit } else { Step::Learn { log, index } });
+            steps.push(if leads { commit } else { Step::Learn { log, index } });
+        } else if self.changes_log_up_to(index, state, log, logs) {
+            steps.push(Step::Rewrite { log, index });
         }
+        if index < self.commit {
+            self.lowers_commit_at.get_or_insert(self.line);
+        }
+
         (self.memory, self.role, self.commit) = (stored, state.role, index);
         (self.seq, self.has_state) = (state.seq, true);
         Ok(())
+    }
+
+    /// Returns whether a state begins an election, with the new term or with the own vote.
+    fn begins_to_stand(&self, state: &State) -> bool {
+        let Stored { term, vote, .. } = self.memory;
+        let has_new_vote = state.term != term || state.vote != vote;
+        (state.role == Role::Candidate && state.term > term)
+            || (state.vote == Some(self.id) && has_new_vote)
+    }
+
+    /// Returns whether the log of a state differs from that in memory at or before an index.
+    fn changes_log_up_to(&self, index: Index, state: &State, log: Log, logs: &Logs) -> bool {
+        match state.base {
+            Base::Unchanged => false,
+            Base::Kept(keep) if keep >= index => false,
+            Base::Kept(_) | Base::Snapshot(_) => logs.common(self.memory.log, log) < index,
+        }
     }
 
     /// Returns whether the commit index covers the last configuration and an entry of this term.
@@ -216,7 +300,7 @@ impl Server {
             && logs.at(log, self.commit).is_some_and(|entry| entry.term == term)
     }
 
-    fn sync(&mut self, seq: Option<u64>, steps: &mut VecDeque<Step>) -> Result<(), Refusal> {
+    fn sync(&mut self, seq: Option<u64>, steps: &mut Steps) -> Result<(), Refusal> {
         while let Some(write) = self.pending.front().copied() {
             match (seq, write.seq) {
                 (Some(seq), None) => {
@@ -232,17 +316,17 @@ impl Server {
     }
 
     /// Makes a write durable.
-    fn store(&mut self, write: Write, steps: &mut VecDeque<Step>) {
+    fn store(&mut self, write: Write, steps: &mut Steps) {
         let Stored { term, vote, log } = write.stored;
         if (term, vote) != (self.disk.term, self.disk.vote) {
-            steps.push_back(Step::Store { term, vote });
+            steps.push_write(Step::Store { term, vote }, write.line);
         }
         if write.begins_to_lead {
             let declared = Configuration::new(ServerSet::only(self.id)).ok();
-            steps.push_back(Step::Lead { term, log, declared });
+            steps.push_write(Step::Lead { term, log, declared }, write.line);
         }
         if log != self.disk.log {
-            steps.push_back(Step::Replicate { term, log });
+            steps.push_write(Step::Replicate { term, log }, write.line);
         }
         self.disk = write.stored;
     }
@@ -250,13 +334,9 @@ impl Server {
     /// Makes those pending writes durable that a restart has found.
     ///
     /// A crash keeps some of the oldest writes, and the last of them may lack its last entries. The
-    /// term and the vote may come from a later write, and a new term may lack its vote.
-    fn recover(
-        &mut self,
-        found: Stored,
-        logs: &Logs,
-        steps: &mut VecDeque<Step>,
-    ) -> Result<(), Refusal> {
+    /// term and the vote may come from a later write, and a new term may lack its vote. A write that
+    /// replaces entries may have only removed the old ones.
+    fn recover(&mut self, found: Stored, logs: &Logs, steps: &mut Steps) -> Result<(), Refusal> {
         let pending = self.pending.iter().map(|write| write.stored);
         let states: Vec<Stored> = [self.disk].into_iter().chain(pending).collect();
         let has_vote = |state: &Stored| (state.term, state.vote) == (found.term, found.vote);
@@ -264,7 +344,11 @@ impl Server {
             let first = states.iter().position(|state| state.term == found.term)?;
             first.checked_sub(1).filter(|_| found.vote.is_none())
         };
+        // Some implementations count their terms from 1.
+        let is_first_start = !self.has_state && found.term > self.disk.term && found.vote.is_none();
         let newest = states.iter().rposition(has_vote).or_else(before_term);
+        let newest = newest.or(is_first_start.then_some(0));
+
         let adds_log = |at: &usize| match at.checked_sub(1) {
             None => found.log == states[0].log,
             Some(before) => {
@@ -272,9 +356,16 @@ impl Server {
                 found.log == states[*at].log || (holds(states[*at]) && !holds(states[before]))
             }
         };
-        let Some(kept) = newest.and_then(|newest| (0..=newest).rev().find(adds_log)) else {
+        let only_removes = |at: &usize| {
+            let [before, after] = [at - 1, *at].map(|at| states[at].log);
+            found.log == logs.prefix(after, logs.common(before, after))
+        };
+        let last_kept =
+            |newest| (0..=newest).rev().find(adds_log).or_else(|| (1..=newest).find(only_removes));
+        let Some(kept) = newest.and_then(last_kept) else {
             return Err(self.unexplained(found, &states, logs));
         };
+
         for at in 0..kept {
             let mut write = self.pending[at];
             if at + 1 == kept {
@@ -282,7 +373,8 @@ impl Server {
             }
             self.store(write, steps);
         }
-        self.store(Write { seq: None, stored: found, begins_to_lead: false }, steps);
+        let line = self.line;
+        self.store(Write { seq: None, line, stored: found, begins_to_lead: false }, steps);
         Ok(())
     }
 

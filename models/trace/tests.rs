@@ -1,6 +1,9 @@
 //! Checks small traces, each as one file and as one file for each server.
 
 mod changes;
+mod designs;
+mod differences;
+mod reasons;
 
 use crate::{Options, Report, Source, Unreadable, audit};
 use quorate_specification::custom::Properties;
@@ -69,6 +72,11 @@ fn event(short: &str) -> Value {
     event
 }
 
+/// Replaces the words `ELECTED` and `COMMITTED` by all events that lead there.
+fn expanded(script: &str) -> String {
+    script.replace("COMMITTED", &format!("ELECTED; {COMMITTED}")).replace("ELECTED", ELECTED)
+}
+
 fn file(header: &str, script: &str, server: Option<&str>) -> String {
     let events = script.split(';').map(event);
     let events = events.filter(|event| server.is_none_or(|server| event["server"] == server));
@@ -112,8 +120,7 @@ fn assert_verdict(script: &str, expected: &str) {
 
 #[track_caller]
 fn assert_verdict_with(header: &str, script: &str, expected: &str) {
-    let script = script.replace("COMMITTED", &format!("ELECTED; {COMMITTED}"));
-    let script = script.replace("ELECTED", ELECTED);
+    let script = expanded(script);
     let whole = file(header, &script, None);
     let servers = if header == HEADER { 'a'..='c' } else { 'a'..='l' };
     let split: Vec<String> =
@@ -147,7 +154,7 @@ fn wrong_elections_are_found() {
         ("ELECTED; c follower 2 - 0; c leader 2 c 0", "become_leader.is_candidate"),
         ("ELECTED; c candidate 1 c 0; c sync; c leader 1 c 0", "become_leader.votes_are_a_quorum"),
         (
-            "ELECTED; c candidate 1 c 0; c sync; b follower 1 - 0; b follower 1 c 0; b sync",
+            "ELECTED; c candidate 1 c 0; c sync; b follower 1 c 0; b sync",
             "grant_vote.vote_is_free: server b stores a vote for server c in term 1, but server b \
              voted for server a in term 1, not for server c",
         ),
@@ -205,7 +212,6 @@ fn conflicting_entries_are_replaced_in_one_state() {
         "ELECTED; c candidate 2 c 0; c sync; b follower 2 c 0; b sync; c leader 2 c 0 0 2z";
     assert_verdict(&format!("{second}; a follower 2 - 0 0 2z; a sync; a ack 2 1"), "holds");
     assert_verdict(&format!("{second}; a follower 2 - 0; a sync; a ack 2 1"), "AckIsDurable");
-    assert_verdict(&format!("{second}; a follower 2 - 0 0; a sync"), "and appends none");
 }
 
 #[test]

@@ -9,6 +9,9 @@ use std::fs;
 const PAGE: Page = Page(include_str!("../../src/guide/reference_traces.md"));
 const REPORTS: Page = Page(include_str!("../../src/guide/reference_reports.md"));
 
+const VOTE: &str = r#"{"server":"b","event":"send","type":"vote","term":1,"to":"a"}"#;
+const SYNC: &str = r#"{"server":"a","event":"sync"}"#;
+
 /// Returns the lines of the example that pass a test of their number and text.
 fn example(is_kept: impl Fn(usize, &str) -> bool) -> String {
     let lines = (1..).zip(PAGE.blocks("json")[0].split_inclusive('\n'));
@@ -37,6 +40,7 @@ fn the_example_holds_and_fails_as_shown() {
     write("run.ndjson", example(|number, _| number != 10).as_bytes());
     let report = output(&directory, "audit --trace run.ndjson --html run.html", 1);
     assert!(report.starts_with(PAGE.blocks("text")[0]), "{report}");
+    assert!(report.contains("  harm       none is visible in this run"), "{report}");
     let page = fs::read_to_string(directory.join("run.html")).expect("a page");
     assert!(page.contains(r#""violated":[["AckIsDurable","server b acknowledges index 1"#));
 
@@ -54,6 +58,10 @@ fn the_example_holds_and_fails_as_shown() {
     );
     assert_eq!(refused.status.code(), Some(65));
     output(&directory, "audit --trace absent.ndjson", 66);
+
+    let error = quorate(&directory, "audit run.ndjson").stderr;
+    let error = String::from_utf8_lossy(&error);
+    assert!(error.ends_with("try quorate audit --trace run.ndjson\n"), "{error}");
 }
 
 #[test]
@@ -80,8 +88,21 @@ fn reports_have_their_fields() {
         "vacuous.tla",
         r"Mine == \A i \in Server : currentTerm[i] > 1 => state[i] = Leader".into(),
     );
-    let samples =
-        [report("early", 1), report("a b", 2), report("whole --invariant vacuous.tla", 0)];
+    // Server b votes before the candidate has synced, and then stores another entry than the leader.
+    let overlapping = example(|number, _| number != 3).replace(VOTE, &format!("{VOTE}\n{SYNC}"));
+    let copy = r#""follower","commit":0,"keep":0,"entries":[{"term":1,"value":"x=1"#;
+    write("other", overlapping.replace(copy, &copy.replace("x=1", "x=2")));
+    write("harm", example(|_, _| true).replace(r#""entry":{"term":1"#, r#""entry":{"term":2"#));
+    let samples = [
+        report("early", 1),
+        report("a b", 2),
+        report("whole --invariant vacuous.tla", 0),
+        report("other", 1),
+        report("harm", 1),
+    ];
+    assert_eq!(samples[3]["deviations"][0]["line"], 4);
+    assert_eq!(samples[3]["violation"]["state_line"], 9);
+    assert_eq!(samples[4]["harm"]["line"], 13);
     assert_eq!(
         (&samples[1]["waiting"][0]["file"], &samples[1]["waiting"][0]["line"]),
         (&"a".into(), &6.into())

@@ -67,7 +67,7 @@ impl Protocol {
     }
 
     /// Returns whether a quorum of the last configuration in a log has acknowledged an index.
-    fn is_acknowledged(&self, term: Term, index: Index, log: Log) -> bool {
+    pub(super) fn is_acknowledged(&self, term: Term, index: Index, log: Log) -> bool {
         self.configuration_of(log).has_majority(|voter| self.part(term, voter).acked >= index)
     }
 
@@ -77,16 +77,6 @@ impl Protocol {
         self.changes == Changes::OnAppend
             && lacks_quorum(failed)
             && self.is_acknowledged(term, index, self.leader_log(term))
-    }
-
-    /// Returns whether the proof covers the steps so far. With several files, the acknowledgements
-    /// that an early commit lacked may only have been read after it.
-    pub(crate) fn is_proved(&self, is_merged: bool) -> bool {
-        let is_justified = |&(term, index): &(Term, Index)| {
-            is_merged
-                && self.is_acknowledged(term, index, self.logs.prefix(self.leader_log(term), index))
-        };
-        self.changes != Changes::OnApply && self.early_commits.iter().all(is_justified)
     }
 
     /// Checks that a new leader is the first of its term, and has what earlier terms have committed.
@@ -116,7 +106,7 @@ impl Protocol {
                 return Err(Broken::finally(LEADER_COMPLETENESS, why));
             }
             // All further leaders have what this one has committed.
-            if self.chosen.contains_key(later) {
+            if self.chosen.get(later).is_some_and(|log| self.logs.is_prefix(committed, *log)) {
                 break;
             }
         }

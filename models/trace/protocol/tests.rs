@@ -1,9 +1,9 @@
 //! Compares the protocol with one `Abstract` that keeps all facts and whole logs.
 
-use super::{Projection, Protocol};
+use super::{Projection, Protocol, Verdict};
 use crate::header::{Changes, Header, ids, place_of};
 use crate::logs::Entry;
-use crate::refusal::Refusal;
+use crate::refusal::{DIRECT, Refusal};
 use crate::step::Step;
 use fastrand::Rng;
 use quorate_core::{Configuration, Index, Payload, ServerId, ServerSet, Term};
@@ -29,7 +29,11 @@ fn attempt(
         |test: &dyn Fn(ServerId) -> bool| ids(3).filter(|id| test(*id)).collect::<ServerSet>();
     let declared = None;
     Some(match random.u8(..32) {
-        0 => (Step::Store { term, vote: None }, whole.bump_term(server, term)),
+        0 => {
+            // The abstract protocol cannot erase a vote.
+            protocol.may_erase_vote(server, term).ok()?;
+            (Step::Store { term, vote: None }, whole.bump_term(server, term))
+        }
         1 => {
             let term = Term(term.0 + 1);
             (Step::Store { term, vote: Some(server) }, whole.become_candidate(server, term))
@@ -70,17 +74,23 @@ fn attempt(
             (leads && !(is_older && is_repeated)).then_some(())?;
             let acknowledged = those(&|id| whole.acked_index(term, id) >= index);
             let verdict = whole.commit(term, index, acknowledged);
-            let is_early =
-                verdict.as_ref().is_err_and(|failed| protocol.is_early_commit(failed, term, index));
-            (!is_early).then_some((Step::Commit { term, log: led, index, declared }, verdict))?
+            (Step::Commit { term, log: led, index, declared }, verdict)
         }
     })
+}
+
+/// Returns the broken rule and its reason, or the whole verdict.
+fn reason(verdict: &Verdict) -> (String, String) {
+    match verdict {
+        Err(Refusal::Broken(broken)) => (broken.rule.clone(), broken.why.clone()),
+        other => (format!("{other:?}"), String::new()),
+    }
 }
 
 #[test]
 fn projections_change_no_verdict_and_no_state() {
     let header = r#"{"format":"raft-trace","version":1,"voters":[1,2,3]}"#;
-    let mut header = Header::parse(header).expect("a header");
+    let mut header = Header::parse(header, Default::default()).expect("a header");
     let mut verdicts = BTreeSet::new();
     for seed in 0..160 {
         header.changes = if seed < 60 { Changes::Never } else { Changes::OnAppend };
@@ -92,18 +102,25 @@ fn projections_change_no_verdict_and_no_state() {
             else {
                 continue;
             };
-            let rule = |verdict: &Result<(), Refusal>| match verdict {
-                Err(Refusal::Broken(broken)) => broken.rule.clone(),
-                other => format!("{other:?}"),
-            };
-            let expected = expected.map_err(Refusal::from);
-            assert_eq!(rule(&protocol.perform(server, &step)), rule(&expected), "{seed}: {step:?}");
+            let expected = expected.map(|()| None).map_err(Refusal::from);
+            let before = protocol.clone();
+            let found = protocol.perform(server, &step);
+            if let Ok(Some(departure)) = found {
+                assert!(expected.is_err(), "{seed}: {step:?} is an action");
+                verdicts.insert(departure.design().0.to_owned());
+                protocol = before;
+                continue;
+            }
+
+            assert_eq!(reason(&found).0, reason(&expected).0, "{seed}: {step:?}");
             if expected.is_err() {
                 protocol.explains = true;
-                assert_eq!(protocol.perform(server, &step), expected, "{seed}: {step:?}");
+                let exact = protocol.perform(server, &step);
+                assert_eq!(reason(&exact), reason(&expected), "{seed}: {step:?}");
                 protocol.explains = false;
             }
-            verdicts.insert(rule(&expected));
+            verdicts.insert(reason(&expected).0);
+
             let view = protocol.view(Projection::Whole, server, Term::ZERO);
             assert_eq!(view.nodes[&server], whole.nodes[&server], "{seed}: {step:?}");
             let committed = protocol.logs.last_index(protocol.chosen().1);
@@ -112,5 +129,65 @@ fn projections_change_no_verdict_and_no_state() {
         }
         assert_eq!(whole.check_safety(), Ok(()));
     }
-    assert_eq!(verdicts.len(), 14, "{verdicts:?}");
+    assert_eq!(verdicts.len(), 17, "{verdicts:?}");
+}
+
+/// Returns a random step, which may belong to any design.
+fn any_step(protocol: &mut Protocol, server: ServerId, random: &mut Rng) -> Step {
+    let (term, own) = protocol.servers[place_of(server)];
+    let newest = protocol.terms.keys().next_back().copied().unwrap_or_default();
+    let next = Term(term.0 + 1);
+    let later = Term(random.u64(term.0..=newest.0.max(term.0)));
+    let prefix = |protocol: &Protocol, log, random: &mut Rng| {
+        protocol.logs.prefix(log, Index(random.u64(..=protocol.logs.last_index(log).0 + 1)))
+    };
+    let led = protocol.leader_log(term);
+    let leads = protocol.leader(term).is_some_and(|(leader, _)| leader == server);
+    let declared = None;
+    match random.u8(..24) {
+        0 => Step::Store { term: next, vote: None },
+        1 => Step::Stand { term: next, log: own },
+        2 => Step::Store { term: next, vote: Some(server) },
+        3..9 => Step::Store { term: later, vote: ids(3).nth(random.usize(..4)) },
+        9 if leads => {
+            Step::Lead { term, log: protocol.logs.push(led, &Entry::new(term, "")), declared }
+        }
+        9..12 => {
+            let log = protocol.part(term, server).candidate.unwrap_or_default();
+            Step::Lead { term, log, declared }
+        }
+        12..14 => Step::Replicate { term, log: prefix(protocol, own, random) },
+        14..20 => Step::Replicate { term, log: prefix(protocol, led, random) },
+        _ if leads => {
+            let index = protocol.logs.last_index(prefix(protocol, led, random)).max(Index(1));
+            Step::Commit { term, log: led, index, declared }
+        }
+        _ => Step::Store { term: later, vote: None },
+    }
+}
+
+/// The direct checks are the last defence, so no mixture of accepted steps may ever need them.
+#[test]
+fn no_mixture_of_the_designs_is_unsafe() {
+    let header = r#"{"format":"raft-trace","version":1,"voters":[1,2,3]}"#;
+    let header = Header::parse(header, Default::default()).expect("a header");
+    let mut designs = BTreeSet::new();
+    for seed in 0..200 {
+        let mut protocol = Protocol::new(&header);
+        let mut random = Rng::with_seed(seed);
+        for _ in 0..600 {
+            let server = ids(3).nth(random.usize(..3)).expect("a server");
+            let step = any_step(&mut protocol, server, &mut random);
+            let (_, own) = protocol.servers[place_of(server)];
+            if matches!(step, Step::Replicate { log, .. } if log == own) {
+                continue;
+            }
+
+            let verdict = protocol.perform(server, &step);
+            let (rule, why) = reason(&verdict);
+            assert!(DIRECT.iter().all(|(name, _)| *name != rule), "{seed}: {step:?}: {why}");
+            designs.extend(verdict.ok().flatten().map(|departure| departure.design().0));
+        }
+    }
+    assert_eq!(designs.len(), 5, "{designs:?}");
 }

@@ -3,7 +3,7 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print};
-use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
+use crate::cli::shell::text::{count, grouped, labelled, seconds, shell_word, wrapped};
 use crate::cli::shell::values::{self, Format};
 use crate::cli::verify::audit_trace;
 use crate::cli::verify::export::Export;
@@ -54,7 +54,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     line.end();
     let report = result.map_err(|error| {
         let exit = if error.is_missing { Exit::NoInput } else { Exit::BadData };
-        Failure::new(exit, format_args!("{error}; try {QUORATE} help audit"))
+        Failure::new(exit, format_args!("{error}; {}", remedy(directories)))
     })?;
     let elapsed = begun.elapsed();
     if let Some(RecordedViolation { violation, server, input, .. }) = &report.finding {
@@ -67,6 +67,15 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     }
     arguments.export.audit(directories, &report)?;
     Ok(verdict(&report, custom).1)
+}
+
+/// Returns the remedy for arguments that are no recordings. A file is most likely a trace.
+fn remedy(arguments: &[PathBuf]) -> String {
+    if !arguments.iter().all(|path| path.exists() && !path.is_dir()) {
+        return format!("try {QUORATE} help audit");
+    }
+    let files = Vec::from_iter(arguments.iter().map(|file| shell_word(&file.to_string_lossy())));
+    format!("for a trace of another Raft, try {QUORATE} audit --trace {}", files.join(" "))
 }
 
 /// Returns the total size of the files in a directory.

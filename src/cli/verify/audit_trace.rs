@@ -10,7 +10,9 @@ use crate::cli::shell::values::Format;
 use crate::cli::verify::invariants;
 use quorate_explorer::foreign_with;
 use quorate_specification::custom::Properties;
-use quorate_trace::{Finding, Options, Report, ServerSummary, Source, Unreadable, audit, rules};
+use quorate_trace::{
+    Deviation, Finding, Harm, Options, Report, ServerSummary, Source, Unreadable, audit, rules,
+};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -43,11 +45,8 @@ pub(crate) fn run(
         false => Failure::new(Exit::BadData, format_args!("{message}; see {FORMAT}")),
     })?;
     let elapsed = begun.elapsed();
-    for field in &report.unknown_fields {
-        note(&format!(
-            "warning: configuration: the field {field:?} is ignored; expected voters, outgoing or \
-             learners"
-        ));
+    for warning in &report.warnings {
+        note(&format!("warning: {}", escape::line(warning)));
     }
     // A trace without a header has nothing to show.
     let html = html.filter(|_| !report.frames.is_empty());
@@ -79,8 +78,24 @@ fn rate(events: u64, elapsed: Duration) -> String {
     format!("{}, {rate} a second", counted(events, "event"))
 }
 
+fn line_of(file: &str, line: u64) -> String {
+    format!("{}:{line}", shown(Path::new(file)))
+}
+
 fn place(finding: &Finding) -> String {
-    format!("{}:{}", shown(Path::new(&finding.file)), finding.line)
+    line_of(&finding.file, finding.line)
+}
+
+/// Says whether a trace with a violation shows harm.
+fn harm(report: &Report) -> String {
+    match &report.harm {
+        Some(Harm { what, file, line, .. }) => format!("visible in {}: {what}", line_of(file, *line)),
+        None if report.is_harmless => {
+            "none is visible in this run; only a rule is broken, which another run can turn into harm"
+                .into()
+        }
+        None => "none is visible, as far as the trace can be followed; only a rule is broken".into(),
+    }
 }
 
 /// Returns the verdict in one sentence, and its colour.
@@ -119,10 +134,12 @@ fn text(report: &Report, custom: &Properties, html: Option<&Path>, elapsed: Dura
     let mut line =
         |label: &str, text: &str| out.push_str(&labelled(label, 10, &escape::line(text)));
     if let Some(found) = &report.violation {
-        line("at", &place(found));
+        let state = found.state_line.map(|line| format!(", which stores the state of line {line}"));
+        line("at", &(place(found) + &state.unwrap_or_default()));
         rules()
             .filter(|(name, _)| *name == found.rule && own.is_none())
             .for_each(|(_, rule)| line("rule", rule));
+        line("harm", &harm(report));
     }
     report.missing.iter().for_each(|missing| line("because", missing));
     for waiting in &report.waiting {
@@ -136,6 +153,9 @@ fn text(report: &Report, custom: &Properties, html: Option<&Path>, elapsed: Dura
     let (leaders, committed) = (counted(report.leaders, "leader"), grouped(report.committed));
     line("reached", &format!("{leaders}, commit index {committed}"));
     report.method().into_iter().for_each(|method| line("checked", method));
+    for Deviation { what, file, line: number, .. } in &report.deviations {
+        line("direct", &format!("from {}, where {what}", line_of(file, *number)));
+    }
     line("limits", &report.limits().join(" "));
     html.into_iter().for_each(|file| line("page", &shown(file)));
     line("took", &format!("{}, {}", seconds(elapsed), rate(report.events(), elapsed)));
@@ -151,6 +171,7 @@ fn page(report: &Report, custom: &Properties) -> String {
     let events = counted(report.frames.len() as u64 - 1, "event");
     let order = if report.is_merged { ", in an order that the check has chosen" } else { "" };
     let mut about = vec![title, format!("The page shows the last {events}{order}.")];
+    about.extend(report.violation.iter().map(|_| format!("Harm: {}.", harm(report))));
     about.extend(report.missing.iter().map(|missing| format!("Incomplete, because {missing}.")));
     about.extend(report.method().map(|method| format!("Checked: {method}")));
     about.push(report.limits().join(" "));
@@ -169,11 +190,27 @@ fn as_json(report: &Report, custom: &Properties, elapsed: Duration) -> Value {
                 "last_index": last_index,
             })
         };
-    let finding = |Finding { rule, why, server, file, line, .. }: &Finding| json!({ "property": rule, "why": why, "server": server, "file": file, "line": line });
+    let finding = |Finding { rule, why, server, file, line, state_line, .. }: &Finding| {
+        json!({
+            "property": rule,
+            "why": why,
+            "server": server,
+            "file": file,
+            "line": line,
+            "state_line": state_line,
+        })
+    };
+    let deviation = |Deviation { design, what, file, line, .. }: &Deviation| json!({ "design": design, "what": what, "file": file, "line": line });
+    let harm =
+        |Harm { what, file, line, .. }: &Harm| json!({ "what": what, "file": file, "line": line });
+
     json!({
         "verdict": verdict(report, custom).0,
         "seconds": elapsed.as_secs_f64(),
         "method": if report.is_direct { "direct" } else { "guards" },
+        "deviations": report.deviations.iter().map(deviation).collect::<Vec<Value>>(),
+        "warnings": report.warnings,
+        "harm": report.harm.as_ref().map(harm),
         "merged": report.is_merged,
         "leaders": report.leaders,
         "committed": report.committed,

@@ -1,0 +1,94 @@
+//! Checks that no visible difference between replicas passes in silence.
+
+use super::{HEADER, assert_verdict, check, expanded, file, verdict};
+
+/// Both store and commit three entries.
+const THREE: &str = "ELECTED; a leader 1 a 0 2 1z; a sync; b follower 1 a 0 0 1x 1y 1z; b sync; \
+                     a leader 1 a 3; b follower 1 a 3";
+
+#[test]
+fn no_server_skips_what_another_applies() {
+    let all = format!("{THREE}; a apply 1 1x; a apply 2 1y; a apply 3 1z");
+    for (script, expected) in [
+        (format!("{all}; b apply 1 1x; b apply 3 1z"), "NoEntryIsSkipped"),
+        (format!("{all}; b apply 2 1y"), "NoEntryIsSkipped"),
+        (format!("{THREE}; b apply 1 1x; b apply 3 1z; a apply 1 1x; a apply 2 1y"), "NoEntryIsSk"),
+        (format!("{THREE}; a apply 2 1y; b apply 2 1y; b apply 3 1z"), "holds"),
+        (format!("{THREE}; a apply 2 1y; b apply 3 1z"), "NoEntryIsSkipped"),
+        (format!("{all}; c follower 1 - 3 2@1 1z; c apply 3 1z"), "holds"),
+        (format!("{all}; c follower 1 - 3 1@1 1y 1z; c apply 3 1z"), "NoEntryIsSkipped"),
+        (format!("{all}; b restart 1 a 3 0 1x 1y 1z; b apply 3 1z"), "holds"),
+        (format!("{all}; b restart 1 a 3 0 1x 1y 1z; b apply 1 1x; b apply 3 1z"), "NoEntryIsSk"),
+        (format!("{all}; c restart 0 - 0 0; c follower 1 - 3 0 1x 1y 1z; c apply 2 1y"), "NoEntry"),
+    ] {
+        assert_verdict(&script, expected);
+    }
+}
+
+#[test]
+fn a_vote_stays_unless_another_server_has_won_without_it() {
+    assert_verdict("ELECTED; b follower 1 - 0; b sync", "VoteIsKept");
+    assert_verdict("ELECTED; a follower 1 - 0; a sync", "VoteIsKept");
+    assert_verdict("c candidate 1 c 0; c sync; ELECTED; c follower 1 - 0; c sync", "holds");
+    assert_verdict("ELECTED; c candidate 2 c 0; c sync; c follower 2 - 0; c sync", "VoteIsKept");
+}
+
+#[test]
+fn committed_entries_stay_also_in_memory() {
+    assert_verdict("COMMITTED; b follower 1 a 2 1 1z", "changes its log up to its commit index 2");
+    assert_verdict("COMMITTED; b follower 1 a 2 0 1x 1y", "holds");
+}
+
+/// Returns the verdict and the warnings, after replacements in a run in which b copies `1q`.
+fn with(replacements: &[(&str, &str)]) -> (String, String) {
+    let script = expanded("ELECTED; b follower 1 a 0 0 1x 1q; b sync");
+    let replace = |text: String, (old, new): &(&str, &str)| text.replace(old, new);
+    let text = replacements.iter().fold(file(HEADER, &script, None), replace);
+    (verdict(&[&text]), check(&[text]).expect("a trace").warnings.join("\n"))
+}
+
+#[test]
+fn ignored_fields_of_entries_are_compared() {
+    let same = (r#""q""#, r#""y""#);
+    assert_eq!(with(&[same]), ("holds".into(), String::new()));
+
+    let (verdict, warnings) = with(&[("value", "cmd")]);
+    assert!(verdict.starts_with("incomplete: the copies of the entry at index 2"), "{verdict}");
+    assert!(warnings.contains(r#""cmd" is ignored, and there is no value"#), "{warnings}");
+
+    let [own, copy] = [r#""value":"y""#, r#""value":"q""#];
+    for (replacements, expected) in [
+        (vec![same, ("value", "cmd")], r#""cmd" is ignored, and there is no value"#),
+        (
+            vec![(own, r#""value":"v","key":1"#), (copy, r#""value":"v","key":2"#)],
+            r#""key" is ignored, but its copies differ at index 2"#,
+        ),
+        (vec![(copy, r#""value":"y","index":1"#)], "its index 1 is ignored, and its place is 2"),
+        (vec![(own, r#""value":1"#), (copy, r#""value":"1""#)], "compared as text"),
+        (vec![same, (own, r#""configuration":{"voters":["a"]}"#)], r#""configuration" is ignored"#),
+        (vec![same, (r#""role""#, r#""configuration":{},"role""#)], "ignored in version 1"),
+    ] {
+        let (verdict, warnings) = with(&replacements);
+        assert!(verdict == "holds" && warnings.contains(expected), "{verdict}: {warnings}");
+    }
+    let agreeing = with(&[same, (own, r#""value":"y","index":2,"type":"normal""#)]);
+    assert_eq!(agreeing, ("holds".into(), String::new()));
+}
+
+#[test]
+fn steps_that_pass_but_may_hide_a_bug_get_a_warning() {
+    for (script, expected) in [
+        ("COMMITTED; b follower 1 a 1", "f1:17: the commit index falls"),
+        ("COMMITTED; b restart 1 a 2 2@1; b apply 2 1y", "f1:18: the snapshot of the last restart"),
+    ] {
+        let report = check(&[file(HEADER, &expanded(script), None)]).expect("a trace");
+        assert!(report.holds() && report.warnings[0].starts_with(expected), "{report:?}");
+    }
+
+    let snapshots = expanded("COMMITTED; b follower 1 a 2 2@1; c follower 1 - 2 2@1");
+    let text = file(HEADER, &snapshots, None);
+    let text =
+        text.replace(r#""snapshot":{"#, r#""snapshot":{"hash":1,"#).replacen("h\":1", "h\":2", 1);
+    let warnings = check(&[text]).expect("a trace").warnings;
+    assert!(warnings[0].starts_with(r#"snapshot: the field "hash""#), "{warnings:?}");
+}
