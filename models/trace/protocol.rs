@@ -76,10 +76,18 @@ struct Part {
     candidate: Option<Log>,
     /// The same, even if the candidacy is only in memory.
     standing: Option<Log>,
-    /// Whether it has stored the elected leader as its vote, although it could not vote for it.
-    has_leader_as_vote: bool,
+    /// Its log when it has stored the elected leader as its vote, although it could not vote for it.
+    recorded_leader_with: Option<Log>,
     acked: Index,
     /// Its last log in this term.
+    log: Log,
+}
+
+/// A server with its durable term and log at the time of a vote.
+#[derive(Clone, Copy)]
+struct Voter {
+    id: ServerId,
+    term: Term,
     log: Log,
 }
 
@@ -205,11 +213,15 @@ impl Protocol {
         if part.vote == Some(candidate) {
             return Ok(());
         }
-        let why = match part.has_leader_as_vote {
-            true => "it has only recorded the leader, for which it could not vote",
-            false => "it has synced no such vote",
-        };
-        Err(Broken::finally(VOTE_IS_DURABLE, why.into()))
+
+        // Sending makes the record of a leader a real vote, which the guards have refused.
+        if let Some(log) = part.recorded_leader_with {
+            let voter = Voter { id: server, term, log };
+            let theirs = self.part(term, candidate).candidate;
+            let refused = |failed: GuardFailed| Broken { is_final: true, ..failed.into() };
+            self.grant_vote(voter, term, candidate, theirs).map_err(refused)?;
+        }
+        Err(Broken::finally(VOTE_IS_DURABLE, "it has synced no such vote".into()))
     }
 
     fn projection(&self, a: Index, b: Index) -> Projection {
@@ -290,7 +302,7 @@ impl Protocol {
             }
             Some(candidate) => {
                 let theirs = self.part(term, candidate).candidate;
-                match self.grant_vote(server, term, candidate, theirs) {
+                match self.grant_vote(self.voter(server), term, candidate, theirs) {
                     Ok(()) => None,
                     Err(failed) => self.other_vote(server, term, candidate, failed)?,
                 }
@@ -300,7 +312,7 @@ impl Protocol {
         let (_, log) = self.servers[place_of(server)];
         let part = self.enter(server, term, log);
         if departure == Some(Departure::LeaderAsVote) {
-            part.has_leader_as_vote = true;
+            part.recorded_leader_with.get_or_insert(log);
         } else if vote.is_some() {
             part.vote = vote;
         }
@@ -310,22 +322,27 @@ impl Protocol {
         Ok(departure)
     }
 
+    fn voter(&self, id: ServerId) -> Voter {
+        let (term, log) = self.servers[place_of(id)];
+        Voter { id, term, log }
+    }
+
     /// Checks the guards of a vote for a candidate that stands with the log `theirs`.
     fn grant_vote(
         &self,
-        server: ServerId,
+        voter: Voter,
         term: Term,
         candidate: ServerId,
         theirs: Option<Log>,
     ) -> Result<(), GuardFailed> {
-        let (_, own) = self.servers[place_of(server)];
-        let [own_end, their_end] =
-            [own, theirs.unwrap_or_default()].map(|log| self.logs.last_index(log));
-        let seen = self.projection(own_end, their_end);
+        let their_end = self.logs.last_index(theirs.unwrap_or_default());
+        let seen = self.projection(self.logs.last_index(voter.log), their_end);
+        let entries = |log| seen.log(&self.logs, log);
 
-        let mut view = self.view(seen, server, term);
-        view.candidates.extend(theirs.map(|log| ((term, candidate), seen.log(&self.logs, log))));
-        view.grant_vote(server, candidate, term)
+        let mut view = self.view(seen, voter.id, term);
+        view.nodes.insert(voter.id, AbstractServer { term: voter.term, log: entries(voter.log) });
+        view.candidates.extend(theirs.map(|log| ((term, candidate), entries(log))));
+        view.grant_vote(voter.id, candidate, term)
     }
 
     /// Makes a server the leader of a term unless it is, and appends its new entries.

@@ -130,7 +130,7 @@ impl Protocol {
     ) -> Verdict {
         let Part { candidate: durable, standing, .. } = self.part(term, candidate);
         if let Some(log) = standing.filter(|log| durable != Some(*log)) {
-            match self.grant_vote(server, term, candidate, Some(log)) {
+            match self.grant_vote(self.voter(server), term, candidate, Some(log)) {
                 Ok(()) => return Ok(Some(Departure::EarlyRequest { term, candidate, log })),
                 Err(in_memory) => failed = in_memory,
             }
