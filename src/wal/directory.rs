@@ -34,6 +34,14 @@ pub(crate) struct Contents {
     pub(crate) has_snapshots: bool,
 }
 
+/// Takes the lock of a log as its server would. Returns `None` if another process has it.
+///
+/// # Errors
+/// The directory does not exist, or cannot be written.
+pub fn lock_directory<F: Files>(files: &F, directory: &Path) -> io::Result<Option<F::Lock>> {
+    files.lock(&directory.join(LOCK))
+}
+
 pub(crate) fn segment_name(number: u64) -> String {
     format!("segment-{number:08}.wal")
 }

@@ -65,6 +65,8 @@ mod wal;
 pub use backup_file::save_backup;
 #[doc(hidden)]
 pub use compat::format_1::Format1Log;
+#[doc(hidden)]
+pub use directory::lock_directory;
 pub use error::WalError;
 #[doc(hidden)]
 pub use files::replace_file;

@@ -5,10 +5,11 @@ use quorate_kv::resp::Value;
 use quorate_support::{
     Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, signal, wait_for, wait_until,
 };
-use std::io::{BufRead, BufReader};
+use std::fs::File;
+use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Instant;
@@ -18,6 +19,8 @@ struct ClusterCommand {
     process: Process,
     lines: Receiver<String>,
     ports: Vec<u16>,
+    /// The lines up to the first event.
+    introduction: String,
 }
 
 impl ClusterCommand {
@@ -30,9 +33,11 @@ impl ClusterCommand {
         data.map(|data| command.arg("--data").arg(data));
         let mut process = Process(command.spawn().expect("started"));
         let lines = read_lines(&mut process.0);
-        let mut cluster = ClusterCommand { process, lines, ports: Vec::new() };
+        let mut cluster =
+            ClusterCommand { process, lines, ports: Vec::new(), introduction: String::new() };
         loop {
             let line = cluster.line();
+            cluster.introduction += &format!("{line}\n");
             if line == "Ctrl-C stops all" {
                 return cluster;
             }
@@ -96,6 +101,14 @@ fn a_cluster_survives_a_killed_leader_and_a_restart() {
     assert_eq!(reply(&mut cluster.client(1), &["SET", "a", "1"]), Value::OK);
     let pids = cluster.pids();
     assert_eq!(pids.len(), 3);
+    assert!(cluster.introduction.contains(&format!("  n3  process {}\n", pids[2])));
+    let url = cluster.introduction.split_whitespace().rfind(|word| word.starts_with("http:"));
+    let (code, status, _) = run(&["status", url.expect("an HTTP address")]);
+    let expected = format!("n3 at 127.0.0.1:{}: ", cluster.ports[2]);
+    assert!(code == Some(0) && status.starts_with(&expected), "{status}");
+    let (code, _, stderr) = run(&["cluster", "--data", data.to_str().expect("valid UTF-8")]);
+    assert!(code == Some(69) && stderr.contains("n1 still runs from it"), "{stderr}");
+
     let leader: usize = leads[1..2].parse().expect("n1, n2 or n3");
     signal(Signal::KILL, pids[leader - 1]);
     // An unplanned election may have replaced that leader already.
@@ -181,6 +194,77 @@ fn a_cluster_runs_behind_the_loader_and_outlives_its_file() {
         assert!(again.contains("/quorate serve --config "), "{again}");
         assert_eq!(again.contains(loader), has_loader, "{again}");
     }
+}
+
+#[test]
+fn servers_that_were_restarted_by_hand_count_and_keep_their_directory() {
+    let _lock = cluster_lock();
+    let mut cluster = ClusterCommand::start(&["--servers", "2"], None);
+    cluster.line_with(" leads in term ");
+    let mut by_hand = Vec::new();
+    let mut config = String::new();
+    for (index, pid) in cluster.pids().into_iter().enumerate() {
+        signal(Signal::KILL, pid);
+        let again = cluster.line_with("to start it again: ");
+        config = again.split_once("--config ").expect("a file").1.trim_matches('\'').to_owned();
+        let mut command = HARNESS.command();
+        command.args(["serve", "--stop-on-eof", "--config", &config]).stderr(Stdio::null());
+        by_hand.push(Process(command.spawn().expect("started")));
+        assert_eq!(reply(&mut cluster.client(index), &["SET", "a", "1"]), Value::OK);
+    }
+
+    signal(Signal::TERM, cluster.process.id());
+    assert_eq!(cluster.process.wait().code(), Some(0));
+    let directory = Path::new(&config).parent().expect("a directory");
+    assert!(directory.join("n1/segment-00000001.wal").exists());
+    drop(by_hand);
+    std::fs::remove_dir_all(directory).expect("it is kept");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs the command setsid")]
+fn in_a_terminal_servers_are_killed_and_started() {
+    let _lock = cluster_lock();
+    let terminal = nix::pty::openpty(None, None).expect("a terminal");
+    let mut keyboard = File::from(terminal.master);
+    let mut command = quorate_support::piped(Path::new("setsid"));
+    command.arg("--ctty").arg(HARNESS.command().get_program()).stdin(terminal.slave);
+    let mut cluster = ClusterCommand::start_with(command, &["--servers", "1"], None);
+    assert!(cluster.introduction.contains("type kill n1"), "{}", cluster.introduction);
+    cluster.line_with(" leads in term ");
+    assert_eq!(reply(&mut cluster.client(0), &["SET", "a", "1"]), Value::OK);
+    let first = cluster.pids()[0];
+
+    let mut enter = |line: &str, answer: &str| {
+        writeln!(keyboard, "{line}").expect("typed");
+        cluster.line_with(answer)
+    };
+    enter("start n1", "n1 is already running");
+    enter("kill n2", "expected n1 to n1");
+    enter("kill leader", "n1 is killed");
+    assert!(!is_alive(first));
+    enter("kill n1", "n1 is not running");
+    let started = enter("start n1", "n1 starts as process ");
+    assert!(started.ends_with(&cluster.pids()[0].to_string()), "{started}");
+    assert_eq!(reply(&mut cluster.client(0), &["GET", "a"]), Value::bulk("1"));
+
+    signal(Signal::TERM, cluster.process.id());
+    assert_eq!(cluster.process.wait().code(), Some(0));
+}
+
+#[test]
+fn without_a_terminal_the_input_is_not_read() {
+    let _lock = cluster_lock();
+    let (mut input, mut script) = std::io::pipe().expect("a pipe");
+    script.write_all(b"kill n1\n").expect("written");
+    drop(script);
+    let mut command = HARNESS.command();
+    command.stdin(input.try_clone().expect("a descriptor"));
+    let mut cluster = ClusterCommand::start_with(command, &["--servers", "1"], None);
+    cluster.line_with(" leads in term ");
+    signal(Signal::TERM, cluster.process.id());
+    assert_eq!(cluster.process.wait().code(), Some(0));
+    assert_eq!(std::io::read_to_string(&mut input).expect("text"), "kill n1\n");
 }
 
 #[test]

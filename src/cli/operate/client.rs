@@ -29,6 +29,8 @@ pub(crate) enum ClientError {
     NoAnswer(io::Error),
     /// The reply does not come from a quorate server.
     WrongAnswer(String),
+    /// The reply is in HTTP.
+    HttpPort,
 }
 
 impl fmt::Display for ClientError {
@@ -38,6 +40,9 @@ impl fmt::Display for ClientError {
             ClientError::WrongAnswer(why) => {
                 let why: String = why.chars().take(100).collect();
                 write!(f, "not a server of quorate: {why:?}")
+            }
+            ClientError::HttpPort => {
+                f.write_str("it is an HTTP port; name the client port (--client-listen) instead")
             }
         }
     }
@@ -125,6 +130,9 @@ impl Connection {
     fn read(&mut self) -> Result<Value, ClientError> {
         let mut buffer = [0; 4096];
         loop {
+            if self.received.starts_with(b"HTTP/") {
+                return Err(ClientError::HttpPort);
+            }
             if let Some((value, length)) =
                 decode(&self.received).map_err(ClientError::WrongAnswer)?
             {

@@ -25,6 +25,9 @@ pub(crate) const SERVER_COMMANDS: [&str; 13] = [
     "simulate-servers",
 ];
 
+/// The commands that people most likely try without a Redis client.
+const REDIS_COMMANDS: [&str; 4] = ["get", "set", "del", "ping"];
+
 /// Returns the expected value and a correction, for an error about a value.
 pub(crate) fn expected(error: &Error) -> Expected {
     if let Some(expected) = error.source().and_then(|source| source.downcast_ref::<Expected>()) {
@@ -51,6 +54,31 @@ fn refuses(command: clap::Command, line: &CommandLine, option: &str) -> bool {
     refused.is_some_and(|refused| refused.to_string().split(' ').next() == Some(option))
 }
 
+/// Describes an unknown command or subcommand. `right` is a similar one, or empty.
+fn unknown_command(
+    command: &clap::Command,
+    wrong: &str,
+    right: &str,
+    line: &CommandLine,
+) -> String {
+    let first = line.0.first().map(|word| word.to_string_lossy()).unwrap_or_default();
+    if first == wrong && SERVER_COMMANDS.contains(&wrong) {
+        let remedy = "try cargo install without --no-default-features";
+        return format!("command: {wrong:?}; expected a build with servers; {remedy}");
+    }
+
+    let is_for_redis = REDIS_COMMANDS.iter().any(|name| name.eq_ignore_ascii_case(&first));
+    let remedy = if is_for_redis {
+        format!("redis-cli with a server of {QUORATE} cluster")
+    } else if right.is_empty() && command.find_subcommand(&*first).is_none() {
+        // The help of an unknown command would fail in the same way.
+        format!("{QUORATE} help")
+    } else {
+        line.suggestion("", wrong, right)
+    };
+    format!("command: {wrong:?}; expected one that {QUORATE} help lists; try {remedy}")
+}
+
 /// Turns an error of a command into "subject: value; expected ...; try ...".
 pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine) -> Failure {
     let words = |kind| match error.get(kind) {
@@ -68,17 +96,7 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
             let wrong = first(ContextKind::InvalidSubcommand);
-            let right = first(ContextKind::SuggestedSubcommand);
-            let is_command = line.0.first().is_some_and(|word| *word == *wrong);
-            if is_command && SERVER_COMMANDS.contains(&wrong.as_str()) {
-                let remedy = "try cargo install without --no-default-features";
-                format!("command: {wrong:?}; expected a build with servers; {remedy}")
-            } else {
-                let corrected = line.suggestion("", &wrong, &right);
-                format!(
-                    "command: {wrong:?}; expected one that {QUORATE} help lists; try {corrected}"
-                )
-            }
+            unknown_command(&command, &wrong, &first(ContextKind::SuggestedSubcommand), line)
         }
         ErrorKind::UnknownArgument => {
             let mut right = first(ContextKind::SuggestedArg);

@@ -4,6 +4,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::{grouped, labelled};
+use crate::cli::shell::values::one_of;
 use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::properties::described;
 use crate::cli::verify::stories::ALIASES;
@@ -13,9 +14,30 @@ use quorate_specification::{GOALS, GUARDS};
 
 /// List models, properties, goals, guards and stories
 #[derive(clap::Args)]
-pub(crate) struct ListArguments {}
+pub(crate) struct ListArguments {
+    /// List only these names [default: all]
+    #[arg(value_name = "KIND", value_parser = one_of(SECTIONS))]
+    kind: Option<Section>,
+}
 
-pub(crate) fn run() -> Result<Exit, Failure> {
+/// Returns the names of one kind, below their heading.
+type Section = fn() -> String;
+
+const SECTIONS: [(&str, Section); 5] = [
+    ("models", models),
+    ("properties", properties),
+    ("goals", goals),
+    ("guards", guards),
+    ("stories", story_titles),
+];
+
+pub(crate) fn run(arguments: &ListArguments) -> Result<Exit, Failure> {
+    let all = || SECTIONS.map(|(_, section)| section()).join("\n");
+    print(&arguments.kind.map_or_else(all, |section| section()))?;
+    Ok(Exit::Holds)
+}
+
+fn models() -> String {
     let mut out = format!(
         "Models and their states, for {QUORATE} check MODEL. Those with * use the covering search:\n",
     );
@@ -24,17 +46,29 @@ pub(crate) fn run() -> Result<Exit, Failure> {
     for (name, states, purpose) in models.chain([(QUORUM_WITHOUT_LEADER, String::new(), purpose)]) {
         out.push_str(&labelled(&format!("{name:21} {states:>11}"), 33, purpose));
     }
-    out.push_str(&format!("\nProperties, for {QUORATE} check --property NAME:\n"));
+    out
+}
+
+fn properties() -> String {
+    let mut out = format!("Properties, for {QUORATE} check --property NAME:\n");
     for (name, text) in described() {
         out.push_str(&labelled(name, 18, &text));
     }
-    out.push_str(&format!("\nGoals, for {QUORATE} show GOAL:\n"));
+    out
+}
+
+fn goals() -> String {
+    let mut out = format!("Goals, for {QUORATE} show GOAL:\n");
     let width = GOALS.iter().map(|goal| goal.name.len()).max().unwrap_or(0);
     for goal in GOALS {
         out.push_str(&labelled(goal.name, width, goal.reading));
     }
-    out.push_str(
-        "\nGuards of the abstract protocol. Every such action exercises them, except as noted:\n",
+    out
+}
+
+fn guards() -> String {
+    let mut out = String::from(
+        "Guards of the abstract protocol. Every such action exercises them, except as noted:\n",
     );
     let width = GUARDS.iter().map(|guard| guard.full_name.len()).max().unwrap_or(0);
     for guard in GUARDS {
@@ -42,15 +76,18 @@ pub(crate) fn run() -> Result<Exit, Failure> {
         let text = format!("{}{}", guard.reading, except.unwrap_or_default());
         out.push_str(&labelled(guard.full_name, width, &text));
     }
-    out.push_str(&format!("\nStories, for {QUORATE} replay STORY:\n"));
+    out
+}
+
+fn story_titles() -> String {
+    let mut out = format!("Stories, for {QUORATE} replay STORY:\n");
     let stories = stories();
     let width = stories.iter().map(|story| story.name().len()).max().unwrap_or(0);
     for (alias, name) in ALIASES {
         out.push_str(&labelled(alias, width, &format!("Short for {name}.")));
     }
     out.extend(stories.iter().map(|story| labelled(story.name(), width, story.title())));
-    print(&out)?;
-    Ok(Exit::Holds)
+    out
 }
 
 /// Returns the recorded number of states of the default search.

@@ -27,7 +27,7 @@ mod show;
 mod simulate;
 #[cfg(feature = "servers")]
 mod simulate_servers;
-mod stories;
+pub(super) mod stories;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
@@ -94,7 +94,7 @@ impl VerifyCommand {
             VerifyCommand::Simulate(arguments) => simulate::run(&arguments, line),
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),
-            VerifyCommand::List(_) => list::run(),
+            VerifyCommand::List(arguments) => list::run(&arguments),
             VerifyCommand::Replay(arguments) => replay::run(&arguments),
             VerifyCommand::Ci(arguments) => ci::run(&arguments, line),
             VerifyCommand::Audit(arguments) => audit::run(&arguments),

@@ -10,6 +10,21 @@ use std::path::Path;
 /// Short names, and the stories that they stand for.
 pub(crate) const ALIASES: [(&str, &str); 1] = [("figure-8", "figure_8_overwritten")];
 
+fn names(stories: &[Story]) -> impl Iterator<Item = &'static str> + Clone {
+    ALIASES.iter().map(|(alias, _)| *alias).chain(stories.iter().map(Story::name))
+}
+
+fn unaliased(name: &str) -> &str {
+    ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |(_, story)| story)
+}
+
+/// Returns the text of the story with this name, in any spelling.
+pub(crate) fn find(name: &str) -> Option<String> {
+    let stories = stories();
+    let name = unaliased(find_name(name, names(&stories))?);
+    stories.iter().find(|story| story.name() == name).map(|story| story.text().to_owned())
+}
+
 /// Returns the text of a scenario file, or of the story with this name if there is no such file.
 /// An error suggests a story for the subcommand.
 pub(crate) fn read(file: &Path, subcommand: &str) -> Result<String, Failure> {
@@ -19,15 +34,15 @@ pub(crate) fn read(file: &Path, subcommand: &str) -> Result<String, Failure> {
         }
         read => return read,
     };
-    let stories = stories();
-    let names = ALIASES.iter().map(|(alias, _)| *alias).chain(stories.iter().map(Story::name));
-    let unaliased = |name| ALIASES.iter().find(|(alias, _)| *alias == name).map_or(name, |it| it.1);
-    let name = find_name(&file.to_string_lossy(), names.clone()).map(unaliased);
-    if let Some(story) = stories.iter().find(|story| Some(story.name()) == name) {
-        return Ok(story.text().to_owned());
+    if let Some(text) = find(&file.to_string_lossy()) {
+        return Ok(text);
     }
+
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
-    let Some(nearest) = nearest_name(&stem, names).map(unaliased) else { return Err(failure) };
+    let stories = stories();
+    let Some(nearest) = nearest_name(&stem, names(&stories)).map(unaliased) else {
+        return Err(failure);
+    };
     let expected = format!("expected a scenario file, or a story from {QUORATE} list");
     let message =
         format!("{}: no such file; {expected}; try quorate {subcommand} {nearest}", file.display());

@@ -2,11 +2,13 @@
 //! picks the servers' ports.
 
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::terminal::note;
+use crate::cli::shell::text::shown;
 use quorate_core::ServerId;
 use quorate_replica::{random_id, random_log_id};
-use quorate_wal::{Options, Owner, RealFiles, Wal};
+use quorate_wal::{Options, Owner, RealFiles, RealLock, Wal, lock_directory};
 use std::fs::{self, DirBuilder, File};
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
@@ -76,7 +78,38 @@ impl ClusterDirectory {
                 directory.display()
             )));
         }
-        Ok(ClusterDirectory { path: directory, cluster, servers: there, is_temporary: false })
+
+        let found =
+            ClusterDirectory { path: directory, cluster, servers: there, is_temporary: false };
+        if let Some(number) = (1..=there).find(|number| found.is_in_use(*number)) {
+            let remedy = "stop it first, or try quorate cluster without --data";
+            let text = format!("{}: n{number} still runs from it; {remedy}", found.path.display());
+            return Err(Failure::new(Exit::Unavailable, text));
+        }
+        Ok(found)
+    }
+
+    /// Returns whether a process has opened the log of a server.
+    pub(crate) fn is_in_use(&self, number: usize) -> bool {
+        matches!(lock_directory(&RealFiles, &self.data(number)), Ok(None))
+    }
+
+    /// Keeps the directory, even if it is temporary.
+    pub(crate) fn keep(&mut self) {
+        self.is_temporary = false;
+    }
+
+    /// Locks all logs, so that no server can start. Returns the first server that may still run.
+    fn lock_all(&self) -> Result<Vec<RealLock>, usize> {
+        let mut locks = Vec::new();
+        for number in 1..=self.servers {
+            match lock_directory(&RealFiles, &self.data(number)) {
+                Ok(Some(lock)) => locks.push(lock),
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
+                Ok(None) | Err(_) => return Err(number),
+            }
+        }
+        Ok(locks)
     }
 
     /// Creates empty logs, and then the file that names the cluster.
@@ -140,9 +173,17 @@ impl ClusterDirectory {
 
 impl Drop for ClusterDirectory {
     fn drop(&mut self) {
-        if self.is_temporary {
+        if !self.is_temporary {
+            return;
+        }
+        match self.lock_all() {
             // If this fails, the system cleans up its temporary directory eventually.
-            let _ = fs::remove_dir_all(&self.path);
+            Ok(_locks) => drop(fs::remove_dir_all(&self.path)),
+            Err(number) => note(&format!(
+                "quorate: {} is kept, because n{number} still runs from it; stop the servers that \
+                 you have started by hand, and then remove it",
+                shown(&self.path)
+            )),
         }
     }
 }

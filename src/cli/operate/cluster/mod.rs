@@ -1,5 +1,6 @@
 //! `quorate cluster`: runs a whole cluster on this machine.
 
+mod console;
 mod directory;
 mod processes;
 
@@ -13,7 +14,8 @@ use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::text::{count, shell_word, shown};
 use crate::cli::shell::values::number;
 use crate::cli::verify::explore::show_live;
-use directory::{ClusterDirectory, free_ports, ports_from};
+use console::{Console, Order};
+use directory::{ClusterDirectory, Ports, free_ports, ports_from};
 use processes::{Process, Processes};
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -43,14 +45,16 @@ pub(crate) struct ClusterArguments {
 
 pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
     let (_sender, stop) = stop_signals()?;
-    let directory = ClusterDirectory::open(arguments.data.as_deref(), arguments.servers)?;
+    let mut directory = ClusterDirectory::open(arguments.data.as_deref(), arguments.servers)?;
     if directory.servers.is_multiple_of(2) {
         note(&format!("quorate: warning: {}", even_number(directory.servers)));
     }
+
+    let mut console = Console::open();
     for attempt in 1.. {
         let mut cluster = Cluster::start(&directory, arguments.port)?;
-        print(&cluster.introduction(&directory))?;
-        match cluster.watch(&stop)? {
+        print(&cluster.introduction(&console))?;
+        match cluster.watch(&stop, &mut console)? {
             End::Stopped => {
                 print("stopping\n")?;
                 let killed = cluster.servers.stop();
@@ -67,6 +71,9 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
             End::PortTaken | End::AllEnded => break,
         }
     }
+
+    // The logs say why the servers have ended.
+    directory.keep();
     let show = directory.path.display();
     let what = format!("{show}: no server is left; expected some; try cat {show}/n1.log");
     Err(Failure::new(Exit::Failed, what))
@@ -78,12 +85,13 @@ enum End {
     Stopped,
     /// A server did not start because its port was in use.
     PortTaken,
-    /// Every server has exited.
+    /// No server runs, and no user is there to start one.
     AllEnded,
 }
 
 /// A running cluster.
-struct Cluster {
+struct Cluster<'a> {
+    directory: &'a ClusterDirectory,
     servers: Processes,
     /// The leader that was printed last, with its term.
     leader: Option<(String, u64)>,
@@ -91,8 +99,8 @@ struct Cluster {
     has_led: bool,
 }
 
-impl Cluster {
-    fn start(directory: &ClusterDirectory, first_port: Option<u16>) -> Result<Cluster, Failure> {
+impl<'a> Cluster<'a> {
+    fn start(directory: &'a ClusterDirectory, first_port: Option<u16>) -> Result<Self, Failure> {
         let ports = match first_port {
             Some(first) => ports_from(first, directory.servers)?,
             None => free_ports(directory.servers).ok_or_else(|| {
@@ -109,39 +117,102 @@ impl Cluster {
                 Failure::new(Exit::Unavailable, what)
             })?);
         }
-        Ok(Cluster { servers, leader: None, has_led: false })
+        Ok(Cluster { directory, servers, leader: None, has_led: false })
     }
 
-    fn introduction(&self, directory: &ClusterDirectory) -> String {
+    fn introduction(&self, console: &Console) -> String {
         let servers = count(self.servers.0.len(), "server");
-        let (path, cleanup) = (shown(&directory.path), directory.cleanup_note());
+        let path = shown(&self.directory.path);
+        let cleanup = self.directory.cleanup_note();
         let mut out = format!("{servers} on loopback; logs in {path}, {cleanup}\n");
-        for Process { number, client_port, .. } in &self.servers.0 {
-            out.push_str(&format!("  n{number}  redis-cli -p {client_port}\n"));
+        for Process { number, ports: Ports { client, .. }, .. } in &self.servers.0 {
+            out.push_str(&format!("  n{number}  redis-cli -p {client}\n"));
         }
-        for Process { number, http_port, .. } in &self.servers.0 {
-            out.push_str(&format!("  n{number}  http://127.0.0.1:{http_port}/status\n"));
+        for Process { number, ports: Ports { http, .. }, .. } in &self.servers.0 {
+            out.push_str(&format!("  n{number}  http://127.0.0.1:{http}/status\n"));
+        }
+        for server in &self.servers.0 {
+            out.push_str(&format!("  n{}  process {}\n", server.number, server.id()));
+        }
+
+        if console.is_attended() {
+            out.push_str(&format!("{}\n", console::USAGE));
         }
         out.push_str("Ctrl-C stops all\n");
         out
     }
 
-    /// Reports leader changes and server exits until the cluster stops.
-    fn watch(&mut self, stop: &Receiver<()>) -> Result<End, Failure> {
+    /// Obeys the user, and reports leader changes and server exits, until the cluster stops.
+    fn watch(&mut self, stop: &Receiver<()>, console: &mut Console) -> Result<End, Failure> {
         while stop.recv_timeout(POLL) == Err(RecvTimeoutError::Timeout) {
             for server in &mut self.servers.0 {
                 let Some(status) = server.ended() else { continue };
                 if !self.has_led && status.code() == Some(Exit::Unavailable as i32) {
                     return Ok(End::PortTaken);
                 }
-                print(&end_of(server, status))?;
+                print(&end_of(server, status, console))?;
             }
-            if !self.servers.0.iter().any(Process::is_running) {
+            if let Some(line) = console.take() {
+                let order = Order::parse(&line, self.directory.servers);
+                let answer = order.map_or_else(|usage| usage, |order| self.obey(order));
+                print(&format!("{answer}\n"))?;
+            }
+
+            if !console.is_attended() && !self.has_a_server() {
                 return Ok(End::AllEnded);
             }
             self.print_new_leader()?;
         }
         Ok(End::Stopped)
+    }
+
+    /// Returns whether any server runs, even one that was started by hand.
+    fn has_a_server(&self) -> bool {
+        let servers = || self.servers.0.iter();
+        // The lock comes last, because a server that starts in that instant would find it taken.
+        servers().any(Process::is_running)
+            || servers().any(|server| server.facts().is_some())
+            || servers().any(|server| self.directory.is_in_use(server.number))
+    }
+
+    /// Carries out an order, and says what has happened.
+    fn obey(&mut self, order: Order) -> String {
+        match order {
+            Order::Kill(number) => self.kill(number),
+            Order::Start(number) => self.restart(number),
+            Order::KillLeader => {
+                let number = self.leader.as_ref().and_then(|(name, _)| name.get(1..)?.parse().ok());
+                let known = number.filter(|number| (1..=self.directory.servers).contains(number));
+                known
+                    .map_or_else(|| "there is no leader to kill".into(), |number| self.kill(number))
+            }
+        }
+    }
+
+    fn kill(&mut self, number: usize) -> String {
+        let server = &mut self.servers.0[number - 1];
+        if server.is_running() {
+            server.kill();
+            format!("n{number} is killed; to start it again: start n{number}")
+        } else if self.directory.is_in_use(number) {
+            format!("n{number} was started by hand; stop it where it runs")
+        } else {
+            format!("n{number} is not running; try start n{number}")
+        }
+    }
+
+    fn restart(&mut self, number: usize) -> String {
+        let server = &mut self.servers.0[number - 1];
+        if server.is_running() || self.directory.is_in_use(number) {
+            return format!("n{number} is already running");
+        }
+        match Process::start(&self.directory.path, number, server.ports) {
+            Ok(started) => {
+                *server = started;
+                format!("n{number} starts as process {}", server.id())
+            }
+            Err(error) => format!("n{number}: {error}; expected a new process; try again"),
+        }
     }
 
     /// Asks all servers for the leader, and trusts the answer with the highest term.
@@ -159,7 +230,7 @@ impl Cluster {
             Some((name, term)) => {
                 print(&format!("{name} leads in term {term}\n"))?;
                 if !self.has_led {
-                    let port = self.servers.0.first().map_or(0, |server| server.client_port);
+                    let port = self.servers.0.first().map_or(0, |server| server.ports.client);
                     print(&format!("try: redis-cli -p {port} set greeting hello\n"))?;
                     self.show_page()?;
                 }
@@ -174,7 +245,7 @@ impl Cluster {
     /// Shows the servers on a web page. The cluster works without it.
     fn show_page(&self) -> Result<(), Failure> {
         let addresses =
-            self.servers.0.iter().map(|server| format!("127.0.0.1:{}", server.http_port));
+            self.servers.0.iter().map(|server| format!("127.0.0.1:{}", server.ports.http));
         match show_live(addresses.collect(), status_page::fetch) {
             Ok(url) => print(&format!("watch: {url}\n")),
             Err(Failure { message, .. }) => {
@@ -186,12 +257,18 @@ impl Cluster {
 }
 
 /// Describes a server's exit, with the command that restarts it.
-fn end_of(server: &Process, status: ExitStatus) -> String {
+fn end_of(server: &Process, status: ExitStatus, console: &Console) -> String {
     let Process { number, config, .. } = server;
-    let word = |path: &Path| shell_word(&path.to_string_lossy());
-    let (last_line, program, config) = (server.last_line(), program_words(), word(config));
+    let restart = match console.is_attended() {
+        true => format!("start n{number}"),
+        false => {
+            let config = shell_word(&config.to_string_lossy());
+            format!("{} serve --config {config}", program_words())
+        }
+    };
+    let last_line = server.last_line();
     format!(
-        "n{number} has ended: {status}; its last line: {last_line}\n  to start it again: {program} serve --config {config}\n"
+        "n{number} has ended: {status}; its last line: {last_line}\n  to start it again: {restart}\n"
     )
 }
 

@@ -24,10 +24,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The process of one server.
 pub(crate) struct Process {
     pub(crate) number: usize,
-    /// The client port, on loopback.
-    pub(crate) client_port: u16,
-    /// The HTTP port.
-    pub(crate) http_port: u16,
+    pub(crate) ports: Ports,
     /// Its configuration file.
     pub(crate) config: PathBuf,
     /// The file that receives its log output.
@@ -55,8 +52,12 @@ impl Process {
             // Ctrl-C goes to this process only, which then stops the servers.
             .process_group(0)
             .spawn()?;
-        let Ports { client: client_port, http: http_port, .. } = ports;
-        Ok(Process { number, client_port, http_port, config, log, process, has_ended: false })
+        Ok(Process { number, ports, config, log, process, has_ended: false })
+    }
+
+    /// Returns the process id.
+    pub(crate) fn id(&self) -> u32 {
+        self.process.id()
     }
 
     /// Returns whether the process has not been seen to exit.
@@ -76,7 +77,7 @@ impl Process {
 
     /// Returns the state of the server, if it answers.
     pub(crate) fn facts(&self) -> Option<Facts> {
-        info(&format!("127.0.0.1:{}", self.client_port), INFO_TIMEOUT).ok()
+        info(&format!("127.0.0.1:{}", self.ports.client), INFO_TIMEOUT).ok()
     }
 
     /// Returns the last log line.
@@ -85,8 +86,8 @@ impl Process {
         text.lines().last().unwrap_or("nothing").to_owned()
     }
 
-    /// Kills the process.
-    fn kill(&mut self) {
+    /// Kills the process, as a crash would.
+    pub(crate) fn kill(&mut self) {
         // An error means that it has already exited.
         let _ = self.process.kill();
         let _ = self.process.wait();

@@ -2,15 +2,20 @@
 
 mod check;
 mod checksums;
+mod http_port;
 mod overview;
 mod reply;
 mod restart;
 
-use crate::cli::operate::client::{Facts, TIMEOUT, info};
+use crate::cli::operate::client::{ClientError, Facts, TIMEOUT, info};
 use crate::cli::operate::known_cluster::Contact;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::values::client_address;
+use std::time::Duration;
+
+/// The time in which an HTTP port reveals itself.
+const PROBE: Duration = Duration::from_secs(1);
 
 /// The output labels, with the names of the corresponding `INFO` fields.
 const LINES: [(&str, &str); 8] = [
@@ -27,7 +32,7 @@ const LINES: [(&str, &str); 8] = [
 /// Show the role, term and log of a running server, or of all servers
 #[derive(clap::Args)]
 pub(crate) struct StatusArguments {
-    /// Client address (--client-listen) of the server; a bare port means localhost
+    /// Client or HTTP address of the server; a bare port means localhost
     #[arg(value_name = "ADDRESS", value_parser = client_address, default_value = "127.0.0.1:6379")]
     address: String,
     /// The same address as an option, instead of ADDRESS
@@ -43,6 +48,20 @@ pub(crate) struct StatusArguments {
 
 pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
     let address = arguments.at.as_ref().unwrap_or(&arguments.address);
+    let shown = show(address, arguments);
+
+    // `quorate cluster` prints the addresses of both ports. An HTTP port refuses `INFO` at once.
+    let has_failed = shown.as_ref().is_err_and(|failure| failure.exit == Exit::Unavailable);
+    if has_failed
+        && matches!(info(address, PROBE), Err(ClientError::HttpPort))
+        && let Some(clients) = http_port::client_address(address)
+    {
+        return show(&clients, arguments);
+    }
+    shown
+}
+
+fn show(address: &str, arguments: &StatusArguments) -> Result<Exit, Failure> {
     if arguments.all || arguments.check {
         let named = Contact::with_member(address)?;
         let replies = overview::ask_all(&named);

@@ -1,0 +1,38 @@
+//! What newcomers type works, or gets advice that works.
+
+use crate::session::Session;
+
+#[test]
+fn other_words_for_a_command_work() {
+    let mut session = Session::new("other_words");
+    for (typed, meant) in [
+        ("version", "--version"),
+        ("show failover", "replay failover"),
+        ("show figure-8 --verbose", "replay figure-8 --verbose"),
+    ] {
+        let run = session.run(typed);
+        assert_eq!(run.code, Some(0), "{typed}: {}", run.stderr);
+        assert_eq!(run.stdout, session.run(meant).stdout, "{typed}");
+    }
+}
+
+#[test]
+fn each_kind_of_name_can_be_listed_alone() {
+    let mut session = Session::new("list_kinds");
+    let kinds = ["models", "properties", "goals", "guards", "stories"];
+    let lists = kinds.map(|kind| session.run(&format!("list {kind}")).stdout);
+    assert!(lists[4].starts_with("Stories, ") && lists[4].contains("  failover "), "{}", lists[4]);
+    assert_eq!(lists.join("\n"), session.run("list").stdout);
+}
+
+#[test]
+fn the_advice_for_an_unknown_word_works() {
+    let mut session = Session::new("advice");
+    for typed in ["tutorial", "kill n1", "help stories", "lisst", "list story", "list x", "show x"]
+    {
+        let error = session.run(typed).stderr;
+        let (_, advice) = error.trim_end().rsplit_once("; try quorate ").expect(&error);
+        assert_eq!(session.run(advice).code, Some(0), "{error}");
+    }
+    assert!(session.run("SET a 1").stderr.contains("try redis-cli"));
+}
