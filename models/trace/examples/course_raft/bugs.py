@@ -1,7 +1,7 @@
 """Common bugs of Raft implementations, as subclasses of the plain server."""
 
 from messages import AppendEntries, RequestVote
-from server import Server
+from raft import Server
 
 
 class VoteBeforeSync(Server):

@@ -1,7 +1,7 @@
 """Safe designs in which common implementations differ from the plain server. They combine."""
 
 from messages import RequestVote
-from server import Server
+from raft import Server
 
 
 class SeparateVote(Server):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from bugs import BUGS
 from designs import DESIGNS
-from server import Server
+from raft import Server
 from simulation import Simulation
 from tracer import Tracer
 

@@ -6,7 +6,7 @@ from random import Random
 
 from disk import Disk
 from network import Network
-from server import Server
+from raft import Server
 from tracer import Tracer
 
 # Probabilities for each tick.

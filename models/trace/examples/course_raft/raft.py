@@ -184,7 +184,7 @@ class Server:
             self.send_entries(peer)
 
     def send_entries(self, peer: str) -> None:
-        previous = self.next_index[peer] - 1
+        previous = min(self.next_index[peer] - 1, len(self.log))
         entries = tuple(self.log[previous : previous + ENTRIES_PER_MESSAGE])
         request = AppendEntries(
             self.name, self.term, previous, self.term_at(previous), entries, self.commit_index
