@@ -70,6 +70,7 @@ guide! {
     check_every_pull_request,
     check_liveness,
     check_your_change,
+    check_your_own_raft,
     differences,
     glossary,
     learn_the_protocol,
