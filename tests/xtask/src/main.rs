@@ -10,6 +10,7 @@ mod book;
 mod ci_packages;
 mod commands;
 mod coq;
+mod course_raft;
 mod coverage;
 mod cross_check;
 mod endurance;

@@ -8,7 +8,10 @@ use crate::programs::{
 };
 use crate::step::{Step, Work};
 use crate::tally::Tally;
-use crate::{alerts, api, book, coq, explorer, mutants, previous, proofs, readers, test_programs};
+use crate::{
+    alerts, api, book, coq, course_raft, explorer, mutants, previous, proofs, readers,
+    test_programs,
+};
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
 const LINT_FOLDER: (&str, &str) = ("CARGO_TARGET_DIR", "target/clippy");
@@ -299,6 +302,7 @@ pub(crate) const CI: &[Step] = &[
     Step { name: "redis-py", needs: &[CARGO, REDIS_PY], work: Work::Lines(&[REDIS_PY_TEST]) },
     Step { name: "ioredis", needs: &[CARGO, NODE, IOREDIS], work: Work::Lines(&[IOREDIS_TEST]) },
     alerts::STEP,
+    course_raft::STEP,
     explorer::BROWSER,
     explorer::STANDALONE,
     book::STEP,
