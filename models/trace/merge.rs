@@ -22,6 +22,7 @@ use crate::step::Steps;
 use lane::{Current, End, Lane};
 use quorate_core::{Index, ServerId, Term};
 use quorate_specification::custom::Properties;
+use std::collections::BTreeMap;
 use std::mem;
 
 /// The number of events between two reports of progress.
@@ -83,6 +84,9 @@ pub fn audit(sources: Vec<Source<'_>>, options: Options<'_>) -> Result<Report, U
     Merge::new(Header { ignored, ..header }, lanes, options).run()
 }
 
+/// For each file that has stopped before its end, the rule that its current line breaks.
+type Refused = BTreeMap<usize, Broken>;
+
 /// A step outside the proved protocol, and its line.
 struct Met {
     departure: Departure,
@@ -138,17 +142,28 @@ impl<'a, 'b> Merge<'a, 'b> {
         }
     }
 
+    /// Advances all files as far as they can go, even after a violation in one of them. That may
+    /// only follow from an earlier line of another.
     fn run(mut self) -> Result<Report, Unreadable> {
+        let mut refused = Refused::new();
         loop {
-            let (before, mut waiting) = (self.progress(), Vec::new());
+            let before = self.progress();
             for lane in 0..self.lanes.len() {
-                match self.advance(lane)? {
-                    Some(broken) if broken.is_final => return Ok(self.violated(lane, broken)),
-                    broken => waiting.extend(broken.map(|broken| (lane, broken))),
+                if refused.get(&lane).is_some_and(|broken| broken.is_final) {
+                    continue;
+                }
+                refused.remove(&lane);
+                match self.advance(lane) {
+                    Ok(broken) => refused.extend(broken.map(|broken| (lane, broken))),
+                    // A line that is no part of a trace changes nothing about a violation.
+                    Err(_) if refused.values().any(|broken| broken.is_final) => {
+                        self.lanes[lane].give_up();
+                    }
+                    Err(error) => return Err(error),
                 }
             }
             if self.progress() == before {
-                return self.judge(waiting);
+                return self.judge(refused);
             }
         }
     }

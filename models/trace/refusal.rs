@@ -93,6 +93,12 @@ impl Broken {
         Broken { rule: rule.to_owned(), why, quoted: String::new(), is_final: true }
     }
 
+    /// Returns whether this is a wrong vote, unless its candidate has won without it.
+    pub(crate) fn is_doubtful_vote(&self) -> bool {
+        let rule = self.rule.as_str();
+        !self.is_final && matches!(rule, "grant_vote.vote_is_free" | "grant_vote.log_is_up_to_date")
+    }
+
     pub(crate) fn so_far(rule: &str, why: String) -> Broken {
         Broken { is_final: false, ..Broken::finally(rule, why) }
     }

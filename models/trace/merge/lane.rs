@@ -85,6 +85,13 @@ impl<'a> Lane<'a> {
         Ok(None)
     }
 
+    /// Ends the file at a line that cannot be read.
+    pub(super) fn give_up(&mut self) {
+        self.end = Some(End::Early(format!("{} cannot be read", self.source.place())));
+        self.current = None;
+        self.steps = Steps::default();
+    }
+
     pub(super) fn gap(&self) -> Option<String> {
         if let Some(End::Early(why)) = &self.end { Some(why.clone()) } else { None }
     }

@@ -1,7 +1,7 @@
 //! Writes the report, once no file can advance.
 
 use super::lane::Lane;
-use super::{Merge, Met};
+use super::{Merge, Met, Refused};
 use crate::header::place_of;
 use crate::refusal::{Broken, Refusal};
 use crate::report::{Deviation, Finding, Report, ServerSummary};
@@ -17,6 +17,8 @@ use std::mem;
 enum Suspicion {
     /// Its vote would pass only if the candidate won without it.
     WrongVote,
+    /// It is wrong, whatever the other files have.
+    Final,
     /// It lacks a quorum.
     Leader,
     /// It probably waits for a leader.
@@ -24,8 +26,27 @@ enum Suspicion {
 }
 
 impl Merge<'_, '_> {
+    /// Gives the verdict on the lines at which the files have stopped.
+    pub(super) fn judge(self, refused: Refused) -> Result<Report, Unreadable> {
+        // The cause is most likely in the earliest term, whose followers wait for their leader.
+        let mut refused = Vec::from_iter(refused);
+        cold_sort(&mut refused, |(lane, broken)| {
+            let Lane { current, steps, .. } = &self.lanes[*lane];
+            let term = current.as_ref().map(|line| self.servers[place_of(line.server)].memory.term);
+            (term, suspicion(steps.first(), broken))
+        });
+
+        let is_violated = refused.iter().any(|(_, broken)| broken.is_final);
+        let is_whole = self.lanes.iter().all(|lane| lane.gap().is_none());
+        let is_cause = |broken: &Broken| broken.is_final || (is_whole && broken.is_doubtful_vote());
+        match refused.iter().find(|(_, broken)| is_violated && is_cause(broken)) {
+            Some((lane, broken)) => Ok(self.violated(*lane, broken.clone())),
+            None => self.judge_waiting(refused),
+        }
+    }
+
     /// Returns the report on a rule that the current line of a file breaks, whatever others have.
-    pub(super) fn violated(mut self, lane: usize, broken: Broken) -> Report {
+    fn violated(mut self, lane: usize, broken: Broken) -> Report {
         self.report.violation = self.explain(lane, broken, true);
         self.summarise();
         // A later line that is no part of a trace changes nothing about the violation.
@@ -35,13 +56,7 @@ impl Merge<'_, '_> {
 
     /// Gives the verdict when no file can advance. Lines that wait are a violation only if no
     /// missing line could have let them pass.
-    pub(super) fn judge(mut self, mut waiting: Vec<(usize, Broken)>) -> Result<Report, Unreadable> {
-        // The cause is most likely in the earliest term, whose followers wait for their leader.
-        cold_sort(&mut waiting, |(lane, broken)| {
-            let Lane { current, steps, .. } = &self.lanes[*lane];
-            let term = current.as_ref().map(|line| self.servers[place_of(line.server)].memory.term);
-            (term, suspicion(steps.first(), broken))
-        });
+    fn judge_waiting(mut self, waiting: Vec<(usize, Broken)>) -> Result<Report, Unreadable> {
         let mut missing: Vec<String> = self.lanes.iter().filter_map(Lane::gap).collect();
         let is_late = |(lane, _): &(usize, Broken)| {
             let line = self.lanes[*lane].current.as_ref();
@@ -198,9 +213,10 @@ impl Merge<'_, '_> {
 }
 
 fn suspicion(step: Option<&Step>, broken: &Broken) -> Suspicion {
-    match (step, broken.rule.as_str()) {
-        (_, "grant_vote.vote_is_free" | "grant_vote.log_is_up_to_date") => Suspicion::WrongVote,
-        (Some(Step::Lead { .. } | Step::Commit { .. }), _) => Suspicion::Leader,
+    match step {
+        _ if broken.is_doubtful_vote() => Suspicion::WrongVote,
+        _ if broken.is_final => Suspicion::Final,
+        Some(Step::Lead { .. } | Step::Commit { .. }) => Suspicion::Leader,
         _ => Suspicion::Follower,
     }
 }

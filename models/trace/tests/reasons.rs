@@ -62,6 +62,17 @@ fn a_leader_that_only_waits_for_a_wrong_follower_is_not_blamed() {
 }
 
 #[test]
+fn the_cause_is_preferred_to_its_consequence_in_another_file() {
+    let wrong_vote = "COMMITTED; c candidate 2 c 0; c sync; b follower 2 c 2; b sync";
+    let [a, b, c] =
+        files(&expanded(&format!("{wrong_vote}; c leader 2 c 0 0 2z; a follower 2 - 2 0 2z")));
+    for files in [[&a, &b, &c], [&c, &b, &a], [&c, &a, &b]] {
+        let found = check(&files).expect("a trace").violation.expect("a violation");
+        assert_eq!(found.rule, "grant_vote.log_is_up_to_date");
+    }
+}
+
+#[test]
 fn harm_is_found_anywhere_after_the_violation() {
     let early = "ELECTED; b follower 1 a 0 0 1x 1y; b ack 1 2; a leader 1 a 2";
     let lost = format!(
