@@ -92,7 +92,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "smoke",
-        purpose: "one election, command, crash and heartbeat, and messages repeated without limit, in a second",
+        purpose: "one election, command, crash and heartbeat, and messages repeated without limit",
         bounds: Bounds {
             network: NetworkKind::Facts,
             max_log: 2,
@@ -515,7 +515,7 @@ pub const NAMED: &[Named] = &[
     },
     Named {
         name: "deep",
-        purpose: "two elections, two commands, two duplicates and a crash, in minutes",
+        purpose: "two elections, two commands, two duplicates and a crash",
         bounds: Bounds {
             max_term: 2,
             max_log: 4,

@@ -1,12 +1,12 @@
 //! `cargo xtask models`: checks the named models and writes `models/README.md`.
 //!
 //! A depth-first and a covering search run with two threads, each if the model has a recorded count
-//! for it. The last of them gives the CPU time and the memory. For models that are small enough, a
+//! for it. The last of them gives the memory. For models that are small enough, a
 //! breadth-first search with one thread finds the depth, which is the greatest distance of a state
 //! from the initial state. All searches must find their recorded counts.
 
-use crate::checker::{COUNT_CHANGED, Checked, Checker};
-use crate::readme::{Cost, Usage, costs, introduction, recorded, render};
+use crate::checker::{COUNT_CHANGED, Checker};
+use crate::readme::{Cost, costs, introduction, recorded, render};
 use quorate_models::{NAMED, Named};
 use std::path::PathBuf;
 
@@ -91,15 +91,12 @@ fn measure(checker: &Checker, named: &Named) -> Result<Cost, String> {
             [&[name][..], search].concat().into_iter().map(String::from).collect();
         checker.check(&arguments)
     };
-    let usage = |search: &[&str]| -> Result<Usage, String> {
-        let Checked { cpu_seconds, peak_memory, .. } = check(search)?;
-        let (cpu_seconds, bytes) = cpu_seconds
-            .zip(peak_memory)
-            .ok_or("the system does not report the CPU time and memory of a process")?;
-        Ok(Usage { cpu_seconds, bytes })
+    let memory = |search: &[&str]| -> Result<u64, String> {
+        let peak = check(search)?.peak_memory;
+        Ok(peak.ok_or("the system does not report the memory of a process")?)
     };
-    let all = recorded(named).map(|_| usage(&DEPTH_FIRST)).transpose()?;
-    let covering = named.recorded_covering().map(|_| usage(&COVERING)).transpose()?;
+    let all = recorded(named).map(|_| memory(&DEPTH_FIRST)).transpose()?;
+    let covering = named.recorded_covering().map(|_| memory(&COVERING)).transpose()?;
     let depth = match recorded(named) {
         Some(..=MAX_STATES_FOR_DEPTH) => Some(check(&BREADTH_FIRST)?.depth),
         _ => None,

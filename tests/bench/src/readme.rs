@@ -14,44 +14,36 @@ pub(crate) const MARKER: &str =
     "<!-- `cargo xtask models` generates the rest from models/checker/named/list.rs. -->";
 /// The cell of a number that is not recorded or not measured.
 const NONE: &str = "-";
-/// Shorter times are too inaccurate.
-const MIN_SECONDS: f64 = 0.1;
 /// The memory of a process without states.
 const MIN_MEBIBYTES: f64 = 64.0;
 
-/// The CPU time and the peak memory of one search.
-#[derive(Clone, Copy)]
-pub(crate) struct Usage {
-    pub(crate) cpu_seconds: f64,
-    pub(crate) bytes: u64,
-}
-
-/// The measured cells of a row: the depth, the CPU time and the memory.
+/// The measured cells of a row: the depth and the memory. Both are the same on any machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Cost([String; 3]);
+pub(crate) struct Cost([String; 2]);
 
 /// The units of these cells.
-const UNITS: [&str; 3] = ["", " s", " MiB"];
+const UNITS: [&str; 2] = ["", " MiB"];
 
 /// The costs of models by name.
 pub(crate) type Costs = BTreeMap<String, Cost>;
 
 impl Cost {
     /// Formats a measured cost.
-    pub(crate) fn new(depth: Option<u64>, usage: Option<Usage>) -> Cost {
-        let at_least = |value: f64, least: f64| {
-            if value < least { format!("< {least}") } else { two_digits(value) }
+    pub(crate) fn new(depth: Option<u64>, peak_bytes: Option<u64>) -> Cost {
+        let memory = |bytes: u64| {
+            let mebibytes = bytes as f64 / 1_048_576.0;
+            if mebibytes < MIN_MEBIBYTES {
+                format!("< {MIN_MEBIBYTES} MiB")
+            } else {
+                format!("{} MiB", two_digits(mebibytes))
+            }
         };
-        let time = |usage: Usage| format!("{} s", at_least(usage.cpu_seconds, MIN_SECONDS));
-        let memory = |usage: Usage| {
-            format!("{} MiB", at_least(usage.bytes as f64 / 1_048_576.0, MIN_MEBIBYTES))
-        };
-        let cells = [depth.map(grouped), usage.map(time), usage.map(memory)];
+        let cells = [depth.map(grouped), peak_bytes.map(memory)];
         Cost(cells.map(|cell| cell.unwrap_or_else(|| NONE.to_owned())))
     }
 
     /// Parses the cells of a row.
-    fn parse(cells: [&str; 3]) -> Option<Cost> {
+    fn parse(cells: [&str; 2]) -> Option<Cost> {
         let is_number = |text: &str| {
             let digits = text.trim_start_matches("< ").replace(',', "");
             digits.parse::<f64>().is_ok_and(f64::is_finite)
@@ -93,8 +85,8 @@ pub(crate) fn render(introduction: &str, costs: &Costs) -> String {
          `cargo xtask models` measures this table.\n\n"
     );
     out.push_str(
-        "| model | distinct states | stored states | combinations | depth | CPU | memory |\n\
-         |---|---|---|---|---|---|---|\n",
+        "| model | distinct states | stored states | combinations | depth | memory |\n\
+         |---|---|---|---|---|---|\n",
     );
     for named in NAMED {
         out.push_str(&row(named, costs.get(named.name)));
@@ -144,7 +136,7 @@ pub(crate) fn recorded(named: &Named) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Cost, Costs, MARKER, Usage, costs, introduction, render, row};
+    use super::{Cost, Costs, MARKER, costs, introduction, render, row};
     use quorate_models::{Bounds, NAMED, Named};
 
     const COMMAND: &str = "cargo xtask models";
@@ -170,8 +162,8 @@ mod tests {
     }
 
     fn all_measured() -> Costs {
-        let usage = Some(Usage { cpu_seconds: 1.23, bytes: 4_567 << 20 });
-        let cost = |named: &Named| (named.name.to_owned(), Cost::new(Some(1_234), usage));
+        let peak = Some(4_567 << 20);
+        let cost = |named: &Named| (named.name.to_owned(), Cost::new(Some(1_234), peak));
         NAMED.iter().map(cost).collect()
     }
 
@@ -185,13 +177,13 @@ mod tests {
 
     #[test]
     fn outdated_and_invalid_costs_are_ignored() {
-        let cost = Cost::new(None, Some(Usage { cpu_seconds: 1.0, bytes: 1 << 20 }));
+        let cost = Cost::new(None, Some(1 << 20));
         let row = row(&NAMED[0], Some(&cost));
         assert_eq!(costs(&row).len(), 1);
         for count in super::counts(&NAMED[0]) {
             assert!(costs(&row.replacen(&count, "1", 1)).is_empty(), "{count}");
         }
-        for (from, to) in [("1.0 s", "soon"), ("< 64 MiB", "not measured"), ("| - |", "| deep |")] {
+        for (from, to) in [("< 64 MiB", "not measured"), ("| - |", "| deep |")] {
             assert!(row.contains(from) && costs(&row.replace(from, to)).is_empty(), "{row}");
         }
     }
@@ -199,13 +191,12 @@ mod tests {
     #[test]
     fn models_without_counts_and_costs_have_a_row() {
         let new = Named { name: "new", bounds: Bounds::LEAST, ..NAMED[0] };
-        assert_eq!(row(&new, None), "| [new](#new) | - | - | - | - | - | - |\n");
+        assert_eq!(row(&new, None), "| [new](#new) | - | - | - | - | - |\n");
         assert!(super::section(&new).ends_with("\n\nnone\n"));
     }
 
     #[test]
     fn small_costs_are_limits() {
-        let small = Usage { cpu_seconds: 0.02, bytes: 1 << 20 };
-        assert_eq!(Cost::new(Some(7), Some(small)).0, ["7", "< 0.1 s", "< 64 MiB"]);
+        assert_eq!(Cost::new(Some(7), Some(1 << 20)).0, ["7", "< 64 MiB"]);
     }
 }

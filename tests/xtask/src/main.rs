@@ -63,9 +63,9 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask archive
        cargo xtask notes TAG
 
-  test         runs the quick steps, which need only Rust and git, or the named steps; --ci runs the
-               steps that CI adds, and fails if one cannot run; --all runs both and the full sizes,
-               and skips what has passed since the last edit, unless --again is given
+  test         runs the quick steps, which need only Rust, git and a C compiler, or the named steps;
+               --ci runs the steps that CI adds, and fails if one cannot run; --all runs both and the
+               full sizes, and skips what has passed since the last edit, unless --again is given
   install      installs the system packages and Rust components for all steps, or the named ones
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
   models       measures all named models, or these, and writes models/README.md

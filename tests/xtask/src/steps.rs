@@ -224,7 +224,7 @@ const FORWARDING: &[&str] = &[
     "--test-threads=1",
 ];
 
-/// The test command. It needs only Rust and git.
+/// The test command. It needs only Rust, git and a C compiler.
 pub(crate) const QUICK: &[Step] = &[
     Step { name: "tests", needs: &[CARGO, GIT], work: Work::Call(test_programs::quick) },
     Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[LOOM]) },
