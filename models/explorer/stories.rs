@@ -42,6 +42,8 @@ macro_rules! chapters {
 }
 
 chapters! {
+    "The normal case":
+        "failover";
     "Elections":
         "split_vote"
         "vote_refused_for_log"

@@ -182,7 +182,7 @@ test("a page shows the violated formula, and says what was not checked", async (
 test("the first screen offers Figure 8 by that name", async () => {
   const { address } = await explore();
   const page = await openPage(address);
-  assert.equal(await page.locator(".invitation button").count(), 3);
+  assert.equal(await page.locator(".invitation button").count(), 4);
   await page.getByRole("button", { name: /^Figure 8 / }).click();
   await page.locator("h1", { hasText: /^Figure 8: / }).waitFor();
   await atStep(page, 0);

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { actionsOf, atStep, explore, openPage, perform } from "./browser.js";
+import { failOver } from "./playing.js";
 
 const PAGE = pathToFileURL(process.env.QUORATE_PAGE
   ?? fileURLToPath(new URL("../../target/page/index.html", import.meta.url))).href;
@@ -25,6 +26,10 @@ test("the core in the page is the native one", async () => {
   const found = await runStories(await openPage(PAGE));
   assert.ok(found.length > 25);
   assert.deepEqual(found, expected);
+});
+
+test("a user stops the leader during Play, without a server", async () => {
+  await failOver(await openPage(PAGE));
 });
 
 test("a user steps, searches and makes mistakes without a server", async () => {

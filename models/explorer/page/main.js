@@ -1,20 +1,24 @@
 // The page: a run, the current step, and the commands of the user.
 
+import { commentAt } from "quorate/caption";
 import { ask } from "quorate/core";
 import { h, replaceChildren } from "quorate/elements";
 import { History } from "quorate/history";
 import { followKeys } from "quorate/keys";
 import { pack, parseFragment, toFragment, unpack } from "quorate/link";
 import { votersLine } from "quorate/members";
+import { narrated } from "quorate/narration";
 import { legend, networkLine } from "quorate/network";
 import { invitation, nextAction } from "quorate/next";
 import { counted, describeAction } from "quorate/notation";
 import { notify, report } from "quorate/notices";
 import { checkedFormulas, incompleteVerdict, uncheckedLines } from "quorate/own";
+import { Player } from "quorate/player";
 import { openingStep, prepare, toScenario, toTest } from "quorate/run";
 import { Search } from "quorate/search";
 import { serversTable } from "quorate/servers";
 import { effects, introduction, propertyList, verdict } from "quorate/step";
+import { keepStopped } from "quorate/stopping";
 import { commands, moves } from "quorate/toolbar";
 
 /** The delay before a move changes the address, because browsers limit the rate of changes. */
@@ -39,6 +43,7 @@ class Page {
     if (this.isServed) element("search").append(...new Search(this, data.goals).elements);
     /** The last command. Commands run one after another. */
     this.running = Promise.resolve();
+    this.player = new Player(this);
   }
 
   /** Shows a run. `packed` is its scenario in the address, and empty for the first run. */
@@ -73,13 +78,23 @@ class Page {
       effects(run, step, data.goals), propertyList(frame, properties));
     replaceChildren(element("next"), nextAction(this));
     element("position").textContent = `Step ${step} of ${last}. ${spoken(frame, run)}`;
+    this.player.update();
   }
 
   goTo(step) {
+    this.player.pause();
+    this.moveTo(step);
+  }
+
+  moveTo(step) {
     const target = Math.max(0, Math.min(step, this.run.frames.length - 1));
     if (target === this.step) return;
     this.step = target;
     this.render();
+    this.writeAddressSoon();
+  }
+
+  writeAddressSoon() {
     clearTimeout(this.addressTimer);
     const write = () => this.running.then(() => this.writeAddress());
     this.addressTimer = setTimeout(write, ADDRESS_DELAY);
@@ -89,7 +104,10 @@ class Page {
   perform(...actions) {
     return this.attempt(async () => {
       const { run, step } = this;
-      await this.push(toScenario(run, step, actions), Infinity);
+      const hasCaption = this.player.isPlaying || commentAt(run.frames, step);
+      const all = keepStopped(run.frames[step], actions);
+      const lines = hasCaption ? narrated(run.frames, step, all) : all;
+      await this.push(toScenario(run, step, lines), Infinity);
       if (this.step === step) notify("No write is pending, and no message can be delivered.");
     });
   }
@@ -102,12 +120,18 @@ class Page {
 
   /** Opens a scenario. */
   open(text, step = 0) {
+    this.player.pause();
     return this.attempt(() => this.push(text, step));
+  }
+
+  /** Returns the run of a scenario, and the scenario in the form of the address. */
+  async load(text) {
+    return [await runScenario(text), await pack(text)];
   }
 
   /** Runs a scenario and adds it to the history of the browser. */
   async push(text, step) {
-    const [run, packed] = [await runScenario(text), await pack(text)];
+    const [run, packed] = await this.load(text);
     this.writeAddress();
     this.show(run, packed, step);
     history.pushState(null, "", toFragment(packed, this.step));
@@ -123,6 +147,7 @@ class Page {
 
   /** Shows the run in the address. So Back undoes an action, and Forward repeats it. */
   followAddress() {
+    this.player.pause();
     clearTimeout(this.addressTimer);
     return this.attempt(async () => {
       try {

@@ -1,31 +1,30 @@
-// What to do next: the invitation of an empty run, and one action that a small screen always shows.
+// What to do next: the invitation of an empty run, and the next action of any run.
 
+import { revealActingServer } from "quorate/caption";
 import { h } from "quorate/elements";
-import { describeAction, messageNotation, parseAction } from "quorate/notation";
+import { describeAction } from "quorate/notation";
+import { scheduledAction } from "quorate/scheduler";
 
-/**
- * @typedef {{ from: string, to: string, term: number, kind: string, rest: string, can: string[] }}
- *   Message
- * @typedef {object} Frame
- * @property {string | null} action
- * @property {{ subject: string, event: string, detail: string }} [change]
- * @property {{ role: string, can: string[] }[]} servers
- * @property {Message[]} messages
- */
+/** @typedef {import("quorate/frames").Run} Run */
 
 /**
  * @typedef {object} Page
- * @property {{ frames: Frame[] }} run
+ * @property {Run} run
  * @property {number} step
  * @property {boolean} isServed
  * @property {{ file: string, title: string, text: string }[]} stories
- * @property {(text: string) => unknown} open
+ * @property {{ play: () => void }} player
+ * @property {(text: string) => Promise<unknown>} open
  * @property {(step: number) => void} goTo
  * @property {(action: string) => unknown} perform
  */
 
+/** The story that plays as soon as the user chooses it. */
+const FAILOVER = "failover.txt";
+
 /** The stories that an empty run offers: their files, names and lessons. */
 const OFFERED = [
+  [FAILOVER, "Failover", "The leader fails, and a follower takes over."],
   ["figure_8_overwritten.txt", "Figure 8", "An entry on a majority is overwritten."],
   ["split_vote.txt", "A split vote", "Nobody wins the first election."],
   ["wiped_disk.txt", "A lost disk", "Watch a property fail."],
@@ -39,8 +38,12 @@ export function invitation(page) {
   if (!page.isServed || page.run.frames.length > 1) return null;
   const offers = OFFERED.map(([file, name, lesson]) => {
     const story = page.stories.find((candidate) => candidate.file === file);
-    return story && h("button", { "data-key": name, onclick: () => page.open(story.text) },
-      h("b", {}, name), " ", h("span", {}, lesson));
+    if (!story) return null;
+    const onclick = async () => {
+      await page.open(story.text);
+      if (file === FAILOVER) page.player.play();
+    };
+    return h("button", { "data-key": name, onclick }, h("b", {}, name), " ", h("span", {}, lesson));
   });
   return h("div", { class: "invitation" },
     h("p", {}, "Start an election below, and decide what happens to each message. Or watch:"),
@@ -48,23 +51,14 @@ export function invitation(page) {
 }
 
 /**
- * Returns an action that makes progress after the last frame: a pending write, the message whose
- * last delivery is longest ago, a request to a leader, or an election.
- * @param {Frame[]} frames
+ * Returns an action that makes progress after the last frame: the one that Play would choose, or
+ * else a write to the leader.
+ * @param {Run} run
  * @returns {string | undefined}
  */
-function suggestion(frames) {
-  const { servers, messages } = frames[frames.length - 1];
-  const performed = frames.map(({ action }) => action);
-  const deliveries = messages.filter(({ can }) => can.includes("deliver"))
-    .map((message) => `deliver ${messageNotation(message)}`)
-    .sort((a, b) => performed.lastIndexOf(a) - performed.lastIndexOf(b));
-  /** @type {(among: Frame["servers"], verb: string) => string | undefined} */
-  const first = (among, verb) =>
-    among.flatMap(({ can }) => can).find((action) => parseAction(action).verb === verb);
-  const leaders = servers.filter(({ role }) => role === "leader");
-  return first(servers, "sync") ?? deliveries[0] ?? first(leaders, "propose")
-    ?? first(servers, "election_timeout");
+function suggestion(run) {
+  const leader = run.frames.at(-1)?.servers.find(({ role }) => role === "leader");
+  return scheduledAction(run) ?? leader?.can.find((action) => action.startsWith("propose "));
 }
 
 /**
@@ -74,10 +68,14 @@ function suggestion(frames) {
 export function nextAction(page) {
   const { run: { frames }, step } = page;
   const recorded = frames[step + 1]?.action;
-  const action = recorded ?? (page.isServed && suggestion(frames));
+  const action = recorded ?? (page.isServed && suggestion(page.run));
   if (!action) return null;
   const { subject, event, detail } = frames[step + 1]?.change ?? describeAction(action);
-  const onclick = () => (recorded ? page.goTo(step + 1) : page.perform(action));
+  const onclick = async () => {
+    if (recorded) page.goTo(step + 1);
+    else await page.perform(action);
+    revealActingServer(page.run.frames[page.step]);
+  };
   return h("button", { "data-key": "next action", title: action, onclick },
     `${recorded ? "Next" : "Try"}: ${subject} `, h("b", {}, event), ` ${detail}`);
 }

@@ -1,5 +1,7 @@
 // A run and its scenario. The scenario is the text that the core runs.
 
+import { markStopped } from "quorate/stopping";
+
 const WIDTH = 100;
 
 /** The lines for messages and writes in the whole table, and the fewest in one row. */
@@ -29,7 +31,7 @@ export function prepare(run) {
     last = { ...last, ...frame, servers };
     return last;
   });
-  return { ...run, frames, size: measure(frames) };
+  return { ...run, frames: markStopped(frames), size: measure(frames) };
 }
 
 /** Returns the space that the largest frame needs, so that nothing moves between steps. */

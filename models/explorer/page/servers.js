@@ -8,6 +8,7 @@ import { countVoters, isVoter, membersMenu, missingVote } from "quorate/members"
 import { menu } from "quorate/menu";
 import { messagesCell } from "quorate/messages";
 import { counted, describeConfiguration, describeWrite, parseAction } from "quorate/notation";
+import { stopButton } from "quorate/stopping";
 
 /** The number of log columns from which the table uses narrow ones. */
 const ROOMY_COLUMNS = 5;
@@ -61,6 +62,7 @@ export function serverCell(server, before, frame, perform) {
       h("span", { class: "id" }, id),
       h("span", { class: `role ${role}${isNew ? " new" : ""}` }, name),
       h("span", { class: "term" }, `term ${term}`),
+      perform && stopButton(server, frame, perform),
       perform && faultMenu(server, frame, perform))),
     h("div", { class: "facts" }, facts(server, frame).join(" · ")),
     perform && serverActions(server, frame, perform));
@@ -117,7 +119,7 @@ function faultMenu(server, frame, perform) {
   const crashes = actions.buttons("crash", ({ words }) => {
     const keep = words[0].replace("keep=", "");
     const pending = counted(writes.length, "pending write");
-    return writes.length > 0 ? `Crash, keep ${keep} of ${pending}` : "Crash";
+    return writes.length > 0 ? `Crash and restart, keep ${keep} of ${pending}` : "Crash and restart";
   });
   const wipes = actions.buttons("wipe", () => "Lose the disk (unsafe)");
   const cuts = frame.can.filter((action) => {

@@ -1,0 +1,59 @@
+// The types of a run, as `prepare` in run.js returns it, and questions about its frames.
+
+import { parseAction } from "quorate/notation";
+
+/**
+ * @typedef {{ voters: string[], outgoing: string[], learners: string[] }} Configuration
+ * @typedef {{ from: string, to: string, term: number, kind: string, rest: string, can: string[] }}
+ *   Message
+ */
+
+/**
+ * @typedef {object} Server
+ * @property {string} id
+ * @property {string} role The role in Raft, or "down".
+ * @property {number} term
+ * @property {number} commit
+ * @property {Configuration} configuration
+ * @property {{ id: string }[]} peers The followers of a leader.
+ * @property {string[]} can The possible actions.
+ */
+
+/**
+ * @typedef {object} Frame The cluster after one step.
+ * @property {string | null} action
+ * @property {string | null} [note] The comment before the action.
+ * @property {{ subject: string, event: string, detail: string }} [change]
+ * @property {string[]} did The effects of the action.
+ * @property {Server[]} servers
+ * @property {Message[]} messages
+ * @property {[string, string][]} cuts
+ * @property {string[]} can The possible actions of the network.
+ * @property {[string, string][]} violated
+ * @property {[string, string][]} [marks] The marks of a counterexample to liveness.
+ */
+
+/** @typedef {{ heading: string[], frames: Frame[] }} Run */
+
+/**
+ * Returns the server that acts in a step, or that receives its message.
+ * @param {Frame} frame
+ * @returns {string | undefined}
+ */
+export function actingServer({ action, change }) {
+  if (change) return change.subject;
+  const { verb, server, to } = parseAction(action ?? "");
+  return ["deliver", "duplicate"].includes(verb) ? to : server ?? undefined;
+}
+
+/**
+ * Returns the server that has become leader in a step.
+ * @param {Frame[]} frames
+ * @param {number} step
+ */
+export function newLeader(frames, step) {
+  if (step === 0) return undefined;
+  const before = frames[step - 1].servers;
+  return frames[step].servers.find(({ role }, place) =>
+    role === "leader" && before[place].role !== "leader");
+}

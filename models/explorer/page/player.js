@@ -1,0 +1,188 @@
+// Play, pause and speed.
+//
+// The player shows the recorded steps of a run. After the last one, it appends the actions that the
+// scheduler chooses. Once the cluster is at rest, the player waits for an action of the user.
+
+import { Caption, revealActingServer } from "quorate/caption";
+import { h } from "quorate/elements";
+import { narrated } from "quorate/narration";
+import { report } from "quorate/notices";
+import { toScenario } from "quorate/run";
+import { hasWorkingLeader, scheduledAction } from "quorate/scheduler";
+
+/**
+ * @typedef {import("quorate/frames").Frame} Frame
+ * @typedef {import("quorate/frames").Run} Run
+ */
+
+/**
+ * @typedef {object} Page
+ * @property {Run} run
+ * @property {number} step
+ * @property {boolean} isServed
+ * @property {Promise<unknown>} running The last command of the user.
+ * @property {(step: number) => void} moveTo
+ * @property {(text: string) => Promise<[Run, string]>} load
+ * @property {(run: Run, packed: string, step: number) => void} show
+ * @property {() => void} writeAddressSoon
+ */
+
+/** How long a step stays at normal speed, in milliseconds. */
+const STEP_DURATION = 400;
+
+/** How much longer a step stays for each character of its comment, in milliseconds. */
+const READING_TIME = 25;
+
+const SPEEDS = [0.5, 1, 2, 4, 8];
+
+export class Player {
+  /** @param {Page} page */
+  constructor(page) {
+    this.page = page;
+    this.isPlaying = false;
+    /** Whether the user holds down a pointer or the space bar. */
+    this.isPressed = false;
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    this.timer = undefined;
+    this.caption = new Caption();
+
+    // The controls stay while the page changes, so they keep the focus.
+    this.button = h("button", {
+      "data-key": "play",
+      title: "Play or pause (space bar)",
+      onclick: () => this.toggle(),
+    }, "Play");
+    const options = SPEEDS.map((speed) => h("option", { value: speed, selected: speed === 1 }, `${speed}×`));
+    this.speed = h("select", { "aria-label": "Speed", title: "Speed", onchange: () => this.update() }, options);
+    document.getElementById("player")?.append(this.button, this.speed);
+    this.followInput();
+  }
+
+  followInput() {
+    addEventListener("pointerdown", ({ button, target }) => {
+      // The list of a select, like a context menu, swallows the release.
+      this.isPressed = button === 0 && !(target instanceof HTMLSelectElement);
+    });
+    for (const release of ["pointerup", "pointercancel", "keyup", "blur"]) {
+      addEventListener(release, () => { this.isPressed = false; });
+    }
+    addEventListener("keydown", (event) => {
+      const hasModifier = event.ctrlKey || event.metaKey || event.altKey || event.shiftKey;
+      if (event.key !== " " || hasModifier || !this.page.run) return;
+      // On a control, the space bar keeps its usual meaning.
+      if (event.target instanceof Element && event.target.closest("button, select, summary")) {
+        this.isPressed = !(event.target instanceof HTMLSelectElement);
+        return;
+      }
+      event.preventDefault();
+      if (!event.repeat) this.toggle();
+    });
+  }
+
+  toggle() {
+    if (this.isPlaying) this.pause();
+    else this.play();
+  }
+
+  /** Plays from the current step. A run that cannot continue begins again. */
+  play() {
+    if (this.isAtEnd() && !this.canContinue()) this.page.moveTo(0);
+    this.isPlaying = true;
+    this.update();
+  }
+
+  pause() {
+    if (!this.isPlaying) return;
+    this.isPlaying = false;
+    this.update();
+  }
+
+  /** Shows the controls and the caption of the current step, and sets the timer for the next. */
+  update() {
+    const { run, step } = this.page;
+    const isAtRest = this.isPlaying && this.isAtEnd() && this.canContinue() && !scheduledAction(run);
+    const rest = isAtRest ? describeRest(run.frames[step]) : undefined;
+    this.caption.show(run.frames, step, { isPlaying: this.isPlaying, rest });
+    this.button.textContent = this.isPlaying ? "Pause" : "Play";
+    document.body.classList.toggle("playing", this.isPlaying);
+    // While the run plays, screen readers announce the captions, and not every step.
+    document.getElementById("position")?.setAttribute("aria-live", this.isPlaying ? "off" : "polite");
+
+    clearTimeout(this.timer);
+    if (!this.isPlaying || isAtRest) return;
+    const duration = STEP_DURATION + READING_TIME * (run.frames[step].note?.length ?? 0);
+    this.timer = setTimeout(() => this.tick(), duration / Number(this.speed.value));
+  }
+
+  isAtEnd() {
+    return this.page.step === this.page.run.frames.length - 1;
+  }
+
+  /** Returns whether steps can be added. A counterexample to liveness has a fixed end. */
+  canContinue() {
+    return this.page.isServed && !this.page.run.frames.some(({ marks }) => marks?.length);
+  }
+
+  /** Returns whether a step would replace a button or a menu that the user is operating. */
+  mustWait() {
+    return this.isPressed || document.querySelector(":popover-open") !== null;
+  }
+
+  async tick() {
+    const { page } = this;
+    const { run, step, running } = page;
+    // Whatever the user does in the meantime takes precedence over this step.
+    const isOutdated = () => !this.isPlaying || this.mustWait()
+      || page.running !== running || page.run !== run || page.step !== step;
+    await running;
+    if (isOutdated()) return this.update();
+
+    if (!this.isAtEnd()) {
+      page.moveTo(step + 1);
+      return this.afterStep();
+    }
+    const action = this.canContinue() && scheduledAction(run);
+    if (!action) return this.pause();
+    try {
+      const text = toScenario(run, step, narrated(run.frames, step, [action]));
+      const [longer, packed] = await page.load(text);
+      if (isOutdated()) return this.update();
+      page.show(longer, packed, step + 1);
+      page.writeAddressSoon();
+      return this.afterStep();
+    } catch (error) {
+      report(error instanceof Error ? error.message : String(error));
+      return this.pause();
+    }
+  }
+
+  /** Shows who has acted, and pauses at a new violation. */
+  afterStep() {
+    const { run: { frames }, step } = this.page;
+    const known = new Set(frames[step - 1].violated.map(([name]) => name));
+    if (frames[step].violated.every(([name]) => known.has(name))) {
+      revealActingServer(frames[step]);
+      return;
+    }
+    this.pause();
+    document.getElementById("verdict")?.scrollIntoView({ block: "nearest" });
+  }
+}
+
+/**
+ * Says why nothing happens, and what the user can do.
+ * @param {Frame} frame
+ */
+function describeRest(frame) {
+  const leader = frame.servers.find(({ role }) => role === "leader");
+  if (leader && hasWorkingLeader(frame)) {
+    return {
+      state: `The cluster is stable. ${leader.id} leads term ${leader.term}.`,
+      advice: "Stop a server, cut a connection, or propose a write.",
+    };
+  }
+  return {
+    state: "No server can win a majority of the votes, so there is no leader.",
+    advice: "Start a server, or heal the cuts.",
+  };
+}
