@@ -1,7 +1,9 @@
-//! Checks the manual against the code: its commands, its excerpts and its links.
+//! Checks the manual against the code: its commands, its excerpts, its pictures and its links.
 
 mod console;
+mod drawing;
 mod excerpts;
 mod links;
 mod page;
+mod pictures;
 mod quotation;
