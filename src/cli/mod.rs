@@ -5,9 +5,7 @@
 //! - `operate` runs and operates servers. It imports `shell`, and the live page of `verify`.
 //!
 //! Each subcommand has its own file or directory, with its arguments and a `run` function.
-//! `aliases` understands other words for some of them.
 
-mod aliases;
 #[cfg(feature = "servers")]
 mod operate;
 mod shell;
@@ -53,7 +51,7 @@ const FETCH_STATUS: Option<FetchStatus> = None;
 /// Runs the command with the arguments that follow the program name.
 pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
     interrupt::respect_nohup();
-    let line = aliases::resolve(CommandLine(words));
+    let line = verify::aliases::resolve(CommandLine(words));
     let program = std::iter::once(OsString::from("quorate"));
     let ended = match command().try_get_matches_from(program.chain(line.0.iter().cloned())) {
         Ok(matches) => {

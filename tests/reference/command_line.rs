@@ -11,8 +11,8 @@ fn options(subcommand: &str) -> Vec<Row> {
     let section = PAGE.section(&format!("`quorate {subcommand}`"));
     let mut rows = section.rows("option");
     let shared = PAGE.section("Shared options").rows("option");
-    for name in section.0.lines().filter(|line| line.starts_with("[Shared options]")).flat_map(code)
-    {
+    let paragraphs = section.0.split("\n\n");
+    for name in paragraphs.filter(|text| text.starts_with("[Shared options]")).flat_map(code) {
         let row = shared.iter().find(|row| first_word(&code(&row[0])[0]) == name);
         rows.push(row.expect("a shared option").clone());
     }

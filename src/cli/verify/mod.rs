@@ -1,5 +1,6 @@
 //! The subcommands that check the protocol, simulated servers or recordings, and that show runs.
 
+pub(super) mod aliases;
 mod audit;
 mod audit_trace;
 mod check;
@@ -27,7 +28,7 @@ mod show;
 mod simulate;
 #[cfg(feature = "servers")]
 mod simulate_servers;
-pub(super) mod stories;
+mod stories;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
