@@ -1,13 +1,13 @@
-// Makes the pictures of the README: Figure 8 of the Raft paper, in light and dark mode.
+// Makes the pictures of the README: a failover, in light and dark mode.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chromium } from "playwright-core";
 
-const STEP = 78;
-const SIZE = { width: 1440, height: 768 };
+const STEP = 50;
+const SIZE = { width: 1440, height: 750 };
 
-const story = "tests/scenarios/figure_8_overwritten.txt";
+const story = "tests/scenarios/failover.txt";
 const server = spawn(process.env.QUORATE, ["explore", "--port", "0", story]);
 const [output] = await once(server.stdout, "data");
 const [address] = /http:\S+/.exec(output);

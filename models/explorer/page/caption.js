@@ -43,7 +43,8 @@ export class Caption {
     const comment = rest?.state ?? commentAt(frames, step) ?? invitation;
     // Screen readers announce each assignment.
     if (this.comment.textContent !== comment) this.comment.textContent = comment;
-    this.detail.textContent = rest?.advice ?? `Step ${step}: ${subject} ${event} ${detail}`;
+    const details = detail ? ` (${detail})` : "";
+    this.detail.textContent = rest?.advice ?? `Step ${step}: ${subject} ${event}${details}`;
 
     rowOf(frames[step])?.classList.add("acting");
   }

@@ -37,6 +37,7 @@ function describeOutcome(frames, step) {
 function describeEvent(frame, actions) {
   const { verb, server, from, to } = parseAction(actions[0]);
   const isLeader = frame.servers.some(({ id, role }) => id === server && role === "leader");
+  const hasStopped = frame.servers.some(({ role }) => role === "down");
   const refusal = isLeader ? "" : ", which is not the leader and refuses it";
   /** @type {Record<string, string>} */
   const sentences = {
@@ -50,7 +51,7 @@ function describeEvent(frame, actions) {
     wipe: `${server} restarts with an empty disk.`,
     cut: actions.length > 1 ? "A server is cut off from all others."
       : `Messages from ${from} no longer reach ${to}.`,
-    heal: "The network heals.",
+    heal: `The network heals.${hasStopped ? " Stopped servers stay down until you start them." : ""}`,
     change: `An operator asks ${server} to change the membership.`,
     transfer: `An operator asks ${server} to transfer its leadership.`,
     compact: `${server} replaces the beginning of its log by a snapshot.`,
