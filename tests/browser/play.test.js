@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { QUORATE, actionsOf, atStep, explore, openPage, perform, scenario } from "./browser.js";
+import { QUORATE, atStep, explore, openPage, perform, scenario } from "./browser.js";
 import { caption, failOver, play, press, roles } from "./playing.js";
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
@@ -25,7 +25,7 @@ async function openCluster(setting) {
 }
 
 // These tests mostly wait for the timer of the player, so they overlap.
-describe("Play", { concurrency: 3 }, () => {
+describe("Play", { concurrency: 2 }, () => {
   test("one click plays a failover, and a phone shows each caption and acting server", async () => {
     const { address } = await explore();
     const page = await openPage(address, { viewport: { width: 390, height: 844 }, hasTouch: true });
@@ -118,12 +118,14 @@ describe("Play", { concurrency: 3 }, () => {
   test("a saved report plays, and pauses at its violation", async (context) => {
     const folder = mkdtempSync(`${tmpdir()}/quorate-`);
     context.after(() => rmSync(folder, { recursive: true }));
-    execFileSync(QUORATE, ["explore", scenario("wiped_disk"), "--html", `${folder}/run.html`]);
+    const lines = ["elect n1 {n2}", "wipe n2", "election_timeout n3", "end"];
+    const heading = ["scenario version=1", "setting servers=3 network=faulty"];
+    writeFileSync(`${folder}/run.txt`, [...heading, ...lines].join("\n"));
+    execFileSync(QUORATE, ["explore", `${folder}/run.txt`, "--html", `${folder}/run.html`]);
     const page = await openPage(`${pathToFileURL(`${folder}/run.html`)}#.0`);
     await play(page);
-    await page.locator("#verdict .violation").first().waitFor();
     await page.getByRole("button", { name: "Play", exact: true }).waitFor();
-    const wipe = (await actionsOf(page)).findIndex((action) => action.startsWith("wipe"));
-    await atStep(page, wipe + 1);
+    assert.equal(await page.locator("#moves output").textContent(), "6 / 7");
+    assert.match(await page.locator("#verdict").textContent(), /Violated: TermMonotonic/);
   });
 });
