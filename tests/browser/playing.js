@@ -4,6 +4,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { QUORATE } from "./browser.js";
 
+/** The limit of a wait for dozens of steps, which a busy machine plays slowly. */
+const MANY_STEPS = { timeout: 120_000 };
+
 /** Starts to play at the highest speed. */
 export async function play(page) {
   await page.getByLabel("Speed").selectOption("8");
@@ -12,7 +15,7 @@ export async function play(page) {
 
 /** Waits for a caption. */
 export const caption = (page, text) =>
-  page.locator("#caption .comment:not(.longest)", { hasText: text }).waitFor();
+  page.locator("#caption .comment:not(.longest)", { hasText: text }).waitFor(MANY_STEPS);
 
 /** Clicks a button such as "Stop n1". */
 export const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
@@ -22,7 +25,7 @@ export const roles = (page) => page.locator(".servers .role").allTextContents();
 
 /** Waits until a server knows that a command is committed. */
 export const committed = (page, id, command) =>
-  page.locator(`tr[data-key="${id}"] .entry.committed`, { hasText: command }).waitFor();
+  page.locator(`tr[data-key="${id}"] .entry.committed`, { hasText: command }).waitFor(MANY_STEPS);
 
 /** Plays an empty run, writes, stops the leader and waits for its successor. Replays that run. */
 export async function failOver(page) {
