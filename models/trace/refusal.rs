@@ -93,6 +93,13 @@ impl Broken {
         Broken { rule: rule.to_owned(), why, quoted: String::new(), is_final: true }
     }
 
+    /// Returns whether this keeps an election from passing, whatever the other files have.
+    pub(crate) fn spoils_an_election(&self) -> bool {
+        let guards = ["bump_term.", "become_candidate.", "grant_vote.", "become_leader."];
+        let is_guard = guards.iter().any(|action| self.rule.starts_with(action));
+        self.is_final && (is_guard || self.rule == VOTE_IS_DURABLE)
+    }
+
     /// Returns whether this is a wrong vote, unless its candidate has won without it.
     pub(crate) fn is_doubtful_vote(&self) -> bool {
         let rule = self.rule.as_str();

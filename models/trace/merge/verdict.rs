@@ -15,6 +15,8 @@ use std::mem;
 /// How likely a line that waits is the cause of the others, the likeliest first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Suspicion {
+    /// It breaks a rule of elections. The votes that only record the winner then wait for it.
+    Election,
     /// Its vote would pass only if the candidate won without it.
     WrongVote,
     /// It is wrong, whatever the other files have.
@@ -214,6 +216,7 @@ impl Merge<'_, '_> {
 
 fn suspicion(step: Option<&Step>, broken: &Broken) -> Suspicion {
     match step {
+        _ if broken.spoils_an_election() => Suspicion::Election,
         _ if broken.is_doubtful_vote() => Suspicion::WrongVote,
         _ if broken.is_final => Suspicion::Final,
         Some(Step::Lead { .. } | Step::Commit { .. }) => Suspicion::Leader,

@@ -73,6 +73,17 @@ fn the_cause_is_preferred_to_its_consequence_in_another_file() {
 }
 
 #[test]
+fn a_server_that_only_records_the_winner_of_a_broken_election_is_not_blamed() {
+    let candidates = "a candidate 1 a 0; a sync; c candidate 1 c 0; c sync";
+    let election = "b follower 1 a 0; b vote 1 a; b sync; a leader 1 a 0";
+    let [a, b, c] = files(&format!("{candidates}; {election}; c follower 1 a 0; c sync"));
+    for files in [[&a, &b, &c], [&c, &b, &a]] {
+        let found = check(&files).expect("a trace").violation.expect("a violation");
+        assert_eq!((found.server.as_str(), found.rule.as_str()), ("b", "VoteIsDurable"));
+    }
+}
+
+#[test]
 fn harm_is_found_anywhere_after_the_violation() {
     let early = "ELECTED; b follower 1 a 0 0 1x 1y; b ack 1 2; a leader 1 a 2";
     let lost = format!(
