@@ -194,13 +194,7 @@ fn serve(
         };
     connected.wal.set_scrub_interval(settings.scrub_interval);
     let client_port = client_port.map_or_else(|| listen("client-listen", &clients_at), Ok)?;
-    tracing::info!(
-        "quorate {} serves clients on {clients_at}, servers on {} and http on {}, with its log in {}",
-        env!("CARGO_PKG_VERSION"),
-        peers_at,
-        http.as_ref().map_or_else(|| "no port".into(), |http| http.address().to_string()),
-        identity.data.display()
-    );
+    log_start(&clients_at, &peers_at, http.as_ref(), identity);
     let lost_log = LostLog::new(identity.id, connected.recovered.log.last_index());
     let observer = Box::new(connection_observer(&clients, lost_log.clone(), sender));
     let patience = Duration::from_secs(arguments.leader_patience.into());
@@ -227,6 +221,15 @@ fn serve(
     lost_log.check()?;
     tracing::info!("has stopped");
     Ok(Exit::Holds)
+}
+
+fn log_start(clients_at: &str, peers_at: &str, http: Option<&Http>, identity: &Identity) {
+    tracing::info!(
+        "quorate {} serves clients on {clients_at}, servers on {peers_at} and http on {}, with its log in {}",
+        env!("CARGO_PKG_VERSION"),
+        http.map_or_else(|| "no port".into(), |http| http.address().to_string()),
+        identity.data.display()
+    );
 }
 
 /// Returns a function that logs the events of connections, and stops a server whose log is refused.
