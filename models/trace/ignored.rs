@@ -24,11 +24,12 @@ pub(crate) struct Ignored {
     contents: BTreeMap<u64, u64>,
     /// The fields of entries without a value.
     instead_of_value: BTreeSet<String>,
+    /// The fields of entries with a value.
+    beside_value: BTreeSet<String>,
     /// The fields whose copies differ, each with the first such index.
     differing: BTreeMap<(Holder, String), Index>,
     /// The first entry whose own `index` is not its place in the log, and that place.
     misplaced: Option<(u64, Index)>,
-    has_values: bool,
     /// Whether a value is a string like `"1"`, and whether one is no string.
     has_quoted_json: bool,
     has_plain_json: bool,
@@ -60,7 +61,6 @@ impl Ignored {
         entry: &Inner<'_>,
         reads_configuration: bool,
     ) {
-        self.has_values |= !entry.value.is_empty();
         match &entry.value {
             Field::Absent | Field::Null => {}
             Field::Text(text) => self.has_quoted_json = self.has_quoted_json || is_json(text),
@@ -75,8 +75,12 @@ impl Ignored {
         let is_unread = !reads_configuration && !entry.configuration.is_empty();
         let configuration = is_unread.then_some(("configuration", &entry.configuration));
         for (name, content) in entry.others().chain(configuration) {
-            if entry.value.is_empty() && self.instead_of_value.len() < MAX_NAMES {
-                self.instead_of_value.insert(name.to_owned());
+            let names = match entry.value.is_empty() {
+                true => &mut self.instead_of_value,
+                false => &mut self.beside_value,
+            };
+            if names.len() < MAX_NAMES && !names.contains(name) {
+                names.insert(name.to_owned());
             }
             self.compare(Holder::Entry, index, term, name, content);
         }
@@ -106,16 +110,16 @@ impl Ignored {
         }
     }
 
-    /// Returns the reason why there is no verdict, if entries differ and none has a value. The
-    /// commands are then most likely in the fields that differ.
+    /// Returns the reason why there is no verdict, if entries differ in a field that never stands
+    /// beside a value. That field most likely holds the command.
     pub(crate) fn doubt(&self) -> Option<String> {
-        let ((holder, name), index) = self.differing.first_key_value()?;
-        (*holder == Holder::Entry && !self.has_values).then(|| {
-            format!(
-                "the copies of the entry at index {index} differ in the field {name:?}, and no \
-                 entry has a value; name the command \"value\", or leave that field out"
-            )
-        })
+        let ((_, name), index) = self.differing.iter().find(|((holder, name), _)| {
+            *holder == Holder::Entry && !self.beside_value.contains(name)
+        })?;
+        Some(format!(
+            "the copies of the entry at index {index} differ in the field {name:?}, and have no \
+             value; name the command \"value\", or leave that field out"
+        ))
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {

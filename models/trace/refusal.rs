@@ -28,7 +28,7 @@ const LINKS: [(&str, &str); 9] = [
     (APPLIED_IN_ORDER, "Between two restarts, a server applies increasing indices."),
     (
         NO_ENTRY_IS_SKIPPED,
-        "If one server applies an index, no other skips it, except behind a snapshot or a restart.",
+        "If one server applies an index, no other skips it, unless its snapshot has it.",
     ),
 ];
 

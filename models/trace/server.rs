@@ -174,10 +174,8 @@ impl Server {
         let found = self.stored(state, snapshot, logs)?;
         let recovered = self.recover(found, logs, steps);
 
-        // A state machine that is durable continues wherever it was.
-        if self.has_state {
-            self.kept = self.kept.max(self.applied).max(logs.last_index(found.log));
-        }
+        // A state machine that is durable continues where the trace has last shown it.
+        self.kept = self.kept.max(self.applied).max(self.snapshot);
         self.snapshot = logs.last_index(snapshot);
         self.restored = self.snapshot;
         self.applied = Index::ZERO;

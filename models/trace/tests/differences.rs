@@ -9,6 +9,7 @@ const THREE: &str = "ELECTED; a leader 1 a 0 2 1z; a sync; b follower 1 a 0 0 1x
 #[test]
 fn no_server_skips_what_another_applies() {
     let all = format!("{THREE}; a apply 1 1x; a apply 2 1y; a apply 3 1z");
+    let restart = "b restart 1 a 3 0 1x 1y 1z";
     for (script, expected) in [
         (format!("{all}; b apply 1 1x; b apply 3 1z"), "NoEntryIsSkipped"),
         (format!("{all}; b apply 2 1y"), "NoEntryIsSkipped"),
@@ -17,8 +18,10 @@ fn no_server_skips_what_another_applies() {
         (format!("{THREE}; a apply 2 1y; b apply 3 1z"), "NoEntryIsSkipped"),
         (format!("{all}; c follower 1 - 3 2@1 1z; c apply 3 1z"), "holds"),
         (format!("{all}; c follower 1 - 3 1@1 1y 1z; c apply 3 1z"), "NoEntryIsSkipped"),
-        (format!("{all}; b restart 1 a 3 0 1x 1y 1z; b apply 3 1z"), "holds"),
-        (format!("{all}; b restart 1 a 3 0 1x 1y 1z; b apply 1 1x; b apply 3 1z"), "NoEntryIsSk"),
+        (format!("{all}; b apply 1 1x; b apply 2 1y; {restart}; b apply 3 1z"), "holds"),
+        (format!("{all}; b apply 1 1x; {restart}; {restart}; b apply 2 1y"), "holds"),
+        (format!("{all}; b apply 1 1x; {restart}; b apply 3 1z"), "NoEntryIsSkipped"),
+        (format!("{all}; {restart}; b apply 1 1x; b apply 3 1z"), "NoEntryIsSkipped"),
         (format!("{all}; c restart 0 - 0 0; c follower 1 - 3 0 1x 1y 1z; c apply 2 1y"), "NoEntry"),
     ] {
         assert_verdict(&script, expected);
@@ -57,6 +60,9 @@ fn ignored_fields_of_entries_are_compared() {
     assert!(warnings.contains(r#""cmd" is ignored, and there is no value"#), "{warnings}");
 
     let [own, copy] = [r#""value":"y""#, r#""value":"q""#];
+    let (verdict, _) = with(&[(own, r#""cmd":"y""#), (copy, r#""cmd":"q""#)]);
+    assert!(verdict.starts_with("incomplete: the copies of the entry at index 2"), "{verdict}");
+
     for (replacements, expected) in [
         (vec![same, ("value", "cmd")], r#""cmd" is ignored, and there is no value"#),
         (
