@@ -76,17 +76,20 @@ fn write(files: &mut [impl Write], lines: usize) -> io::Result<()> {
         events.synced(leader, &state("candidate", commit))?;
         events.synced(follower, &state("follower", commit))?;
         for _ in 0..WRITES {
-            let entry = format!(r#"{{"term":{term},"value":"set key{last} {term}"}}"#);
-            let log = format!(r#","keep":{last},"entries":[{entry}]"#);
+            let log = format!(r#","keep":{last},"entries":[{}]"#, entry(last + 1));
             last += 1;
             events.synced(leader, &(state("leader", commit) + &log))?;
             events.synced(follower, &(state("follower", commit) + &log))?;
             events
                 .add(follower, &format!(r#""send","type":"ack","term":{term},"index":{last}"#))?;
             if commits {
+                events.add(leader, &state("leader", last))?;
+                for index in commit + 1..=last {
+                    let apply = format!(r#""apply","index":{index},"entry":{}"#, entry(index));
+                    events.add(leader, &apply)?;
+                    events.add(follower, &apply)?;
+                }
                 commit = last;
-                events.add(leader, &state("leader", commit))?;
-                events.add(leader, &format!(r#""apply","index":{last},"entry":{entry}"#))?;
             }
         }
     }
@@ -97,6 +100,12 @@ fn write(files: &mut [impl Write], lines: usize) -> io::Result<()> {
     )?;
     events.add_to_each(r#"{"event":"end"}"#)?;
     events.files.iter_mut().try_for_each(Write::flush)
+}
+
+/// Returns the entry at an index.
+fn entry(index: usize) -> String {
+    let term = index.div_ceil(WRITES);
+    format!(r#"{{"term":{term},"value":"set key{index} {term}"}}"#)
 }
 
 struct Events<'a, W> {
@@ -126,7 +135,7 @@ fn the_trace_holds_in_both_forms() {
     use quorate_trace::{Options, Source, audit};
     for count in [1, SERVERS.len()] {
         let mut files = vec![Vec::new(); count];
-        write(&mut files, 2800).expect("in memory");
+        write(&mut files, 3100).expect("in memory");
         let sources = files.iter().map(|file| Source::new("file", file.as_slice())).collect();
         let report = audit(sources, Options::default()).expect("a trace");
         assert_eq!(
