@@ -15,7 +15,7 @@ use quorate_specification::{GOALS, GUARDS};
 /// List models, properties, goals, guards and stories
 #[derive(clap::Args)]
 pub(crate) struct ListArguments {
-    /// List only these names [default: all]
+    /// List only these names [default: all kinds]
     #[arg(value_name = "KIND", value_parser = one_of(SECTIONS))]
     kind: Option<Section>,
 }
