@@ -13,7 +13,7 @@ use crate::plan::{Plan, SLOWEST_SYNC};
 use crate::random::between;
 use quorate_core::{Parameters, ServerId};
 use quorate_peers::forwarding::{Replicated, Sessions};
-use quorate_runtime::{Budget, Limits};
+use quorate_runtime::{Budget, Limits, SMALL_REQUEST};
 use quorate_server::ClientSettings;
 use std::fmt;
 
@@ -211,6 +211,13 @@ impl Thresholds {
         self.calls_in_a_batch = chooser.choose("calls in a batch", 3, 1.0, 8.0);
         let threads = chooser.choose("client threads", 2, 2.0, MAX_CLIENT_THREADS as f64 + 0.99);
         self.further_client_threads = threads.map_or(0, |threads| threads as usize - 1);
+    }
+
+    /// Returns whether the reserve, a quarter of the share for requests, holds any small request. In
+    /// a real server it holds hundreds. With less, ordinary requests need the turn to exceed the
+    /// share, which a client that reads nothing may keep until it is disconnected.
+    pub(crate) fn reserves_a_small_request(&self) -> bool {
+        self.budget.is_none_or(|budget| budget.requests / 4 >= SMALL_REQUEST)
     }
 
     /// Returns the quota of a server. Neighbours have different ones, and every fourth has none.
