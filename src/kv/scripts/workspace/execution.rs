@@ -165,8 +165,17 @@ impl Workspace {
             }
         }
 
+        let mut existing = written_keys(&command);
+        existing.retain(|key| self.value_of(key).is_some());
         let before = self.store.last_change();
         let reply = self.store.apply(&command);
+
+        // The store numbers new values and deadlines, but no removals.
+        for key in existing {
+            if self.value_of(key).is_none() {
+                self.written.insert(key.clone());
+            }
+        }
         if self.store.last_change() > before {
             for key in written_keys(&command) {
                 self.written.insert(key.clone());

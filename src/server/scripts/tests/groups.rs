@@ -88,6 +88,18 @@ fn only_the_calls_that_wrote_are_in_doubt_and_none_runs_again() {
 }
 
 #[test]
+fn a_call_that_only_removes_a_key_is_in_doubt_too() {
+    for removal in ["'DEL', KEYS[1]", "'GETDEL', KEYS[1]", "'PEXPIREAT', KEYS[1], 1"] {
+        let mut server = Server::new();
+        server.ask(&["SET", "n", "1"]);
+        server.mishaps.push_back(Mishap::InDoubt);
+        let [replies] = server.run([vec![eval(&format!("return redis.call({removal})"), "n")]]);
+        assert_eq!(server.ask(&["GET", "n"]), Value::Null, "{removal}");
+        assert!(has_prefix(&replies[0], "INDOUBT "), "{removal}: {replies:?}");
+    }
+}
+
+#[test]
 fn a_conflict_repeats_the_script() {
     let mut server = Server::new();
     server.mishaps = vec![Mishap::Intruder(&["INCR", "n"]); 2].into();
