@@ -3,7 +3,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::note;
-use crate::cli::shell::text::shown;
+use crate::cli::shell::text::{shell_word, shown};
 use quorate_core::ServerId;
 use quorate_replica::{random_id, random_log_id};
 use quorate_wal::{Options, Owner, RealFiles, RealLock, Wal, lock_directory};
@@ -50,9 +50,10 @@ impl ClusterDirectory {
         }
         let is_empty = fs::read_dir(&directory).map(|mut entries| entries.next().is_none());
         if !is_empty.map_err(|error| cannot(error.to_string()))? {
+            let new = shell_word(&format!("{show}/new"));
             return Err(cannot(format!(
                 "not empty, and without {NAME}; expected an empty directory, or one of quorate cluster; try \
-                 quorate cluster --data {show}/new"
+                 quorate cluster --data {new}"
             )));
         }
         let cluster = format!("{:016x}{:016x}", random_id(), random_id());
@@ -75,7 +76,7 @@ impl ClusterDirectory {
         if let Some(asked) = servers.filter(|asked| *asked != there) {
             return Err(Failure::usage(format_args!(
                 "--servers: {asked}; expected {there}, as in the existing cluster; try quorate cluster --data {}",
-                directory.display()
+                shell_word(&directory.to_string_lossy())
             )));
         }
 

@@ -75,7 +75,8 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
     // The logs say why the servers have ended.
     directory.keep();
     let show = directory.path.display();
-    let what = format!("{show}: no server is left; expected some; try cat {show}/n1.log");
+    let log = shell_word(&directory.path.join("n1.log").to_string_lossy());
+    let what = format!("{show}: no server is left; expected some; try cat {log}");
     Err(Failure::new(Exit::Failed, what))
 }
 
