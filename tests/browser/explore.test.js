@@ -151,7 +151,7 @@ test("stories are ordered by chapter", async () => {
 });
 
 test("a saved report shows the run without a server", async () => {
-  const folder = await mkdtemp(join(tmpdir(), "quorate-"));
+  const folder = await mkdtemp(join(tmpdir(), "quorate "));
   const report = join(folder, "report.html");
   const file = scenario("wiped_disk");
   await promisify(execFile)(QUORATE, ["explore", file, "--html", report]);
@@ -165,7 +165,7 @@ test("a saved report shows the run without a server", async () => {
 });
 
 test("a page shows the violated formula, and says what was not checked", async () => {
-  const folder = await mkdtemp(join(tmpdir(), "quorate-"));
+  const folder = await mkdtemp(join(tmpdir(), "quorate "));
   const formula = "Zero == \\A i \\in Server :\n  currentTerm[i] = 0";
   const lines = ["---- MODULE Spec ----", "VARIABLES currentTerm, inbox", formula, "Quiet == inbox = {}", "===="];
   await writeFile(join(folder, "Spec.tla"), lines.join("\n"));
@@ -190,7 +190,7 @@ test("the first screen offers Figure 8 by that name", async () => {
 });
 
 test("a counterexample opens at the violation that was asked for, and shows all of it", async () => {
-  const folder = await mkdtemp(join(tmpdir(), "quorate-"));
+  const folder = await mkdtemp(join(tmpdir(), "quorate "));
   const file = join(folder, "run.txt");
   const lines = [...ELECTION, "wipe n2", "elect n3 {n2}", "expect violated ElectionSafety", "end"];
   await writeFile(file, ["scenario version=1", "setting servers=3 network=faulty", ...lines].join("\n"));

@@ -10,7 +10,7 @@ import { deflateRawSync } from "node:zlib";
 import { QUORATE, atStep, explore, openPage } from "./browser.js";
 
 test("a saved page shows the ends of long logs", async (context) => {
-  const folder = mkdtempSync(`${tmpdir()}/quorate-`);
+  const folder = mkdtempSync(`${tmpdir()}/quorate `);
   context.after(() => rmSync(folder, { recursive: true }));
   const head = "scenario version=1\nsetting servers=3 network=faulty\nelect n1 {n2}\nsettle\n";
   const writes = Array.from({ length: 50 }, (_, n) => `propose n1 r${n + 1}\nsettle\n`);

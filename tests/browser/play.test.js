@@ -116,7 +116,7 @@ describe("Play", { concurrency: 2 }, () => {
   });
 
   test("a saved report plays, and pauses at its violation", async (context) => {
-    const folder = mkdtempSync(`${tmpdir()}/quorate-`);
+    const folder = mkdtempSync(`${tmpdir()}/quorate `);
     context.after(() => rmSync(folder, { recursive: true }));
     const lines = ["elect n1 {n2}", "wipe n2", "election_timeout n3", "end"];
     const heading = ["scenario version=1", "setting servers=3 network=faulty"];

@@ -5,6 +5,7 @@ use crate::membership::list;
 use crate::observe::status;
 use crate::relay::Relay;
 use quorate_kv::resp::Value;
+use quorate_support::shell::{self, quoted};
 use quorate_support::{Cluster, Ports, Process, wait_for, wait_until};
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -15,8 +16,10 @@ use std::path::Path;
 pub(crate) const PASSIVE: [&str; 4] = ["--election-min", "1h", "--election-max", "2h"];
 
 /// Runs a command line. Returns its exit code, and its output with its errors.
+/// Paths in the line must be [`quoted`].
 pub(crate) fn quorate(line: &str) -> (Option<i32>, String) {
-    let (code, stdout, stderr) = run(&line.split(' ').collect::<Vec<_>>());
+    let words = shell::words(line);
+    let (code, stdout, stderr) = run(&words.iter().map(String::as_str).collect::<Vec<_>>());
     (code, stdout + &stderr)
 }
 
@@ -41,7 +44,7 @@ pub(crate) fn backup(cluster: &Cluster, index: usize) -> Result<String, String> 
 /// Returns the data in a backup through a client port, or the error.
 pub(crate) fn backup_at(cluster: &Cluster, port: u16) -> Result<String, String> {
     let file = cluster.directory.join(format!("backup-{port}"));
-    match quorate(&format!("backup {port} {}", file.display())) {
+    match quorate(&format!("backup {port} {}", quoted(&file))) {
         (Some(0), _) => Ok(String::from_utf8_lossy(&fs::read(file).expect("a file")).into_owned()),
         (_, error) => Err(error),
     }

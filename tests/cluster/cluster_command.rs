@@ -3,7 +3,8 @@
 use crate::harness::{HARNESS, run};
 use quorate_kv::resp::Value;
 use quorate_support::{
-    Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, signal, wait_for, wait_until,
+    Client, Process, Signal, TIMEOUT, cluster_lock, info, is_alive, shell, signal, wait_for,
+    wait_until,
 };
 use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
@@ -29,7 +30,9 @@ impl ClusterCommand {
     }
 
     fn start_with(mut command: Command, arguments: &[&str], data: Option<&Path>) -> ClusterCommand {
-        command.arg("cluster").args(arguments).env("TMPDIR", env!("CARGO_TARGET_TMPDIR"));
+        let temporary = concat!(env!("CARGO_TARGET_TMPDIR"), "/cluster/temporary files");
+        std::fs::create_dir_all(temporary).expect("created");
+        command.arg("cluster").args(arguments).env("TMPDIR", temporary);
         data.map(|data| command.arg("--data").arg(data));
         let mut process = Process(command.spawn().expect("started"));
         let lines = read_lines(&mut process.0);
@@ -79,6 +82,19 @@ fn reply(client: &mut Client, words: &[&str]) -> Value {
     client.request_until_done(words, &["TRYAGAIN ", "INDOUBT "])
 }
 
+/// Returns the words of the command that follows a text in a message.
+fn command_after(text: &str, message: &str) -> Vec<String> {
+    let (_, command) =
+        message.split_once(text).unwrap_or_else(|| panic!("no {text:?} in {message:?}"));
+    shell::words(command)
+}
+
+/// Checks that an error suggests a cluster in this directory.
+fn assert_suggests(error: &str, data: &Path) {
+    let data = data.to_str().expect("valid UTF-8");
+    assert_eq!(command_after("; try ", error), ["quorate", "cluster", "--data", data]);
+}
+
 fn read_lines(child: &mut Child) -> Receiver<String> {
     let (sender, receiver) = channel();
     let out = BufReader::new(child.stdout.take().expect("piped"));
@@ -120,7 +136,11 @@ fn a_cluster_survives_a_killed_leader_and_a_restart() {
         }
     };
     assert!(end.starts_with(&format!("n{leader} has ended: signal: 9")), "{end}");
-    assert!(cluster.line().contains("quorate serve --config "), "a command to restart the server");
+    let restart = command_after("to start it again: ", &cluster.line());
+    assert!(
+        restart[0].ends_with("quorate") && restart[1..3] == ["serve", "--config"],
+        "{restart:?}"
+    );
     if leads[..2] == end[..2] {
         assert_ne!(cluster.line_with(" leads in term ")[..2], end[..2]);
     }
@@ -144,6 +164,7 @@ fn a_cluster_survives_a_killed_leader_and_a_restart() {
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(64), "{stderr}");
     assert!(stderr.contains("--servers: 5; expected 3"), "{stderr}");
+    assert_suggests(&stderr, &data.canonicalize().expect("it exists"));
 }
 
 #[test]
@@ -158,7 +179,8 @@ fn servers_and_temporary_data_do_not_outlive_the_command() {
     cluster.process.wait();
     wait_until("the servers have ended", || !pids.iter().any(|pid| is_alive(*pid)));
 
-    let temporary = HARNESS.directory("whole_temporary");
+    // The command resolves symbolic links, such as `/tmp` on macOS.
+    let temporary = HARNESS.directory("whole_temporary").canonicalize().expect("it exists");
     let mut command = HARNESS.command();
     command.args(["cluster", "--servers", "1"]).env("TMPDIR", &temporary);
     let mut process = Process(command.spawn().expect("started"));
@@ -191,7 +213,7 @@ fn a_cluster_runs_behind_the_loader_and_outlives_its_file() {
         std::fs::remove_file(&program).expect("it exists");
         signal(Signal::KILL, cluster.pids()[0]);
         let again = cluster.line_with("to start it again: ");
-        assert!(again.contains("/quorate serve --config "), "{again}");
+        assert!(shell::words(&again).join(" ").contains("/quorate serve --config "), "{again}");
         assert_eq!(again.contains(loader), has_loader, "{again}");
     }
 }
@@ -206,7 +228,7 @@ fn servers_that_were_restarted_by_hand_count_and_keep_their_directory() {
     for (index, pid) in cluster.pids().into_iter().enumerate() {
         signal(Signal::KILL, pid);
         let again = cluster.line_with("to start it again: ");
-        config = again.split_once("--config ").expect("a file").1.trim_matches('\'').to_owned();
+        config = command_after("--config ", &again).remove(0);
         let mut command = HARNESS.command();
         command.args(["serve", "--stop-on-eof", "--config", &config]).stderr(Stdio::null());
         by_hand.push(Process(command.spawn().expect("started")));
@@ -277,6 +299,7 @@ fn an_unknown_directory_is_refused() {
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(73), "{stderr}");
     assert!(stderr.contains("not empty, and without cluster.toml; expected an empty"), "{stderr}");
+    assert_suggests(&stderr, &data.join("new"));
     assert_eq!(std::fs::read_dir(&data).expect("exists").count(), 1);
 }
 

@@ -4,6 +4,7 @@ use crate::addresses::{must_succeed, quorate, set, wait_until_listed, wait_until
 use crate::harness::HARNESS;
 use crate::observe::{readiness, status};
 use quorate_kv::resp::Value;
+use quorate_support::shell::quoted;
 use quorate_support::{Cluster, Ports, Signal, signal, wait_until};
 use std::fs;
 use std::process::Command;
@@ -148,8 +149,8 @@ fn a_restored_copy_is_another_cluster() {
     let mut original = HARNESS.with_failover().start("restored_original", 3);
     set(&original, 0, "original");
     let mut copy = HARNESS.with_failover().concurrent().prepare("restored_copy", 1, &[]);
-    let (file, data) = (copy.directory.join("backup"), copy.data(0));
-    let (file, data) = (file.display(), data.display());
+    let file = quoted(&copy.directory.join("backup"));
+    let data = quoted(&copy.data(0));
     must_succeed(&format!("backup {} {file}", original.ports[0].clients));
     must_succeed(&format!("restore {file} --id 1 --cluster test --data {data}"));
     // Even with the name, the id and the address of a stopped server.

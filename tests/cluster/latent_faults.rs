@@ -6,6 +6,7 @@ use crate::membership::complete;
 use crate::observe::{readiness, status};
 use crate::repairs::{damage, replace};
 use quorate_kv::resp::Value;
+use quorate_support::shell::quoted;
 use quorate_support::{Cluster, Ports, wait_for, wait_until};
 use quorate_wal::{RealFiles, SnapshotReader, save_snapshot, snapshots_in};
 use std::fs;
@@ -189,7 +190,7 @@ fn a_new_server_gets_the_users_of_the_others_if_those_agree() {
     let cluster = HARNESS.prepare("users_of_new_servers", 1, &[]);
     let folder = cluster.directory.join("issued");
     let issue = |servers: &str| {
-        must_succeed(&format!("certificates {} --cluster test {servers}", folder.display()))
+        must_succeed(&format!("certificates {} --cluster test {servers}", quoted(&folder)))
     };
     let users = |id: u8| folder.join(format!("n{id}/users"));
     let read = |id| fs::read_to_string(users(id)).expect("a file");

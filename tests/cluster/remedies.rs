@@ -15,6 +15,7 @@ use quorate_peers::certificates::Certificates;
 use quorate_peers::frame::Decoder;
 use quorate_peers::handshake::{self, Hello, Identity};
 use quorate_peers::introduction;
+use quorate_support::shell::quoted;
 use quorate_support::{Cluster, Ports, wait_until};
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -152,8 +153,10 @@ fn a_cluster_without_ids_is_restored_as_a_new_one() {
     let mut new = HARNESS.concurrent().prepare("greatest_id_new", 1, &[]);
     let file = old.directory.join(format!("backup-{}", old.ports[0].clients));
     let restore = |new: &Cluster, index: usize| {
-        let (file, data, id) = (file.display(), new.data(index), index + 1);
-        must_succeed(&format!("restore {file} --cluster test --id {id} --data {}", data.display()));
+        let file = quoted(&file);
+        let data = quoted(&new.data(index));
+        let id = index + 1;
+        must_succeed(&format!("restore {file} --cluster test --id {id} --data {data}"));
     };
     (0..2).for_each(|index| restore(&new, index));
     new.start_server(0, &[]);

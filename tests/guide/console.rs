@@ -9,7 +9,7 @@
 
 use crate::page::{Page, read, root};
 use crate::quotation;
-use quorate_support::{Signal, is_progress, signal};
+use quorate_support::{Signal, is_progress, shell, signal};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -54,16 +54,6 @@ fn examples(page: &Page) -> Vec<Example<'_>> {
     examples
 }
 
-/// Splits a command as a shell does, with single quotes around whole words.
-fn words(arguments: &str) -> Vec<&str> {
-    let parts = arguments.split('\'').zip([false, true].into_iter().cycle());
-    let words = parts.flat_map(|(part, is_quoted)| match is_quoted {
-        true => vec![part],
-        false => part.split_whitespace().collect(),
-    });
-    words.collect()
-}
-
 /// Writes the files that a page shows.
 fn write_files(page: &Page, directory: &Path) {
     for block in page.blocks().into_iter().filter(|block| block.language == "tla") {
@@ -76,14 +66,14 @@ fn write_files(page: &Page, directory: &Path) {
 
 fn run(example: &Example<'_>, directory: &Path) -> Run {
     // Saved runs are in the working directory, and scenarios in the repository.
-    let located = |word: &str| match word.starts_with("tests/") {
+    let located = |word: String| match word.starts_with("tests/") {
         true => root().join(word).into_os_string(),
         false => word.into(),
     };
     let (reader, writer) = io::pipe().expect("a pipe");
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .env_remove("CARGO_PKG_NAME")
-        .args(words(example.arguments).into_iter().map(located))
+        .args(shell::words(example.arguments).into_iter().map(located))
         .current_dir(directory)
         // `quorate ci` must not report to the job that runs this test.
         .env_remove("GITHUB_ACTIONS")
@@ -134,7 +124,7 @@ impl Example<'_> {
 
 #[test]
 fn commands_print_what_the_pages_show() {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guide");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guide files");
     // An interrupted run may have left the checkpoint of another build.
     let _ = fs::remove_dir_all(&directory);
     fs::create_dir_all(&directory).expect("a folder for saved runs");

@@ -66,14 +66,16 @@ impl Harness {
     }
 
     /// Creates an empty directory for one test. It is kept after the test, for analysis.
+    ///
+    /// Its name contains a space, so a path that lacks quotes fails in every clone.
     pub fn directory(self, name: &str) -> PathBuf {
-        let directory = Path::new(self.root).join(name);
+        let directory = Path::new(self.root).join(format!("{name} files"));
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory).expect("a writable directory");
         directory
     }
 
-    /// Starts a cluster of `count` servers in the directory `name`, and waits for a leader.
+    /// Starts a cluster of `count` servers in the directory for `name`, and waits for a leader.
     pub fn start(self, name: &str, count: usize) -> Cluster {
         self.start_with(name, count, &[])
     }

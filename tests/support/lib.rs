@@ -24,6 +24,7 @@ mod ports;
 mod process;
 mod progress;
 mod proxy;
+pub mod shell;
 mod wait;
 
 pub use client::Client;

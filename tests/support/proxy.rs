@@ -79,7 +79,10 @@ impl Link {
         let state = Arc::new(Mutex::new(state));
         let shared = Arc::clone(&state);
         thread::spawn(move || {
-            for stream in listener.incoming().map_while(Result::ok) {
+            // On macOS, `accept` fails if the peer has already reset its connection.
+            let is_aborted = |error: &io::Error| error.kind() == io::ErrorKind::ConnectionAborted;
+            let incoming = listener.incoming().filter(|next| !next.as_ref().is_err_and(is_aborted));
+            for stream in incoming.map_while(Result::ok) {
                 if lock(&shared).is_over {
                     return;
                 }

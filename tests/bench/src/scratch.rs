@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 pub(crate) struct ScratchDirectory(PathBuf);
 
 impl ScratchDirectory {
-    /// Creates a directory with this prefix.
+    /// Creates a directory with this prefix. A space in its name exposes paths that lack quotes.
     pub(crate) fn new(prefix: &str) -> Result<ScratchDirectory, String> {
         let target = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target");
-        let path = Path::new(target).join(format!("{prefix}-{}", std::process::id()));
+        let path = Path::new(target).join(format!("{prefix} {}", std::process::id()));
         fs::create_dir_all(&path).map_err(|error| format!("{}: {error}", path.display()))?;
         Ok(ScratchDirectory(path))
     }

@@ -7,6 +7,7 @@ use super::run;
 use super::stateful_set::WITH_HOSTS;
 use crate::harness::HARNESS;
 use crate::systemd::block;
+use quorate_support::shell::quoted;
 use quorate_support::{Process, wait_for};
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -69,7 +70,7 @@ impl Project {
         let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().expect("a directory");
         let line = line.replace("/data", volume);
         let script =
-            format!("PATH='{}':$PATH; test -e .env && . ./.env; exec {line}", programs.display());
+            format!("PATH={}:$PATH; test -e .env && . ./.env; exec {line}", quoted(programs));
 
         let mut command = Command::new("ip");
         command.args(["netns", "exec", network]).args(WITH_HOSTS).args(["sh", "-c", &script]);

@@ -6,6 +6,7 @@
 use super::run;
 use crate::harness::HARNESS;
 use crate::systemd::block;
+use quorate_support::shell::quoted;
 use quorate_support::{Process, wait_for, wait_until};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -111,7 +112,7 @@ impl Pods {
     /// Repeats a command of the operator until it succeeds, and returns its output.
     fn operate(&self, line: &str) -> String {
         let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().expect("a directory");
-        let script = format!("PATH='{}':$PATH; {line}", programs.display());
+        let script = format!("PATH={}:$PATH; {line}", quoted(programs));
         wait_for(|| {
             let mut command = Command::new(WITH_HOSTS[0]);
             command.args(&WITH_HOSTS[1..]).args(["sh", "-c", &script]).current_dir(&self.directory);
