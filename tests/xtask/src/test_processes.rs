@@ -11,11 +11,13 @@ use std::process::Command;
 /// Runs a command line, and then prints two lines: the CPU times of the shell and of its children.
 const TIMED: &str = r#""$@"; code=$?; echo; times; exit $code"#;
 
-/// A test that is not ignored.
+/// A test of a program.
 #[derive(Clone)]
 pub(crate) struct Test<'a> {
     pub(crate) program: &'a TestProgram,
     pub(crate) name: String,
+    /// Whether the harness skips it, which may depend on the operating system.
+    pub(crate) is_ignored: bool,
 }
 
 /// A test that has run.
@@ -27,15 +29,17 @@ pub(crate) struct Finished<'a> {
     pub(crate) output: String,
 }
 
-/// Returns the tests of some programs, except the ignored ones.
+/// Returns the tests of some programs, including the ignored ones.
 pub(crate) fn list(programs: &[TestProgram]) -> Result<Vec<Test<'_>>, String> {
     let mut tests = Vec::new();
     for program in programs {
         let list = |more: &[&str]| output(Command::new(&program.path).arg("--list").args(more));
         let (all, ignored) = (list(&[])?, list(&["--ignored"])?);
-        let wanted = all.lines().filter(|line| ignored.lines().all(|other| other != *line));
-        let names = wanted.filter_map(|line| line.strip_suffix(": test"));
-        tests.extend(names.map(|name| Test { program, name: name.into() }));
+        for line in all.lines() {
+            let Some(name) = line.strip_suffix(": test") else { continue };
+            let is_ignored = ignored.lines().any(|other| other == line);
+            tests.push(Test { program, name: name.into(), is_ignored });
+        }
     }
     Ok(tests)
 }
@@ -113,16 +117,32 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "an example for the next test"]
+    fn ignored_example() {}
+
+    #[test]
+    fn ignored_tests_are_listed_as_such() {
+        let path = std::env::current_exe().unwrap();
+        let programs = [TestProgram { name: "xtask".into(), path, folder: ".".into() }];
+        let tests = list(&programs).unwrap();
+        let find = |name| tests.iter().find(|test| test.name.ends_with(name)).unwrap();
+        assert!(find("::ignored_example").is_ignored);
+        assert!(!find("::ignored_tests_are_listed_as_such").is_ignored);
+    }
+
+    #[test]
     fn only_a_test_that_has_run_passes() {
         let (path, folder) = (std::env::current_exe().unwrap(), std::env::current_dir().unwrap());
         let programs = [TestProgram { name: "xtask".into(), path, folder }];
         let name = "test_processes::tests::the_times_of_the_children_are_added";
         let listed = list(&programs).unwrap().into_iter().find(|test| test.name == name).unwrap();
-        let unknown = Test { program: &programs[0], name: "no_such_test".into() };
+        let unknown =
+            Test { program: &programs[0], name: "no_such_test".into(), is_ignored: false };
         let silent = TestProgram { name: "true".into(), path: "true".into(), folder: ".".into() };
-        let counts = [listed, unknown, Test { program: &silent, name: name.into() }]
-            .map(|test| test.run().tally)
-            .map(|tally| (tally.passed, tally.failed));
+        let counts =
+            [listed, unknown, Test { program: &silent, name: name.into(), is_ignored: false }]
+                .map(|test| test.run().tally)
+                .map(|tally| (tally.passed, tally.failed));
         assert_eq!(counts, [(1, 0), (0, 1), (0, 1)]);
     }
 }

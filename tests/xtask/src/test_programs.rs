@@ -92,7 +92,9 @@ fn slow_tests(text: &str) -> Result<BTreeSet<(&str, &str)>, String> {
     lines.map(parse).collect()
 }
 
-/// Splits tests into the slow ones and the others. Each slow test must exist.
+/// Splits tests into the slow ones and the others, and drops the ignored ones.
+///
+/// Each slow test must exist. It may be ignored, as those that need Linux are on macOS.
 fn split<'a>(
     tests: Vec<Test<'a>>,
     slow: &BTreeSet<(&str, &str)>,
@@ -104,7 +106,8 @@ fn split<'a>(
             SLOW.0
         ));
     }
-    Ok(tests.into_iter().partition(|test| slow.contains(&test.id())))
+    let runnable = tests.into_iter().filter(|test| !test.is_ignored);
+    Ok(runnable.partition(|test| slow.contains(&test.id())))
 }
 
 /// Fails if the test command has less than four fifths of the tests.
@@ -168,8 +171,11 @@ mod tests {
     fn each_test_is_either_slow_or_quick() {
         let program = program();
         let split = |list: &str| {
-            let tests =
-                ["a", "a::b", "c"].map(|name| Test { program: &program, name: name.into() });
+            let tests = ["a", "a::b", "c"].map(|name| Test {
+                program: &program,
+                name: name.into(),
+                is_ignored: false,
+            });
             let (slow, quick) = split(tests.into(), &slow_tests(list)?)?;
             Ok::<_, String>(
                 [slow, quick].map(|tests| Vec::from_iter(tests.into_iter().map(|test| test.name))),
@@ -182,6 +188,18 @@ mod tests {
     }
 
     #[test]
+    fn an_ignored_test_may_be_listed_as_slow_and_never_runs() {
+        let program = program();
+        let tests = ["listed", "unlisted"].map(|name| Test {
+            program: &program,
+            name: name.into(),
+            is_ignored: true,
+        });
+        let (slow, quick) = split(tests.into(), &slow_tests("wal listed").unwrap()).unwrap();
+        assert!(slow.is_empty() && quick.is_empty());
+    }
+
+    #[test]
     fn at_most_a_fifth_of_the_tests_is_slow() {
         assert_eq!([check_share(20, 80).failed, check_share(20, 79).failed], [0, 1]);
     }
@@ -190,7 +208,7 @@ mod tests {
     fn the_summary_names_a_long_test_that_passes() {
         let program = program();
         let after = |cpu_seconds| {
-            let test = Test { program: &program, name: "a".into() };
+            let test = Test { program: &program, name: "a".into(), is_ignored: false };
             let tally = Tally { passed: 1, ..Tally::default() };
             judged(Finished { test, tally, cpu_seconds, output: String::new() })
         };
