@@ -2,6 +2,7 @@
 
 use crate::clients::info;
 use crate::common::{Cluster, Connection, encode, pipeline, server, wait_until};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_core::Successor;
 use quorate_kv::resp::Value;
 use quorate_runtime::Budget;
@@ -175,8 +176,16 @@ fn a_command_on_which_later_ones_rely_is_never_refused() {
     assert_eq!(pipeline(&mut client, ["READWRITE", &echo])[0], Value::OK);
 }
 
+/// Raises the limit on open files to the default of Linux. That of macOS is 256, and this process
+/// holds both ends of each connection.
+fn allow_many_connections() {
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).expect("Unix reports it");
+    setrlimit(Resource::RLIMIT_NOFILE, soft.max(1024).min(hard), hard).expect("it is allowed");
+}
+
 #[test]
 fn small_requests_succeed_beside_slow_and_large_ones_whichever_server_has_a_limit() {
+    allow_many_connections();
     let output_timeout = Duration::from_secs(600);
     let cluster = Cluster::start_with(3, ClientSettings { output_timeout, ..Default::default() });
     let leader = cluster.leader();
