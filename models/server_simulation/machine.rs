@@ -123,12 +123,27 @@ impl Machine {
     /// Returns whether the server can be part of a quorum. A full or failing disk counts until the
     /// server stops.
     pub(crate) fn works(&self) -> bool {
-        use FaultKind::{BrokenConnections, FailingDisk, FullDisk, SlowDisk, SlowingDisk, Stutter};
-        self.is_serving
-            && self.fault.is_none_or(|Fault { kind, .. }| {
-                matches!(kind, SlowDisk | SlowingDisk { .. } | FailingDisk | FullDisk)
-                    || matches!(kind, Stutter | BrokenConnections)
-            })
+        let is_harmless = |fault: Fault| match fault.kind {
+            FaultKind::SlowDisk
+            | FaultKind::SlowingDisk { .. }
+            | FaultKind::FailingDisk
+            | FaultKind::FullDisk
+            | FaultKind::Stutter
+            | FaultKind::BrokenConnections => true,
+            // The server is healthy until it restarts on the copy, which a leader never does.
+            FaultKind::RolledBackDisk => self.own_files.is_none(),
+            _ => false,
+        };
+        self.is_serving && self.fault.is_none_or(is_harmless)
+    }
+
+    /// Returns whether the server may lead or follow. With wrong peers in its settings, it can use
+    /// those in its log, although no promise relies on that.
+    pub(crate) fn may_work(&self) -> bool {
+        let has_wrong_peers = self.fault.is_some_and(|fault| {
+            matches!(fault.kind, FaultKind::OtherPeers | FaultKind::SwappedAddresses)
+        });
+        self.works() || (self.is_serving && has_wrong_peers)
     }
 
     /// Returns whether no peer can complete a round trip with the server.
