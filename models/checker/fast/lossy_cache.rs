@@ -92,6 +92,10 @@ impl RecentKeys {
 
 /// The ghost states after recent steps that violated nothing. An entry is one word, so that readers
 /// never see a part of it.
+///
+/// An answer is the number of a part that another thread may have added just before. `Release` and
+/// `Acquire` make that part visible together with its number. The other caches hold answers that
+/// refer to no other memory, so `Relaxed` suffices there.
 #[derive(Debug)]
 pub(super) struct RecentGhostSteps(Slots);
 
@@ -111,7 +115,7 @@ impl RecentGhostSteps {
     /// Returns the ghost state after a step from a ghost state, if the cache still holds it.
     pub(super) fn get(&self, ghost: u32, step: u32) -> Option<u32> {
         let packed = Self::pack(ghost, step)?;
-        let word = self.0.at(packed).load(Ordering::Relaxed);
+        let word = self.0.at(packed).load(Ordering::Acquire);
         // The answer is stored plus one, so that 0 means none.
         let answer = word.checked_sub(packed).filter(|answer| *answer >> PART_BITS == 0)?;
         u32::try_from(answer.checked_sub(1)?).ok()
@@ -121,7 +125,7 @@ impl RecentGhostSteps {
     pub(super) fn set(&self, ghost: u32, step: u32, after: u32) {
         let answer = u64::from(after) + 1;
         if let Some(packed) = Self::pack(ghost, step).filter(|_| answer >> PART_BITS == 0) {
-            self.0.at(packed).store(packed | answer, Ordering::Relaxed);
+            self.0.at(packed).store(packed | answer, Ordering::Release);
         }
     }
 }
