@@ -36,7 +36,7 @@ macro_rules! chapters {
     ($($chapter:literal: $($name:literal)+;)+) => {
         const CHAPTERS: &[(&str, &[(&str, &str)])] = &[$(($chapter, &[$((
             concat!($name, ".txt"),
-            include_str!(concat!("scenarios/", $name, ".txt")),
+            include_str!(concat!(env!("QUORATE_SCENARIOS"), "/", $name, ".txt")),
         )),+])),+];
     };
 }
@@ -116,7 +116,7 @@ mod tests {
 
     #[test]
     fn every_scenario_is_a_story_and_can_be_shown() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/scenarios");
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(env!("QUORATE_SCENARIOS"));
         let files = std::fs::read_dir(folder).expect("the folder of the scenarios");
         let name = |file: std::fs::DirEntry| file.file_name().into_string().expect("UTF-8");
         let files: BTreeSet<String> = files.map(|file| name(file.expect("a file"))).collect();
