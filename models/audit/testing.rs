@@ -209,7 +209,7 @@ pub(crate) struct Directory(pub(crate) PathBuf);
 
 impl Directory {
     pub(crate) fn new(name: &str) -> Directory {
-        let name = format!("quorate-audit-{}-{name}", std::process::id());
+        let name = format!("quorate audit-{}-{name}", std::process::id());
         let directory = Directory(std::env::temp_dir().join(name));
         let _ = fs::remove_dir_all(&directory.0);
         fs::create_dir_all(&directory.0).expect("created");

@@ -1,4 +1,5 @@
-use crate::session::{Run, Session, quorate, signal};
+use crate::session::{Run, Session, quorate};
+use quorate_support::{Signal, signal};
 use std::fs;
 use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
@@ -211,7 +212,7 @@ fn interrupted_proof_is_incomplete() {
     let mut text = String::new();
     // The command handles signals before it prints the first line.
     stdout.read_line(&mut text).expect("the command prints its plan");
-    signal(&child, "-INT");
+    signal(Signal::INT, child.id());
     stdout.read_to_string(&mut text).expect("the output is UTF-8");
     assert_eq!(child.wait().expect("the process ends").code(), Some(2), "{text}");
     assert!(

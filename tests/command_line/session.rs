@@ -5,7 +5,10 @@ use serde_json::Value;
 use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output};
+use std::process::{Command, Output};
+
+/// The folder for the files of all tests. Its space exposes paths that are split or not quoted.
+pub(crate) const SCRATCH: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/command line");
 
 /// Several runs of the command in a new directory. Their output is one golden file.
 pub(crate) struct Session {
@@ -27,12 +30,6 @@ pub(crate) fn quorate() -> Command {
     // With this variable, the hints of a release build would begin with `cargo run`.
     command.env_remove("CARGO_PKG_NAME");
     command
-}
-
-/// Sends a signal such as `-INT` to a process.
-pub(crate) fn signal(child: &Child, name: &str) {
-    let kill = Command::new("kill").args([name, &child.id().to_string()]).status();
-    assert!(kill.expect("the system has a command `kill`").success());
 }
 
 impl Run {
@@ -57,7 +54,7 @@ impl Run {
 
 impl Session {
     pub(crate) fn new(name: &'static str) -> Session {
-        let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("command_line").join(name);
+        let directory = Path::new(SCRATCH).join(name);
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory).expect("the directory for tests can be written");
         Session { name, directory, text: String::new() }

@@ -1,4 +1,5 @@
-use crate::session::{Run, Session, quorate, signal};
+use crate::session::{Run, Session, quorate};
+use quorate_support::{Signal, signal};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
@@ -32,7 +33,7 @@ fn start_search(command: &mut Command) -> Child {
 
 /// Interrupts a search, which must report its results before it reaches [`STATE_LIMIT`].
 fn must_stop_at_an_interrupt(child: Child) {
-    signal(&child, "-INT");
+    signal(Signal::INT, child.id());
     let run = Run::of(&child.wait_with_output().expect("the process ends"));
     must_be_incomplete(&run, "an interrupt");
 
@@ -82,10 +83,12 @@ fn searches_request_huge_pages_unless_the_variable_is_set() {
 
 #[test]
 fn a_search_under_nohup_survives_hangups() {
-    let mut command = Command::new("nohup");
+    // The shell stands in for `nohup`, which on macOS can fail without a console, as in tmux.
+    let mut command = Command::new("sh");
+    command.args(["-c", "trap '' HUP && exec \"$0\" \"$@\""]);
     let mut child = start_search(command.arg(quorate().get_program()).stdin(Stdio::null()));
     for _ in 0..5 {
-        signal(&child, "-HUP");
+        signal(Signal::HUP, child.id());
         sleep(Duration::from_millis(50));
     }
     assert_eq!(child.try_wait().expect("a child"), None);
@@ -175,7 +178,7 @@ fn a_killed_search_goes_on_with_its_checkpoint() {
         sleep(Duration::from_millis(5));
     }
     // The search must not end while the second one starts.
-    signal(&child, "-STOP");
+    signal(Signal::STOP, child.id());
     let in_use = session.run(search);
     child.kill().expect("the process is running");
     child.wait().expect("the process was killed");

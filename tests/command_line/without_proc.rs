@@ -1,6 +1,6 @@
 //! Runs the command as on macOS: a private mount namespace hides `/proc`.
 
-use crate::session::{Run, Session, quorate};
+use crate::session::{Run, SCRATCH, Session, quorate};
 use quorate_kv::resp;
 use quorate_support::{Harness, piped};
 use serde_json::Value;
@@ -108,8 +108,7 @@ fn only_nohup_protects_a_search_from_hangups() {
 #[test]
 #[ignore = "needs user namespaces"]
 fn a_server_reports_its_memory() {
-    let directory = concat!(env!("CARGO_TARGET_TMPDIR"), "/command_line");
-    let harness = Harness::new(env!("CARGO_BIN_EXE_quorate"), directory);
+    let harness = Harness::new(env!("CARGO_BIN_EXE_quorate"), SCRATCH);
     let mut cluster = harness.concurrent().prepare("without_proc_server", 1, &[]);
     cluster.launcher = |program| {
         let mut unshare = without_proc("exec \"$0\" \"$@\"");

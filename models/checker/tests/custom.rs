@@ -27,7 +27,7 @@ fn options() -> Options {
 }
 
 fn folder(name: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("custom").join(name);
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("custom properties").join(name);
     let _ = std::fs::remove_dir_all(&folder);
     folder
 }

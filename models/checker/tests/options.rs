@@ -24,7 +24,7 @@ fn in_memory(bounds: &Bounds, options: &Options) -> Report {
 }
 
 fn on_disk(name: &str, bounds: &Bounds, options: &Options) -> Report {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("options").join(name);
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("search options").join(name);
     let _ = std::fs::remove_dir_all(&folder);
     let checkpoint_interval = Duration::from_secs(600);
     let storage = Storage { folder, subject: name.into(), memory: 1 << 20, checkpoint_interval };

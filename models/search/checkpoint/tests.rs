@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// Returns an empty folder.
 fn folder(name: &str) -> PathBuf {
-    let path = std::env::temp_dir().join(format!("quorate-search-{}-{name}", std::process::id()));
+    let path = std::env::temp_dir().join(format!("quorate search-{}-{name}", std::process::id()));
     let _ = fs::remove_dir_all(&path);
     path
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// Returns an empty folder, and memory for about this number of successors.
 fn storage(name: &str, successors: u64) -> Storage {
-    let folder = std::env::temp_dir().join(format!("quorate-{name}-{}", std::process::id()));
+    let folder = std::env::temp_dir().join(format!("quorate {name}-{}", std::process::id()));
     let _ = fs::remove_dir_all(&folder);
     let checkpoint_interval = Duration::from_secs(3_600);
     Storage { folder, subject: "graph".into(), memory: 44 * successors, checkpoint_interval }

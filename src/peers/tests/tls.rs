@@ -27,7 +27,7 @@ impl Authority {
         parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let key = KeyPair::generate().expect("a key");
         let certificate = parameters.self_signed(&key).expect("signed").pem();
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tls").join(name);
+        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("tls files").join(name);
         Authority { folder, issuer: Issuer::new(parameters, key), certificate }
     }
 

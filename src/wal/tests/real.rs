@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 /// Creates an empty directory for a test.
 fn create(name: &str) -> PathBuf {
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("wal-{name}"));
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("wal {name}"));
     if path.exists() {
         fs::remove_dir_all(&path).expect("remove the files of an earlier run");
     }

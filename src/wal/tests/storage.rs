@@ -35,7 +35,7 @@ impl StateMachine for Numbers {
 
 /// Creates a log in an empty directory.
 fn create_directory(name: &str) -> PathBuf {
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("storage-{name}"));
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("storage {name}"));
     let _ = std::fs::remove_dir_all(&directory);
     init_started(RealFiles, &directory, &owner(), LOG, OPTIONS).expect("the directory is writable");
     directory

@@ -68,7 +68,9 @@ fn jobs_outlast_a_killed_leader() {
     };
     assert!((1..=60).contains(&job) && payload == "work");
     for Server(child) in servers.iter_mut().flatten() {
-        Command::new("kill").arg(child.id().to_string()).status().expect("kill runs");
+        // Each shell has `kill` built in, but not each system has the program.
+        let kill = format!("kill {}", child.id());
+        Command::new("sh").args(["-c", &kill]).status().expect("a shell");
         assert!(child.wait().expect("it ends").success());
     }
 }

@@ -25,7 +25,7 @@ fn id(number: usize) -> ServerId {
 }
 
 fn folder(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("embedding").join(name)
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("embedded replicas").join(name)
 }
 
 /// Returns the settings of a new cluster.

@@ -284,7 +284,7 @@ fn the_readme_agrees_with_the_headers() {
 
 /// Creates an empty folder for one test.
 fn scratch(name: &str) -> PathBuf {
-    let folder = std::env::temp_dir().join(format!("quorate-xtask-{}-{name}", std::process::id()));
+    let folder = std::env::temp_dir().join(format!("quorate xtask-{}-{name}", std::process::id()));
     let _ = fs::remove_dir_all(&folder);
     fs::create_dir_all(folder.join("source/inner")).unwrap();
     folder
