@@ -32,6 +32,22 @@ fn operator_commands_keep_their_exit_codes() {
 }
 
 #[test]
+fn commands_at_the_http_port_keep_their_exit_codes() {
+    for release in Release::with("surface/probes.txt") {
+        let cluster = HARNESS.start(&release.scratch("probes"), 1);
+        let port = cluster.http_port(0);
+        let list = release.list("surface/probes.txt");
+        // A new leader may not be ready yet.
+        wait_for(|| {
+            list.compare(|section| {
+                let line = format!("{} --at 127.0.0.1:{port}", section.request);
+                observe::command(&cluster.directory, &line)
+            })
+        });
+    }
+}
+
+#[test]
 fn servers_keep_their_routes_fields_and_metrics() {
     for release in Release::with("surface/http.txt") {
         let options = ["--log-format", "json", "--log-level", "debug"];

@@ -16,6 +16,7 @@ mod peer_protocol;
 mod release;
 mod stores;
 mod versions;
+mod volumes;
 mod wired_replica;
 
 use quorate_support::Harness;

@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
 # Lets the binary of a release write its stored files and describe its surface. See README.md.
 #
-# usage: record.sh BINARY NEW_FOLDER
+# usage: record.sh BINARY COMPOSE_FILE NEW_FOLDER
 
 # shellcheck disable=SC2016 # The variables in single quotes belong to jq.
 set -euo pipefail
 shopt -s inherit_errexit
 export LC_ALL=C
 
-if (($# != 2)) || [[ -e $2 ]]; then
-    echo "usage: $0 BINARY NEW_FOLDER (the folder of a release is never written twice)" >&2
+if (($# != 3)) || [[ -e $3 ]]; then
+    echo "usage: $0 BINARY COMPOSE_FILE NEW_FOLDER (a release is never recorded again)" >&2
     exit 64
 fi
 quorate=$(realpath "$1")
-out=$(realpath "$2")
+compose=$(<"$2")
+out=$(realpath "$3")
 work=$(mktemp -d)
 files=$work/files content=$work/content surface=$work/surface
 declare -A pid peer client http
@@ -213,7 +214,8 @@ report() {
 values() {
     run "$@" --format json
     jq 'del(.seconds, .limits, .missing, .violation.why, .violation.place, .violation.hints,
-        .invariant.remarks, .invariant.unchecked)' "$work/output" | json_values
+        .invariant.remarks, .invariant.unchecked, .warnings, .harm.what,
+        .deviations[]?.what)' "$work/output" | json_values
 }
 
 # verdicts ARGUMENT...: prints the verdicts in the JSON report of a search, without its counts.
@@ -413,6 +415,30 @@ record_cluster() {
     stop n1 n5 n4
 }
 
+# The last snapshot of this server has no checksum, so only its file `checksums` has the last two.
+record_checksums() {
+    serve_alone n1 --init --data checksummed
+    local count
+    for count in 1 2; do
+        send n1 "SET a-text $count" >/dev/null
+        for _ in {1..64}; do ballast $((1 << 20)); done
+        wait_until awk "END { exit NR != 2 + $count }" checksummed/checksums
+    done
+    stop n1
+    serve_alone n1 --data checksummed --max-log-bytes 1M
+    ballast 480000
+    until status n1 -e '.snapshot | .last_index > .checksum_index' >/dev/null; do
+        ballast 2000
+        sleep 0.1
+    done
+    {
+        echo '$ INFO health'
+        send n1 'INFO health' | grep -o '^.*store_checksums:[0-9a-f=,]*' | tr , '\n' |
+            sed 's/^/word /'
+    } >"$content/kept_checksums.txt"
+    stop n1
+}
+
 # The audit is slow on long logs, so this cluster has few entries, but every kind of input.
 record_recordings() {
     local data=$work/recorded settings=(--record recordings --max-log-bytes 1M)
@@ -490,12 +516,36 @@ record_entries() {
 
 # Settings and credentials -----------------------------------------------------------------------
 
+# This server also answers the commands that take an HTTP address.
+record_switches() {
+    cat >switches.toml <<'END'
+# The keys whose options take no value.
+init-if-empty = true
+hold-version = true
+insecure = true
+END
+    launch switched serve --config switches.toml --id 1 --cluster test --data "$work/switched" \
+        --peer-listen 127.0.0.1:0 --client-listen 127.0.0.1:0
+    await switched
+    wait_until curl -sf "http://127.0.0.1:${http[switched]}/readyz"
+    send switched 'SET key value' >/dev/null
+    {
+        echo '$ GET /status'
+        status switched '{cluster: (.cluster | {version})}' | json_values
+    } >"$content/switches.txt"
+    for command in health 'health --live' status; do
+        read -ra words <<<"$command"
+        run "${words[@]}" --at "127.0.0.1:${http[switched]}" | sed 's/ --at .*//'
+    done >"$surface/probes.txt"
+    stop switched
+}
+
 record_settings() {
     "$quorate" certificates --cluster test credentials 1=127.0.0.1 >&2
     printf '# The password is "secret".\n\nreader read %s\n' \
         "$(printf secret | sha256sum | cut -d' ' -f1)" >>credentials/n1/users
     cat >settings.toml <<'END'
-# Every key except join.
+# Every key except those of joining.toml and switches.toml.
 id = 1
 data = "configured"
 cluster = "test"
@@ -529,7 +579,7 @@ output-timeout = "7s"
 scripts = "off"
 END
     # Fails if the release has a key that these files lack.
-    diff <(grep -ohP '^[a-z-]+' settings.toml joining.toml | sort) <(
+    diff <(grep -ohP '^[a-z-]+' {settings,joining,switches}.toml | sort) <(
         "$quorate" serve --help | sed '1,/^Settings/d' | grep -oP '^ {6}--\K[a-z-]+' | sort
     )
     launch configured serve --config settings.toml --init
@@ -706,6 +756,34 @@ END
     sed '2,$d' traces/b.ndjson >traces/b_cut.ndjson
 }
 
+# trace NAME 'EVENT; EVENT'...: writes a trace of a, b and c. An event is `SERVER sync`, or
+# `SERVER ROLE TERM VOTE COMMIT [KEEP TERM_OF_ENTRY...]`.
+trace() {
+    {
+        echo '{"format":"raft-trace","version":1,"voters":["a","b","c"]}'
+        printf '%s\n' "${@:2}" | jq -Rc 'split("; ")[] | split(" ") | map(tonumber? // .) |
+            {server: .[0]} + if length == 2 then {event: .[1]} else
+                {event: "state", role: .[1], term: .[2], vote: .[3], commit: .[4]} +
+                if length > 5 then {keep: .[5], entries: [{term: .[6:][]}]} else {} end
+            end | if .vote == "-" then .vote = null else . end'
+        echo '{"event":"end"}'
+    } >"traces/$1.ndjson"
+}
+
+# The five safe designs that need no membership change, a violation with harm, and a warning.
+write_traces_of_designs() {
+    local first='a candidate 1 a 0; a sync; b follower 1 a 0; b sync; a leader 1 a 0 0 1; a sync'
+    local second='c candidate 2 c 0; c sync; b follower 2 c 0; b sync; c leader 2 c 0'
+    trace split_vote 'a candidate 1 - 0; a sync' "$first"
+    trace early_request 'a candidate 1 a 0; b follower 1 a 0; b sync; a sync; a leader 1 a 0'
+    trace lone_truncation "$first" "$second" 'a follower 2 - 0 0; a sync'
+    trace leader_as_vote "$first" "$second" 'a follower 2 c 0; a sync'
+    trace older_commit "$first" 'b follower 1 a 0 0 1; b sync; c follower 1 - 0 0 1; c sync' \
+        "$second" 'a follower 2 - 0; a sync; c leader 2 c 1'
+    trace two_leaders "$first" 'c candidate 1 c 0; c sync; c leader 1 c 0'
+    sed s/value/command/ traces/whole.ndjson >traces/ignored_field.ndjson
+}
+
 write_histories() {
     mkdir histories
     cat >histories/stale.edn <<'END'
@@ -769,7 +847,8 @@ record_reports_of_files() (
         values audit "$directory"
     done >"$content/recordings.txt"
     {
-        for name in whole early_ack append append_early apply apply_early {snake,camel}_case; do
+        for name in whole early_ack append append_early apply apply_early {snake,camel}_case \
+            split_vote early_request lone_truncation leader_as_vote older_commit two_leaders; do
             values audit --trace "traces/$name.ndjson"
         done
         values audit --trace traces/{a,b,3}.ndjson
@@ -856,13 +935,13 @@ options() {
 # operands SUBCOMMAND...
 operands() {
     case $* in
-    check | show | completions) expected_values "$1" '?' ;;
+    check | list | show | completions) expected_values "$1" '?' ;;
     explore) echo pair http://127.0.0.1:1 ;;
     audit | coverage | restore) echo first second ;;
     history | log | man | prove | replay | snapshot) echo path ;;
     backup) echo 1 path ;;
     certificates) echo path 1=host,127.0.0.1 2=host ;;
-    reset-time | status | transfer | 'member promote' | 'member remove') echo 1 ;;
+    health | reset-time | status | transfer | 'member promote' | 'member remove') echo 1 ;;
     'member add' | 'member move') echo 4=127.0.0.1:1 ;;
     'member replace') echo 3 4=127.0.0.1:1 ;;
     esac
@@ -892,8 +971,11 @@ record_command_line() {
         run --help
         sed -En 's/^  ([0-9]+) .*/name \1/p' "$work/output"
         run --version
+        run version
         run help check
         run list
+        sed -En 's/^  ([^ ]+) .*/name \1/p' "$work/output"
+        run list stories
         sed -En 's/^  ([^ ]+) .*/name \1/p' "$work/output"
         run "${safe_check[@]}"
         run check pair --state-limit 1
@@ -906,6 +988,7 @@ record_command_line() {
         run snapshot backup
         run snapshot check.json
         run replay figure-8
+        run show failover
         run show --model single --until 'leaders#{}'
         run "${safe_check[@]}" --invariant check.json
         run audit --trace traces/whole.ndjson
@@ -936,6 +1019,7 @@ record_reports() (
         report "${tiny_check[@]}" --invariant properties/false.tla --continue --threads 1
         report simulate --steps 200 --episode 100 --formulas --threads 1 --coverage new.json \
             --voters 3 --invariant properties/true.tla
+        report simulate --steps 200 --property end-to-end --threads 1
         report "${unsafe_simulation[@]}" --threads 1
         report inductive --states 5 --threads 1
         report inductive --without ack_seen --states 2000 --threads 1
@@ -944,6 +1028,9 @@ record_reports() (
         report audit wiped
         report audit --trace traces/{a,b_cut,3}.ndjson
         report audit --trace traces/early_ack.ndjson
+        for name in split_vote two_leaders ignored_field; do
+            report audit --trace "traces/$name.ndjson"
+        done
         report history histories/stale.edn
         report coverage check.json
     } >"$surface/reports.txt"
@@ -977,6 +1064,10 @@ EVAL "local t = {1, 2} table.insert(t, 3) return {table.remove(t, 1), table.conc
 EVAL "return {table.getn({1}), table.unpack({2, 3})}" 0
 EVAL "return {math.abs(-1), math.ceil(1.5), math.floor(1.5), math.fmod(5, 3)}" 0
 EVAL "return {math.max(1, 2), math.min(1, math.huge), math.pow(2, 3), math.sqrt(9)}" 0
+EVAL "return {redis.sha1hex('a'), tostring(math.pi), math.max('9', '10')}" 0
+EVAL "return redis.call('MSETNX', KEYS[1], 'abc', KEYS[2], 'd')" 2 old new; MGET old new
+EVAL "return redis.call('RENAME', KEYS[1], KEYS[2])" 2 old new; MGET old new
+EVAL "return redis.call('GETRANGE', KEYS[1], 1, -1)" 1 new
 END
     shapes "$1" <<<"EVALSHA $sha1 0"
 }
@@ -1048,6 +1139,7 @@ CONFIG GET maxclients
 INFO
 INFO quorate
 INFO health
+INFO restart
 TIME
 ROLE
 MEMBER LIST
@@ -1130,6 +1222,15 @@ record_http() {
     stop explorer n3 n2 n1
 }
 
+# Lists the volume of each service in the Compose file. Each variable takes its default.
+record_volumes() {
+    sed -E 's/\$\{\w+:-([^}]*)\}/\1/g; s/[][{}":]/ /g' <<<"$compose" | awk '
+        /^  [a-z]/ { key = $1 }
+        /^    volumes/ { service[$2] = key }
+        $2 == "name" { printf "$ %s\nvolume %s\n", service[key], $3 }
+    ' >"$surface/volumes.txt"
+}
+
 # Segments end in preallocated zeros. Cuts them off, and lists the lengths.
 trim_segments() {
     local file used
@@ -1142,6 +1243,7 @@ trim_segments() {
 
 record_single_server
 record_cluster
+record_checksums
 record_recordings
 record_restored_server
 record_survivors
@@ -1149,6 +1251,7 @@ record_copied_server
 record_cluster_command
 record_wiped_server
 record_entries
+record_switches
 record_settings
 record_http
 write_properties
@@ -1156,12 +1259,14 @@ write_liveness
 write_specification
 write_traces
 write_traces_with_changes
+write_traces_of_designs
 write_histories
 record_checker_files
 record_reports_of_files
 record_command_line
 record_reports
 record_redis_commands
+record_volumes
 trim_segments
 mkdir "$out"
 cp -r "$files" "$content" "$surface" "$work/lengths.txt" "$out"

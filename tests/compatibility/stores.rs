@@ -93,6 +93,19 @@ fn a_snapshot_keeps_its_checksum() {
     }
 }
 
+/// The snapshot of this server has no checksum, so it can know them only from its file `checksums`.
+#[test]
+fn a_server_recalls_the_checksums_in_its_file() {
+    for release in Release::with("content/kept_checksums.txt") {
+        let mut cluster = prepare(&release, "kept_checksums", 1);
+        cluster.set_data_directory(0, cluster.directory.join("checksummed"));
+        cluster.start_server(0, &[]);
+        let port = cluster.ports[cluster.leader()].clients;
+        let list = release.list("content/kept_checksums.txt");
+        wait_for(|| list.compare(|section| observe::redis(port, &section.request)));
+    }
+}
+
 #[test]
 fn a_backup_is_restored() {
     for release in Release::all() {
@@ -192,6 +205,22 @@ fn a_server_joins_at_the_address_in_its_settings() {
             cluster.try_start(index, &mut serve).expect("the server starts");
         }
         cluster.wait_for_line(1, "serves clients");
+    }
+}
+
+#[test]
+fn settings_bootstrap_a_cluster_and_hold_its_version() {
+    for release in Release::with("files/switches.toml") {
+        let mut cluster = prepare(&release, "switches", 1);
+        let settings = cluster.directory.join("switches.toml");
+        cluster.start_server(0, &["--config", settings.to_str().expect("UTF-8")]);
+        // A leader that raises the version does so before its first write.
+        let mut client = cluster.connect(cluster.leader());
+        assert_eq!(client.request_until_done(&["SET", "key", "value"], &["TRYAGAIN"]), Value::OK);
+
+        let port = cluster.http_port(0);
+        let list = release.list("content/switches.txt");
+        list.must_hold(|section| observe::http(port, &cluster.directory, &section.request));
     }
 }
 

@@ -30,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 4] = [
+const VERSIONS: [(&str, Versions); 5] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -45,6 +45,10 @@ const VERSIONS: [(&str, Versions); 4] = [
     ),
     (
         "0e839510",
+        Versions { cluster: 4, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
+    (
+        "3980633b",
         Versions { cluster: 4, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
 ];
