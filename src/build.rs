@@ -1,15 +1,20 @@
 //! The build script of the command. It lists the source files of the core with their digests, so that
-//! the command can tell whether a clone has another core.
+//! the command can tell whether a clone has another core. On Windows, it also sets the stack size.
 
 #[path = "cli/verify/compiled_core/digest.rs"]
 mod digest;
 
 use std::path::Path;
-use std::{fs, io};
+use std::{env, fs, io};
+
+/// The stack of the main thread on Linux and macOS, in bytes.
+const STACK: u32 = 8 << 20;
 
 fn main() -> io::Result<()> {
     // Without such a line, cargo would run the script after a change of any file in the package.
     println!("cargo::rerun-if-changed=src/build.rs");
+
+    enlarge_stack_on_windows();
 
     let core = Path::new("src/core");
     let mut sources = Vec::new();
@@ -20,6 +25,17 @@ fn main() -> io::Result<()> {
     sources.sort();
     println!("cargo::rustc-env=QUORATE_CORE_SOURCES={}", sources.join(";"));
     Ok(())
+}
+
+/// Gives the main thread the stack for which the nesting limits of formulas are chosen. The default
+/// of Windows is 1 MiB.
+fn enlarge_stack_on_windows() {
+    let target = env::var("TARGET").unwrap_or_default();
+    if target.contains("windows-msvc") {
+        println!("cargo::rustc-link-arg-bins=/STACK:{STACK}");
+    } else if target.contains("windows-gnu") {
+        println!("cargo::rustc-link-arg-bins=-Wl,--stack,{STACK}");
+    }
 }
 
 /// Adds `PATH=DIGEST` for each Rust file below a folder, except for tests.

@@ -147,6 +147,10 @@ pub(crate) fn write(
 
 /// Makes the names in a folder durable.
 pub(crate) fn sync_folder(folder: &Path) -> io::Result<()> {
+    // Windows cannot sync a folder. A power failure may leave a checkpoint that is refused there.
+    if cfg!(windows) {
+        return Ok(());
+    }
     File::open(folder)?.sync_all()
 }
 

@@ -16,7 +16,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use shell::command_line::CommandLine;
 use shell::exit::{EXIT_CODES, Exit, Failure};
 use shell::invocation::{QUORATE, adapt_remedy};
-use shell::{help, install, interrupt, terminal, usage, values};
+use shell::{help, install, terminal, usage, values};
 use std::ffi::OsString;
 use std::process::ExitCode;
 use verify::explore::FetchStatus;
@@ -50,7 +50,12 @@ const FETCH_STATUS: Option<FetchStatus> = None;
 
 /// Runs the command with the arguments that follow the program name.
 pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
-    interrupt::respect_nohup();
+    #[cfg(unix)]
+    shell::hangup::respect_nohup();
+    // A console of Windows prints escape sequences as text until a program turns them on.
+    #[cfg(windows)]
+    anstyle_query::windows::enable_ansi_colors();
+
     let line = verify::aliases::resolve(CommandLine(words));
     let program = std::iter::once(OsString::from("quorate"));
     let ended = match command().try_get_matches_from(program.chain(line.0.iter().cloned())) {

@@ -28,7 +28,6 @@ mod tests;
 
 use crate::compat::clocks::AnnouncedClocks;
 use quorate_core::{Configuration, ServerId};
-use quorate_runtime::sync::OnceLock;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -81,6 +80,7 @@ impl ClockReading {
 /// all other clocks, and chrony lets it do so by up to one twelfth.
 #[cfg(target_os = "linux")]
 fn slew_at(monotonic: Instant) -> i64 {
+    use quorate_runtime::sync::OnceLock;
     use rustix::time::{ClockId, clock_gettime};
     static ORIGIN: OnceLock<Instant> = OnceLock::new();
     let raw = Duration::try_from(clock_gettime(ClockId::MonotonicRaw)).unwrap_or_default();

@@ -49,7 +49,7 @@ pub fn read_replacing(file: &Path, max_bytes: u64, replacement: char) -> io::Res
 /// # Errors
 /// Those of the system, [`ErrorKind::IsADirectory`], and [`ErrorKind::InvalidData`] if it is compressed.
 pub fn open(path: &Path) -> io::Result<BufReader<File>> {
-    if path == Path::new("-") && !path.exists() {
+    if cfg!(unix) && path == Path::new("-") && !path.exists() {
         return Err(io::Error::new(ErrorKind::NotFound, "no file; standard input is /dev/stdin"));
     } else if path.is_dir() {
         return Err(io::Error::new(ErrorKind::IsADirectory, "a directory"));

@@ -35,6 +35,13 @@
 //!   when it reads it.
 //! - Checksums protect against accidents, not against forgery.
 
+// Every server needs this crate, and its durability rests on the file semantics of Unix.
+#[cfg(windows)]
+compile_error!(
+    "the servers do not run on Windows; use WSL, or build only the checker, with `cargo quorate` \
+     or without the default features"
+);
+
 mod backup_file;
 mod base;
 mod chain;

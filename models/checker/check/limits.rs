@@ -11,7 +11,7 @@ pub struct Limits {
     pub time: Option<Duration>,
     /// The number of distinct states.
     pub states: Option<u64>,
-    /// The memory of the process, in bytes.
+    /// The memory of the process, in bytes. It is measured only on Unix.
     pub memory: Option<u64>,
 }
 

@@ -38,7 +38,9 @@ impl BlockFile {
     /// Opens or creates a file, and removes all bytes after these blocks.
     pub(super) fn open(path: PathBuf, extent: Extent) -> Result<BlockFile, Error> {
         let failed = |error| Error::disk(&path, error);
-        let file = OpenOptions::new().read(true).append(true).create(true).open(&path);
+        // Windows cannot shorten a file that is open for appending, so `push` seeks instead.
+        let file =
+            OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
         let file = file.map_err(failed)?;
         if file.metadata().map_err(failed)?.len() < extent.end {
             return Err(Error::damaged(&path));
@@ -56,6 +58,7 @@ impl BlockFile {
         let length = u32::try_from(block.len()).expect("blocks are small");
         let header = [length, checksum(self.extent.end, block)].map(u32::to_le_bytes);
         let bytes = [header.as_flattened(), block].concat();
+        self.file.seek(SeekFrom::Start(self.extent.end)).map_err(|error| self.failed(error))?;
         self.file.write_all(&bytes).map_err(|error| self.failed(error))?;
         self.extent.end += bytes.len() as u64;
         self.extent.blocks += 1;

@@ -1,43 +1,13 @@
 //! Handles requests to stop: Ctrl-C, SIGTERM, and end of file on standard input.
 //!
 //! The first signal stops the work gracefully. The second one exits the process immediately.
-//!
-//! SIGHUP counts as such a signal, except for a server and under `nohup`. There it is blocked, which
-//! has the effect of ignoring it, and needs no `unsafe`. Threads and child processes inherit that.
 
 use crate::cli::shell::exit::{Exit, Failure};
-use nix::sys::signal::{SigSet, Signal};
 use quorate_models::Stopper;
 use std::io::Read;
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::{fs, thread};
-
-/// Makes SIGHUP have no effect. Must precede the start of other threads.
-pub(crate) fn ignore_hangups() {
-    // The call fails only for an invalid argument.
-    let _ = SigSet::from(Signal::SIGHUP).thread_block();
-}
-
-/// Keeps SIGHUP without effect if the parent has arranged that, as `nohup` does. The handler of the
-/// other signals would replace this disposition. Must precede the start of other threads.
-pub(crate) fn respect_nohup() {
-    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
-    let is_ignored = match ignored.and_then(|mask| u128::from_str_radix(mask.trim(), 16).ok()) {
-        // The lowest bit stands for SIGHUP; see proc_pid_status(5).
-        Some(mask) => mask & 1 == 1,
-        // Other systems lack this file, but a child inherits the disposition.
-        None => {
-            let child = Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status();
-            child.is_ok_and(|status| status.success())
-        }
-    };
-    if is_ignored {
-        ignore_hangups();
-    }
-}
+use std::thread;
 
 /// Calls a function on the first signal.
 fn on_signal(stop: impl Fn() + Send + 'static) -> Result<(), Failure> {

@@ -4,6 +4,8 @@ pub(crate) mod allocator;
 pub(crate) mod command_line;
 pub(crate) mod escape;
 pub(crate) mod exit;
+#[cfg(unix)]
+pub(crate) mod hangup;
 pub(crate) mod help;
 pub(crate) mod install;
 pub(crate) mod interrupt;

@@ -1,10 +1,9 @@
 //! Finds the running program, also after its file was replaced, and behind the dynamic loader.
 
-use std::ffi::{OsStr, OsString};
-use std::os::unix::ffi::OsStrExt;
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::Command;
-use std::{env, fs, io};
+use std::{env, io};
 
 /// The link to the executable on Linux. It stays valid when the file is replaced or deleted.
 const EXECUTABLE: &str = "/proc/self/exe";
@@ -14,6 +13,17 @@ pub(crate) fn command() -> io::Result<Command> {
     let mut command = Command::new(executable()?);
     command.args(loader_arguments());
     Ok(command)
+}
+
+/// Replaces this process with a command. Returns only on failure.
+#[cfg(unix)]
+pub(crate) fn replace_with(command: &mut Command) -> io::Error {
+    std::os::unix::process::CommandExt::exec(command)
+}
+
+#[cfg(windows)]
+pub(crate) fn replace_with(_command: &mut Command) -> io::Error {
+    io::Error::new(io::ErrorKind::Unsupported, "a process cannot replace itself on Windows")
 }
 
 /// Returns a path from which this build of the program can be read.
@@ -30,12 +40,22 @@ fn executable() -> io::Result<PathBuf> {
 
 /// Returns the words after `ld.so` in `ld.so [OPTIONS] PROGRAM ARGUMENTS`, up to the program. The
 /// loader is then the executable, and hides these words. Without a loader, there are none.
+#[cfg(unix)]
 fn loader_arguments() -> Vec<OsString> {
-    hidden_words(&fs::read("/proc/self/cmdline").unwrap_or_default(), env::args_os().len())
+    hidden_words(&std::fs::read("/proc/self/cmdline").unwrap_or_default(), env::args_os().len())
+}
+
+#[cfg(windows)]
+fn loader_arguments() -> Vec<OsString> {
+    Vec::new()
 }
 
 /// Returns the loader's arguments in a command line of which the program sees the last `seen` words.
+#[cfg(unix)]
 fn hidden_words(line: &[u8], seen: usize) -> Vec<OsString> {
+    use std::ffi::OsStr;
+    use std::os::unix::ffi::OsStrExt;
+
     let words = line.strip_suffix(&[0]).unwrap_or(line).split(|byte| *byte == 0);
     let hidden = words.clone().count().saturating_sub(seen);
     words.skip(1).take(hidden).map(|word| OsStr::from_bytes(word).to_owned()).collect()

@@ -12,17 +12,23 @@ const AT_START: u64 = 28 << 20;
 /// The same for each of its threads, including the stack.
 const AT_START_PER_THREAD: u64 = 3 << 20;
 
+/// Whether a search can measure its memory on this system, and so keep a limit.
+pub(crate) const IS_MEASURED: bool = cfg!(unix);
+
+/// The warning on a system that does not report its available memory.
+const NO_LIMIT: &str = if IS_MEASURED {
+    "warning: searches have no memory limit, because neither /proc/meminfo nor \
+     `sysctl hw.memsize` reports the memory; only quorate check takes a --memory-limit"
+} else {
+    "warning: searches have no memory limit on Windows; for a large model, use --search disk or WSL"
+};
+
 /// Returns 90 % of the available memory in bytes. Warns once if the system does not report it.
 pub(crate) fn default_limit() -> Option<u64> {
     static WARNING: Once = Once::new();
     let available = memory_available();
     if available.is_none() {
-        WARNING.call_once(|| {
-            note(
-                "warning: searches have no memory limit, because neither /proc/meminfo nor \
-                 `sysctl hw.memsize` reports the memory; only quorate check takes a --memory-limit",
-            );
-        });
+        WARNING.call_once(|| note(NO_LIMIT));
     }
     available.map(|bytes| bytes / 10 * 9)
 }

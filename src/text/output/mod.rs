@@ -6,6 +6,9 @@
 
 mod replacement;
 mod stream;
+#[cfg_attr(unix, path = "unix.rs")]
+#[cfg_attr(windows, path = "windows.rs")]
+mod system;
 #[cfg(test)]
 mod tests;
 
@@ -73,7 +76,8 @@ impl Destination {
 /// Returns the directory of a path without any links, and the path within that directory.
 fn locate(path: &Path) -> io::Result<(PathBuf, PathBuf)> {
     let text = path.as_os_str().as_encoded_bytes();
-    if text.ends_with(b"/") || text.ends_with(b"/.") {
+    let without_dot = text.strip_suffix(b".").unwrap_or(text);
+    if without_dot.last().is_some_and(|last| std::path::is_separator(char::from(*last))) {
         return Err(not_a_file());
     }
     let name = path.file_name().ok_or_else(not_a_file)?;
@@ -146,10 +150,4 @@ fn forbids_replacement(error: &io::Error) -> bool {
         error.kind(),
         ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem | ErrorKind::ResourceBusy
     )
-}
-
-/// Returns whether two descriptions are of the same file.
-fn is_same_file(one: &fs::Metadata, other: &fs::Metadata) -> bool {
-    use std::os::unix::fs::MetadataExt;
-    one.dev() == other.dev() && one.ino() == other.ino()
 }

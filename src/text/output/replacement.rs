@@ -1,12 +1,11 @@
 //! Replaces a regular file atomically: a crash leaves the old file, or the whole new one.
 //!
-//! The new file is `.quorate-N.tmp` in the same directory until it is complete. Its writer locks
-//! it. So concurrent writers never share a file, and the next one removes that of a killed process.
+//! The new file is `.quorate-N.tmp` in the same directory until it is complete. Concurrent writers
+//! never share one.
 
-use super::is_same_file;
+use super::system;
 use std::fs::{self, File, Metadata};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 /// The number of temporary names that are tried.
@@ -18,6 +17,7 @@ pub struct Replacement {
     file: File,
     temporary: PathBuf,
     target: PathBuf,
+    is_renamed: bool,
 }
 
 impl Replacement {
@@ -28,18 +28,9 @@ impl Replacement {
     pub fn create(target: &Path, mode: u32) -> io::Result<Replacement> {
         for number in 0..NAMES {
             let temporary = target.with_file_name(format!(".quorate-{number}.tmp"));
-            remove_if_abandoned(&temporary);
-            let file =
-                match File::options().write(true).create_new(true).mode(mode).open(&temporary) {
-                    Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
-                    file => file?,
-                };
-
-            // On a file system without locks, no file counts as abandoned.
-            let _ = file.lock();
-            // Before the lock, another writer may have taken the file for an abandoned one.
-            if has_name(&file, &temporary) {
-                return Ok(Replacement { file, temporary, target: target.to_owned() });
+            if let Some(file) = system::claim(&temporary, mode)? {
+                let target = target.to_owned();
+                return Ok(Replacement { file, temporary, target, is_renamed: false });
             }
         }
         Err(io::Error::other("no temporary name is free; delete the files .quorate-*.tmp there"))
@@ -57,10 +48,7 @@ impl Replacement {
 
     /// Gives the new file the owner, the group and the permissions of the old one.
     pub(super) fn inherit(&self, old: &Metadata) -> io::Result<()> {
-        let new = self.file.metadata()?;
-        if new.uid() != old.uid() || new.gid() != old.gid() {
-            fchown(&self.file, Some(old.uid()), Some(old.gid()))?;
-        }
+        system::inherit_owner(&self.file, old)?;
         self.file.set_permissions(old.permissions())
     }
 
@@ -68,9 +56,10 @@ impl Replacement {
     ///
     /// # Errors
     /// The path then has the old file, or a whole new one that may not be durable.
-    pub fn commit(self) -> io::Result<()> {
+    pub fn commit(mut self) -> io::Result<()> {
         self.file.sync_all()?;
         fs::rename(&self.temporary, &self.target)?;
+        self.is_renamed = true;
 
         let directory = self.target.parent().unwrap_or(Path::new("/"));
         match File::open(directory).and_then(|directory| directory.sync_all()) {
@@ -83,7 +72,7 @@ impl Replacement {
 impl Drop for Replacement {
     fn drop(&mut self) {
         // After the rename, the temporary name may belong to another writer.
-        if has_name(&self.file, &self.temporary) {
+        if !self.is_renamed {
             let _ = fs::remove_file(&self.temporary);
         }
     }
@@ -95,26 +84,4 @@ fn cannot_sync(error: &io::Error) -> bool {
         error.kind(),
         ErrorKind::PermissionDenied | ErrorKind::InvalidInput | ErrorKind::Unsupported
     )
-}
-
-fn has_name(file: &File, path: &Path) -> bool {
-    match (file.metadata(), fs::symlink_metadata(path)) {
-        (Ok(open), Ok(named)) => is_same_file(&open, &named),
-        _ => false,
-    }
-}
-
-/// Removes a temporary file that no process has locked. After a failure, the caller tries the next
-/// name.
-fn remove_if_abandoned(temporary: &Path) {
-    if !fs::symlink_metadata(temporary).is_ok_and(|found| found.is_file()) {
-        return;
-    }
-    let Ok(file) = File::options().write(true).open(temporary) else { return };
-    if file.try_lock().is_err() {
-        return;
-    }
-    if has_name(&file, temporary) {
-        let _ = fs::remove_file(temporary);
-    }
 }

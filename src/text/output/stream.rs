@@ -1,10 +1,8 @@
 //! Writes to devices, pipes and open descriptors.
 
-use super::is_same_file;
-use std::fs::{self, File};
+use super::system;
+use std::fs::File;
 use std::io::{self, Write};
-use std::os::fd::AsFd;
-use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 
 /// An output that is written in place, once, from its beginning to its end.
@@ -22,18 +20,16 @@ impl Stream {
     /// Recognises the standard streams. Opening them again would fail for a socket, and would give
     /// a file a second offset, at which other output overwrites the data.
     pub(super) fn at(path: &Path) -> Stream {
-        let is_at_path = |stream: &Stream| match (stream.open(), fs::metadata(path)) {
-            (Ok(open), Ok(named)) => open.metadata().is_ok_and(|own| is_same_file(&own, &named)),
-            _ => false,
-        };
+        let is_at_path =
+            |stream: &Stream| stream.open().is_ok_and(|open| system::leads_to(path, &open));
         let standard = [Stream::StandardOutput, Stream::StandardError].into_iter().find(is_at_path);
         standard.unwrap_or_else(|| Stream::Other(path.to_owned()))
     }
 
     fn open(&self) -> io::Result<File> {
         match self {
-            Stream::StandardOutput => Ok(io::stdout().as_fd().try_clone_to_owned()?.into()),
-            Stream::StandardError => Ok(io::stderr().as_fd().try_clone_to_owned()?.into()),
+            Stream::StandardOutput => system::duplicate(io::stdout()),
+            Stream::StandardError => system::duplicate(io::stderr()),
             // Whoever has opened a regular file has already truncated it, if that was wanted.
             Stream::Other(path) => File::options().write(true).append(path.is_file()).open(path),
         }
@@ -48,10 +44,7 @@ impl Stream {
         let mut file = self.open()?;
         let result = write(&mut file)?;
 
-        let kind = file.metadata()?.file_type();
-        if kind.is_file() || kind.is_block_device() {
-            file.sync_all()?;
-        }
+        system::sync_stream(&file)?;
         Ok(result)
     }
 }

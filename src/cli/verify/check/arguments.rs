@@ -330,6 +330,11 @@ impl CheckArguments {
                 None => Ok(()),
             };
         };
+        if self.memory_limit.is_some() && !memory::IS_MEASURED {
+            let subject = "--memory-limit: the memory is not measured on Windows";
+            let bounded = line.without("--memory-limit").with("--state-limit", "10000000");
+            return refuse(subject, "a limit of states or time, or WSL", &bounded);
+        }
         self.validate_property(model, line)?;
         self.validate_engine(model, line)?;
         let bounds = self.changes.apply(model.bounds);

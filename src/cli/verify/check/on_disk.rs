@@ -15,7 +15,6 @@ use quorate_models::ProcessLimit;
 use quorate_models::on_disk::{Error, ErrorKind, Storage};
 use std::fmt::Display;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -102,7 +101,8 @@ pub(super) fn start_again(line: &CommandLine, limit: u64, begun: Instant) -> Fai
     let mut line = line.with("--search", "disk");
     line.0.retain(|word| word != "--");
     let spent = begun.elapsed().as_millis().to_string();
-    let start = |mut command: Command| command.args(&line.0).env(SPENT, spent).exec();
+    let start =
+        |mut command: Command| program::replace_with(command.args(&line.0).env(SPENT, spent));
     let (Ok(error) | Err(error)) = program::command().map(start);
     Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {error}; try {line}"))
 }
