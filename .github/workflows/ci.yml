@@ -1,4 +1,4 @@
-# `test` runs `.ci/run`, and skips no step. `macos` runs the tests that need neither Linux nor other programs.
+# `test` runs `.ci/run`, and skips no step. `macos` and `windows` run the commands of the README.
 # `end-to-end` looks for a run in which the core harms a client.
 name: ci
 
@@ -49,7 +49,21 @@ jobs:
           rustup override set 1.95
       - name: Check all targets
         run: cargo check --workspace --all-targets --locked
-      - name: Test the libraries
-        run: cargo test --workspace --exclude quorate --exclude quorate-bench --exclude quorate-redis-crate --exclude xtask --locked
-      - name: Test the command
-        run: cargo test --locked --test architecture --test command_line --test scenarios --test simulation
+      - name: Run the test command
+        run: cargo xtask test
+
+  windows:
+    runs-on: windows-latest
+    timeout-minutes: 30
+    steps:
+      - name: Clone with the defaults of Git for Windows
+        run: |
+          git config --global core.symlinks false
+          git config --global core.autocrlf true
+      - uses: actions/checkout@v6
+      - name: Install the Rust toolchain
+        run: |
+          rustup toolchain install 1.95 --profile minimal --no-self-update
+          rustup override set 1.95
+      - name: Check a model
+        run: cargo quorate check shipped-small

@@ -3,6 +3,9 @@
 //! `cargo xtask test` is the test command. The last line contains the numbers of passed and
 //! failed tests. `cargo xtask help` describes the other commands.
 
+#[cfg(windows)]
+compile_error!("the tests do not run on Windows; use WSL");
+
 mod alerts;
 mod api;
 mod artifacts;
@@ -20,6 +23,7 @@ mod install;
 mod jobs;
 mod mutants;
 mod numbers;
+mod other_systems;
 mod package;
 mod passed;
 mod previous;

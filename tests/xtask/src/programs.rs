@@ -202,7 +202,7 @@ pub(crate) const MDBOOK: Program = Program {
 /// The standard library for programs in WebAssembly.
 pub(crate) const WEB_ASSEMBLY: Program = Program {
     name: "the Rust target wasm32-wasip1",
-    probe: &["sh", "-c", "ls $(rustc --print target-libdir --target wasm32-wasip1)/libstd-*"],
+    probe: &["sh", "-c", r#"ls "$(rustc --print target-libdir --target wasm32-wasip1)"/libstd-*"#],
     package: None,
     install: "rustup target add wasm32-wasip1",
 };

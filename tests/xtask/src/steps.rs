@@ -9,8 +9,8 @@ use crate::programs::{
 use crate::step::{Step, Work};
 use crate::tally::Tally;
 use crate::{
-    alerts, api, book, coq, course_raft, explorer, mutants, previous, proofs, readers,
-    test_programs,
+    alerts, api, book, coq, course_raft, explorer, mutants, other_systems, previous, proofs,
+    readers, test_programs,
 };
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
@@ -442,6 +442,7 @@ pub(crate) const FULL: &[Step] = &[
     Step { name: "forwarding", needs: &[CARGO], work: Work::Lines(&[line(FORWARDING)]) },
     Step { name: "raft-rs", needs: &[CARGO, RUSTFMT, CLIPPY], work: Work::Jobs(RAFT_RS_LINES) },
     readers::STEP,
+    other_systems::STEP,
     Step {
         name: "core-proof",
         needs: &[CARGO, GIT, Z3],
