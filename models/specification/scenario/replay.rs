@@ -25,7 +25,8 @@ pub struct Performed {
     /// The action.
     pub action: Action,
     /// The parameters of the servers.
-    pub(crate) parameters: Parameters,
+    #[doc(hidden)]
+    pub parameters: Parameters,
     /// The results of the action.
     pub(super) observed: Observed,
 }
