@@ -99,7 +99,7 @@ impl<'a> Alone<'a> {
 /// Returns the term in which a server sends a message.
 pub(crate) fn term_of(message: &quorate_core::Envelope<()>) -> Term {
     match &message.message {
-        Message::StaleTerm { current } | Message::PreVoteGranted { current } => *current,
+        Message::StaleTerm { current, .. } | Message::PreVoteGranted { current, .. } => *current,
         _ => message.term,
     }
 }

@@ -18,7 +18,7 @@ impl Version {
     pub(crate) fn translate<C>(self, state: &State<C>, mut input: Input<C>) -> Input<C> {
         if self == Version::First
             && let Input::Receive(envelope) = &mut input
-            && let Message::RequestPreVote { last } | Message::RequestVote { last } =
+            && let Message::RequestPreVote { last, .. } | Message::RequestVote { last, .. } =
                 &mut envelope.message
             && *last < state.log.last_position()
         {

@@ -3,9 +3,9 @@
 //! The protocol never reads a command, so this is enough to replay each step. The audit numbers the
 //! commands itself.
 
-use quorate_cluster::Command;
+use quorate_cluster::{Command, map_entries};
 use quorate_core::{
-    Entry, Envelope, Index, Input, Membership, Message, Payload, Proposal, RequestId, Successor,
+    Entry, Envelope, Index, Input, Membership, Payload, Proposal, RequestId, Successor,
 };
 
 /// An input of the core without the content of commands.
@@ -88,29 +88,7 @@ pub(crate) fn with_commands<C, D>(
         Payload::Membership(membership) => Payload::Membership(membership.clone()),
     };
     let entry = |entry: &Entry<C>| Entry { term: entry.term, payload: payload(&entry.payload) };
-    let message = match &envelope.message {
-        Message::AppendEntries { previous, entries, commit_index, round } => {
-            Message::AppendEntries {
-                previous: *previous,
-                entries: entries.iter().map(entry).collect(),
-                commit_index: *commit_index,
-                round: *round,
-            }
-        }
-        Message::RequestVote { last } => Message::RequestVote { last: *last },
-        Message::VoteGranted => Message::VoteGranted,
-        Message::AppendAccepted { match_index, round } => {
-            Message::AppendAccepted { match_index: *match_index, round: *round }
-        }
-        Message::AppendRejected { previous, hint, round } => {
-            Message::AppendRejected { previous: *previous, hint: *hint, round: *round }
-        }
-        Message::StaleTerm { current } => Message::StaleTerm { current: *current },
-        Message::RequestPreVote { last } => Message::RequestPreVote { last: *last },
-        Message::PreVoteGranted { current } => Message::PreVoteGranted { current: *current },
-        Message::TimeoutNow => Message::TimeoutNow,
-        Message::InstallSnapshot(snapshot) => Message::InstallSnapshot(snapshot.clone()),
-    };
+    let message = map_entries(&envelope.message, entry);
     let Envelope { from, to, term, .. } = *envelope;
     Envelope { from, to, term, message }
 }

@@ -15,7 +15,7 @@
 //!
 //! # Reading order
 //! `action`, `disk`, `network`, `clients`, `history`, `cluster`, `changes`, `snapshots`,
-//! `enabled_actions`, `symmetry`, then `notation`.
+//! `enabled_actions`, `symmetry`, `fields`, `unknown`, then `notation`.
 
 mod action;
 mod changes;
@@ -26,6 +26,8 @@ mod compat;
 mod deprecated;
 mod disk;
 mod enabled_actions;
+#[doc(hidden)]
+pub mod fields;
 mod history;
 mod network;
 #[doc(hidden)]
@@ -35,6 +37,8 @@ mod setup;
 mod snapshots;
 mod sort;
 mod symmetry;
+#[doc(hidden)]
+pub mod unknown;
 
 pub use action::{Action, ActionKind, InvalidAction};
 pub use changes::Changes;
@@ -58,7 +62,7 @@ pub use snapshots::Snapshots;
 #[doc(hidden)]
 pub use sort::cold_sort;
 #[doc(hidden)]
-pub use symmetry::{Permutation, Permute};
+pub use symmetry::{Permutation, Permute, map_entries};
 
 /// A log entry.
 pub type Entry = quorate_core::Entry<Command>;

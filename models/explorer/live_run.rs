@@ -5,6 +5,7 @@
 
 use crate::live::{Known, Status};
 use crate::run::Run;
+use quorate_cluster::fields::Blank;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{CollectMap, Command, Disk, Entry, Log, Server, Setup, State, cold_sort};
 use quorate_core::{
@@ -234,7 +235,10 @@ fn server(known: &Known, ends: &LogEnds, payloads: &Payloads) -> Result<Server, 
     let role = match status.role.as_str() {
         _ if *is_down => state.role,
         "leader" => Role::Leader(leader(status, ends)?),
-        "candidate" => Role::Candidate(Candidate { votes: ServerSet::only(id) }),
+        #[allow(clippy::needless_update, reason = "an edit of the core may add a field")]
+        "candidate" => {
+            Role::Candidate(Candidate { votes: ServerSet::only(id), ..Candidate::default() })
+        }
         _ => Role::Follower(Follower {
             leader: optional_id(status.leader.as_ref())?,
             ..Follower::default()
@@ -275,9 +279,6 @@ fn leader(status: &Status, ends: &LogEnds) -> Result<Leader, String> {
         reign: Index(first_index.max(status.cluster.index)),
         progress: progress.collect(),
         recently_heard: members,
-        round: Round::ZERO,
-        writes: VecDeque::new(),
-        reads: VecDeque::new(),
-        successor: None,
+        ..Leader::blank()
     })
 }

@@ -59,7 +59,7 @@ pub use refinement::coupling::{COUPLED, COUPLING, Coupling, coupled, coupled_ser
 pub use refinement::extra_check::FORMULAS;
 pub use refinement::extra_check::{AbstractStep, ExtraCheck};
 #[doc(hidden)]
-pub use refinement::message_truth::is_fact;
+pub use refinement::message_truth::{is_fact, unknown_messages};
 #[doc(hidden)]
 pub use refinement::{REFINEMENT, Refinement, facts_hold, refine};
 #[doc(hidden)]

@@ -8,6 +8,7 @@ use crate::logs::{Entry, Log, Logs};
 use crate::protocol::Protocol;
 use crate::refusal::{Broken, Refusal};
 use crate::server::Server;
+use quorate_cluster::fields::Blank;
 use quorate_cluster::{self as model, Cluster, Command, Committed, NetworkKind, Setup};
 use quorate_core::{
     Candidate, Flow, Follower, Index, Leader, Parameters, Payload, Progress, Round, ServerId,
@@ -16,7 +17,7 @@ use quorate_core::{
 use quorate_specification::Violation;
 use quorate_specification::custom::{Defined, EVALUATION, Properties};
 use quorate_specification::properties::{Requests, ServerChange};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 /// The servers and their history, as formulas read them.
 pub(crate) struct Monitor {
@@ -59,16 +60,7 @@ fn setup(servers: usize, voters: usize) -> Setup {
 }
 
 fn leader(progress: Vec<Progress>) -> quorate_core::Role {
-    quorate_core::Role::Leader(Leader {
-        first_index: Index::ZERO,
-        reign: Index::ZERO,
-        progress,
-        recently_heard: ServerSet::EMPTY,
-        round: Round::ZERO,
-        writes: VecDeque::new(),
-        reads: VecDeque::new(),
-        successor: None,
-    })
+    quorate_core::Role::Leader(Leader { progress, ..Leader::blank() })
 }
 
 /// Checks that a trace has everything that the properties read.
@@ -83,7 +75,9 @@ pub(crate) fn must_be_readable(properties: &Properties) -> Result<(), String> {
         let (next_index, match_index, flow) = (Index(next), Index(matched), flow.clone());
         leader(vec![Progress { server, next_index, match_index, round: Round::ZERO, flow }])
     };
-    let candidate = |votes| quorate_core::Role::Candidate(Candidate { votes });
+    #[allow(clippy::needless_update, reason = "an edit of the core may add a field")]
+    let candidate =
+        |votes| quorate_core::Role::Candidate(Candidate { votes, ..Candidate::default() });
     // A formula reads a variable if it tells two servers apart that differ in nothing else.
     let lacking = [
         ("votesGranted", [ServerSet::EMPTY, ServerSet::only(server)].map(candidate)),

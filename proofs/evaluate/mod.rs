@@ -18,5 +18,7 @@ pub mod universe;
 pub use abstraction::Abstraction;
 pub use evaluator::{Evaluator, Exception, Refusal, States};
 pub use formulas::{Evaluated, Formulas, LONGEST_LOGS};
+#[doc(hidden)]
+pub use messages::unknown_messages;
 pub use tables::{Element, Shape, Tables, TooLarge, Vocabulary};
 pub use universe::{NoElement, Universe};

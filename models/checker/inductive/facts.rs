@@ -2,17 +2,18 @@
 
 use super::choices::Choices;
 use super::histories::paths;
-use quorate_cluster::{Command, Envelope, Log};
+use quorate_cluster::unknown::Known;
+use quorate_cluster::{Command, Envelope, Log, message};
 use quorate_core::{Index, LogPosition, Message, Round, ServerId, Term};
 use quorate_specification::{Abstract, Leadership, last_position};
+
+/// The messages that [`true_messages`] generates. It leaves their other fields blank.
+pub(super) const KNOWN: Known = Known { file: "models/checker/inductive/facts.rs", additions: &[] };
 
 /// The limit of round numbers in messages.
 const ROUNDS: usize = 3;
 
 /// Returns the index in [`STEPS`](super::STEPS) of the delivery of a message.
-///
-/// A new kind of message does not compile here. Generate it in [`true_messages`] too, or the check
-/// never delivers it.
 pub(super) const fn place(message: &Message<Command>) -> usize {
     match message {
         Message::RequestVote { .. } => 6,
@@ -25,6 +26,8 @@ pub(super) const fn place(message: &Message<Command>) -> usize {
         Message::PreVoteGranted { .. } => 13,
         Message::TimeoutNow => 14,
         Message::InstallSnapshot(_) => 18,
+        #[allow(unreachable_patterns, reason = "an edit of the core may add a message")]
+        _ => panic!("a generated message needs a name in `STEPS`, and its index here"),
     }
 }
 
@@ -41,12 +44,12 @@ pub(super) fn true_messages(state: &Abstract<Command>, choices: &mut Choices) ->
                 from: *from,
                 to,
                 term: *term,
-                message: Message::RequestVote { last },
+                message: message!(RequestVote { last }),
             });
         }
     }
     for ((term, from), to) in state.voted.iter().filter(|((_, from), to)| from != *to) {
-        all.push(Envelope { from: *from, to: *to, term: *term, message: Message::VoteGranted });
+        all.push(Envelope { from: *from, to: *to, term: *term, message: message!(VoteGranted {}) });
     }
     for (term, leader) in &state.leaders {
         for peer in peers_of(state, leader.server) {
@@ -70,10 +73,11 @@ fn add_free_messages(state: &Abstract<Command>, choices: &mut Choices, all: &mut
         for (to, receiver) in state.nodes.iter().filter(|(to, _)| *to != from) {
             let mut add =
                 |term, message| all.push(Envelope { from: *from, to: *to, term, message });
-            add(sender.term, Message::RequestPreVote { last: last_position(&sender.log) });
+            let last = last_position(&sender.log);
+            add(sender.term, message!(RequestPreVote { last }));
             let current = Term(receiver.term.0 + choices.irrelevant(3) as u64);
-            add(receiver.term, Message::PreVoteGranted { current });
-            add(sender.term, Message::TimeoutNow);
+            add(receiver.term, message!(PreVoteGranted { current }));
+            add(sender.term, message!(TimeoutNow {}));
         }
     }
 }
@@ -138,16 +142,17 @@ fn add_replies(
 ) {
     let to = leader.server;
     let mut reply = |message| all.push(Envelope { from, to, term, message });
-    for index in (0..=state.acked_index(term, from).0).map(Index) {
+    for match_index in (0..=state.acked_index(term, from).0).map(Index) {
         let round = Round(choices.irrelevant(ROUNDS) as u64);
-        reply(Message::AppendAccepted { match_index: index, round });
+        reply(message!(AppendAccepted { match_index, round }));
     }
     let hints: Vec<LogPosition> = paths(state, term).into_iter().map(last_position).collect();
     for previous in (1..=leader.log.len() as u64).map(Index) {
         let possible: Vec<_> = hints.iter().filter(|hint| hint.index <= previous).collect();
         let hint = *possible[choices.irrelevant(possible.len())];
         let round = Round(choices.irrelevant(ROUNDS) as u64);
-        reply(Message::AppendRejected { previous, hint, round });
+        reply(message!(AppendRejected { previous, hint, round }));
     }
-    reply(Message::StaleTerm { current: Term(term.0 + 1 + choices.irrelevant(2) as u64) });
+    let current = Term(term.0 + 1 + choices.irrelevant(2) as u64);
+    reply(message!(StaleTerm { current }));
 }

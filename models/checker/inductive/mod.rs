@@ -104,6 +104,18 @@ impl fmt::Display for Failure {
 
 impl core::error::Error for Failure {}
 
+/// Describes the messages and fields of an edited core that the check does not know, with one text
+/// for each file to extend. Unless there is none, a check without a violation is incomplete.
+#[doc(hidden)]
+pub fn unknown_parts() -> Vec<String> {
+    let unknown = [
+        facts::KNOWN.unknown_messages(),
+        servers::KNOWN.unknown_role_fields(),
+        quorate_specification::unknown_messages(),
+    ];
+    unknown.into_iter().flatten().collect()
+}
+
 /// Returns the names of the lemmas. A crate that reads the table itself compiles each lemma again.
 #[doc(hidden)]
 pub fn lemma_names() -> Vec<&'static str> {

@@ -3,7 +3,7 @@
 use super::case::{AllCases, Case, Rejected, random_case};
 use super::plan::{Plan, States};
 use super::step::{actions, check_step};
-use super::{Failure, Summary};
+use super::{Failure, Summary, unknown_parts};
 use crate::Stopper;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -155,9 +155,11 @@ fn check_all(
 
 impl InductionResult {
     /// Returns whether the check ended, and every step kept the invariant. That needs at least one
-    /// state: all are rejected if [`Plan::without`] names no lemma, for example.
+    /// state: all are rejected if [`Plan::without`] names no lemma, for example. The check must
+    /// also know each message and field of an edited core.
     pub fn is_kept(&self) -> bool {
-        self.failure.is_none() && !self.is_stopped && self.summary.states > 0
+        let is_complete = !self.is_stopped && unknown_parts().is_empty();
+        self.failure.is_none() && is_complete && self.summary.states > 0
     }
 
     /// Performs every possible action on a state, up to the first violation.

@@ -3,12 +3,18 @@
 use super::choices::Choices;
 use super::histories::paths;
 use super::plan::Plan;
+use quorate_cluster::fields::Blank;
+use quorate_cluster::unknown::Known;
 use quorate_cluster::{Command, Disk, Entry, Server, State, Write};
 use quorate_core::{
     AbstractAction, Candidate, Flow, Follower, Index, Leader, Payload, Progress, RequestId, Role,
     Round, ServerId, ServerSet, Successor, Term, WaitingRead, WaitingWrite,
 };
 use quorate_specification::Abstract;
+
+/// The fields of roles for which [`generate_server`] tries values. It leaves the others blank.
+pub(super) const KNOWN: Known =
+    Known { file: "models/checker/inductive/servers.rs", additions: &[] };
 
 /// Generates a server in a state that the history allows.
 pub(super) fn generate_server(
@@ -134,6 +140,7 @@ struct History<'a> {
     log: &'a [Entry],
 }
 
+#[allow(clippy::needless_update, reason = "an edit of the core may add a field")]
 impl History<'_> {
     /// Returns a possible role of the server. Random choices favour leaders, then candidates.
     fn role(&self, disk: &Disk, choices: &mut Choices) -> Role {
@@ -158,7 +165,12 @@ impl History<'_> {
         }
         let agreeing = self.log.iter().zip(&leadership.log).take_while(|(a, b)| a == b).count();
         let verified = Index(choices.favouring(agreeing, 50, agreeing + 1) as u64);
-        Role::Follower(Follower { leader: Some(leadership.server), verified, pre_votes })
+        Role::Follower(Follower {
+            leader: Some(leadership.server),
+            verified,
+            pre_votes,
+            ..Follower::default()
+        })
     }
 
     /// Returns the pre-votes of a follower. Safety does not depend on them.
@@ -187,7 +199,7 @@ impl History<'_> {
                 votes.insert(*voter);
             }
         }
-        Role::Candidate(Candidate { votes })
+        Role::Candidate(Candidate { votes, ..Candidate::default() })
     }
 
     /// Returns the first index of its term if the server can be the leader.
@@ -220,16 +232,14 @@ impl History<'_> {
             _ => None,
         };
         let reign = self.state.leaders.get(&self.term).map(|leader| leader.reign(self.term));
-        let (writes, reads) = Default::default();
         let leader = Leader {
             first_index,
             reign: reign.unwrap_or(first_index),
             progress,
             recently_heard,
             round,
-            writes,
-            reads,
             successor,
+            ..Leader::blank()
         };
         Role::Leader(leader)
     }

@@ -26,12 +26,12 @@ impl Notation for Server {
         write_unless_default(out, "commit", &state.commit_index)?;
         write_unless_default(out, "applied", &state.last_applied)?;
         match &state.role {
-            Role::Follower(follower) => {
-                write_unless_default(out, "leader", &follower.leader)?;
-                write_unless_default(out, "verified", &follower.verified)?;
-                write_unless_default(out, "pre_votes", &follower.pre_votes)?;
+            Role::Follower(Follower { leader, verified, pre_votes }) => {
+                write_unless_default(out, "leader", leader)?;
+                write_unless_default(out, "verified", verified)?;
+                write_unless_default(out, "pre_votes", pre_votes)?;
             }
-            Role::Candidate(candidate) => write_unless_default(out, "votes", &candidate.votes)?,
+            Role::Candidate(Candidate { votes }) => write_unless_default(out, "votes", votes)?,
             Role::Leader(leader) => write_leader(leader, out)?,
         }
         if state.disk_lagging {

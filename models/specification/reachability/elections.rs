@@ -62,7 +62,7 @@ pub(super) fn vote_refused_for_vote(transition: &Transition<'_>) -> bool {
 
 pub(super) fn vote_refused_for_log(transition: &Transition<'_>) -> bool {
     arrival(transition).is_some_and(|(step, envelope)| {
-        let Message::RequestVote { last } = envelope.message else { return false };
+        let Message::RequestVote { last, .. } = envelope.message else { return false };
         let is_undecided = step.after.voted_for.is_none()
             && matches!(&step.after.role, Role::Follower(follower) if follower.leader.is_none());
         envelope.term == step.after.current_term
@@ -73,7 +73,7 @@ pub(super) fn vote_refused_for_log(transition: &Transition<'_>) -> bool {
 
 pub(super) fn vote_for_shorter_log(transition: &Transition<'_>) -> bool {
     arrival(transition).is_some_and(|(step, envelope)| {
-        let Message::RequestVote { last } = envelope.message else { return false };
+        let Message::RequestVote { last, .. } = envelope.message else { return false };
         let has_voted = step.after.voted_for == Some(envelope.from)
             && (step.before.voted_for, step.before.current_term)
                 != (step.after.voted_for, step.after.current_term);

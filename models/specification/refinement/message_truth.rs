@@ -17,8 +17,18 @@
 
 use crate::abstract_protocol::{Abstract, Leadership, logs};
 use quorate_cluster::notation::Written;
+use quorate_cluster::unknown::Known;
 use quorate_cluster::{Command, Entry, Envelope};
 use quorate_core::{Index, LogPosition, Message, ServerId, Snapshot, Term};
+
+/// The messages whose facts [`is_fact`] checks.
+const KNOWN: Known =
+    Known { file: "models/specification/refinement/message_truth.rs", additions: &[] };
+
+/// Describes the messages and fields of an edited core that have no fact here, if there are any.
+pub fn unknown_messages() -> Option<String> {
+    KNOWN.unknown_messages()
+}
 
 /// Checks that a message states a fact.
 ///
@@ -27,7 +37,7 @@ use quorate_core::{Index, LogPosition, Message, ServerId, Snapshot, Term};
 pub fn is_fact(state: &Abstract<Command>, envelope: &Envelope) -> Result<(), String> {
     let Envelope { from, to, term, ref message } = *envelope;
     match message {
-        Message::RequestVote { last } => is_candidate(state, from, term, *last),
+        Message::RequestVote { last, .. } => is_candidate(state, from, term, *last),
         Message::VoteGranted => match state.voted.get(&(term, from)) {
             Some(candidate) if *candidate == to => Ok(()),
             Some(candidate) => Err(format!("{from} voted for {candidate} in term {term}")),
@@ -57,6 +67,9 @@ pub fn is_fact(state: &Abstract<Command>, envelope: &Envelope) -> Result<(), Str
         Message::RequestPreVote { .. } | Message::PreVoteGranted { .. } | Message::TimeoutNow => {
             Ok(())
         }
+        // `unknown_messages` reports it.
+        #[allow(unreachable_patterns, reason = "an edit of the core may add a message")]
+        _ => Ok(()),
     }
 }
 

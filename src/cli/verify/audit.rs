@@ -8,6 +8,7 @@ use crate::cli::shell::values::{self, Format};
 use crate::cli::verify::audit_trace;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::{self, Invariants};
+use crate::cli::verify::unknown_messages;
 use quorate_audit::{Coverage, RecordedViolation, Report, audit_with};
 use quorate_core::Term;
 use quorate_specification::Violation;
@@ -38,12 +39,14 @@ pub(crate) struct AuditArguments {
 }
 
 pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
-    let (directories, custom) = (&arguments.directories, &arguments.invariants.load_safety()?);
+    let directories = &arguments.directories;
+    let custom = &mut arguments.invariants.load_safety()?;
     invariants::warn_of_unchecked(custom.unchecked());
     if !arguments.trace.is_empty() {
         let html = arguments.html.as_deref();
         return audit_trace::run(&arguments.trace, custom, html, arguments.format);
     }
+    unknown_messages::note_for_refinement(custom);
     arguments.export.check(&[], arguments.html.as_deref())?;
     let length = directories.iter().map(|directory| length(directory)).sum();
     let (begun, mut line) = (Instant::now(), ProgressLine::new());

@@ -6,6 +6,8 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::{Colour, note};
 use crate::cli::shell::text::{count, labelled, wrapped};
 use crate::cli::verify::properties;
+use crate::cli::verify::stale_read::Harm;
+use crate::cli::verify::unknown_messages;
 use quorate_cluster::CollectMap;
 use quorate_specification::Scenario;
 use quorate_specification::custom::{EVALUATION, Properties, VacuousImplication};
@@ -40,7 +42,8 @@ pub(crate) fn violation(custom: &Properties, property: &str, why: &str) -> Strin
     explained(custom, property, why, "") + &left_out(custom)
 }
 
-/// Describes a violation. If the user has written the formula, it follows with its hints.
+/// Describes a violation. If the user has written the formula, it follows with its hints. For a
+/// stale read, a row says whether a client saw the harm.
 pub(crate) fn explained(custom: &Properties, property: &str, why: &str, script: &str) -> String {
     let mut out = match custom.contains(property) {
         true => wrapped(&format!("VIOLATED {property}: {why}"), 2),
@@ -53,6 +56,7 @@ pub(crate) fn explained(custom: &Properties, property: &str, why: &str, script: 
         out.push_str(format!("  {label:WIDTH$} {line}").trim_end());
         out.push('\n');
     }
+    out.extend(Harm::of(property, script).map(|harm| labelled("clients", WIDTH, &harm.text())));
     out.extend(hints(custom, property, script).iter().map(|hint| labelled("hint", WIDTH, hint)));
     out
 }
@@ -105,6 +109,9 @@ pub(crate) fn holds(custom: &Properties, verdict: &str) -> (String, Colour) {
 /// implications, and becomes INCOMPLETE if a property is unchecked.
 pub(crate) fn holds_in(subject: &str, custom: &Properties, verdict: &str) -> (String, Colour) {
     let checked = checked(custom, subject);
+    if unknown_messages::are_noted(custom) {
+        return (unknown_messages::VERDICT.to_owned() + &checked, Colour::Yellow);
+    }
     if let unchecked @ 1.. = custom.unchecked().len() {
         let text =
             format!("INCOMPLETE: no violation, but {unchecked} of your properties went unchecked");
@@ -147,4 +154,15 @@ pub(crate) fn json(custom: &Properties, is_violated: bool) -> Value {
         "remarks": Vec::from_iter(remarks),
         "vacuous": Vec::from_iter(vacuous),
     })
+}
+
+#[test]
+fn a_check_that_does_not_know_a_message_is_incomplete() {
+    for property in [quorate_specification::REFINEMENT, quorate_specification::FORMULAS] {
+        let mut custom = Properties::default();
+        custom.give_up(property, "extend rules.rs");
+        assert_eq!(holds(&custom, "EXHAUSTED").0, unknown_messages::VERDICT);
+        assert_eq!(exit(&custom), Exit::Incomplete);
+        assert!(rows(&custom).contains("extend rules.rs"));
+    }
 }

@@ -28,7 +28,9 @@ mod show;
 mod simulate;
 #[cfg(feature = "servers")]
 mod simulate_servers;
+mod stale_read;
 mod stories;
+mod unknown_messages;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};

@@ -10,6 +10,7 @@ use crate::cli::verify::explore;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::{self, Invariants};
 use crate::cli::verify::stories::read;
+use crate::cli::verify::unknown_messages;
 use quorate_specification::custom::Properties;
 use quorate_specification::{Replay, Scenario, abridged_record, first_difference, record, replay};
 use std::fmt::Write;
@@ -41,7 +42,9 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
     let fail = |error| Failure::new(Exit::BadData, format_args!("{}: {error}", file.display()));
     let scenario = Scenario::parse(&text).map_err(fail)?;
     let run = replay(&scenario).map_err(fail)?;
-    let (custom, option) = (scenario.properties(), arguments.invariants.option());
+    let custom = &mut scenario.properties().clone();
+    unknown_messages::note_for_refinement(custom);
+    let option = arguments.invariants.option();
     let next = explore::command(file) + &option;
     // The record in the file is of a run with its own properties, and ends at their violation.
     let is_own_run = option.is_empty();

@@ -27,6 +27,7 @@ use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
+use crate::cli::verify::unknown_messages;
 use crate::cli::verify::{coverage, explore, formulas, inductive, invariants, memory};
 use arguments::CheckArguments;
 use checkpoint::Subject;
@@ -50,9 +51,19 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let (custom, mut arguments) = (arguments.invariants.load()?, arguments.clone());
     let resolve = |word| selection::resolve(word, &custom, line);
     arguments.property = arguments.property.map(resolve).transpose()?;
-    let (custom, arguments) = (&custom.select(arguments.property), &arguments);
+    let arguments = &arguments;
     arguments.validate_together(line)?;
     let Some(model) = arguments.model() else { return without_leader::run(arguments.format) };
+
+    let mut custom = custom.select(arguments.property);
+    if arguments.bounds(model).refinement {
+        unknown_messages::note_for_refinement(&mut custom);
+    }
+    if arguments.formulas {
+        unknown_messages::note_for_formulas(&mut custom);
+    }
+    let custom = &custom;
+
     let check = arguments.check(model).properties(custom);
     let is_saved = arguments.is_on_disk() || arguments.checkpoint.is_some();
     liveness::must_be_possible(&check, is_saved, arguments.continues, line)?;

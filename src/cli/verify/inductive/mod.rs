@@ -11,7 +11,7 @@ use crate::cli::shell::terminal::{ProgressLine, note, print};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use arguments::InductiveArguments;
-use quorate_models::inductive::{check_one, induct};
+use quorate_models::inductive::{check_one, induct, unknown_parts};
 use quorate_models::{StopReason, Stopper};
 use render::{Finished, Verdict};
 use std::time::{Duration, Instant};
@@ -26,7 +26,7 @@ pub(crate) fn run(arguments: &InductiveArguments, line: &CommandLine) -> Result<
     };
     Ok(match finished.verdict() {
         Verdict::Violated | Verdict::Vacuous => Exit::Violated,
-        Verdict::Incomplete => Exit::Incomplete,
+        Verdict::Incomplete | Verdict::UnknownParts => Exit::Incomplete,
         Verdict::Kept => Exit::Holds,
     })
 }
@@ -38,6 +38,13 @@ pub(crate) fn precede(
     limit: Option<Duration>,
     stopper: &Stopper,
 ) -> Result<bool, Failure> {
+    // Blank values of unknown fields may cause a violation that no run has.
+    let unknown = unknown_parts();
+    if !unknown.is_empty() {
+        unknown.iter().for_each(|why| note(&format!("inductive: INCOMPLETE: {why}")));
+        return Ok(true);
+    }
+
     let line = CommandLine(vec!["inductive".into()]);
     let arguments = InductiveArguments::new(threads);
     let finished = execute(&arguments, line, stopper, limit);

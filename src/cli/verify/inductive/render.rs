@@ -6,10 +6,11 @@ use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
 use crate::cli::verify::coverage;
 use crate::cli::verify::inductive::arguments::InductiveArguments;
 use crate::cli::verify::properties::violation;
+use crate::cli::verify::unknown_messages;
 use quorate_cluster::CollectMap;
 use quorate_core::AbstractAction;
 use quorate_models::inductive::{
-    Failure, InductionResult, Plan, STEPS, States, Summary, Table, describe_step,
+    Failure, InductionResult, Plan, STEPS, States, Summary, Table, describe_step, unknown_parts,
 };
 use serde_json::{Map, Value, json};
 use std::fmt::Write;
@@ -22,6 +23,8 @@ pub(crate) enum Verdict {
     Violated,
     /// An interrupt or a time limit stopped the check.
     Incomplete,
+    /// The core has messages or fields that the check does not know.
+    UnknownParts,
     /// None of the generated states satisfies the invariant.
     Vacuous,
     /// Every step preserves the invariant.
@@ -46,6 +49,7 @@ impl Finished<'_> {
             InductionResult { failure: Some(_), .. } => Verdict::Violated,
             InductionResult { is_stopped: true, .. } => Verdict::Incomplete,
             outcome if outcome.is_kept() => Verdict::Kept,
+            _ if !unknown_parts().is_empty() => Verdict::UnknownParts,
             _ => Verdict::Vacuous,
         }
     }
@@ -71,6 +75,7 @@ impl Finished<'_> {
             let (verdict, colour) = self.verdict_in_words();
             out.push_str(&coloured(&wrapped(verdict, 2), colour));
         }
+        out.extend(unknown_parts().iter().map(|why| line("unchecked", why)));
         let Plan { servers, terms, logs, seed, states, without } = self.arguments.plan();
         let servers = count(servers.into(), "server");
         let mut size = format!("{servers}, terms to {terms}, logs to {logs}");
@@ -95,6 +100,7 @@ impl Finished<'_> {
             (Verdict::Violated | Verdict::Incomplete, _) => {
                 ("INCOMPLETE: stopped by an interrupt; no violation so far", Colour::Yellow)
             }
+            (Verdict::UnknownParts, _) => (unknown_messages::VERDICT, Colour::Yellow),
             (Verdict::Vacuous, _) => {
                 ("VACUOUS: no generated state satisfies the invariant", Colour::Red)
             }
@@ -149,7 +155,7 @@ impl Finished<'_> {
         };
         let verdict = match self.verdict() {
             Verdict::Violated => "violated",
-            Verdict::Incomplete => "incomplete",
+            Verdict::Incomplete | Verdict::UnknownParts => "incomplete",
             Verdict::Vacuous => "vacuous",
             Verdict::Kept => "kept",
         };
@@ -178,6 +184,7 @@ impl Finished<'_> {
             "seed": plan.seed,
             "without": plan.without,
             "verdict": verdict,
+            "unchecked": unknown_parts(),
             "made": summary.made,
             "not_invariant": summary.not_invariant,
             "not_coupled": summary.not_coupled,

@@ -11,6 +11,7 @@ use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{ProgressLine, print};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
+use crate::cli::verify::unknown_messages;
 use crate::cli::verify::{coverage, explore, formulas, invariants};
 use arguments::SimulateArguments;
 use quorate_models::simulation::{Checks, Settings, SimulationResult, simulate_with_settings};
@@ -24,7 +25,14 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     must_be_writable("--save", arguments.save.as_deref())?;
     must_be_writable("--html", arguments.html.as_deref())?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
-    let custom = &arguments.invariants.load_safety()?;
+    let mut custom = arguments.invariants.load_safety()?;
+    if arguments.refines() {
+        unknown_messages::note_for_refinement(&mut custom);
+    }
+    if arguments.formulas {
+        unknown_messages::note_for_formulas(&mut custom);
+    }
+    let custom = &custom;
     invariants::warn_of_unchecked(custom.unchecked());
     let stopper = interrupt::stopper()?;
     let formulas = arguments.formulas.then(formulas::prepared);

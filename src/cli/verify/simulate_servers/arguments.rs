@@ -70,6 +70,11 @@ pub(crate) struct SimulateServersArguments {
 struct Numbers(Option<Vec<usize>>);
 
 impl SimulateServersArguments {
+    /// Describes the messages of an edited core that the audit does not know, unless it is off.
+    pub(crate) fn unknown_messages(&self) -> Option<String> {
+        if self.audit == Some(false) { None } else { quorate_specification::unknown_messages() }
+    }
+
     pub(crate) fn choices(&self) -> Choices {
         Choices {
             servers: self.servers,

@@ -81,7 +81,8 @@ pub(crate) fn run(
         };
         write(file, &failure.outcome.scenario.clone().or_else(audited).unwrap_or_default())?;
     }
-    let is_complete = total.undecided == 0 && goal.is_reached(&total);
+    let is_complete =
+        total.undecided == 0 && goal.is_reached(&total) && arguments.unknown_messages().is_none();
     let finished = Finished { arguments, line, begin, total, failure, elapsed, is_complete };
     match arguments.format {
         Format::Human => print(&finished.text())?,

@@ -6,6 +6,7 @@ use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{labelled, seconds, wrapped};
 use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
 use crate::cli::verify::simulate_servers::progress::{happened, replaced, simulated};
+use crate::cli::verify::unknown_messages;
 use quorate_simulation::{ALL_CHECKS, Failure, Plan, Total};
 use serde_json::{Value, json};
 use std::fmt::Write;
@@ -70,6 +71,7 @@ impl Finished<'_> {
                 out.push_str(&line("", &format!("{}: {change}", simulated(change.at()))));
             }
         } else {
+            let unknown = self.arguments.unknown_messages();
             let undecided = self.total.undecided;
             let (verdict, colour) = match self.is_complete {
                 true => ("SIMULATED: every check holds in all runs".into(), Colour::Green),
@@ -80,12 +82,14 @@ impl Finished<'_> {
                     ),
                     Colour::Yellow,
                 ),
+                false if unknown.is_some() => (unknown_messages::VERDICT.into(), Colour::Yellow),
                 false => (
                     "INCOMPLETE: stopped before the end; no violation so far".into(),
                     Colour::Yellow,
                 ),
             };
             out.push_str(&coloured(&wrapped(&verdict, 2), colour));
+            out.extend(unknown.map(|why| line("unchecked", &why)));
         }
         out.push_str(&line("simulated", &happened(&self.total)));
         if self.total.replacements > 0 {

@@ -5,7 +5,7 @@
 //! valid patches can contradict each other.
 //!
 //! The check misses a patch that breaks only another package, or that needs another patch of its
-//! batch. Running the mutation finds both.
+//! batch. Running the mutation finds both. Only [`RECIPE`] is checked with the whole command.
 
 use super::patch::Patch;
 use super::read_with_variants;
@@ -35,6 +35,12 @@ const PROGRAM: &str = "src/bin/patched.rs";
 
 /// The path of an empty example, in a package that no patch affects.
 const EXAMPLE: &str = "src/text/examples/patched.rs";
+
+/// The example of the recipe for a new message. The whole command must compile with it.
+pub(super) const RECIPE: &str = "commit_index_in_votes";
+
+/// The folder of the package with the command `quorate`.
+const COMMAND: &str = ".";
 
 /// Checks all patches. Each is one test.
 pub(crate) fn run() -> Tally {
@@ -71,13 +77,18 @@ fn check_all() -> Result<Tally, String> {
     Ok(tally)
 }
 
-/// Returns the folders of the packages that a patch changes.
+/// Returns the folders of the packages that must compile with a patch.
 fn packages(root: &Path, patch: &Patch) -> Result<BTreeSet<PathBuf>, String> {
     let text = fs::read_to_string(&patch.path);
     let text = text.map_err(|error| format!("{}: {error}", patch.path.display()))?;
     let files = text.lines().filter_map(|line| line.strip_prefix("+++ b/")).map(Path::new);
     let is_package = |folder: &&Path| root.join(folder).join("Cargo.toml").is_file();
-    Ok(files.filter_map(|file| file.ancestors().find(is_package)).map(PathBuf::from).collect())
+    let changed = files.filter_map(|file| file.ancestors().find(is_package));
+    let mut packages = BTreeSet::from_iter(changed.map(PathBuf::from));
+    if patch.name == RECIPE {
+        packages.insert(PathBuf::from(COMMAND));
+    }
+    Ok(packages)
 }
 
 /// Returns the problem of each patch that does not apply or compile. All have the same base.
@@ -138,6 +149,9 @@ fn cargo_check(tree: &Tree, build: &Path, packages: &BTreeSet<PathBuf>) -> Resul
     }
     let mut cargo = Command::new("cargo");
     cargo.args(CHECK).current_dir(tree.path());
+    if packages.contains(Path::new(COMMAND)) {
+        cargo.arg("--bin=quorate");
+    }
     cargo.env("CARGO_TARGET_DIR", build).env("CARGO_INCREMENTAL", "1");
     forget_package(&mut cargo);
     let output = cargo.output().map_err(|error| format!("cargo: {error}"))?;

@@ -1,4 +1,4 @@
-use super::compile::find_broken;
+use super::compile::{RECIPE, find_broken};
 use super::matrix::{CheckResult, MutationResult, agrees, page, printed};
 use super::patch::{EndToEnd, EndToEndExpected, Expected};
 use super::patch::{parse, read_all};
@@ -44,6 +44,20 @@ fn all_patches_have_a_valid_header_and_apply() {
         })
         .collect();
     assert!(problems.is_empty(), "{}", problems.join("\n"));
+}
+
+#[test]
+fn a_new_message_needs_only_the_four_files_of_the_recipe() {
+    let read = |file: &str| fs::read_to_string(workspace_root().join(file)).unwrap();
+    let patch = read(&format!("models/variants/{RECIPE}.patch"));
+    let files = patch.lines().filter_map(|line| line.strip_prefix("+++ b/"));
+    let outside = Vec::from_iter(files.filter(|file| !file.starts_with("src/core/")));
+    assert_eq!(outside.len(), 4, "use `..` or models/cluster/fields.rs instead: {outside:?}");
+
+    let recipe = read("CONTRIBUTING.md");
+    for file in outside {
+        assert!(recipe.contains(&format!("| `{file}` |")), "the recipe lacks {file}");
+    }
 }
 
 #[test]
