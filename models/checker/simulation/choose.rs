@@ -2,7 +2,9 @@
 
 use super::Plan;
 use super::isolation::Isolations;
-use quorate_cluster::{Action, ActionKind, Choices, Cluster, Envelope, Network, Setup};
+use super::late_messages::LateMessages;
+use super::takeover::Takeovers;
+use quorate_cluster::{Action, ActionKind, Changes, Choices, Cluster, Envelope, Network, Setup};
 use quorate_core::{Index, RequestId, Role, ServerId, Successor};
 use quorate_specification::assumptions::add_unrefused;
 
@@ -54,6 +56,9 @@ pub(super) struct Chooser {
     hanging_disk: Option<ServerId>,
     /// The isolations of leaders, if the episode has any.
     isolations: Option<Isolations>,
+    /// The messages that are held back, if the episode has any.
+    late_messages: Option<LateMessages>,
+    takeovers: Takeovers,
     /// The number of chosen actions.
     chosen: u64,
     /// A reused buffer for the enabled actions of a kind.
@@ -66,6 +71,7 @@ impl Chooser {
         let hanging_disk = ServerId::new(random.u8(0..=plan.servers).into());
         let isolates = plan.faults.partitions && plan.servers > 1 && random.bool();
         let isolations = isolates.then(|| Isolations::new(random));
+        let has_late_messages = !isolates && random.bool();
 
         let mut sum = 0;
         let mut sums = Vec::with_capacity(WEIGHTS.len());
@@ -83,11 +89,34 @@ impl Chooser {
             }
         }
         let hanging_disk = hanging_disk.filter(|_| plan.faults.hanging_disks);
-        Chooser { setup, sums, hanging_disk, isolations, chosen: 0, enabled: Vec::new() }
+        Chooser {
+            setup,
+            sums,
+            hanging_disk,
+            isolations,
+            late_messages: has_late_messages.then(|| LateMessages::new(plan.faults)),
+            takeovers: Takeovers::new(plan.faults),
+            chosen: 0,
+            enabled: Vec::new(),
+        }
     }
 
-    pub(super) fn choose(&mut self, cluster: &Cluster, random: &mut fastrand::Rng) -> Action {
+    /// Returns the next action. The last one has `sent` these messages.
+    pub(super) fn choose(
+        &mut self,
+        cluster: &Cluster,
+        sent: &[Envelope],
+        random: &mut fastrand::Rng,
+    ) -> Action {
         self.chosen += 1;
+        if let Some(action) = self.takeovers.next_action(cluster, sent) {
+            return action;
+        }
+        if let Some(late_messages) = &mut self.late_messages
+            && let Some(action) = late_messages.next_action(cluster, random)
+        {
+            return action;
+        }
         if let Some(isolations) = &mut self.isolations
             && let Some(action) = isolations.next_action(cluster, random)
         {
@@ -101,13 +130,28 @@ impl Chooser {
             let kind = self.sums.iter().find(|(_, sum)| point < *sum);
             let kind = kind.map_or(ActionKind::ElectionTimeout, |(kind, _)| *kind);
             if let Some(action) = self.choose_of(kind, cluster, random)
-                && self
-                    .isolations
-                    .as_ref()
-                    .is_none_or(|isolations| isolations.allows(&action, cluster, random))
+                && let Some(action) = self.intercept(action, cluster, random)
             {
                 return action;
             }
+        }
+    }
+
+    /// Returns what happens in place of a random action, unless the episode holds it back.
+    fn intercept(
+        &mut self,
+        action: Action,
+        cluster: &Cluster,
+        random: &mut fastrand::Rng,
+    ) -> Option<Action> {
+        if let Some(isolations) = &self.isolations
+            && !isolations.allows(&action, cluster, random)
+        {
+            return None;
+        }
+        match &mut self.late_messages {
+            Some(late_messages) => late_messages.intercept(action, cluster, random),
+            None => Some(action),
         }
     }
 
@@ -136,9 +180,14 @@ impl Chooser {
             | ActionKind::Change
             | ActionKind::Transfer
             | ActionKind::Wipe => {
+                let mut choices = Choices::only(kind);
+                if kind == ActionKind::Change {
+                    choices.changes = Changes::ALL[random.usize(..Changes::ALL.len())];
+                }
+
                 self.enabled.clear();
-                cluster.enabled_actions(&Choices::only(kind), &mut self.enabled);
-                add_unrefused(&self.setup, &Choices::only(kind), cluster, &mut self.enabled);
+                cluster.enabled_actions(&choices, &mut self.enabled);
+                add_unrefused(&self.setup, &choices, cluster, &mut self.enabled);
                 self.filter(kind, cluster, random);
                 let count = self.enabled.len();
                 (count > 0).then(|| vary(self.enabled.swap_remove(random.usize(..count)), random))

@@ -2,7 +2,7 @@
 
 use super::choose::Chooser;
 use super::{Checks, Failure, Plan, Summary};
-use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
+use quorate_cluster::{Action, Cluster, Envelope, NetworkKind, Setup};
 use quorate_core::{CommitNotice, Parameters};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::{Check, PROPERTIES, Verdict, first_violation};
@@ -76,7 +76,7 @@ pub(super) fn run_episode_while(
         settings.custom.must_be_safety()?;
         settings.custom.check_state(&episode.cluster)?;
         for _ in 0..plan.length_of(number) {
-            let action = chooser.choose(&episode.cluster, &mut random);
+            let action = chooser.choose(&episode.cluster, &episode.sent, &mut random);
             if !continues(&action) {
                 return Ok(Summary::default());
             }
@@ -139,6 +139,8 @@ pub(super) struct Episode<'a> {
     refinement: Refinement,
     clients: ClientHistory,
     actions: Vec<Action>,
+    /// The messages of the last action.
+    pub(super) sent: Vec<Envelope>,
     summary: Summary,
 }
 
@@ -159,6 +161,7 @@ impl<'a> Episode<'a> {
             cluster,
             clients: ClientHistory::default(),
             actions: Vec::new(),
+            sent: Vec::new(),
             summary: Summary::default(),
         }
     }
@@ -195,6 +198,7 @@ impl<'a> Episode<'a> {
         }
         let again = self.before.perform(parameters, action);
         debug_assert!(again.is_ok(), "the action is enabled in an equal cluster");
+        self.sent = result.step.map(|step| step.effects.send).unwrap_or_default();
         Ok(())
     }
 

@@ -8,18 +8,22 @@
 //! of threads finds the same failure: that of the first failing episode.
 //!
 //! # Reading order
-//! `plan` (the parameters), `choose` (the next action), `isolation` (deposed leaders), `episode`
-//! (the checks), `summary`, `run` (the threads), `minimise` (shorter failures).
+//! `plan` (the parameters), `choose` (the next action), `isolation` (deposed leaders),
+//! `late_messages`, `takeover` (wrong commits), `episode` (the checks), `summary`, `run` (the
+//! threads), `minimise` and `origins` (shorter failures).
 
 mod choose;
 mod compat;
 mod episode;
 mod isolation;
+mod late_messages;
 #[doc(hidden)]
 pub mod minimise;
+mod origins;
 mod plan;
 mod run;
 mod summary;
+mod takeover;
 
 #[doc(hidden)]
 pub use crate::compat::names::simulation::*;

@@ -1,0 +1,110 @@
+//! Finds the message that a delivery stands for, in a run from which actions have been removed.
+//!
+//! Removing a write changes the indices in all later messages. If a delivery meant only the very
+//! same message, all of them would vanish, and the write would seem necessary. Reads and rounds,
+//! and timeouts and terms, behave alike. So a delivery is named by its origin instead: "what the
+//! action number 7 has sent to this server".
+
+use super::Failure;
+use quorate_cluster::{Action, Cluster, Envelope};
+use std::collections::BTreeMap;
+use std::mem::discriminant;
+
+/// Where a message comes from.
+#[derive(Clone, Copy)]
+struct Origin {
+    /// The number of the action that has sent it.
+    action: usize,
+    /// Its place among the messages of that action to the same receiver.
+    place: usize,
+}
+
+/// The origin of each message that a run delivers, by the number of the delivering action.
+pub(super) struct Origins(BTreeMap<usize, Origin>);
+
+impl Origins {
+    /// Repeats a run to learn its origins.
+    pub(super) fn of(failure: &Failure) -> Origins {
+        let mut cluster = Cluster::new(&failure.setup);
+        let mut of_messages = BTreeMap::new();
+        let mut of_deliveries = BTreeMap::new();
+        for (number, action) in failure.actions.iter().enumerate() {
+            if let Action::Deliver(envelope) | Action::Duplicate(envelope) = action
+                && let Some(origin) = of_messages.get(envelope)
+            {
+                of_deliveries.insert(number, *origin);
+            }
+            // The last action may fail an assertion, and nothing delivers its messages.
+            if number + 1 == failure.actions.len() {
+                break;
+            }
+
+            let result = cluster.perform(&failure.setup.parameters, action).unwrap_or_default();
+            let sent = result.step.map(|step| step.effects.send).unwrap_or_default();
+            for (before, envelope) in sent.iter().enumerate() {
+                let place = sent[..before].iter().filter(|other| other.to == envelope.to).count();
+                of_messages.insert(envelope.clone(), Origin { action: number, place });
+            }
+        }
+        Origins(of_deliveries)
+    }
+
+    /// Returns what the action with this number stands for in a changed run, which has led to
+    /// `cluster`. `sent` has the messages that each action of the old run has sent in the new one.
+    pub(super) fn adapt(
+        &self,
+        number: usize,
+        action: &Action,
+        cluster: &Cluster,
+        sent: &[Vec<Envelope>],
+    ) -> Action {
+        let counterpart = |old: &Envelope| {
+            let new = self.with_the_same_origin(number, old, sent);
+            new.unwrap_or_else(|| most_similar(old, cluster, sent)).clone()
+        };
+        match action {
+            Action::Deliver(old) => Action::Deliver(counterpart(old)),
+            Action::Duplicate(old) => Action::Duplicate(counterpart(old)),
+            // The server may have fewer writes now, or more, if a sync was removed.
+            Action::Sync { server, .. } => {
+                let pending =
+                    cluster.server(*server).map_or(0, |own| own.disk.pending_writes.len());
+                Action::Sync { server: *server, count: pending.max(1) }
+            }
+            // A snapshot still ends at an applied entry.
+            Action::Compact { server, index } => {
+                let applied = cluster.server(*server).map_or(*index, |own| own.state.last_applied);
+                Action::Compact { server: *server, index: applied.min(*index) }
+            }
+            other => other.clone(),
+        }
+    }
+
+    /// Returns the message at the same place, or the last one if the action now sends fewer.
+    fn with_the_same_origin<'a>(
+        &self,
+        number: usize,
+        old: &Envelope,
+        sent: &'a [Vec<Envelope>],
+    ) -> Option<&'a Envelope> {
+        let Origin { action, place } = *self.0.get(&number)?;
+        sent[action].iter().filter(|new| new.to == old.to).take(place + 1).last()
+    }
+}
+
+/// Returns the message itself if it is in flight, or else the newest of its kind on its link.
+fn most_similar<'a>(
+    old: &'a Envelope,
+    cluster: &Cluster,
+    sent: &'a [Vec<Envelope>],
+) -> &'a Envelope {
+    if cluster.network.carries(old) {
+        return old;
+    }
+    let is_similar = |new: &&Envelope| {
+        new.from == old.from
+            && new.to == old.to
+            && discriminant(&new.message) == discriminant(&old.message)
+    };
+    sent.iter().flatten().rfind(is_similar).unwrap_or(old)
+}
