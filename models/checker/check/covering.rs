@@ -273,7 +273,7 @@ impl Run<'_> {
             return Ok(Some(self.result(model, found, stopped_by)));
         }
         self.phase = phase;
-        let search = Covering::new(model, *threads);
+        let search = Covering::new(model, *threads).with_state_limit(limits.states);
         let watch = &mut || self.observe_covering(&search);
         let outcome = search.run(POLL_INTERVAL, watch, &|| stopper.is_interrupted());
         self.observe_covering(&search);
@@ -313,9 +313,8 @@ impl Run<'_> {
         (self.states, self.memory) = (states, self.memory.max(memory));
         let progress = self.progress(memory);
         (self.watch)(&CoveringProgress { progress, counts, phase });
-        // The limit counts kept states, and the breadth-first search has none.
-        let limited =
-            Progress { counts: Counts { distinct: counts.greatest, ..states }, ..progress };
+        // Both searches keep their limits of states themselves.
+        let limited = Progress { counts: Counts { distinct: 0, ..states }, ..progress };
         let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
         if let Some(reason) = interrupt.or(search::exceeded_limit(options, &limited, 0)) {
             options.stopper.stop(reason);

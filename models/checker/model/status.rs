@@ -1,7 +1,7 @@
 //! The shared status of a search: the events seen so far, and whether it may continue.
 
 use crate::model::counters::Counters;
-use crate::{Stopper, Witness};
+use crate::{StopReason, Stopper, Witness};
 use quorate_cluster::ActionKind;
 use quorate_specification::reachability::{self, GoalSet};
 use quorate_specification::{Exercised, Transition};
@@ -71,6 +71,11 @@ impl SearchStatus {
             self.is_cut.store(true, Ordering::Relaxed);
         }
         !is_stopped
+    }
+
+    /// Stops the search.
+    pub(crate) fn stop(&self, reason: StopReason) {
+        self.stopper.stop(reason);
     }
 
     /// Returns whether the search skipped the successors of some state because it was stopped. A

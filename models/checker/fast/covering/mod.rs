@@ -52,6 +52,7 @@ pub(crate) use budgets::{MAX_UNITS, units};
 
 use super::model::FastModel;
 use super::state::FastState;
+use crate::StopReason;
 use crate::model::counters::Counters;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
@@ -118,6 +119,8 @@ pub(crate) enum Outcome {
 pub(crate) struct Covering<'a> {
     model: &'a FastModel,
     threads: usize,
+    /// The number of kept states at which the search stops.
+    state_limit: Option<u64>,
     budgets: Budgets,
     cores: Cores,
     queue: Queue,
@@ -145,6 +148,7 @@ impl<'a> Covering<'a> {
         Covering {
             model,
             threads,
+            state_limit: None,
             budgets: Budgets::new(&model.steps.bounds),
             cores: Cores::new(),
             queue: Queue::new(threads),
@@ -152,6 +156,12 @@ impl<'a> Covering<'a> {
             totals: Counters::new(),
             halt: OnceLock::new(),
         }
+    }
+
+    /// Limits the kept states. The workers test this limit themselves, so a search with one thread
+    /// stops at the same state however fast the machine is.
+    pub(crate) fn with_state_limit(self, state_limit: Option<u64>) -> Covering<'a> {
+        Covering { state_limit, ..self }
     }
 
     /// Returns the work so far.
@@ -252,11 +262,17 @@ impl<'a> Covering<'a> {
         Ok(states.are_safe(steps, core) && servers.is_none_or(recovers))
     }
 
-    /// Moves the work of a thread to the totals.
+    /// Moves the work of a thread to the totals, and stops the search at its limit of states.
     fn report(&self, tally: &mut Tally) {
         let Tally { cores, added, removed, explored, generated } = std::mem::take(tally);
         for (index, count) in [cores, added, removed, explored, generated].into_iter().enumerate() {
             self.totals.add(index, count);
+        }
+
+        if let Some(limit) = self.state_limit
+            && self.tally().greatest() >= limit
+        {
+            self.model.status().stop(StopReason::States(limit));
         }
     }
 }
