@@ -28,6 +28,7 @@ mod simulate;
 mod simulate_servers;
 mod snapshots;
 mod specifications;
+mod stale_reads;
 mod stops;
 mod texts;
 mod traces;

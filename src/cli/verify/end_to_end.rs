@@ -6,6 +6,7 @@
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::{grouped, labelled};
 use crate::cli::shell::values::one_of;
+use crate::cli::verify::stale_read::Harm;
 use quorate_models::{
     Bounds, Counterexample, Engine, Limits, ModelCheck, StopReason, Stopper, Verdict,
 };
@@ -113,7 +114,13 @@ impl EndToEnd {
                     grouped(*states)
                 )
             }
-            EndToEnd::Violated(found) => format!("VIOLATED {}: {}", found.property, found.why),
+            EndToEnd::Violated(found) => {
+                let verdict = format!("VIOLATED {}: {}", found.property, found.why);
+                match Harm::of(found.property, &found.script) {
+                    Some(harm) => format!("{verdict}. {}", harm.text()),
+                    None => verdict,
+                }
+            }
             EndToEnd::Incomplete(why) => format!("INCOMPLETE: stopped by {why}"),
         }
     }
@@ -125,11 +132,13 @@ impl EndToEnd {
             EndToEnd::Violated(found) => ("violated", Some(found), None),
             EndToEnd::Incomplete(why) => ("incomplete", None, Some(why)),
         };
+        let harm = found.and_then(|found| Harm::of(found.property, &found.script));
         json!({
             "verdict": verdict,
             "property": found.map(|found| found.property),
             "why": found.map(|found| &found.why),
             "script": found.map(|found| &found.script),
+            "client_saw_harm": harm.map(Harm::is_seen),
             "stopped_by": stopped_by,
         })
     }

@@ -105,8 +105,14 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
                 let run = describe(target, model, found, arguments.verbose);
                 (run + &next, Colour::Green, Exit::Holds)
             } else {
-                let violation = invariants::violation(&target.custom, found.property, &found.why);
-                (violation + &next, Colour::Red, Exit::Violated)
+                let violation = invariants::explained(
+                    &target.custom,
+                    found.property,
+                    &found.why,
+                    &found.script,
+                );
+                let left_out = invariants::left_out(&target.custom);
+                (violation + &left_out + &next, Colour::Red, Exit::Violated)
             }
         }
         Verdict::Incomplete(reason) => {

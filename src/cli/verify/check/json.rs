@@ -5,6 +5,7 @@ use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::verdicts::{PropertyVerdict, word};
 use crate::cli::verify::end_to_end::EndToEnd;
+use crate::cli::verify::stale_read::Harm;
 use crate::cli::verify::{coverage, formulas, invariants};
 use quorate_cluster::CollectMap;
 use quorate_models::{BOUNDS, Counterexample, FINGERPRINT_BITS, Verdict, memory_peak};
@@ -94,6 +95,7 @@ fn violation(found: &Counterexample, custom: &Properties) -> Value {
         "property": found.property,
         "why": found.why,
         "hints": invariants::hints(custom, found.property, &found.script),
+        "client_saw_harm": Harm::of(found.property, &found.script).map(Harm::is_seen),
         "length": found.steps.len(),
         "shortest": found.is_shortest,
         "steps": steps.collect::<Vec<Value>>(),

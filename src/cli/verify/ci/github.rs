@@ -19,6 +19,8 @@ pub(crate) enum Warnings {
     ForEachCheck,
     /// A sweep has hundreds of them.
     OneForAll,
+    /// The sweep has covered all the rounds that it was asked for.
+    OnlyVacuous,
 }
 
 /// Prints annotations, and appends a table to the summary of the job.
@@ -31,6 +33,7 @@ pub(crate) fn report(
         print_unescaped(&match warnings {
             Warnings::ForEachCheck => annotations(outcomes),
             Warnings::OneForAll => annotations(&merged(outcomes, summary)),
+            Warnings::OnlyVacuous => annotations(vacuous(outcomes).as_slice()),
         })?;
     }
     let Some(file) = env::var_os("GITHUB_STEP_SUMMARY") else { return Ok(()) };
@@ -46,19 +49,23 @@ fn merged(outcomes: &[Outcome], summary: &str) -> Vec<Outcome> {
     let failures = outcomes.iter().filter(|outcome| outcome.kind == Kind::Failed);
     let mut merged: Vec<Outcome> = failures.cloned().collect();
 
-    // Each sweep is incomplete, but only an edit that disables a feature makes a search vacuous.
-    let vacuous = outcomes.iter().filter(|outcome| outcome.verdict == VACUOUS);
-    let details: String =
-        vacuous.map(|outcome| format!("{}: {}", outcome.name, outcome.details)).collect();
-    if !details.is_empty() {
-        let outcome = Outcome::new(Kind::Incomplete, VACUOUS, 0, details);
-        merged.push(Outcome { name: END_TO_END.into(), ..outcome });
-    }
-
+    merged.extend(vacuous(outcomes));
     if outcomes.iter().any(|outcome| matches!(outcome.kind, Kind::Incomplete | Kind::NotRun)) {
         merged.push(Outcome { name: END_TO_END.into(), ..Outcome::incomplete(0, summary) });
     }
     merged
+}
+
+/// Returns one outcome for all vacuous checks. Only an edit that disables a feature causes any.
+fn vacuous(outcomes: &[Outcome]) -> Option<Outcome> {
+    let is_vacuous =
+        |outcome: &&Outcome| outcome.verdict == VACUOUS && outcome.kind == Kind::Incomplete;
+    let line = |outcome: &Outcome| format!("{}: {}", outcome.name, outcome.details);
+    let details: String = outcomes.iter().filter(is_vacuous).map(line).collect();
+    if details.is_empty() {
+        return None;
+    }
+    Some(Outcome { name: END_TO_END.into(), ..Outcome::new(Kind::Incomplete, VACUOUS, 0, details) })
 }
 
 /// Returns a workflow command for each check that did not pass. A violation refers to the

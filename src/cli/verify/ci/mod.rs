@@ -25,7 +25,7 @@ use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{must_be_writable, write};
 use crate::cli::shell::terminal::{note, print};
-use crate::cli::shell::text::{seconds, shown};
+use crate::cli::shell::text::{count, seconds, shown};
 use crate::cli::shell::values;
 use crate::cli::verify::end_to_end::{PropertyOption, QUICKEST_BUILD, is_local};
 use crate::cli::verify::invariants::{self, Invariants};
@@ -35,9 +35,10 @@ use github::Warnings;
 use job::Job;
 use outcome::{Kind, Outcome, VACUOUS};
 use quorate_specification::custom::{EVALUATION, Properties};
+use quorate_specification::properties::END_TO_END;
 use std::path::PathBuf;
 use std::time::Duration;
-use sweep::Sweep;
+use sweep::{End, Sweep};
 use table::Table;
 
 /// Run every check within a time budget, for pull requests
@@ -48,6 +49,9 @@ pub(crate) struct CiArguments {
     budget: Duration,
     #[command(flatten)]
     pub(super) property: PropertyOption,
+    /// With --property end-to-end: run this many rounds, and exit with 0 if they find nothing
+    #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=MAX_ROUNDS, 8))]
+    rounds: Option<u32>,
     #[command(flatten)]
     invariants: Invariants,
     /// Write the results as JUnit XML
@@ -61,6 +65,22 @@ pub(crate) struct CiArguments {
     threads: usize,
 }
 
+/// The greatest number of rounds. Each doubles the size of the models, so no machine gets further.
+const MAX_ROUNDS: u64 = 40;
+
+/// The outcomes of all checks, and the exit code that follows from them.
+struct Results {
+    outcomes: Vec<Outcome>,
+    exit: Exit,
+}
+
+impl Results {
+    /// Lets the worst outcome decide.
+    fn of(outcomes: Vec<Outcome>) -> Results {
+        Results { exit: exit(&outcomes), outcomes }
+    }
+}
+
 /// The reason why no check runs after a violation: more results would only delay the report.
 const AFTER_A_VIOLATION: &str = "an earlier check has failed";
 
@@ -70,16 +90,21 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     must_be_writable("--junit", arguments.junit.as_deref())?;
     must_be_writable("--html", Some(&arguments.html))?;
     let is_end_to_end = arguments.property.is_end_to_end();
+    if arguments.rounds.is_some() && !is_end_to_end {
+        let remedy = line.with("--property", END_TO_END);
+        let message = format!("--rounds; expected --property {END_TO_END} too; try {remedy}");
+        return Err(Failure::usage(message));
+    }
     let files = &arguments.invariants;
     let custom = if is_end_to_end { files.load_safety()? } else { files.load()? };
     invariants::warn_of_unchecked(custom.unchecked());
 
     let request = Request { threads: arguments.threads, custom, option: files.option() };
     let budget = Budget::begin(arguments.budget, interrupt::stopper()?);
-    let outcomes = if is_end_to_end {
-        judge_edit(&request, &budget, line)?
+    let Results { outcomes, exit } = if is_end_to_end {
+        judge_edit(&request, &budget, arguments.rounds, line)?
     } else {
-        run_all_checks(&request, &budget)?
+        Results::of(run_all_checks(&request, &budget)?)
     };
 
     let violated = outcomes.iter().find(|outcome| outcome.is_violated());
@@ -91,13 +116,17 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
         write(file, &junit::xml(&outcomes))?;
     }
     let summary = summary(&outcomes) + &invariants::checked_protocol(&request.custom);
-    let warnings = if is_end_to_end { Warnings::OneForAll } else { Warnings::ForEachCheck };
+    let warnings = match exit {
+        _ if !is_end_to_end => Warnings::ForEachCheck,
+        Exit::Holds => Warnings::OnlyVacuous,
+        _ => Warnings::OneForAll,
+    };
     github::report(&outcomes, &summary, warnings)?;
     if let Some(violated) = violated {
         write(&arguments.html, &page::html(violated))?;
         print(&format!("the counterexample is in {}\n", shown(&arguments.html)))?;
     }
-    Ok(exit(&outcomes))
+    Ok(exit)
 }
 
 /// Runs the checks that the core is still Raft, and prints their results.
@@ -141,12 +170,12 @@ fn add_end_to_end_verdict(
     }
     let request = Request { threads, custom: Properties::default(), option: String::new() };
     let share = Budget::begin(budget.left().min(budget.total / 10), budget.stopper.clone());
-    let mut sweep = Sweep::new();
-    sweep.run(&request, &share, &|_| Ok(()))?;
+    let mut sweep = Sweep::new(None);
+    let ended = sweep.run(&request, &share, &|_| Ok(()))?;
 
     // The counterexample follows the first empty line.
     let end = outcome.details.find("\n\n").map_or(outcome.details.len(), |at| at + 1);
-    outcome.details.insert_str(end, &sweep::report::addendum(&sweep));
+    outcome.details.insert_str(end, &sweep::report::addendum(&sweep, &ended));
     Ok(())
 }
 
@@ -154,35 +183,57 @@ fn add_end_to_end_verdict(
 fn judge_edit(
     request: &Request,
     budget: &Budget,
+    rounds: Option<u32>,
     line: &CommandLine,
-) -> Result<Vec<Outcome>, Failure> {
+) -> Result<Results, Failure> {
     if !quorate_models::IS_OPTIMISED {
         let remedy = format!("try {QUICKEST_BUILD}{}", line.arguments());
         note(&format!("this build is not optimised, so it covers far fewer models; {remedy}"));
     }
-    let mut sweep = Sweep::new();
+    let mut sweep = Sweep::new(rounds);
     let table = Table::begin(sweep.name_width())?;
     let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
     outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
 
-    sweep.run(request, budget, &|outcome| table.add(outcome))?;
-    if sweep.is_violated() {
-        outcomes.extend(sweep.outcomes(AFTER_A_VIOLATION));
+    let end = sweep.run(request, budget, &|outcome| table.add(outcome))?;
+    let why_not_run = match end {
+        End::Violated | End::Unserved(_) => AFTER_A_VIOLATION,
+        End::Finished | End::Stopped => budget.why_ended().unwrap_or("it belongs to a later round"),
+    };
+    outcomes.extend(sweep.outcomes(why_not_run));
+    if let End::Unserved(services) = &end {
+        outcomes.push(unserved(services));
+    }
+    if matches!(end, End::Violated | End::Unserved(_)) {
         print_details(&outcomes)?;
-        return Ok(outcomes);
+        return Ok(Results::of(outcomes));
     }
 
-    outcomes.extend(sweep.outcomes(budget.why_ended().unwrap_or_default()));
-    let verdict = if exit(&outcomes) == Exit::Holds { "EXHAUSTED" } else { "INCOMPLETE" };
+    let is_whole = end == End::Finished && request.custom.unchecked().is_empty();
+    let (verdict, exit) = match rounds {
+        Some(rounds) if is_whole => {
+            (format!("PASSED {}", count(rounds as usize, "round")), Exit::Holds)
+        }
+        None if exit(&outcomes) == Exit::Holds => ("EXHAUSTED".to_owned(), Exit::Holds),
+        _ => ("INCOMPLETE".to_owned(), Exit::Incomplete),
+    };
     let protocol = invariants::checked_protocol(&request.custom);
     let time = seconds(budget.begun.elapsed());
     let verdict = format!("{verdict}: no violation found{protocol} in {time}");
     print(&format!("\n{}", sweep::report::coverage(&sweep, &verdict)))?;
-    if budget.left().is_zero() {
+    print(&sweep::report::proof())?;
+    if end == End::Stopped && budget.left().is_zero() {
         let minutes = budget.total.as_secs().saturating_mul(4).div_ceil(60).max(1);
         print(&format!("  next       {}\n", line.with("--budget", &format!("{minutes}m"))))?;
     }
-    Ok(outcomes)
+    Ok(Results { outcomes, exit })
+}
+
+/// Returns the failure of a core that lacks these services.
+fn unserved(services: &[&str]) -> Outcome {
+    let verdict = sweep::report::unserved(services);
+    let details = format!("{verdict}\n  next       {QUORATE} explore\n");
+    Outcome { name: "progress".into(), ..Outcome::new(Kind::Failed, VACUOUS, 0, details) }
 }
 
 fn print_details(outcomes: &[Outcome]) -> Result<(), Failure> {
@@ -239,8 +290,7 @@ mod tests {
         let details = format!("{verdict} <{name}>\nsecond line");
         let elapsed = Duration::from_millis(1_500);
         let property = (kind == Kind::Failed).then_some("VoteOnce");
-        let script = String::new();
-        Outcome { name: name.into(), kind, verdict, states: 7, elapsed, details, property, script }
+        Outcome { name: name.into(), elapsed, property, ..Outcome::new(kind, verdict, 7, details) }
     }
 
     fn outcomes() -> Vec<Outcome> {

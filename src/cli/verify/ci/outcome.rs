@@ -33,6 +33,8 @@ pub(crate) struct Outcome {
     pub(crate) property: Option<&'static str>,
     /// The counterexample as a scenario, or an empty string.
     pub(crate) script: String,
+    /// The goals that a simulation or a search of the sweep has reached.
+    pub(crate) reached: Vec<&'static str>,
 }
 
 impl Outcome {
@@ -49,7 +51,17 @@ impl Outcome {
     /// Returns an outcome that has no name and no time yet.
     pub(crate) fn new(kind: Kind, verdict: &'static str, states: u64, details: String) -> Outcome {
         let (name, script, elapsed) = (String::new(), String::new(), Duration::ZERO);
-        Outcome { name, kind, verdict, states, elapsed, details, property: None, script }
+        Outcome {
+            name,
+            kind,
+            verdict,
+            states,
+            elapsed,
+            details,
+            property: None,
+            script,
+            reached: Vec::new(),
+        }
     }
 
     /// Returns the outcome of a check that passed.
@@ -127,6 +139,11 @@ impl Outcome {
     /// Returns whether the report explains the verdict: a failure, or a pass without some reduction.
     pub(crate) fn has_details(&self) -> bool {
         self.kind == Kind::Failed || (self.kind == Kind::Passed && !self.details.is_empty())
+    }
+
+    /// Returns whether the check has run to its end without a violation, even if vacuously.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.kind == Kind::Passed || self.verdict == VACUOUS
     }
 
     /// Returns whether the check has a counterexample.

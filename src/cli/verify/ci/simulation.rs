@@ -7,10 +7,11 @@ use crate::cli::verify::diagram;
 use crate::cli::verify::simulate::minimise::minimise;
 use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
 use quorate_specification::properties::END_TO_END;
-use quorate_specification::reachability::missing_from;
+use quorate_specification::reachability::{in_set, missing_from};
 
 /// The goals that a simulation must reach. Most stale reads and lost writes need a deposed leader.
-const REQUIRED_GOALS: [&str; 2] = ["read_at_old_leader", "write_at_old_leader"];
+const REQUIRED_GOALS: [&str; 4] =
+    ["read_served", "write_done", "read_at_old_leader", "write_at_old_leader"];
 
 /// The actions of an episode, as in `quorate simulate`.
 const EPISODE: u64 = 1_000;
@@ -55,7 +56,8 @@ impl Simulation {
         let missing = Vec::from_iter(missing.filter(|goal| REQUIRED_GOALS.contains(goal)));
         // A variant may have a good reason to miss a goal, but Raft has none.
         let if_missing = if is_end_to_end { Kind::Incomplete } else { Kind::Failed };
-        Outcome::ended("SIMULATED", done, &missing, if_missing)
+        let reached = in_set(result.summary.goals).map(|goal| goal.name).collect();
+        Outcome { reached, ..Outcome::ended("SIMULATED", done, &missing, if_missing) }
     }
 
     /// Minimises a failure that has come after `done` actions, and describes it.

@@ -5,6 +5,7 @@ use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
 use crate::cli::verify::simulate::arguments::SimulateArguments;
+use crate::cli::verify::stale_read::Harm;
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, CollectMap};
 use quorate_core::AbstractAction;
@@ -233,6 +234,7 @@ impl Finished<'_> {
                 "needed": minimal.failure.actions.len(),
                 "minimal": minimal.is_minimal,
                 "hints": invariants::hints(self.custom, failure.violation.property, &script),
+                "client_saw_harm": Harm::of(failure.violation.property, &script).map(Harm::is_seen),
                 "script": script,
                 "again": self.again(),
             })

@@ -40,6 +40,7 @@ pub(super) enum Family {
     Elections,
     Membership,
     Reads,
+    Snapshots,
 }
 
 /// All features.
@@ -199,9 +200,21 @@ pub(super) const FEATURES: &[Feature] = &[
             bounds.commit_notice = CommitNotice::Immediate;
         },
         evidence: Evidence::Goal("snapshot_made"),
-        family: None,
+        family: Some(Family::Snapshots),
         min_voters: 1,
         growth: 5.0,
+    },
+    Feature {
+        name: "any-snapshot",
+        // A follower can then get a snapshot of entries that it still has in its log.
+        enable: |bounds| {
+            bounds.snapshots = Snapshots::AnyTime;
+            bounds.commit_notice = CommitNotice::Immediate;
+        },
+        evidence: Evidence::Goal("snapshot_made"),
+        family: Some(Family::Snapshots),
+        min_voters: 1,
+        growth: 25.0,
     },
     Feature {
         name: "pipelining",

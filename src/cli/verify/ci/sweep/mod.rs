@@ -2,11 +2,12 @@
 //!
 //! An optimisation usually fails only together with one or two other features, and its author does
 //! not know which. A model with all features is too large to search. So the sweep searches many
-//! small models, one for each pair of [features](features).
+//! small models, one for each pair of [features](features), and for the cheap triples.
 //!
 //! It works in rounds, so that a bug costs about as much time as the cheapest check that shows it.
 //! Each round searches the generated models up to some size, then simulates, and then searches the
-//! named models up to that size. A search that outgrows its round is repeated in a later one.
+//! named models up to that size. A search that outgrows its round is repeated in a later one. A short
+//! simulation precedes the first round, because it finds most crude bugs at once.
 //!
 //! The sweep can refute an edit, but never shows that it is safe. Its [report] says what it covered.
 
@@ -14,14 +15,16 @@ mod features;
 mod models;
 pub(super) mod report;
 mod search;
+mod services;
 #[cfg(test)]
 mod tests;
 
 use crate::cli::shell::exit::Failure;
 use crate::cli::verify::ci::context::{Budget, Context, Request};
-use crate::cli::verify::ci::outcome::Outcome;
+use crate::cli::verify::ci::outcome::{Kind, Outcome};
 use crate::cli::verify::ci::simulation::Simulation;
 use models::{Model, Origin};
+use services::Services;
 
 /// The estimated size of the largest models of the first round, in states.
 const FIRST_SIZE: u64 = 1_000;
@@ -39,10 +42,32 @@ const SIMULATED_SERVERS: [u8; 3] = [3, 4, 5];
 /// The least number of actions in a simulation. A shorter one may never depose a leader.
 const MIN_ACTIONS: u64 = 100_000;
 
+/// The simulation that runs before all other checks.
+const FIRST_SIMULATION: Simulation =
+    Simulation { servers: 3, seed: 0, actions: 50_000, is_end_to_end: true };
+
+/// Why a sweep has ended.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) enum End {
+    /// A check has found a violation.
+    Violated,
+    /// After a whole round, no run has shown these [services].
+    Unserved(Vec<&'static str>),
+    /// All rounds have run, and each check has ended or reached its limit of states.
+    Finished,
+    /// Time, memory, an interrupt or an error has stopped a check, or kept it from running.
+    Stopped,
+}
+
 /// The checks of a sweep, with their results so far.
 pub(super) struct Sweep {
     searches: Vec<Search>,
     simulations: Vec<Outcome>,
+    services: Services,
+    /// The number of rounds, if the user has fixed it.
+    rounds: Option<u32>,
+    /// Whether each check has ended, or reached its limit of states.
+    is_whole: bool,
 }
 
 /// A model, and the result of its last search.
@@ -60,14 +85,21 @@ enum Task {
 }
 
 impl Sweep {
-    /// Creates a sweep of all models.
-    pub(super) fn new() -> Sweep {
-        Sweep::of(models::generated().into_iter().chain(models::named()).collect())
+    /// Creates a sweep of all models. Without a number of rounds, it ends with the last search.
+    pub(super) fn new(rounds: Option<u32>) -> Sweep {
+        let models = models::generated().into_iter().chain(models::named()).collect();
+        Sweep { rounds, ..Sweep::of(models) }
     }
 
     fn of(models: Vec<Model>) -> Sweep {
         let search = |model| Search { model, outcome: None, is_open: true };
-        Sweep { searches: models.into_iter().map(search).collect(), simulations: Vec::new() }
+        Sweep {
+            searches: models.into_iter().map(search).collect(),
+            simulations: Vec::new(),
+            services: Services::default(),
+            rounds: None,
+            is_whole: true,
+        }
     }
 
     /// Returns the length of the longest name of a model.
@@ -75,29 +107,46 @@ impl Sweep {
         self.searches.iter().map(|search| search.model.name.len()).max().unwrap_or(0)
     }
 
-    /// Runs checks until one finds a violation, the budget is used up, or all searches have ended.
-    /// Calls `show` with each outcome.
+    /// Runs checks until the sweep ends. Calls `show` with each outcome.
     pub(super) fn run(
         &mut self,
         request: &Request,
         budget: &Budget,
         show: &dyn Fn(&Outcome) -> Result<(), Failure>,
-    ) -> Result<(), Failure> {
-        let mut round = 0;
-        while self.searches.iter().any(|search| search.is_open) {
-            for task in self.tasks_of(round) {
-                if budget.why_ended().is_some() {
-                    return Ok(());
-                }
-                let outcome = self.perform(&task, request, budget);
-                show(outcome)?;
-                if outcome.is_violated() {
-                    return Ok(());
-                }
+    ) -> Result<End, Failure> {
+        for round in 0..self.rounds.unwrap_or(u32::MAX) {
+            if let Some(end) = self.run_round(self.tasks_of(round), request, budget, show)? {
+                return Ok(end);
             }
-            round += 1;
+            if !self.searches.iter().any(|search| search.is_open) {
+                break;
+            }
         }
-        Ok(())
+        Ok(if self.is_whole { End::Finished } else { End::Stopped })
+    }
+
+    /// Runs the checks of one round. Returns the end of the sweep, if no further round may follow.
+    fn run_round(
+        &mut self,
+        tasks: Vec<Task>,
+        request: &Request,
+        budget: &Budget,
+        show: &dyn Fn(&Outcome) -> Result<(), Failure>,
+    ) -> Result<Option<End>, Failure> {
+        for task in tasks {
+            if budget.why_ended().is_some() {
+                return Ok(Some(End::Stopped));
+            }
+            let outcome = self.perform(&task, request, budget);
+            show(outcome)?;
+            if outcome.is_violated() {
+                return Ok(Some(End::Violated));
+            }
+        }
+
+        // A check that was stopped might still have shown the service.
+        let missing = self.services.missing();
+        Ok((self.is_whole && !missing.is_empty()).then_some(End::Unserved(missing)))
     }
 
     /// Returns the checks of a round, in their order. The first round has the number 0.
@@ -105,6 +154,9 @@ impl Sweep {
         let size = FIRST_SIZE.saturating_mul(GROWTH.saturating_pow(round));
 
         let mut tasks = Vec::new();
+        if round == 0 {
+            tasks.push(Task::Simulate(FIRST_SIMULATION));
+        }
         let mut named = Vec::new();
         let mut states: u64 = 0;
         for (place, search) in self.searches.iter().enumerate() {
@@ -135,8 +187,19 @@ impl Sweep {
         match *task {
             Task::Search { place, state_limit } => {
                 let Search { model, outcome, is_open } = &mut self.searches[place];
-                let context = begin(&model.name);
-                let searched = search::search(model, state_limit, &context);
+                let mut context = begin(&model.name);
+                if self.rounds.is_some() {
+                    // With several threads, chance would decide which states fit into the limit.
+                    context.threads = 1;
+                }
+                let mut searched = search::search(model, state_limit, &context);
+                if self.rounds.is_some() && searched.outcome.kind == Kind::Passed {
+                    // Beside exit code 0, EXHAUSTED would read like a verdict on the edit.
+                    searched.outcome.verdict = "ENDED";
+                }
+
+                self.services.note(&searched.outcome, &model.required);
+                self.is_whole &= searched.outcome.has_ended() || searched.needs_more_states;
                 *is_open = searched.needs_more_states;
                 if *is_open {
                     model.size = state_limit;
@@ -146,7 +209,11 @@ impl Sweep {
             Task::Simulate(simulation) => {
                 let Simulation { servers, seed, .. } = simulation;
                 let context = begin(&format!("simulation-{servers}/seed-{seed}"));
-                self.simulations.push_mut(context.finish(simulation.run(&context)))
+                let outcome = simulation.run(&context);
+
+                self.services.note(&outcome, &[]);
+                self.is_whole &= outcome.has_ended();
+                self.simulations.push_mut(context.finish(outcome))
             }
         }
     }
@@ -163,10 +230,5 @@ impl Sweep {
             outcome.clone().unwrap_or_else(|| Outcome::not_run(&model.name, why_not_run))
         };
         self.searches.iter().map(last).chain(self.simulations.iter().cloned()).collect()
-    }
-
-    /// Returns whether a check has found a violation.
-    pub(super) fn is_violated(&self) -> bool {
-        self.violation().is_some()
     }
 }

@@ -1,5 +1,5 @@
 //! The models of the sweep: one for each feature and each pair of features on each small cluster,
-//! and the named models.
+//! the cheap triples of features, and the named models.
 
 use super::features::{Evidence, FEATURES, Family, Feature};
 use quorate_cluster::{NetworkKind, SyncGranularity, cold_sort};
@@ -21,6 +21,15 @@ const BASE: Bounds = Bounds {
     sync: SyncGranularity::Immediate,
     ..Bounds::LEAST
 };
+
+/// The feature that each triple has. A write gives the other two features something to lose.
+const IN_EACH_TRIPLE: &str = "command";
+
+/// The size of the clusters with triples: the smallest in which a majority can leave a server out.
+const SERVERS_OF_TRIPLES: u8 = 3;
+
+/// The estimated size of the largest model with a triple.
+const MAX_SIZE_OF_TRIPLES: u64 = 2_000_000;
 
 /// The goals that each generated model must reach.
 const BASE_GOALS: [&str; 2] = ["noop_committed", "leader_after_leader"];
@@ -51,7 +60,10 @@ pub(super) enum Origin {
 pub(super) fn generated() -> Vec<Model> {
     let mut models = Vec::new();
     let mut add = |features: &[&Feature], bounds: &Bounds| {
-        if features.iter().all(|feature| feature.min_voters <= bounds.voters) {
+        let is_possible = features.iter().all(|feature| feature.min_voters <= bounds.voters);
+        let is_cheap = bounds.servers == SERVERS_OF_TRIPLES
+            && estimated_size(features, bounds) <= MAX_SIZE_OF_TRIPLES;
+        if is_possible && (features.len() <= 2 || is_cheap) {
             models.push(Model::of_features(features, bounds));
         }
     };
@@ -80,14 +92,21 @@ pub(super) fn named() -> Vec<Model> {
     models
 }
 
-/// Returns each feature alone, and each pair of features that do not exclude each other.
+/// Returns each feature alone, each pair of features that do not exclude each other, and each such
+/// pair with [`IN_EACH_TRIPLE`].
 fn combinations() -> Vec<Vec<&'static Feature>> {
+    let third = FEATURES.iter().find(|feature| feature.name == IN_EACH_TRIPLE).expect("a feature");
+
     let mut combinations = Vec::new();
     for (place, first) in FEATURES.iter().enumerate() {
         combinations.push(vec![first]);
         for second in &FEATURES[place + 1..] {
-            if first.family.is_none() || first.family != second.family {
-                combinations.push(vec![first, second]);
+            if first.family.is_some() && first.family == second.family {
+                continue;
+            }
+            combinations.push(vec![first, second]);
+            if first.name != third.name && second.name != third.name {
+                combinations.push(vec![first, second, third]);
             }
         }
     }

@@ -1,10 +1,11 @@
 //! Says what a sweep has covered, and what it has not.
 
 use super::models::{Origin, SERVERS};
-use super::{Search, Sweep};
+use super::{End, Search, Sweep};
 use crate::cli::shell::text::{count, grouped, labelled, wrapped};
 use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
 use crate::cli::verify::end_to_end;
+use crate::cli::verify::stale_read::Harm;
 
 /// The width of labels.
 const WIDTH: usize = 10;
@@ -49,13 +50,30 @@ pub(in crate::cli::verify::ci) fn coverage(sweep: &Sweep, verdict: &str) -> Stri
     out + &labelled("simulated", WIDTH, &format!("{} random actions", grouped(actions)))
 }
 
+/// Returns the verdict on a core that lacks these services.
+pub(in crate::cli::verify::ci) fn unserved(services: &[&str]) -> String {
+    format!("{VACUOUS}: within these bounds, no run has {}", services.join(", or "))
+}
+
+/// Returns the lines that name the proof as the step after a sweep without a violation.
+pub(in crate::cli::verify::ci) fn proof() -> String {
+    let text = "`cargo prove-core` needs no bounds, and flags some bugs that no search reaches. Its \
+                NOT PROVED may also mean a correct edit that needs a new invariant.";
+    labelled("proof", WIDTH, text)
+}
+
 /// Returns the lines that a sweep adds to the violation of one of Raft's own rules.
-pub(in crate::cli::verify::ci) fn addendum(sweep: &Sweep) -> String {
-    let verdict = match sweep.violation() {
-        Some(Outcome { name, property, .. }) => {
-            format!("VIOLATED {}, in {name}", property.unwrap_or_default())
+pub(in crate::cli::verify::ci) fn addendum(sweep: &Sweep, end: &End) -> String {
+    let verdict = match (sweep.violation(), end) {
+        (Some(Outcome { name, property, script, .. }), _) => {
+            let property = property.unwrap_or_default();
+            match Harm::of(property, script) {
+                Some(harm) => format!("VIOLATED {property}, in {name}. {}", harm.text()),
+                None => format!("VIOLATED {property}, in {name}"),
+            }
         }
-        None => {
+        (None, End::Unserved(services)) => unserved(services),
+        (None, _) => {
             let exhausted = with_extent(sweep, Extent::Exhausted).count();
             let all = sweep.searches.len();
             let verdict = if exhausted == all { "EXHAUSTED" } else { "INCOMPLETE" };

@@ -67,5 +67,5 @@ pub(super) fn search(model: &Model, state_limit: u64, context: &Context) -> Sear
         }
         Verdict::CountChanged(_) => unreachable!("an end-to-end check compares no counts"),
     };
-    Searched { outcome, needs_more_states }
+    Searched { outcome: Outcome { reached: report.reached, ..outcome }, needs_more_states }
 }

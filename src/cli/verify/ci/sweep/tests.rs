@@ -2,7 +2,7 @@ use super::features::{Evidence, FEATURES};
 use super::models::{self, Model, Origin};
 use super::report::coverage;
 use super::search::search;
-use super::{FIRST_SIZE, Sweep, Task};
+use super::{End, FIRST_SIZE, Sweep, Task};
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::ci::context::{Budget, Context, Request};
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
@@ -32,6 +32,49 @@ fn outcome_of(model: &Model) -> Outcome {
     search(model, u64::MAX, &context).outcome
 }
 
+/// Runs a round that searches each model, and simulates nothing.
+fn search_all(sweep: &mut Sweep, state_limit: u64, budget: &Budget) -> Option<End> {
+    let tasks = (0..sweep.searches.len()).map(|place| Task::Search { place, state_limit });
+    sweep.run_round(tasks.collect(), &request(), budget, &|_| Ok(())).ok().expect("no output")
+}
+
+#[test]
+fn a_service_is_missing_only_if_an_ended_search_required_it_and_none_has_shown_it() {
+    let end = |models| search_all(&mut Sweep::of(models), 100, &budget());
+    let missing = |service| Some(End::Unserved(vec![service]));
+    let without_reads = || model("2of2/read", "--reads 0");
+
+    assert_eq!(end(vec![model("2of2/snapshot", "--elections 0")]), missing("committed an entry"));
+    assert_eq!(end(vec![model("2of2/command", "--commands 0")]), missing("answered a write"));
+    assert_eq!(end(vec![without_reads()]), missing("answered a read"));
+
+    assert_eq!(end(vec![without_reads(), model("2of2/read", "--elections 1")]), None);
+    assert_eq!(end(vec![model("3of3/read+crash", "--reads 0")]), None, "the search has not ended");
+}
+
+#[test]
+fn a_round_that_time_cuts_short_neither_passes_nor_fails() {
+    let no_time = Budget::begin(Duration::ZERO, Stopper::default());
+    let mut sweep = Sweep::of(vec![model("2of2/read", "--reads 0"), model("4of4/joint+crash", "")]);
+    assert_eq!(search_all(&mut sweep, 100, &no_time), Some(End::Stopped));
+
+    sweep.perform(&Task::Search { place: 1, state_limit: u64::MAX }, &request(), &no_time);
+    assert_eq!(search_all(&mut sweep, 100, &budget()), None);
+    assert!(!sweep.is_whole);
+}
+
+#[test]
+fn a_fixed_round_covers_the_same_with_any_number_of_threads() {
+    let states = |threads| {
+        let mut sweep = Sweep { rounds: Some(1), ..Sweep::of(vec![model("3of3/read+crash", "")]) };
+        let task = Task::Search { place: 0, state_limit: 1_000 };
+        let states = sweep.perform(&task, &Request { threads, ..request() }, &budget()).states;
+        assert!(sweep.is_whole && sweep.searches[0].is_open);
+        states
+    };
+    assert_eq!(states(1), states(4));
+}
+
 #[test]
 fn each_pair_has_a_model_on_each_cluster_and_the_smallest_is_first() {
     let models = models::generated();
@@ -41,6 +84,8 @@ fn each_pair_has_a_model_on_each_cluster_and_the_smallest_is_first() {
         assert!(names.contains(format!("{cluster}/change+read").as_str()), "{cluster}");
     }
     assert!(!names.contains("3of3/change+joint") && !names.contains("2of3/command+read"));
+    assert!(names.contains("3of3/restarts+any-snapshot+command"));
+    assert!(!names.contains("4of4/restarts+any-snapshot+command"));
     assert!(models.is_sorted_by_key(|model| model.size));
 }
 
@@ -72,7 +117,7 @@ fn each_feature_happens_in_its_own_model_and_not_without_it() {
 #[test]
 fn the_first_violation_ends_the_sweep() {
     let mut sweep = Sweep::of(vec![model("2of2/split-vote", "--wipes 1"), model("2of2/read", "")]);
-    assert!(sweep.run(&request(), &budget(), &|_| Ok(())).is_ok());
+    assert_eq!(search_all(&mut sweep, u64::MAX, &budget()), Some(End::Violated));
     let outcomes = sweep.outcomes("skipped");
     let verdicts = Vec::from_iter(outcomes.iter().map(|outcome| outcome.verdict));
     assert_eq!(verdicts, ["VIOLATED", "NOT RUN"]);
@@ -89,7 +134,7 @@ fn a_round_has_generated_models_then_simulations_and_then_named_models() {
             Task::Simulate(_) => None,
         }))
     };
-    assert_eq!(places(0), [Some(1), None, None, None, Some(0)]);
+    assert_eq!(places(0), [None, Some(1), None, None, None, Some(0)]);
     assert_eq!(places(1), [Some(1), Some(2), None, None, None, Some(0)]);
 }
 
