@@ -1,12 +1,13 @@
 //! Tests random runs of clusters that are too large to check exhaustively. The seeds are fixed.
 
 use quorate_cluster::{Action, ActionKind, Cluster, NetworkKind, Setup};
-use quorate_core::Parameters;
+use quorate_core::{Parameters, RequestId, ServerId};
 use quorate_models::Stopper;
-use quorate_models::simulation::minimise::{minimise, minimise_until};
+use quorate_models::simulation::minimise::{minimise, minimise_until, minimise_with};
 use quorate_models::simulation::{
     Checks, Failure, Faults, Plan, SimulationResult, Summary, run_episode, simulate,
 };
+use quorate_specification::custom::Properties;
 use quorate_specification::recovery::{RECOVERABILITY, recover};
 use quorate_specification::{Scenario, reachability, replay};
 
@@ -196,6 +197,41 @@ fn minimised_failure_needs_every_action() {
         let again = minimise(&minimal, None);
         assert_eq!(again, minimal, "seed {seed}: not minimal");
     }
+}
+
+/// Returns a sync or a delivery, until the cluster is at rest.
+fn next_work(cluster: &Cluster) -> Option<Action> {
+    match cluster.servers.iter().find(|server| !server.disk.pending_writes.is_empty()) {
+        Some(writer) => Some(Action::Sync { server: writer.state.id, count: 1 }),
+        None => cluster.network.arriving().next().cloned().map(Action::Deliver),
+    }
+}
+
+#[test]
+fn minimising_removes_a_write_that_only_shifts_later_messages() {
+    let text = r"OneTerm == \A i \in Server : state[i] = Leader => currentTerm[i] < 2";
+    let custom = Properties::parse(text).expect("a formula");
+    let parameters = Parameters { pre_vote: false, ..Parameters::default() };
+    let setup = Setup::new(2, NetworkKind::Faulty, parameters);
+    let [n1, n2] = [1, 2].map(|id| ServerId::new(id).expect("an id"));
+    let write = Action::Propose { server: n1, requests: vec![RequestId(1)] };
+
+    let mut cluster = Cluster::new(&setup);
+    let mut actions = Vec::new();
+    for input in [Action::ElectionTimeout(n1), write.clone(), Action::ElectionTimeout(n2)] {
+        let mut next = Some(input);
+        while let Some(action) = next {
+            cluster.perform(&parameters, &action).expect("enabled");
+            actions.push(action);
+            next = next_work(&cluster);
+        }
+    }
+
+    // The vote request of n2 names the index of the write.
+    let violation = custom.check_state(&cluster).expect_err("n2 leads term 2");
+    let found = Failure { episode: 0, violation, setup, actions };
+    let minimal = minimise_with(&found, None, &custom, &mut |_| false).failure;
+    assert!(!minimal.actions.contains(&write), "{}", minimal.script());
 }
 
 #[test]

@@ -23,15 +23,37 @@ fn a_violation_has_a_diagram_and_a_command_that_repeats_it() {
     let line = "ci --property end-to-end --invariant short.tla";
     let run = run_in(&session.directory, in_github_actions(), line);
     assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
-    assert!(run.stdout.contains("election timeout; n1: candidate of term 1"), "{}", run.stdout);
+    assert!(run.stdout.contains(": candidate of term 1"), "{}", run.stdout);
     assert!(session.read("counterexample.html").contains("\"frames\":"));
 
     let annotations = Vec::from_iter(run.stdout.lines().filter(|line| line.starts_with("::")));
     assert!(annotations.len() == 2 && annotations[0].contains("VIOLATED"), "{annotations:?}");
 
-    let next = run.stdout.lines().find_map(|line| line.strip_prefix("  next       quorate check "));
-    let again = session.run(&format!("check {}", next.expect("a command")));
-    assert!(again.stdout.starts_with("VIOLATED Short"), "{}{}", again.stdout, again.stderr);
+    let next = run.stdout.lines().find_map(|line| line.strip_prefix("  next       quorate "));
+    let again = session.run(next.expect("a command"));
+    assert!(again.stdout.contains("VIOLATED Short"), "{}{}", again.stdout, again.stderr);
+}
+
+#[test]
+fn whole_rounds_pass_without_a_claim_of_safety() {
+    let session = Session::new("edits_rounds");
+    let line = "ci --property end-to-end --rounds 1";
+    let run = run_in(&session.directory, in_github_actions(), line);
+    assert_eq!(run.code, Some(0), "{}{}", run.stdout, run.stderr);
+    for expected in ["\nPASSED 1 round: no violation found", "cargo prove-core"] {
+        assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
+    }
+    for unwanted in ["safe", "EXHAUSTED", "::warning", "seed-2"] {
+        assert!(!run.stdout.contains(unwanted), "{unwanted}: {}", run.stdout);
+    }
+}
+
+#[test]
+fn rounds_that_cannot_run_never_pass() {
+    let mut session = Session::new("edits_no_rounds");
+    let line = "ci --property end-to-end --rounds 1 --budget 1ms";
+    assert_eq!(run_in(&session.directory, quorate(), line).code, Some(2));
+    session.must_refuse(&["ci --property end-to-end --rounds 0", "ci --rounds 1"]);
 }
 
 #[test]

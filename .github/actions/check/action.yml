@@ -7,8 +7,11 @@ inputs:
   property:
     description: Whether to check that the core is still Raft (all), or only that no client is harmed (end-to-end)
     default: all
+  rounds:
+    description: With end-to-end, the number of rounds that must all run within the budget, like 8
+    default: ""
   incomplete:
-    description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail); end-to-end needs allow
+    description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail); with rounds they always fail it, and end-to-end without rounds needs allow
     default: allow
   directory:
     description: Directory of the checkout
@@ -64,6 +67,7 @@ runs:
       env:
         BUDGET: ${{ inputs.budget }}
         PROPERTY: ${{ inputs.property }}
+        ROUNDS: ${{ inputs.rounds }}
         INCOMPLETE: ${{ inputs.incomplete }}
         JUNIT: ${{ runner.temp }}/quorate.xml
         PAGE: ${{ runner.temp }}/counterexample.html
@@ -71,6 +75,10 @@ runs:
         echo "junit=$JUNIT" >> "$GITHUB_OUTPUT"
         options=(--budget "$BUDGET" --junit "$JUNIT" --html "$PAGE")
         if [ "$PROPERTY" != all ]; then options+=(--property "$PROPERTY"); fi
+        if [ -n "$ROUNDS" ]; then
+          options+=(--rounds "$ROUNDS")
+          INCOMPLETE=fail
+        fi
         status=0
         target/release/quorate ci "${options[@]}" || status=$?
         if [ -f "$PAGE" ]; then echo "page=$PAGE" >> "$GITHUB_OUTPUT"; fi

@@ -47,6 +47,9 @@ const FOLDER: &str = "models/mutants";
 /// are correct, so the kill matrix omits them.
 const VARIANTS: &str = "models/variants";
 
+/// Unsafe edits that no small model shows. The check of each replays a scenario.
+const EDITS: &str = "models/edits";
+
 /// The page in the folder of the mutations with the catalogue and the kill matrix.
 const PAGE: &str = "README.md";
 
@@ -152,7 +155,7 @@ pub(crate) fn judge_sample() -> Tally {
     tally_of(edits::SAMPLE, judged.map(drop))
 }
 
-/// Lets the command judge all harmful mutations, and all variants.
+/// Lets the command judge all unsafe edits, all harmful mutations, and all variants.
 pub(crate) fn judge_all(passed: &Passed) -> Tally {
     try_judge_all(passed).unwrap_or_else(|problem| Tally::failure(&problem))
 }
@@ -162,18 +165,23 @@ fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
     let unit = runner.judge(None, |judge| judge.unit())?;
 
     let mut tally = Tally::default();
-    for folder in [VARIANTS, FOLDER] {
+    for folder in [EDITS, VARIANTS, FOLDER] {
         let patches = patch::read_all(&workspace_root().join(folder))?;
         let mut times = Vec::new();
         for patch in &patches {
             let part = format!("edits: {}", patch.name);
-            if edits::is_harmful(patch) {
+            if folder == EDITS || edits::is_harmful(patch) {
                 tally.add(passed.or_run(&part, || {
-                    let time = runner.judge(Some(patch), |judge| judge.refutes());
+                    let time = runner.judge(Some(patch), |judge| {
+                        if folder == EDITS {
+                            judge.shows_violation(&patch.check.join(" "))?;
+                        }
+                        judge.refutes()
+                    });
                     tally_of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
                 }));
             } else if folder == VARIANTS && edits::is_safe(patch) {
-                let judged = || runner.judge(Some(patch), |judge| judge.finds_nothing(unit));
+                let judged = || runner.judge(Some(patch), |judge| judge.finds_nothing());
                 tally.add(passed.or_run(&part, || tally_of(&part, judged())));
             }
         }
@@ -190,10 +198,11 @@ fn tally_of(name: &str, result: Result<(), String>) -> Tally {
     }
 }
 
-/// Reads the mutations and the variants.
+/// Reads the mutations, the variants and the unsafe edits.
 fn read_with_variants() -> Result<Vec<Patch>, String> {
     let mut patches = patch::read_all(&workspace_root().join(FOLDER))?;
     patches.extend(patch::read_all(&workspace_root().join(VARIANTS))?);
+    patches.extend(patch::read_all(&workspace_root().join(EDITS))?);
     Ok(patches)
 }
 
@@ -335,6 +344,10 @@ impl Runner {
             Expected::Holds(goals) => {
                 let pass = verdict.no_violation()?;
                 verdict.reaches(goals)?;
+                if patch.name == compile::RECIPE {
+                    let judge = Judge { program: &self.program(), tree: self.tree.path() };
+                    judge.names_the_unknown_parts()?;
+                }
                 for check in checks {
                     self.check(check, &options(patch))?.no_violation()?;
                 }

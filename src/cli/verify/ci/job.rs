@@ -132,6 +132,11 @@ impl Job {
 }
 
 fn run_inductive(servers: u8, states: u64, context: &Context) -> Outcome {
+    let unknown = inductive::unknown_parts();
+    if !unknown.is_empty() {
+        return Outcome::incomplete(0, unknown.join("\n"));
+    }
+
     let states = States::Random(states);
     let plan = inductive::Plan { servers, terms: 3, logs: 3, seed: 1, states, without: None };
     let result =

@@ -96,7 +96,10 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
         return Err(Failure::usage(message));
     }
     let files = &arguments.invariants;
-    let custom = if is_end_to_end { files.load_safety()? } else { files.load()? };
+    let mut custom = if is_end_to_end { files.load_safety()? } else { files.load()? };
+    if !is_end_to_end {
+        super::unknown_messages::note_for_refinement(&mut custom);
+    }
     invariants::warn_of_unchecked(custom.unchecked());
 
     let request = Request { threads: arguments.threads, custom, option: files.option() };

@@ -17,14 +17,14 @@ pub(super) const SAMPLE: &str = "read_at_once_with_one_voter";
 /// The search whose time is the unit.
 const UNIT: &str = "check standard --search covering --threads 1";
 
-/// The command under test. Its budget follows.
-const JUDGE: &str = "ci --property end-to-end --threads 1 --budget";
+/// The command under test. Its budget only guards against a hang. The number of rounds follows.
+const JUDGE: &str = "ci --property end-to-end --threads 1 --budget 1h --rounds";
 
-/// The budget for a harmful edit, which only guards against a hang.
-const HARMFUL_BUDGET: Duration = Duration::from_secs(3_600);
+/// The rounds within which each harmful edit must be refuted. The guide promises this number.
+const HARMFUL_ROUNDS: u32 = 8;
 
-/// The budget for a safe variant, in units.
-const SAFE_UNITS: u32 = 15;
+/// The rounds that a safe variant must pass.
+const SAFE_ROUNDS: u32 = 6;
 
 /// The time in units above which the summary names a refutation.
 const SLOW_UNITS: f64 = 10.0;
@@ -61,21 +61,45 @@ impl Judge<'_> {
     /// Requires a violation that the printed command repeats. Returns the time to the verdict.
     pub(super) fn refutes(&self) -> Result<Duration, String> {
         let begun = Instant::now();
-        let report = self.run(&format!("{JUDGE} {}s", HARMFUL_BUDGET.as_secs()), 1)?;
+        let report = self.run(&format!("{JUDGE} {HARMFUL_ROUNDS}"), 1)?;
         let time = begun.elapsed();
 
         let again = report.lines().find_map(|line| line.strip_prefix("  next       quorate "));
         let again = again.ok_or("the report has no command that repeats the violation")?;
         println!("   quorate {again}");
-        if !self.run(again, 1)?.contains("VIOLATED ") {
-            return Err(format!("`{again}` shows no violation"));
-        }
+        self.shows_violation(again)?;
         Ok(time)
     }
 
-    /// Requires that the budget ends without a violation.
-    pub(super) fn finds_nothing(&self, unit: Duration) -> Result<(), String> {
-        self.run(&format!("{JUDGE} {}ms", (unit * SAFE_UNITS).as_millis()), 2).map(drop)
+    /// Requires that the command reports a violation with these arguments.
+    pub(super) fn shows_violation(&self, arguments: &str) -> Result<(), String> {
+        if !self.run(arguments, 1)?.contains("VIOLATED ") {
+            return Err(format!("`{arguments}` shows no violation"));
+        }
+        Ok(())
+    }
+
+    /// Requires that some rounds pass.
+    pub(super) fn finds_nothing(&self) -> Result<(), String> {
+        self.run(&format!("{JUDGE} {SAFE_ROUNDS}"), 0).map(drop)
+    }
+
+    /// Requires that the checks which do not know the example of a new message are incomplete, and
+    /// name the file to extend.
+    pub(super) fn names_the_unknown_parts(&self) -> Result<(), String> {
+        let checks = [
+            ("check refinement --servers 1", "message_truth.rs"),
+            ("simulate --steps 100", "message_truth.rs"),
+            ("simulate --steps 100 --formulas", "evaluate/messages.rs"),
+            ("inductive --states 10", "facts.rs"),
+            ("inductive --states 10", "servers.rs"),
+        ];
+        for (check, file) in checks {
+            if !self.run(check, 2)?.contains(file) {
+                return Err(format!("`{check}` does not name {file}"));
+            }
+        }
+        Ok(())
     }
 
     /// Runs the command, requires an exit code, and returns the standard output.

@@ -159,7 +159,8 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
         return Err(format!("breaks: {rule:?}; expected the rule and its source in brackets"));
     }
     let check = words(&header.remove("check").unwrap_or_default().replace(';', " ;"));
-    if !is_check(&check) && !is_simulation(&check) && harness::tests_of(&check).is_none() {
+    let is_command = is_check(&check) || is_simulation(&check) || is_replay(&check);
+    if !is_command && harness::tests_of(&check).is_none() {
         let expected = "the arguments of a check command or of simulate-servers, loom and its tests, \
                         or test, a test program and its tests";
         return Err(format!("check: {check:?}; expected {expected}"));
@@ -175,6 +176,11 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
 /// Returns whether these words are the arguments of a check, and not tests.
 fn is_check(words: &[String]) -> bool {
     words.first().is_some_and(|word| word == "check")
+}
+
+/// Returns whether these words replay a scenario, as the check of an unsafe edit does.
+fn is_replay(words: &[String]) -> bool {
+    words.first().is_some_and(|word| word == "replay")
 }
 
 /// Returns whether these words are the arguments of a simulation of servers.
