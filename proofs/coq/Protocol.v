@@ -1,5 +1,5 @@
-(** The abstract protocol, and the statements of the theorems. This is the only file that a reader
-    has to trust.
+(** The abstract protocol, and the statements of its five safety theorems. For these, it is the only
+    file that a reader has to trust.
 
     The protocol is the same as in [models/specification/abstract_protocol], with the same names of
     actions and guards. There are no messages, disks and timers. A server has a durable term and a
@@ -233,7 +233,8 @@ Definition configuration_is_chosen (s : state) (t : nat) : Prop :=
   exists i, chosen s t i /\ forall j u c, i < j -> at_index (tlog s t) j <> Some (u, Configuration c).
 Definition configuration_is_near (s : state) (t : nat) (c : configuration) : Prop :=
   near (in_force (tlog s t)) c.
-Definition leader_holds_last (s : state) (t k : nat) : Prop := 1 <= k <= length (tlog s t).
+(** As in [replication.epr], [k] may be 0. Then the server enters the term and keeps its log. *)
+Definition leader_holds_last (s : state) (t k : nat) : Prop := k <= length (tlog s t).
 Definition previous_not_after_last (p k : nat) : Prop := p <= k.
 Definition previous_matches (s : state) (n : server) (t p : nat) : Prop :=
   p = 0 \/ exists u, term_at (log s n) p u /\ term_at (tlog s t) p u.

@@ -3,6 +3,10 @@
 use crate::source::{blank, find_word, line_of};
 use quorate_core::AbstractAction;
 
+/// Files that use only some actions. They import the names, so Coq rejects a wrong one.
+const USE_SOME_ACTIONS: [&str; 3] =
+    ["proofs/coq/ClientsSafe.v", "proofs/coq/Core.v", "proofs/coq/Runs.v"];
+
 /// Checks that each variant of the core's enum has its own name in `snake_case`, in the same order.
 pub(crate) fn check_declaration(text: &str) -> Vec<String> {
     let code = blank(text);
@@ -28,6 +32,9 @@ pub(crate) fn check_declaration(text: &str) -> Vec<String> {
 
 /// Checks that a text which names some abstract actions names all of them.
 pub(crate) fn check_mentions(place: &str, text: &str) -> Vec<String> {
+    if USE_SOME_ACTIONS.contains(&place) {
+        return Vec::new();
+    }
     let mentions = |name: &&str| !find_word(text, name).is_empty();
     let (found, missing): (Vec<&str>, Vec<&str>) =
         AbstractAction::NAMES.into_iter().partition(mentions);

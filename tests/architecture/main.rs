@@ -5,6 +5,7 @@
 
 mod actions;
 mod command;
+mod coq_theorems;
 mod core_proof;
 mod cycles;
 mod forbidden;
@@ -131,7 +132,15 @@ fn coq_proofs_match_the_specification_and_assume_nothing() {
     complaints.extend(names_coq::check_actions(&protocol));
     let theorems = source::read_file(names_coq::THEOREMS);
     complaints.extend(names_coq::check_theorems(&protocol, &theorems));
+    complaints.extend(names_coq::check_clients(&source::read_file(names_coq::CLIENTS)));
     expect_none(&complaints);
+}
+
+#[test]
+fn coq_theorems_have_their_pinned_statements() {
+    let mut sources = source::files_with(".v");
+    sources.retain(|file| file.path.starts_with("proofs/"));
+    expect_none(&coq_theorems::check(&sources, &source::read_file(coq_theorems::PINNED)));
 }
 
 #[test]

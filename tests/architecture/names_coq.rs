@@ -6,12 +6,15 @@
 
 use crate::source::{File, find_word, line_of};
 use quorate_core::AbstractAction;
+use quorate_proofs::{WITH_CLIENTS, parse};
 use quorate_specification::{Abstract, GUARDS};
 
 /// The file with the protocol.
 pub(crate) const PROTOCOL: &str = "proofs/coq/Protocol.v";
 /// The file with the theorems.
 pub(crate) const THEOREMS: &str = "proofs/coq/Theorems.v";
+/// The file with the requests of clients.
+pub(crate) const CLIENTS: &str = "proofs/coq/Clients.v";
 
 /// Commands that state a claim without proof, or weaken the checks of Coq.
 const UNPROVED: &[&str] = &[
@@ -33,6 +36,9 @@ const UNPROVED: &[&str] = &[
 
 /// A guard that the Coq proofs lack. There, the appended value is a parameter of the action.
 const ALWAYS_GIVEN: &str = "value_is_given";
+
+/// A guard that `Clients.v` lacks. There, the type of a command excludes a configuration.
+const ENSURED_BY_TYPE: (&str, &str) = ("append_write", "configuration_stays");
 
 /// Checks the first line and the commands of one source file.
 pub(crate) fn check_source(file: &File) -> Vec<String> {
@@ -59,7 +65,7 @@ pub(crate) fn check_source(file: &File) -> Vec<String> {
 
 /// Checks that the specification has the same actions and guards.
 pub(crate) fn check_actions(text: &str) -> Vec<String> {
-    let found = actions(text);
+    let found = actions(text, "step");
     let names: Vec<&str> = found.iter().map(|(name, _)| name.as_str()).collect();
     if names != AbstractAction::NAMES {
         let expected = AbstractAction::NAMES;
@@ -73,6 +79,35 @@ pub(crate) fn check_actions(text: &str) -> Vec<String> {
             let expected: Vec<&str> = expected.collect();
             complaints.push(format!(
                 "{PROTOCOL}:1: {name} has the guards {guards:?}; the specification has {expected:?}"
+            ));
+        }
+    }
+    complaints
+}
+
+/// Checks that `clients.epr` adds the same actions and guards to the protocol.
+pub(crate) fn check_clients(text: &str) -> Vec<String> {
+    let description = parse(WITH_CLIENTS).unwrap_or_else(|problem| panic!("{problem}"));
+    // One constructor stands for all actions of `Protocol.v`.
+    let mut expected = vec![("replication", vec!["step", "only_a_write_adds_a_command"])];
+    for action in &description.actions[AbstractAction::NAMES.len()..] {
+        let name = action.name.as_str();
+        let guards = action.guards.iter().map(|guard| guard.name.as_str());
+        expected.push((name, guards.filter(|guard| (name, *guard) != ENSURED_BY_TYPE).collect()));
+    }
+
+    let found = actions(text, "serve");
+    let names: Vec<&str> = found.iter().map(|(name, _)| name.as_str()).collect();
+    let expected_names: Vec<&str> = expected.iter().map(|(name, _)| *name).collect();
+    if names != expected_names {
+        return vec![format!("{CLIENTS}:1: actions {names:?}; expected {expected_names:?}")];
+    }
+
+    let mut complaints = Vec::new();
+    for ((name, guards), (_, expected)) in found.iter().zip(&expected) {
+        if guards != expected {
+            complaints.push(format!(
+                "{CLIENTS}:1: {name} has the guards {guards:?}; clients.epr needs {expected:?}"
             ));
         }
     }
@@ -105,10 +140,10 @@ pub(crate) fn check_theorems(protocol: &str, theorems: &str) -> Vec<String> {
     complaints
 }
 
-/// Returns the actions with their guards, which are the constructors of `step` and their premises.
-fn actions(text: &str) -> Vec<(String, Vec<String>)> {
+/// Returns the actions with their guards: the constructors of a relation and their premises.
+fn actions(text: &str, relation: &str) -> Vec<(String, Vec<String>)> {
     let code = without_comments(text);
-    let Some(begin) = code.find("Inductive step ") else { return Vec::new() };
+    let Some(begin) = code.find(&format!("Inductive {relation} ")) else { return Vec::new() };
     let relation = code[begin..].split(".\n").next().unwrap_or_default();
     let constructors = relation.split("\n| ").skip(1);
     let action = |constructor: &str| {
@@ -123,7 +158,7 @@ fn actions(text: &str) -> Vec<(String, Vec<String>)> {
 }
 
 /// Removes nested comments, but keeps their line breaks.
-fn without_comments(text: &str) -> String {
+pub(crate) fn without_comments(text: &str) -> String {
     let (mut code, mut depth, mut rest) = (String::new(), 0_usize, text);
     while let Some(character) = rest.chars().next() {
         let length = if rest.starts_with("(*") {
@@ -168,4 +203,16 @@ fn renamed_actions_guards_and_theorems_are_found() {
     let silent = theorems.replace("Print Assumptions applied_kept.\n", "");
     assert_eq!(check_theorems(&protocol, &silent).len(), 1);
     assert_eq!(check_theorems(&protocol, "").len(), 1);
+}
+
+#[test]
+fn changed_actions_and_guards_of_clients_are_found() {
+    let clients = crate::source::read_file(CLIENTS);
+    let complaints = |old: &str, new: &str| check_clients(&clients.replace(old, new)).len();
+    assert_eq!(check_clients(&clients), Vec::<String>::new());
+    assert_eq!(complaints("request_is_new f r ->", ""), 2);
+    assert_eq!(complaints("step s s' ->", "step s s' -> False ->"), 1);
+    assert_eq!(complaints("round_is_new", "round_is_fresh"), 1);
+    assert_eq!(complaints("| echo_round", "| confirm_round"), 1);
+    assert_eq!(check_clients("").len(), 1);
 }
