@@ -1,22 +1,22 @@
-//! Compiles the Coq proofs and searches them for axioms.
+//! The step `coq`: compiles the Coq proofs and searches them for axioms.
 //!
-//! The sources are copied to `target/coq` and compiled in the order of `proofs/coq/_CoqProject`.
-//! `Print Assumptions` must find no axiom of any theorem. Then `coqchk`, which contains only the
-//! kernel of Coq, checks the compiled files and the standard library again. Each file, each theorem
-//! and the second check count as one test.
+//! The sources are copied to `target/coq`, the [printers] add their files, and all are compiled in
+//! the order of `proofs/coq/_CoqProject`. `Print Assumptions` must find no axiom of any theorem.
+//! Then `coqchk`, which contains only the kernel of Coq, checks the compiled proofs and the
+//! standard library again. Each file, each theorem and the second check count as one test.
 
-use crate::commands;
+mod edit;
+mod printers;
+mod process;
+mod project;
+mod session_bugs;
+mod weakened_claims;
+
 use crate::tally::Tally;
-use crate::workspace_root;
-use std::fs;
-use std::path::{Path, PathBuf};
+use printers::{Build, PRINTERS, SESSION_RUNS};
+use project::{LIBRARY, Project};
 use std::process::{Command, Stdio};
 
-const SOURCES: &str = "proofs/coq";
-/// The list of the sources in the order of compilation.
-const PROJECT: &str = "_CoqProject";
-/// The folder and the name of the library.
-const LIBRARY: [&str; 3] = ["-Q", ".", "Quorate"];
 /// The output of Coq for a theorem without axioms.
 const CLOSED: &str = "Closed under the global context";
 /// The assumptions that `coqchk` lists. All lists must be empty.
@@ -29,79 +29,44 @@ const ASSUMPTIONS: [&str; 4] = [
 
 /// Compiles and checks all proofs.
 pub(crate) fn run() -> Tally {
-    let mut tally = Tally::default();
-    let names = match prepare(&workspace_root().join(SOURCES), &target()) {
-        Ok(names) => names,
-        Err(problem) => {
-            println!("{problem}");
-            tally.count(false);
-            return tally;
-        }
+    or_failure(check_proofs())
+}
+
+/// Checks that weakened claims break the proof, and that bugs of the sessions break the comparison.
+pub(crate) fn run_mutations() -> Tally {
+    let build = match Build::run() {
+        Ok(build) => build,
+        Err(problem) => return Tally::failure(&problem),
     };
-    for name in &names {
-        let (compiled, closed) = compile(name);
-        tally.count(compiled);
-        closed.into_iter().for_each(|is_closed| tally.count(is_closed));
-        // All later files need this one.
-        if !compiled {
-            return tally;
-        }
-    }
-    tally.count(check_again(&names));
+    let mut tally = or_failure(weakened_claims::run(&build));
+    tally.add(or_failure(session_bugs::run(&build)));
     tally
 }
 
-fn target() -> PathBuf {
-    workspace_root().join("target").join("coq")
+fn or_failure(result: Result<Tally, String>) -> Tally {
+    result.unwrap_or_else(|problem| Tally::failure(&problem))
 }
 
-/// Copies the sources to an empty folder. Returns their names without `.v` in the order of
-/// compilation.
-fn prepare(sources: &Path, target: &Path) -> Result<Vec<String>, String> {
-    let at = |path: &Path| {
-        let path = path.display().to_string();
-        move |error| format!("{path}: {error}")
-    };
-    let project = sources.join(PROJECT);
-    let listed = listed(&fs::read_to_string(&project).map_err(at(&project))?);
-    let mut present = Vec::new();
-    for entry in fs::read_dir(sources).map_err(at(sources))? {
-        let name = entry.map_err(at(sources))?.file_name().to_string_lossy().into_owned();
-        present.extend(name.strip_suffix(".v").map(String::from));
+fn check_proofs() -> Result<Tally, String> {
+    let build = Build::run()?;
+    let project = Project::create("coq")?;
+    for printer in &PRINTERS {
+        build.print(printer, &[], &project.folder)?;
     }
-    if let Some(forgotten) = present.iter().find(|name| !listed.contains(name)) {
-        return Err(format!("{}: {forgotten}.v is not listed", project.display()));
-    }
-    if target.exists() {
-        fs::remove_dir_all(target).map_err(at(target))?;
-    }
-    fs::create_dir_all(target).map_err(at(target))?;
-    for name in &listed {
-        let from = sources.join(format!("{name}.v"));
-        fs::copy(&from, target.join(format!("{name}.v"))).map_err(at(&from))?;
-    }
-    Ok(listed)
-}
 
-/// Returns the sources in a project file without `.v`.
-fn listed(project: &str) -> Vec<String> {
-    project.lines().filter_map(|line| line.trim().strip_suffix(".v")).map(String::from).collect()
-}
+    let mut tally = Tally::default();
+    for module in &project.modules {
+        println!("== coq: coqc {} {module}.v", LIBRARY.join(" "));
+        let output = project.compile(module)?;
+        print!("{output}");
+        tally.count(true);
 
-/// Compiles a file. Returns whether that succeeds, and whether each printed theorem has no axioms.
-fn compile(name: &str) -> (bool, Vec<bool>) {
-    let source = format!("target/coq/{name}.v");
-    println!("== coq: coqc {} {name}.v", LIBRARY.join(" "));
-    let text = fs::read_to_string(workspace_root().join(&source)).unwrap_or_default();
-    let mut output = Vec::new();
-    let mut command = Command::new("coqc");
-    command.args(LIBRARY).arg(format!("{name}.v"));
-    // Some tactics write a cache into the working directory.
-    let result = commands::stream_in(&target(), &mut command, |line| output.push(line.to_string()));
-    if let Err(error) = &result {
-        println!("coqc: {error}");
+        let theorems = printed(&project.read(&format!("{module}.v"))?);
+        let output: Vec<String> = output.lines().map(String::from).collect();
+        closed(&theorems, &output).into_iter().for_each(|is_closed| tally.count(is_closed));
     }
-    (result.unwrap_or(false), closed(&printed(&text), &output))
+    tally.count(check_again(&project));
+    Ok(tally)
 }
 
 /// Returns the theorems in the `Print Assumptions` commands of a source.
@@ -120,12 +85,14 @@ fn closed(theorems: &[String], output: &[String]) -> Vec<bool> {
 }
 
 /// Checks the compiled files and their dependencies with `coqchk`.
-fn check_again(names: &[String]) -> bool {
+fn check_again(project: &Project) -> bool {
     let mut command = Command::new("coqchk");
     command.args(["-silent", "-o"]).args(LIBRARY);
-    command.args(names.iter().map(|name| format!("Quorate.{name}")));
-    println!("== coq: coqchk -silent -o {} and all files", LIBRARY.join(" "));
-    command.current_dir(target()).stdin(Stdio::null());
+    // The runs of the sessions are a test, on which no theorem depends.
+    let proofs = project.modules.iter().filter(|module| *module != SESSION_RUNS.module);
+    command.args(proofs.map(|module| format!("Quorate.{module}")));
+    println!("== coq: coqchk -silent -o {} and all proofs", LIBRARY.join(" "));
+    command.current_dir(&project.folder).stdin(Stdio::null());
     let checked = match command.output() {
         Ok(output) => {
             // The version of Coq determines which of both contains the summary.
@@ -152,8 +119,7 @@ fn has_no_assumptions(summary: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{ASSUMPTIONS, CLOSED, closed, has_no_assumptions, listed, prepare, printed};
-    use crate::workspace_root;
+    use super::{ASSUMPTIONS, CLOSED, closed, has_no_assumptions, printed};
 
     fn lines(text: &[&str]) -> Vec<String> {
         text.iter().map(|line| (*line).to_string()).collect()
@@ -179,24 +145,5 @@ mod tests {
             other[at] = other[at].replace(" <none>", "");
             assert!(!has_no_assumptions(&other.join("\n")), "{other:?}");
         }
-    }
-
-    #[test]
-    fn sources_are_copied_in_the_order_of_the_project() {
-        assert_eq!(listed("-Q . Quorate\nB.v\nA.v\n"), ["B", "A"]);
-        let folder = workspace_root().join("target").join("xtask-coq-test");
-        let (sources, target) = (folder.join("sources"), folder.join("target"));
-        std::fs::create_dir_all(&sources).unwrap_or_else(|e| panic!("{e}"));
-        let write = |name: &str, text: &str| {
-            std::fs::write(sources.join(name), text).unwrap_or_else(|e| panic!("{e}"));
-        };
-        write("_CoqProject", "B.v\n");
-        write("B.v", "");
-        assert_eq!(prepare(&sources, &target), Ok(lines(&["B"])));
-        assert!(target.join("B.v").is_file());
-        write("A.v", "");
-        let forgotten = prepare(&sources, &target);
-        std::fs::remove_dir_all(&folder).unwrap_or_else(|e| panic!("{e}"));
-        assert!(forgotten.is_err_and(|problem| problem.ends_with("A.v is not listed")));
     }
 }

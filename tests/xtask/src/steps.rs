@@ -307,7 +307,7 @@ pub(crate) const CI: &[Step] = &[
     explorer::STANDALONE,
     book::STEP,
     Step { name: "proofs", needs: &[CARGO, Z3, CVC5], work: Work::Jobs(proofs::LINES) },
-    Step { name: "coq", needs: &[COQ], work: Work::Call(coq::run) },
+    Step { name: "coq", needs: &[CARGO, COQ], work: Work::Call(coq::run) },
     Step { name: "core-proof", needs: &[CARGO, Z3], work: Work::Lines(proofs::OF_THE_CORE) },
     Step {
         name: "models",
@@ -443,6 +443,7 @@ pub(crate) const FULL: &[Step] = &[
     Step { name: "raft-rs", needs: &[CARGO, RUSTFMT, CLIPPY], work: Work::Jobs(RAFT_RS_LINES) },
     readers::STEP,
     other_systems::STEP,
+    Step { name: "coq", needs: &[CARGO, COQ], work: Work::Call(coq::run_mutations) },
     Step {
         name: "core-proof",
         needs: &[CARGO, GIT, Z3],
