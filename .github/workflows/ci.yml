@@ -36,7 +36,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - uses: ./.github/actions/check
-        with: { property: end-to-end, rounds: 8, budget: 20m }
+        with: { property: end-to-end, rounds: 7, budget: 20m }
 
   macos:
     runs-on: macos-latest

@@ -8,7 +8,7 @@ inputs:
     description: Whether to check that the core is still Raft (all), or only that no client is harmed (end-to-end)
     default: all
   rounds:
-    description: With end-to-end, the number of rounds that must all run within the budget, like 8
+    description: With end-to-end, the number of rounds that must all run within the budget, like 7
     default: ""
   incomplete:
     description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail); with rounds they always fail it, and end-to-end without rounds needs allow

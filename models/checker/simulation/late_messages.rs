@@ -11,7 +11,6 @@
 use super::Faults;
 use quorate_cluster::{Action, Cluster, Command, Envelope, Server};
 use quorate_core::{Index, Message, ServerId};
-use std::collections::HashMap;
 use std::mem::{Discriminant, discriminant};
 
 /// The mean number of actions for which a message waits, unless its receiver restarts.
@@ -34,7 +33,7 @@ enum Pace {
 const PACES: [Pace; 4] = [Pace::Normal, Pace::Normal, Pace::Twice, Pace::Late];
 
 /// The messages of one kind to one server.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 struct Channel {
     receiver: ServerId,
     kind: Discriminant<Message<Command>>,
@@ -49,7 +48,7 @@ impl Channel {
 /// The late messages of one episode.
 pub(super) struct LateMessages {
     faults: Faults,
-    paces: HashMap<Channel, Pace>,
+    paces: Vec<(Channel, Pace)>,
     held: Vec<Envelope>,
     /// The messages that arrive before any other action.
     due: Vec<Envelope>,
@@ -61,7 +60,7 @@ impl LateMessages {
     pub(super) fn new(faults: Faults) -> LateMessages {
         LateMessages {
             faults,
-            paces: HashMap::new(),
+            paces: Vec::new(),
             held: Vec::new(),
             due: Vec::new(),
             commit_index: Index::ZERO,
@@ -106,6 +105,16 @@ impl LateMessages {
         self.intercept(Action::Crash { server, keep: 0 }, cluster, random)
     }
 
+    /// Returns the pace of a channel, which is drawn at its first message.
+    fn pace_of(&mut self, channel: Channel, random: &mut fastrand::Rng) -> Pace {
+        if let Some((_, pace)) = self.paces.iter().find(|(known, _)| *known == channel) {
+            return *pace;
+        }
+        let pace = PACES[random.usize(..PACES.len())];
+        self.paces.push((channel, pace));
+        pace
+    }
+
     /// Returns what happens in place of a random action. Nothing does if it is held back.
     pub(super) fn intercept(
         &mut self,
@@ -126,11 +135,7 @@ impl LateMessages {
             Action::Deliver(ref envelope) | Action::Duplicate(ref envelope) => {
                 let channel = Channel::of(envelope);
                 let has_held = self.held.iter().any(|held| Channel::of(held) == channel);
-                match self
-                    .paces
-                    .entry(channel)
-                    .or_insert_with(|| PACES[random.usize(..PACES.len())])
-                {
+                match self.pace_of(channel, random) {
                     Pace::Late => {
                         self.held.push(envelope.clone());
                         None

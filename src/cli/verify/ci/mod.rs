@@ -50,7 +50,7 @@ pub(crate) struct CiArguments {
     #[command(flatten)]
     pub(super) property: PropertyOption,
     /// With --property end-to-end: run this many rounds, and exit with 0 if they find nothing
-    #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=MAX_ROUNDS, 8))]
+    #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=MAX_ROUNDS, 7))]
     rounds: Option<u32>,
     #[command(flatten)]
     invariants: Invariants,

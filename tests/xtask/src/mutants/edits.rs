@@ -21,7 +21,7 @@ const UNIT: &str = "check standard --search covering --threads 1";
 const JUDGE: &str = "ci --property end-to-end --threads 1 --budget 1h --rounds";
 
 /// The rounds within which each harmful edit must be refuted. The guide promises this number.
-const HARMFUL_ROUNDS: u32 = 8;
+const HARMFUL_ROUNDS: u32 = 7;
 
 /// The rounds that a safe variant must pass.
 const SAFE_ROUNDS: u32 = 6;

@@ -35,7 +35,7 @@ fn outcome_of(model: &Model) -> Outcome {
 /// Runs a round that searches each model, and simulates nothing.
 fn search_all(sweep: &mut Sweep, state_limit: u64, budget: &Budget) -> Option<End> {
     let tasks = (0..sweep.searches.len()).map(|place| Task::Search { place, state_limit });
-    sweep.run_round(tasks.collect(), &request(), budget, &|_| Ok(())).ok().expect("no output")
+    sweep.run_round(tasks.collect(), &request(), budget, &|_| Ok(())).expect("no output")
 }
 
 #[test]
