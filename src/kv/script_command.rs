@@ -13,6 +13,8 @@ pub enum ScriptCommand {
     Exists(Vec<String>),
     /// SCRIPT FLUSH.
     Flush,
+    /// A GET behind a script of the same pipeline, with its key.
+    Get(Bytes),
 }
 
 /// The text of a script, or its SHA-1 in lower case.
@@ -39,7 +41,16 @@ pub struct ScriptCall {
 impl ScriptCommand {
     /// Returns the keys that it may use.
     pub fn keys(&self) -> &[Bytes] {
-        if let ScriptCommand::Call(call) = self { &call.keys } else { &[] }
+        match self {
+            ScriptCommand::Call(call) => &call.keys,
+            ScriptCommand::Get(key) => std::slice::from_ref(key),
+            ScriptCommand::Load(_) | ScriptCommand::Exists(_) | ScriptCommand::Flush => &[],
+        }
+    }
+
+    /// Returns whether it is a GET.
+    pub fn is_get(&self) -> bool {
+        matches!(self, ScriptCommand::Get(_))
     }
 
     /// Returns its estimated memory, in bytes.
@@ -59,6 +70,7 @@ impl ScriptCommand {
                 digests.iter().map(|sha1| sha1.len() + size_of::<String>()).sum()
             }
             ScriptCommand::Flush => 0,
+            ScriptCommand::Get(key) => key.len(),
         };
         size_of::<ScriptCommand>() + content
     }

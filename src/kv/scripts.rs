@@ -20,7 +20,7 @@ mod workspace;
 
 pub use crate::script_command::{ScriptCall, ScriptCommand, ScriptSource};
 pub use keys::written_keys;
-pub use workspace::{Halt, Workspace};
+pub use workspace::{Halt, Workspace, Written};
 
 use crate::connection_state::{ConnectionState, Host};
 use crate::parse::{self, NOT_AN_INTEGER, Problem, Task, Typed, argument, is, shown, wrong_number};

@@ -7,10 +7,13 @@
 //! see count from one instant: the later bound of the cluster clock at their server. But a lifetime
 //! counts from the leader's later bound at the commit, which can be less. So once a script has looked
 //! at a time, its deadlines are *pinned*: the transaction sets the later of the two.
+//!
+//! **Calls affect each other only through their keys.** Whatever else a call has done is in its
+//! `CallState`, which the next call does not inherit.
 
 mod execution;
 
-pub use execution::Halt;
+pub use execution::{Halt, Written};
 
 use crate::request::{Answer, Guard, Question, Step, StepReply};
 use crate::resp::Value;
@@ -40,6 +43,13 @@ struct Original {
     deadline: Option<u64>,
 }
 
+/// What the current call has done.
+#[derive(Clone, Default)]
+struct CallState {
+    written: BTreeSet<Bytes>,
+    has_seen_time: bool,
+}
+
 /// The keys of one group of scripts. A clone is cheap.
 #[derive(Clone)]
 pub struct Workspace {
@@ -55,10 +65,9 @@ pub struct Workspace {
     uncertainty: u64,
     /// The keys whose deadline was set as a lifetime.
     lifetimes: OrdSet<Bytes>,
-    /// The keys of the scripts that have looked at a time.
+    /// The keys whose present deadline a script may have seen, or computed from a time.
     pinned: OrdSet<Bytes>,
-    /// The keys that the current call has written.
-    written: BTreeSet<Bytes>,
+    current: CallState,
 }
 
 fn time_of(reply: &Reply) -> Option<u64> {
@@ -88,7 +97,29 @@ impl Workspace {
         bounds: Stamp,
     ) -> Result<Workspace, Value> {
         let (originals, watched) = open_replies(keys.iter().cloned().collect(), replies)?;
+        Ok(Workspace::with(originals, watched, bounds))
+    }
 
+    /// Fills a workspace with the replies to a plain GET of each key. It knows no deadlines and
+    /// watches nothing, so it serves only [`Workspace::get`].
+    ///
+    /// # Errors
+    /// The reply for the client, if a key could not be read.
+    pub fn for_gets(keys: &BTreeSet<Bytes>, replies: &[Reply]) -> Result<Workspace, Value> {
+        let mut originals = Vec::new();
+        for (key, reply) in keys.iter().zip(replies) {
+            let value = match reply {
+                Reply::Value(value) => Some(value.clone()),
+                Reply::Nothing => None,
+                failure => return Err(failure.to_value()),
+            };
+            originals.push(Original { key: key.clone(), value, deadline: None });
+        }
+        let watched = Watched { keys: Vec::new(), buckets: Vec::new() };
+        Ok(Workspace::with(originals, watched, Stamp::at(0)))
+    }
+
+    fn with(originals: Vec<Original>, watched: Watched, bounds: Stamp) -> Workspace {
         // Beyond the tolerance, no script sees a time, and lifetimes can count from any instant.
         let uncertainty = bounds.latest.saturating_sub(bounds.earliest);
         let now = if uncertainty <= DEADLINE_TOLERANCE { bounds.latest } else { bounds.earliest };
@@ -104,7 +135,7 @@ impl Workspace {
             }
         }
 
-        Ok(Workspace {
+        Workspace {
             since: store.last_change(),
             store,
             originals: originals.into(),
@@ -113,8 +144,8 @@ impl Workspace {
             uncertainty,
             lifetimes: OrdSet::new(),
             pinned: OrdSet::new(),
-            written: BTreeSet::new(),
-        })
+            current: CallState::default(),
+        }
     }
 
     /// Returns the guarded transaction with the effect of all scripts, unless they have changed nothing.
@@ -167,6 +198,11 @@ impl Workspace {
             commands.push(set_deadline(key, deadline.map(Expiry::At), DeadlineCondition::IfLater));
         }
         commands
+    }
+
+    /// Returns the reply to a GET of one of its keys.
+    pub fn get(&self, key: &Bytes) -> Value {
+        self.store.query(&Query::Get(key.clone())).to_value()
     }
 
     fn value_of(&self, key: &Bytes) -> Option<Bytes> {

@@ -1,6 +1,7 @@
 //! The compiled scripts of one server. Libraries send the text again after `NOSCRIPT`.
 
-use super::engine::{Bytecode, sha1_hex};
+use super::bytecode::Bytecode;
+use super::engine::sha1_hex;
 use std::collections::BTreeMap;
 
 /// The memory of all scripts, and that of one besides its bytecode, in bytes.

@@ -1,28 +1,35 @@
-//! Runs a script in a new state of Lua 5.4, within limits.
+//! Runs scripts in Lua 5.4, within limits.
 //!
-//! Lua is C code that clients drive. So a script gets only the functions of `prelude.lua`, is loaded
-//! only as text, and shares nothing with any other run.
+//! Lua is C code that clients drive. So a script gets only the functions of `prelude.lua`, and is
+//! accepted only as text.
+//!
+//! **The promise.** No call sees anything of an earlier one, although they share a state of Lua,
+//! which costs far more to build than a usual script to run:
+//!
+//! - A call reaches only tables that were made for it, and functions that keep nothing.
+//! - A state is dropped unless its call ends in an orderly way. So a call that runs out of memory
+//!   has its second run, with more room for its output, without the garbage of others.
 
+use super::bytecode::Bytecode;
 use super::meter::{MAX_MEMORY, Meter, Stop};
 use super::values::{from_lua, to_lua, to_word};
-use mlua::chunk::ChunkMode;
-use mlua::{Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Variadic, VmState};
+use mlua::{
+    AppDataRef, Function, HookTriggers, Lua, LuaOptions, LuaString, StdLib, Table, Variadic,
+    VmState,
+};
+use quorate_kv::Bytes;
 use quorate_kv::resp::Value;
 use quorate_kv::scripts::{Halt, ScriptCall, Workspace};
 use quorate_runtime::sync::LazyLock;
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use std::cell::{Cell, RefCell};
-use std::rc::Rc;
 
 /// The number of instructions between two checks of the limits.
 const INSTRUCTIONS_PER_CHECK: u32 = 10;
 
-/// The memory of the compiler, in bytes.
-const COMPILER_MEMORY: usize = 512 * 1024;
-
-/// Precedes the first line of a script. In the scope of a variable that must be closed, `return f()`
-/// is no tail call, so an error in `f` can still name its line.
-const NO_TAIL_CALLS: &[u8] = b"local _end_of_script <close> = nil; ";
+/// The memory up to which a state is kept, in bytes. Its garbage counts towards [`MAX_MEMORY`], so
+/// keeping it needs no budget.
+const KEPT_MEMORY: usize = 256 * 1024;
 
 /// The depth of the stack down to which an error looks for a line of the script.
 const MAX_LEVELS: usize = 16;
@@ -40,12 +47,7 @@ const UNLIKE_REDIS: [&str; 6] = [
     "would differ from Redis",
 ];
 
-/// A compiled script. Lua does not verify bytecode, so only this file makes one.
-pub(super) struct Bytecode(Vec<u8>);
-
-/// It has no line numbers, so each line on the stack is one of the script.
-static PRELUDE: LazyLock<Result<Bytecode, String>> =
-    LazyLock::new(|| Bytecode::compile(include_bytes!("prelude.lua"), false));
+static PRELUDE: LazyLock<Result<Bytecode, String>> = LazyLock::new(Bytecode::of_prelude);
 
 /// Returns the SHA-1 of some bytes in lower case.
 pub(super) fn sha1_hex(bytes: &[u8]) -> String {
@@ -53,66 +55,95 @@ pub(super) fn sha1_hex(bytes: &[u8]) -> String {
     sum.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-impl Bytecode {
-    /// # Errors
-    /// The message of the compiler.
-    pub(super) fn of_script(text: &[u8]) -> Result<Bytecode, String> {
-        Bytecode::compile(&[NO_TAIL_CALLS, text].concat(), true)
-    }
+/// The Lua of one server. It starts with the first call.
+#[derive(Default)]
+pub(super) struct Engine {
+    kept: Option<State>,
+}
 
-    fn compile(text: &[u8], has_lines: bool) -> Result<Bytecode, String> {
-        let compile = || {
-            let lua = Lua::new_with(StdLib::NONE, LuaOptions::default())?;
-            lua.set_memory_limit(COMPILER_MEMORY)?;
-            let chunk = lua.load(text).set_name("=user_script").set_mode(ChunkMode::Text);
-            Ok(chunk.into_function()?.dump(!has_lines))
-        };
-        compile().map(Bytecode).map_err(|error| match error {
-            mlua::Error::SyntaxError { message, .. } => message,
-            other => other.to_string(),
-        })
-    }
+/// A state of Lua, and the two functions that its prelude has returned.
+struct State {
+    prepare: Function,
+    run: Function,
+    lua: Lua,
+}
 
-    pub(super) fn len(&self) -> usize {
-        self.0.len()
-    }
+/// What the callbacks know of the call that runs.
+struct Current {
+    meter: Meter,
+    /// The line that has raised an error.
+    line: Cell<Option<usize>>,
+}
 
-    fn load(&self, lua: &Lua) -> mlua::Result<Function> {
-        lua.load(&self.0[..]).set_mode(ChunkMode::Binary).into_function()
-    }
+fn current(lua: &Lua) -> AppDataRef<'_, Current> {
+    lua.app_data_ref().expect("each call sets this first")
+}
 
-    /// Runs the script. Returns its reply or the reason why it had to stop, and the line that has
+impl Engine {
+    /// Runs a script. Returns its reply or the reason why it had to stop, and the line that has
     /// raised an error.
     pub(super) fn run(
-        &self,
+        &mut self,
+        code: &Bytecode,
         call: &ScriptCall,
         workspace: &mut Workspace,
         meter: Meter,
     ) -> (Result<Value, Stop>, Option<usize>) {
-        let meter = Rc::new(meter);
-        let line = Cell::new(None);
-        let reply = self.try_run(call, workspace, &meter, &line).unwrap_or_else(|error| {
+        // The state is taken out, so that a panic drops it too.
+        let state = match self.kept.take().map_or_else(State::new, Ok) {
+            Ok(state) => state,
+            Err(error) => return (Ok(error_reply(&error)), None),
+        };
+
+        state.lua.set_app_data(Current { meter, line: Cell::new(None) });
+        let result = state.call(code, call, workspace);
+        let Current { meter, line } = state.lua.remove_app_data().expect("it was set above");
+
+        if result.is_ok() && meter.verdict().is_ok() && state.lua.used_memory() <= KEPT_MEMORY {
+            self.kept = Some(state);
+        }
+        let reply = result.unwrap_or_else(|error| {
             note_memory(&error, &meter);
-            Value::Error(format!("ERR {}", first_line(&error)).into())
+            error_reply(&error)
         });
         (meter.verdict().map(|()| reply), line.get())
     }
 
-    fn try_run(
-        &self,
-        call: &ScriptCall,
-        workspace: &mut Workspace,
-        meter: &Rc<Meter>,
-        line: &Cell<Option<usize>>,
-    ) -> mlua::Result<Value> {
+    /// Returns the memory of the state that awaits the next call, in bytes.
+    #[cfg(test)]
+    pub(super) fn kept_memory(&self) -> Option<usize> {
+        self.kept.as_ref().map(|state| state.lua.used_memory())
+    }
+}
+
+impl State {
+    fn new() -> mlua::Result<State> {
         let lua =
             Lua::new_with(StdLib::STRING | StdLib::TABLE | StdLib::MATH, LuaOptions::default())?;
+        let check = lua.create_function(|lua, why| Ok(check_caught(&why, &current(lua).meter)?))?;
+        let locate = lua.create_function(|lua, why: mlua::Value| {
+            let line_at = |level| lua.inspect_stack(level, |frame| frame.current_line());
+            current(lua).line.set((0..MAX_LEVELS).map_while(line_at).flatten().next());
+            Ok(why)
+        })?;
+        let sha1 = lua.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?;
+
+        let prelude = PRELUDE.as_ref().map_err(mlua::Error::runtime)?;
+        let (prepare, run) = prelude.load(&lua, lua.globals())?.call((check, locate, sha1))?;
         lua.set_memory_limit(lua.used_memory() + MAX_MEMORY)?;
-        for (name, words) in [("KEYS", &call.keys), ("ARGV", &call.arguments)] {
-            let list = lua.create_table()?;
-            words.iter().try_for_each(|word| list.raw_push(lua.create_string(&word[..])?))?;
-            lua.globals().raw_set(name, list)?;
-        }
+        Ok(State { prepare, run, lua })
+    }
+
+    fn call(
+        &self,
+        code: &Bytecode,
+        call: &ScriptCall,
+        workspace: &mut Workspace,
+    ) -> mlua::Result<Value> {
+        let lua = &self.lua;
+        let meter = &current(lua).meter;
+        let keys = list(lua, &call.keys)?;
+        let arguments = list(lua, &call.arguments)?;
 
         let workspace = RefCell::new(workspace);
         lua.scope(|scope| {
@@ -120,29 +151,30 @@ impl Bytecode {
                 let reply = execute(call, &words, &mut workspace.borrow_mut(), meter)?;
                 to_lua(lua, reply).inspect_err(|error| note_memory(error, meter))
             })?;
-            let check = scope.create_function(|_, why| Ok(check_caught(&why, meter)?))?;
-            let locate = scope.create_function(|lua, why: mlua::Value| {
-                let line_at = |level| lua.inspect_stack(level, |frame| frame.current_line());
-                line.set((0..MAX_LEVELS).map_while(line_at).flatten().next());
-                Ok(why)
-            })?;
-            let sha1 =
-                scope.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?;
+            let globals = self.prepare.call((execute, keys, arguments))?;
+            let script = code.load(lua, globals)?;
 
-            let prelude = PRELUDE.as_ref().map_err(mlua::Error::runtime)?;
-            let protected: Function = prelude.load(&lua)?.call((execute, check, locate, sha1))?;
-            count_instructions(&lua, Rc::clone(meter))?;
-            from_lua(&protected.call(self.load(&lua)?)?, 0, meter)
+            // Setting the hook restarts its count, so each call has the same number of instructions.
+            count_instructions(lua)?;
+            let result = self.run.call(script);
+            lua.remove_hook();
+            from_lua(&result?, 0, meter)
         })
     }
 }
 
-fn count_instructions(lua: &Lua, meter: Rc<Meter>) -> mlua::Result<()> {
+fn list(lua: &Lua, words: &[Bytes]) -> mlua::Result<Table> {
+    let list = lua.create_table()?;
+    words.iter().try_for_each(|word| list.raw_push(lua.create_string(&word[..])?))?;
+    Ok(list)
+}
+
+fn count_instructions(lua: &Lua) -> mlua::Result<()> {
     let triggers = HookTriggers::new().every_nth_instruction(INSTRUCTIONS_PER_CHECK);
-    lua.set_hook(triggers, move |_, frame| {
+    lua.set_global_hook(triggers, |lua, frame| {
         // The prelude stands in for functions in C, so it counts only enough to end a loop.
         let is_in_script = frame.current_line().is_some();
-        meter.count(if is_in_script { INSTRUCTIONS_PER_CHECK } else { 1 })?;
+        current(lua).meter.count(if is_in_script { INSTRUCTIONS_PER_CHECK } else { 1 })?;
         Ok(VmState::Continue)
     })
 }
@@ -175,9 +207,10 @@ fn note_memory(error: &mlua::Error, meter: &Meter) {
     }
 }
 
-fn first_line(error: &mlua::Error) -> String {
+fn error_reply(error: &mlua::Error) -> Value {
     let text = error.to_string();
-    text.lines().next().unwrap_or_default().trim_start_matches("runtime error: ").to_owned()
+    let why = text.lines().next().unwrap_or_default().trim_start_matches("runtime error: ");
+    Value::Error(format!("ERR {why}").into())
 }
 
 /// Executes `redis.pcall`. The error of a command is a reply, if Redis would give it too.

@@ -1,12 +1,16 @@
 //! The calls that share one read and one commit, and their run on one workspace.
+//!
+//! **A GET never fails through a conflict or a refused commit.** Those fail only the first command
+//! of a job, and a GET in that place joins a group of GETs alone, which is a plain read. Behind a
+//! script, a GET is answered from the workspace, and the commit guards its key like any other.
 
 use super::interpreter::{Execution, Interpreter};
 use super::job::Job;
 use super::meter::{MAX_MEMORY, Stopwatch, USUAL_OUTPUT};
 use super::values::size_of_value;
-use quorate_kv::Bytes;
 use quorate_kv::resp::Value;
-use quorate_kv::scripts::{ScriptCommand, Workspace};
+use quorate_kv::scripts::{ScriptCommand, Workspace, Written};
+use quorate_kv::{Bytes, Query, Reply, Stamp};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -48,12 +52,22 @@ pub(super) struct Member {
 
 pub(super) struct CallResult {
     pub(super) reply: Value,
-    pub(super) has_written: bool,
+    pub(super) written: Vec<Bytes>,
+}
+
+impl CallResult {
+    pub(super) fn has_written(&self) -> bool {
+        !self.written.is_empty()
+    }
 }
 
 impl Member {
     pub(super) fn keys(&self) -> impl Iterator<Item = &Bytes> {
         self.job.pipeline.commands.iter().take(self.calls).flat_map(ScriptCommand::keys)
+    }
+
+    pub(super) fn written_keys(&self) -> impl Iterator<Item = &Bytes> {
+        self.results.iter().flat_map(|result| &result.written)
     }
 
     /// Returns the job to its connection, with the replies.
@@ -68,6 +82,8 @@ pub(super) struct Group {
     pub(super) members: Vec<Member>,
     pub(super) keys: BTreeSet<Bytes>,
     key_bytes: usize,
+    /// Whether it has only GETs, and so needs neither a watch nor a commit.
+    pub(super) is_plain_read: bool,
     /// Whether it began with more than one call.
     pub(super) was_shared: bool,
     pub(super) begun: Instant,
@@ -79,6 +95,7 @@ impl Group {
             members: Vec::new(),
             keys: BTreeSet::new(),
             key_bytes: 0,
+            is_plain_read: false,
             was_shared: false,
             begun: now,
         }
@@ -89,12 +106,14 @@ impl Group {
         let Some(Member { job: first, .. }) = self.members.first() else { return true };
         let may_share = first.pipeline.singles == 0 && job.pipeline.singles == 0;
         may_share
+            && self.is_plain_read == job.begins_with_get()
             && first.part == job.part
             && self.members.len() < MAX_CALLS
             && self.has_room_for(job.first_keys())
     }
 
     pub(super) fn add(&mut self, job: Job) {
+        self.is_plain_read = job.begins_with_get();
         self.add_keys(job.first_keys());
         self.members.push(Member { job, calls: 1, results: Vec::new() });
     }
@@ -106,7 +125,7 @@ impl Group {
         for Member { job, calls, .. } in &mut members {
             let most = if job.pipeline.singles > 0 { 1 } else { each.min(job.most_calls) };
             for command in job.pipeline.commands.iter().take(most).skip(1) {
-                if !self.suits(command) || !self.has_room_for(command.keys()) {
+                if !self.suits(command, job) || !self.has_room_for(command.keys()) {
                     break;
                 }
                 if !job.memory.try_use(memory_to_read(command.keys())) {
@@ -126,13 +145,38 @@ impl Group {
         self.members.iter().map(|member| member.job.deadline).max().unwrap_or(self.begun)
     }
 
-    /// Returns whether a command is of the kind of this group. A group with keys may run again, so
-    /// it leaves the cache to the others.
-    fn suits(&self, command: &ScriptCommand) -> bool {
-        if self.keys.is_empty() {
-            command.keys().is_empty()
+    /// Returns the queries that read its keys.
+    pub(super) fn reads(&self) -> Vec<Query> {
+        if self.is_plain_read {
+            self.keys.iter().cloned().map(Query::Get).collect()
         } else {
-            matches!(command, ScriptCommand::Call(_))
+            Workspace::reads(&self.keys)
+        }
+    }
+
+    /// Fills a workspace with the replies to those queries, or returns the error of the store.
+    pub(super) fn workspace(&self, replies: &[Reply], bounds: Stamp) -> Result<Workspace, Value> {
+        if self.is_plain_read {
+            Workspace::for_gets(&self.keys, replies)
+        } else {
+            Workspace::new(&self.keys, replies, bounds)
+        }
+    }
+
+    /// Returns whether a later command of a job is of the kind of this group.
+    fn suits(&self, command: &ScriptCommand, job: &Job) -> bool {
+        if self.keys.is_empty() {
+            return command.keys().is_empty();
+        }
+        if self.is_plain_read {
+            return command.is_get();
+        }
+        match command {
+            ScriptCommand::Call(_) => true,
+            // After a conflict, a GET adds no guard, because its key may be the hot one.
+            ScriptCommand::Get(key) => !job.pipeline.has_met_conflict || self.keys.contains(key),
+            // A group with keys may run again, so it leaves the cache to the others.
+            ScriptCommand::Load(_) | ScriptCommand::Exists(_) | ScriptCommand::Flush => false,
         }
     }
 
@@ -205,13 +249,15 @@ impl Run<'_> {
     /// Runs the command at a position of a job. Returns `None` if it must wait for another group.
     fn call(&mut self, job: &mut Job, position: usize) -> Option<CallResult> {
         let (execution, copy) = self.execute(job, position);
-        job.pipeline.was_over_limit = matches!(execution, Execution::OverLimit(_));
+        if !job.pipeline.commands[position].is_get() {
+            job.pipeline.was_over_limit = matches!(execution, Execution::OverLimit(_));
+        }
 
         let has_succeeded = matches!(execution, Execution::Succeeded { .. });
         let (reply, written) = match execution {
             Execution::Succeeded { reply, written } => (reply, written),
             Execution::Failed(error) | Execution::OverLimit(error) => {
-                (Value::Error(error.into()), 0)
+                (Value::Error(error.into()), Written::default())
             }
             Execution::NeedsRoom => {
                 job.memory.lack(MAX_MEMORY as u64);
@@ -222,15 +268,15 @@ impl Run<'_> {
                     job.not_before = Some(self.now + CLOCK_PAUSE);
                     return None;
                 }
-                (Value::Error(CLOCKSKEW.into()), 0)
+                (Value::Error(CLOCKSKEW.into()), Written::default())
             }
         };
 
-        if self.written > 0 && self.written + written > MAX_OUTPUT {
+        if self.written > 0 && self.written + written.bytes > MAX_OUTPUT {
             return None;
         }
         let reply_size = size_of_value(&reply);
-        let memory = (reply_size + COPIES_OF_A_WRITE * written) as u64;
+        let memory = (reply_size + COPIES_OF_A_WRITE * written.bytes) as u64;
         if !job.memory.try_use(memory) {
             job.memory.lack(memory);
             return None;
@@ -239,8 +285,8 @@ impl Run<'_> {
         if has_succeeded {
             *self.workspace = copy;
         }
-        self.written += written;
-        self.output += written + reply_size;
-        Some(CallResult { reply, has_written: written > 0 })
+        self.written += written.bytes;
+        self.output += written.bytes + reply_size;
+        Some(CallResult { reply, written: written.keys })
     }
 }

@@ -1,19 +1,19 @@
-//! Executes one command for scripts: EVAL, EVALSHA or SCRIPT.
+//! Executes one command for scripts: EVAL, EVALSHA, SCRIPT, or a GET between them.
 
 use super::cache::Cache;
+use super::engine::Engine;
 use super::meter::{MAX_INSTRUCTIONS, MAX_MEMORY, MAX_TIME, Meter, Stop, Stopwatch};
 use quorate_kv::resp::Value;
-use quorate_kv::scripts::{ScriptCall, ScriptCommand, ScriptSource, Workspace};
+use quorate_kv::scripts::{ScriptCall, ScriptCommand, ScriptSource, Workspace, Written};
 
 const TURNED_OFF: &str = "ERR scripts are turned off on this server; start it with --scripts on";
 const NO_SCRIPT: &str = "NOSCRIPT No matching script. Please use EVAL.";
 
 /// The end of a command. Unless it has succeeded, its workspace must be discarded.
 pub(super) enum Execution {
-    /// It has written keys and values of this many bytes.
     Succeeded {
         reply: Value,
-        written: usize,
+        written: Written,
     },
     Failed(String),
     /// It has failed at the limit of its time or its memory.
@@ -24,17 +24,18 @@ pub(super) enum Execution {
     UncertainTime,
 }
 
-/// The compiled scripts of a server, and its settings for them.
+/// The compiled scripts of a server, its Lua, and its settings for them.
 pub(super) struct Interpreter {
     is_enabled: bool,
     /// Whether CPU time counts. In a simulation, it would make runs differ.
     counts_time: bool,
     cache: Cache,
+    engine: Engine,
 }
 
 impl Interpreter {
     pub(super) fn new(is_enabled: bool, counts_time: bool) -> Interpreter {
-        Interpreter { is_enabled, counts_time, cache: Cache::default() }
+        Interpreter { is_enabled, counts_time, cache: Cache::default(), engine: Engine::default() }
     }
 
     pub(super) fn stopwatch(&self) -> Stopwatch {
@@ -58,6 +59,7 @@ impl Interpreter {
         room: usize,
     ) -> Result<Execution, String> {
         let reply = match command {
+            ScriptCommand::Get(key) => workspace.get(key),
             _ if !self.is_enabled => return Err(TURNED_OFF.into()),
             ScriptCommand::Call(call) => return self.call(call, workspace, room),
             ScriptCommand::Load(text) => Value::bulk(self.cache.load(text)?),
@@ -70,7 +72,7 @@ impl Interpreter {
                 Value::OK
             }
         };
-        Ok(Execution::Succeeded { reply, written: 0 })
+        Ok(Execution::Succeeded { reply, written: Written::default() })
     }
 
     fn call(
@@ -85,7 +87,7 @@ impl Interpreter {
         };
         let meter = Meter::new(self.stopwatch(), room);
         let code = self.cache.get(sha1).ok_or(NO_SCRIPT)?;
-        let (result, line) = code.run(call, workspace, meter);
+        let (result, line) = self.engine.run(code, call, workspace, meter);
 
         // Redis names the place of an error in the same way.
         let place = line.map(|line| format!(" script: {sha1}, on @user_script:{line}."));

@@ -1,4 +1,5 @@
-//! The consecutive scripts of one connection, on their way through the queue.
+//! The consecutive scripts of one connection and the GETs behind them, on their way through the
+//! queue.
 //!
 //! A job returns to its connection as soon as its first commands have replies. The connection writes
 //! those, and submits the rest again. So connections take turns, and a slow reader holds up nobody.
@@ -20,12 +21,14 @@ pub(crate) struct Pipeline {
     pub(super) singles: usize,
     /// Whether the last script has reached a limit. The connection is then served last.
     pub(super) was_over_limit: bool,
+    /// Whether any of these commands has been in a part. It ends with the last of them.
+    pub(super) has_met_conflict: bool,
 }
 
 /// What a connection gets back.
 pub(crate) struct Returned {
     pub(crate) replies: Vec<Value>,
-    /// Whether the last of those commands was not executed, or may not have been.
+    /// Whether a script among those commands was not executed, or may not have been.
     pub(crate) has_failed: bool,
     pub(crate) rest: Pipeline,
     /// The memory of the connection, which includes the replies.
@@ -44,6 +47,8 @@ pub(crate) struct Job {
     pub(super) awaits_clocks_since: Option<Instant>,
     /// After a conflict, it shares a group only with jobs of the same part.
     pub(super) part: Option<u64>,
+    /// The keys that it has written in the group that had the conflict.
+    pub(super) written: Vec<Bytes>,
     /// The most calls with which it joins a group. Each conflict halves that, so that a hot key
     /// does not starve the calls before it in the pipeline.
     pub(super) most_calls: usize,
@@ -98,6 +103,7 @@ impl Job {
             not_before: None,
             awaits_clocks_since: None,
             part: None,
+            written: Vec::new(),
             most_calls: usize::MAX,
             owner: Owner { slot: Arc::clone(&slot), returned: None, wake: Some(Box::new(wake)) },
         };
@@ -109,6 +115,15 @@ impl Job {
         self.pipeline.commands.front().map_or(&[], ScriptCommand::keys)
     }
 
+    pub(super) fn begins_with_get(&self) -> bool {
+        self.pipeline.commands.front().is_some_and(ScriptCommand::is_get)
+    }
+
+    pub(super) fn join_part(&mut self, part: u64) {
+        self.part = Some(part);
+        self.pipeline.has_met_conflict = true;
+    }
+
     /// Returns the job with the replies to its first commands.
     pub(super) fn finish(self, replies: Vec<Value>) {
         self.give_back(replies, false);
@@ -117,7 +132,15 @@ impl Job {
     /// Returns the job with the errors of commands that were not executed, or may not have been.
     pub(super) fn fail(self, errors: impl IntoIterator<Item = impl Into<String>>) {
         let errors = errors.into_iter().map(|text| Value::Error(text.into().into()));
-        self.give_back(errors.collect(), true);
+        // A failed read does not hold back the commands behind it.
+        let has_failed = !self.begins_with_get();
+        self.give_back(errors.collect(), has_failed);
+    }
+
+    /// Fails its first script, or else all its leading GETs, so that they share one timeout.
+    pub(super) fn fail_first(self, error: &str) {
+        let gets = self.pipeline.commands.iter().take_while(|command| command.is_get()).count();
+        self.fail(vec![error; gets.max(1)]);
     }
 
     /// Reserves the memory to begin the first command. If the job must wait, `wake` ends that.
@@ -137,7 +160,7 @@ impl Job {
         if charge.try_set(total) {
             return Admission::Admitted(self);
         }
-        self.fail([NO_MEMORY]);
+        self.fail_first(NO_MEMORY);
         Admission::Refused
     }
 
@@ -145,6 +168,9 @@ impl Job {
         let Job { pipeline: mut rest, memory, mut owner, .. } = self;
         rest.commands.drain(..replies.len());
         rest.singles = rest.singles.saturating_sub(replies.len());
+        if rest.commands.is_empty() {
+            rest.has_met_conflict = false;
+        }
         owner.returned = Some(Returned { replies, has_failed, rest, charge: memory.charge });
         drop(owner);
     }

@@ -7,19 +7,21 @@
 //! # Reading order
 //! 1. `job`: the consecutive scripts of one connection. `queue`: which of them form the next group.
 //! 2. `group`: runs its calls. `scheduler`: the life of a group, without I/O.
-//! 3. `pauses`: how the servers take turns on a hot key.
+//! 3. `parts`: how a group splits after a conflict. `pauses`: how a server yields a hot key.
 //! 4. `runner`: the mailbox and the thread around the scheduler.
-//! 5. `interpreter`: executes one command, with its `cache`. `engine` and `prelude.lua`: one run of
-//!    Lua. `values`: what enters and leaves it. `meter`: its limits.
+//! 5. `interpreter`: executes one command, with its `cache` of `bytecode`. `engine` and
+//!    `prelude.lua`: one run of Lua. `values`: what enters and leaves it. `meter`: its limits.
 
 #![expect(clippy::disallowed_types, reason = "the callbacks of Lua share cells")]
 
+mod bytecode;
 mod cache;
 mod engine;
 mod group;
 mod interpreter;
 mod job;
 mod meter;
+mod parts;
 mod pauses;
 mod queue;
 mod runner;

@@ -1,9 +1,10 @@
-//! Lets the servers take turns on a hot key.
+//! Gives other servers a chance on a hot key.
 //!
 //! The groups of different servers can abort each other. The winner learns of its success first, and
 //! the leader needs no network, so the same server would win again and again. But each server sees
 //! the aborted transactions in the log. So after a commit, it pauses the keys for which others
-//! compete. The pause doubles with each win in a row, until even a distant server gets through.
+//! compete. The pause doubles with each win in a row, up to a limit. A distant server can need
+//! longer than that for a group, and then still starves.
 
 use crate::conflicts::{BUCKETS, Conflicts, bucket_of};
 use quorate_kv::Bytes;

@@ -1,10 +1,14 @@
--- Runs first in each new state, and returns the function that calls a script.
+-- Runs once in each state, and returns the two functions that prepare and run a call.
 --
 -- The promise: each function gives the result that it has in the Lua 5.1 of Redis, or an error.
 --
--- `execute` runs a command. `check` gets each caught error, and fails if the script must stop.
--- `locate` notes the line of an uncaught error.
-local execute, check, locate, sha1 = ...
+-- All calls share these functions. So none may keep anything of a call, or hand out a table that outlives it.
+--
+-- `check` gets each caught error, and fails if the script must stop. `locate` notes the line of an uncaught error.
+local check, locate, sha1 = ...
+
+-- Runs a command of the current call.
+local execute
 
 -- The originals, which the script can neither reach nor replace.
 local globals, type, error, select, pairs, setmetatable = _G, type, error, select, pairs, setmetatable
@@ -13,6 +17,7 @@ local char, find, format, gmatch = string.char, string.find, string.format, stri
 local lower, rep, sub = string.lower, string.rep, string.sub
 local concat, insert, pack, remove, spread = table.concat, table.insert, table.pack, table.remove, table.unpack
 local fmod, tointeger = math.fmod, math.tointeger
+local compile, string_metatable = load, getmetatable("")
 
 -- The hook that counts instructions cannot interrupt a function in C. So only those stay that cannot run for long.
 -- That rules out patterns, `find`, `sort` and `move`. Without metatables, a script has no finalizers either.
@@ -26,7 +31,7 @@ end
 keep_only(string, { "byte", "len", "lower", "sub", "upper" })
 keep_only(table, { "unpack" })
 keep_only(math, { "abs", "ceil", "floor", "huge", "max", "min", "pi", "sqrt" })
-keep_only(globals, { "ARGV", "KEYS", "math", "string", "table", "assert", "error", "ipairs", "pairs", "select", "type" })
+keep_only(globals, { "math", "string", "table", "assert", "error", "ipairs", "pairs", "select", "type" })
 
 -- Arguments. Lua 5.1 converts between strings and numbers, and has only doubles.
 
@@ -230,7 +235,6 @@ local function of_one_string(compute)
 end
 
 redis = {
-  pcall = execute,
   call = function(...)
     local reply = execute(...)
     if type(reply) == "table" and reply.err then error(reply) end
@@ -252,13 +256,43 @@ redis = {
   replicate_commands = function() return true end,
 }
 
-local function refuse(_, name) error("the global variable '" .. as_text(name) .. "' does not exist", 2) end
-setmetatable(globals, { __index = refuse, __newindex = refuse })
+-- Calls
 
-return function(script)
+local function refuse(_, name) error("the global variable '" .. as_text(name) .. "' does not exist", 2) end
+local no_other_globals = { __index = refuse, __newindex = refuse }
+
+-- Returns the text of a constructor that copies the table at `path`, and the tables in it. A constructor allocates
+-- once, while a loop would grow the copy several times.
+local function constructor(original, path)
+  local fields = {}
+  for name, value in pairs(original) do
+    local place = path .. "." .. name
+    insert(fields, name .. " = " .. (type(value) == "table" and constructor(value, place) or place))
+  end
+  return "{ " .. concat(fields, ", ") .. " }"
+end
+
+-- Reserves the places of what differs between calls.
+KEYS, ARGV, redis.pcall = false, false, false
+local copy_globals = compile("return " .. constructor(globals, "_ENV"), "=copy_globals", "t")
+
+-- Returns the globals of a new call. Each table that it can reach is its own, even that of the methods of strings.
+local function prepare(execute_command, keys, arguments)
+  local own = copy_globals()
+  own.KEYS = keys
+  own.ARGV = arguments
+  own.redis.pcall = execute_command
+  execute = execute_command
+  string_metatable.__index = own.string
+  return setmetatable(own, no_other_globals)
+end
+
+local function run(script)
   local has_succeeded, result = try_with(script, locate)
   if has_succeeded then return result end
   check(result)
   if type(result) == "table" and type(result.err) == "string" then return result end
   return { err = "ERR " .. as_text(result) }
 end
+
+return prepare, run

@@ -3,12 +3,13 @@
 //! Jobs are served in order of arrival, with three exceptions:
 //!
 //! - A connection whose last script has reached a limit comes last.
-//! - After a conflict, a group splits into *parts* that share no key, so that a hot key does not
-//!   starve an unrelated lock. New calls on the keys of a part join it.
+//! - After a conflict, a group splits into *parts*, so that a hot key does not starve an unrelated
+//!   lock. New calls on the keys that a part writes join it.
 //! - After an error that one call may have caused, each call runs alone.
 
 use super::group::{Group, Member, memory_to_read};
 use super::job::{Admission, Job, Wake};
+use super::parts::suspects;
 use super::pauses::KeyPauses;
 use quorate_kv::Bytes;
 use std::collections::BTreeMap;
@@ -57,22 +58,16 @@ impl Queue {
     }
 
     /// Lets the members of an aborted group run again, in two parts if they can be separated.
-    ///
-    /// Nobody knows which key has changed. One that several members use is the likeliest, and
-    /// otherwise halving finds it.
     pub(super) fn repeat_apart(&mut self, members: Vec<Member>) {
-        let components = components(&members);
-        let size =
-            |component: &usize| components.iter().filter(|other| *other == component).count();
-        let shared =
-            components.iter().copied().max_by_key(size).filter(|largest| size(largest) > 1);
-
+        let suspects = suspects(&members);
         let suspect_part = self.last_part + 1;
         let other_part = self.last_part + 2;
         self.last_part = other_part;
-        for (Member { mut job, calls, .. }, &component) in members.into_iter().zip(&components) {
-            let is_suspect = shared.map_or(component % 2 == 0, |shared| shared == component);
-            job.part = Some(if is_suspect { suspect_part } else { other_part });
+        for (member, is_suspect) in members.into_iter().zip(suspects) {
+            let written = member.written_keys().cloned().collect();
+            let Member { mut job, calls, .. } = member;
+            job.written = written;
+            job.join_part(if is_suspect { suspect_part } else { other_part });
             job.most_calls = calls.div_ceil(2);
             job.memory.release();
             self.push(job);
@@ -106,7 +101,7 @@ impl Queue {
 
         let mut group = Group::new(now);
         for mut job in mem::take(&mut self.jobs) {
-            if job.part.is_none() {
+            if job.part.is_none() && !job.begins_with_get() {
                 job.not_before = job.not_before.max(pauses.pause_of(job.first_keys()));
             }
             let is_due = job.not_before.is_none_or(|time| time <= now);
@@ -127,31 +122,17 @@ impl Queue {
         (!group.members.is_empty()).then_some(group)
     }
 
-    /// Assigns new jobs to the parts that use their keys.
+    /// Assigns new jobs to the parts that write their keys.
     fn join_parts(&mut self) {
         let mut parts = BTreeMap::<Bytes, u64>::new();
         for job in &self.jobs {
             let Some(part) = job.part else { continue };
-            parts.extend(job.first_keys().iter().map(|key| (key.clone(), part)));
+            parts.extend(job.written.iter().map(|key| (key.clone(), part)));
         }
-        for job in self.jobs.iter_mut().filter(|job| job.part.is_none()) {
-            job.part = job.first_keys().iter().find_map(|key| parts.get(key)).copied();
-        }
-    }
-}
-
-/// Returns a number for each member, which is equal for those that common keys connect.
-fn components(members: &[Member]) -> Vec<usize> {
-    let mut components = Vec::from_iter(0..members.len());
-    let mut first_users = BTreeMap::new();
-    for (place, member) in members.iter().enumerate() {
-        for key in member.keys() {
-            let theirs = components[*first_users.entry(key).or_insert(place)];
-            let ours = components[place];
-            for component in components.iter_mut().filter(|component| **component == ours) {
-                *component = theirs;
+        for job in self.jobs.iter_mut().filter(|job| job.part.is_none() && !job.begins_with_get()) {
+            if let Some(&part) = job.first_keys().iter().find_map(|key| parts.get(key)) {
+                job.join_part(part);
             }
         }
     }
-    components
 }

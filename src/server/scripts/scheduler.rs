@@ -18,7 +18,6 @@ use super::queue::{Kind, Queue};
 use crate::conflicts::Conflicts;
 use crate::error_texts::text_of;
 use quorate_kv::resp::Value;
-use quorate_kv::scripts::Workspace;
 use quorate_kv::{Command, Query, Reply, Stamp};
 use quorate_peers::forwarding::{RouteError, RouteResult, USUAL_ALLOWANCE};
 use std::sync::Arc;
@@ -124,7 +123,7 @@ impl Scheduler {
         let margin = MARGINS.into_iter().find(|margin| memory.try_spare(COPIES_OF_A_READ * margin));
         let allowance = KEY_ALLOWANCE * group.keys.len() as u64 + margin.unwrap_or(0);
 
-        let kind = OrderKind::Read(Workspace::reads(&group.keys));
+        let kind = OrderKind::Read(group.reads());
         let order = Order { kind, allowance, deadline: group.deadline() };
         self.flight = Some((group, Stage::Reading));
         Some(order)
@@ -137,7 +136,10 @@ impl Scheduler {
         let Some((mut group, stage)) = reading else { return };
 
         let bytes = COPIES_OF_A_READ * allowance;
-        if group.members[0].job.memory.try_reserve(bytes) {
+        if group.is_plain_read && group.was_shared {
+            // Unlike the one query of scripts, many GETs have no limit on the sum of their values.
+            self.queue.repeat_singly(group.members);
+        } else if group.members[0].job.memory.try_reserve(bytes) {
             self.flight = Some((group, stage));
         } else {
             self.wait_for_memory(group, bytes);
@@ -154,7 +156,7 @@ impl Scheduler {
         match (stage, results) {
             (Stage::Reading, Ok(replies)) => return self.run(group, &replies, moment),
             (Stage::Reading, Err(error)) => {
-                group.members.into_iter().for_each(|member| member.job.fail([text_of(&error)]));
+                group.members.into_iter().for_each(|member| fail_read(member.job, &error));
             }
             (Stage::Committing, Ok(replies)) => self.on_commit(group, &replies[0], moment.now),
             (Stage::Committing, Err(error)) => {
@@ -167,7 +169,7 @@ impl Scheduler {
     /// Fails the jobs whose deadline has passed. Their group continues for the others.
     pub(super) fn expire(&mut self, now: Instant) {
         for job in self.queue.take_expired(now) {
-            job.fail([NO_TURN]);
+            job.fail_first(NO_TURN);
         }
 
         let Some((group, stage)) = &mut self.flight else { return };
@@ -178,7 +180,7 @@ impl Scheduler {
                 heir.job.memory.inherit(&mut member.job.memory);
             }
             match stage {
-                Stage::Reading => member.job.fail([NO_KEYS]),
+                Stage::Reading => member.job.fail_first(NO_KEYS),
                 Stage::Committing => fail_commit(member, &RouteError::InDoubt),
             }
         }
@@ -194,7 +196,7 @@ impl Scheduler {
             self.wait_for_memory(group, bytes);
             return None;
         }
-        let mut workspace = match Workspace::new(&group.keys, replies, moment.bounds) {
+        let mut workspace = match group.workspace(replies, moment.bounds) {
             Ok(workspace) => workspace,
             Err(error) => {
                 self.on_refusal(group, error);
@@ -211,7 +213,7 @@ impl Scheduler {
         };
         if group.deadline() <= moment.now {
             // A commit would leave the calls in doubt, and might take a lock that nobody owns.
-            group.members.into_iter().for_each(|member| member.job.fail([NO_KEYS]));
+            group.members.into_iter().for_each(|member| member.job.fail_first(NO_KEYS));
             return None;
         }
 
@@ -235,7 +237,7 @@ impl Scheduler {
                     member.job.gives_up_at <= now && member.job.part.is_some()
                 };
                 for late in group.members.extract_if(.., gives_up) {
-                    late.job.fail([CONFLICTS]);
+                    late.job.fail_first(CONFLICTS);
                 }
                 self.queue.repeat_apart(group.members);
             }
@@ -261,9 +263,19 @@ impl Scheduler {
     }
 }
 
+/// Ends a job whose keys could not be read. A GET never gets the error of a write.
+fn fail_read(job: Job, error: &RouteError) {
+    match error {
+        RouteError::InDoubt | RouteError::OutOfSpace(_) if job.begins_with_get() => {
+            job.fail_first(NO_KEYS)
+        }
+        _ => job.fail_first(&text_of(error)),
+    }
+}
+
 /// Ends a member whose group has no known commit. It never runs again, because that may still come.
 fn fail_commit(member: Member, error: &RouteError) {
     let text =
-        |result: &CallResult| if result.has_written { text_of(error) } else { NO_COMMIT.into() };
+        |result: &CallResult| if result.has_written() { text_of(error) } else { NO_COMMIT.into() };
     member.job.fail(member.results.iter().map(text));
 }

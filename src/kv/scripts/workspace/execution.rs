@@ -31,6 +31,15 @@ impl From<Problem> for Halt {
     }
 }
 
+/// What a call has written.
+#[derive(Default, Debug)]
+pub struct Written {
+    /// The keys, each once.
+    pub keys: Vec<Bytes>,
+    /// The most bytes that they add to the transaction.
+    pub bytes: usize,
+}
+
 /// Returns a key, if the call has named it. Other calls of its group may have named more.
 fn own_key<'a>(call: &'a ScriptCall, key: &[u8]) -> Result<&'a Bytes, Halt> {
     call.keys.iter().find(|named| named[..] == *key).ok_or_else(|| {
@@ -77,19 +86,19 @@ impl Workspace {
         }
     }
 
-    /// Ends a call that has succeeded. Returns the bytes that it adds to the transaction at most.
+    /// Ends a call that has succeeded. The next one inherits only the keys.
     ///
     /// # Errors
-    /// The reply for the client, if they exceed the limit of a command.
-    pub fn end_call(&mut self, call: &ScriptCall) -> Result<usize, String> {
-        let written = mem::take(&mut self.written);
+    /// The reply for the client, if its writes exceed the limit of a command.
+    pub fn end_call(&mut self, call: &ScriptCall) -> Result<Written, String> {
+        let keys = mem::take(&mut self.current).written;
         // Even an empty key with an empty value is a write.
         let size =
             |key: &Bytes| key.len().max(1) + self.value_of(key).map_or(0, |value| value.len());
-        let size = written.iter().map(size).sum();
-        check_length("script's effect", size, call.limits.command)
+        let bytes = keys.iter().map(size).sum();
+        check_length("script's effect", bytes, call.limits.command)
             .map_err(|problem| problem.text)?;
-        Ok(size)
+        Ok(Written { keys: keys.into_iter().collect(), bytes })
     }
 
     fn apply(
@@ -105,6 +114,7 @@ impl Workspace {
             if self.uncertainty > tolerance {
                 return Err(Halt::UncertainTime);
             }
+            self.current.has_seen_time = true;
             self.pinned.extend(call.keys.iter().cloned());
         }
 
@@ -151,11 +161,11 @@ impl Workspace {
     fn write(&mut self, mut command: Command) -> Reply {
         // A lifetime counts from `now`, but must not move the time of the store there.
         let mut is_lifetime = None;
-        if let Command::SetExpiring { key, deadline: Some(deadline), .. }
-        | Command::SetDeadline { key, deadline: Some(deadline), .. } = &mut command
+        if let Command::SetExpiring { deadline: Some(deadline), .. }
+        | Command::SetDeadline { deadline: Some(deadline), .. } = &mut command
         {
             // A lifetime of 0 or less may be computed from a time that has not come yet.
-            if deadline.expiry == Expiry::After(0) && self.pinned.contains(key) {
+            if deadline.expiry == Expiry::After(0) && self.current.has_seen_time {
                 deadline.expiry = Expiry::At(self.now);
             }
             deadline.now = 0;
@@ -173,16 +183,20 @@ impl Workspace {
         // The store numbers new values and deadlines, but no removals.
         for key in existing {
             if self.value_of(key).is_none() {
-                self.written.insert(key.clone());
+                self.current.written.insert(key.clone());
             }
         }
         if self.store.last_change() > before {
             for key in written_keys(&command) {
-                self.written.insert(key.clone());
+                self.current.written.insert(key.clone());
                 match is_lifetime {
                     Some(true) => drop(self.lifetimes.insert(key.clone())),
                     Some(false) => drop(self.lifetimes.remove(key)),
-                    None => {}
+                    None => continue,
+                }
+                // The pin of an earlier call ends with the deadline that it has protected.
+                if !self.current.has_seen_time {
+                    self.pinned.remove(key);
                 }
             }
         }

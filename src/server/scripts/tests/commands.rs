@@ -5,7 +5,7 @@ use quorate_kv::resp::Value;
 use std::fmt::Write;
 
 /// Draws a command on the keys `a`, `b` and `c`.
-fn draw(random: &mut fastrand::Rng) -> String {
+pub(super) fn draw(random: &mut fastrand::Rng) -> String {
     const COMMANDS: &str = "GET $,GET $,SET $ #,SET $ x,SET $ # NX,SET $ # XX GET,SET $ # PX 5#,SET $ # PXAT 100000#,\
         SET $ # KEEPTTL,SET $ # IFEQ #,SETNX $ #,INCR $,INCRBY $ #,APPEND $ #,DEL $,DEL $ $,MSET $ # $ #,MGET $ $,\
         EXISTS $ $,STRLEN $,PEXPIRE $ #,PEXPIRE $ 5# GT,PEXPIRE $ 5# NX,PEXPIREAT $ 100000#,PERSIST $,PTTL $,\

@@ -1,13 +1,14 @@
 //! Tests the calls that share a commit.
 
-use super::{Mishap, Moment, NOW, OrderKind, Server, TIMEOUT, eval, has_prefix};
+use super::{Mishap, Moment, NOW, OrderKind, Server, TIMEOUT, eval, eval_on, has_prefix};
 use quorate_kv::resp::Value;
+use quorate_kv::scripts::ScriptCommand;
 
-const INCREMENT: &str = "return redis.call('INCR', KEYS[1])";
+pub(super) const INCREMENT: &str = "return redis.call('INCR', KEYS[1])";
 const READ: &str = "return redis.call('GET', KEYS[1])";
 
 /// Lets a plain writer change the key `hot` before each transaction.
-fn heat(server: &mut Server) {
+pub(super) fn heat(server: &mut Server) {
     server.mishaps = vec![Mishap::Intruder(&["INCR", "hot"]); 1000].into();
 }
 
@@ -113,6 +114,35 @@ fn a_hot_key_starves_only_its_own_calls() {
     let [first, hot, last] = server.run(["a", "hot", "b"].map(|key| vec![eval(INCREMENT, key)]));
     assert!(has_prefix(&hot[0], "TRYAGAIN other clients keep changing"), "{hot:?}");
     assert_eq!([first, last], [[Value::Integer(1)], [Value::Integer(1)]]);
+}
+
+/// Returns the call of a tenant, which reads a common setting.
+fn count(key: &str) -> Vec<ScriptCommand> {
+    let script = "return redis.call('INCRBY', KEYS[2], redis.call('GET', KEYS[1]) or 1)";
+    vec![eval_on(script, &["setting", key])]
+}
+
+#[test]
+fn a_key_that_is_only_read_ties_no_call_to_a_hot_key() {
+    let mut server = Server::new();
+    heat(&mut server);
+    let change = vec![eval(INCREMENT, "setting")];
+    let [hot, quiet @ ..] = server.run([count("hot"), count("a"), change, count("b")]);
+    assert!(has_prefix(&hot[0], "TRYAGAIN other clients keep changing"), "{hot:?}");
+    assert_eq!(quiet.concat(), [1, 1, 1].map(Value::Integer));
+}
+
+#[test]
+fn a_new_call_joins_no_part_through_a_key_that_is_only_read() {
+    let mut server = Server::new();
+    heat(&mut server);
+    let _hot = server.connect(count("hot"));
+    server.turn();
+    let mut quiet = server.connect(count("a"));
+    server.turn();
+    server.turn();
+    server.collect(&mut quiet);
+    assert_eq!(quiet.replies, [Value::Integer(1)]);
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Runs the scheduler against one store, which stands in for the leader.
 
 mod commands;
+mod gets;
 mod groups;
+mod isolation;
 mod limits;
 mod times;
 
@@ -91,7 +93,15 @@ fn parse(words: &[&str]) -> ClientRequest {
 
 /// Returns the call of a script with one key.
 fn eval(script: &str, key: &str) -> ScriptCommand {
-    match parse(&["EVAL", script, "1", key]) {
+    eval_on(script, &[key])
+}
+
+fn get(key: &str) -> ScriptCommand {
+    ScriptCommand::Get(key.into())
+}
+
+fn eval_on(script: &str, keys: &[&str]) -> ScriptCommand {
+    match parse(&[&["EVAL", script, &keys.len().to_string()], keys].concat()) {
         ClientRequest::Task(Task::Script(command)) => command,
         other => panic!("{other:?}"),
     }
