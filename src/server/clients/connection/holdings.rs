@@ -1,10 +1,11 @@
 //! Keeps account of the memory of one connection: its batch, the allowance for the replies, and the
 //! replies until they are encoded.
 
+use crate::clients::budget::{Buffers, ClientBudget};
 use quorate_kv::{ClientRequest, Parsed, Reply};
 use quorate_peers::forwarding::{RouteResult, SessionReply, USUAL_ALLOWANCE};
 use quorate_peers::weigh;
-use quorate_runtime::{Charge, Share};
+use quorate_runtime::Charge;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,14 @@ pub(super) struct Cost {
 /// What a connection holds.
 pub(super) struct Holdings {
     pub(super) charge: Charge,
+    /// Its transaction and its unread replies, which have a budget of their own.
+    pub(super) buffers: Buffers,
+    /// Whether that budget had room when this turn of the event loop began.
+    pub(super) has_room: bool,
+    /// The memory of the scripts without a reply.
+    pub(super) scripts: u64,
+    /// The memory that the queue of scripts accounts for, while it has them.
+    pub(super) lent: u64,
     /// The command that was parsed last, until it is answered or joins the batch.
     pub(super) command: Cost,
     pub(super) batch: Cost,
@@ -46,9 +55,13 @@ pub(super) struct Holdings {
 }
 
 impl Holdings {
-    pub(super) fn new(share: &Arc<Share>) -> Holdings {
+    pub(super) fn new(budget: &Arc<ClientBudget>) -> Holdings {
         Holdings {
-            charge: Charge::new(share),
+            charge: Charge::new(&budget.requests),
+            buffers: Buffers::new(Arc::clone(budget)),
+            has_room: true,
+            scripts: 0,
+            lent: 0,
             command: Cost::default(),
             batch: Cost::default(),
             results: 0,
@@ -79,16 +92,24 @@ impl Holdings {
         };
     }
 
-    /// Notes that this command has joined the batch, or has been answered.
-    pub(super) fn on_handled(&mut self, has_joined: bool) {
+    /// Notes that this command has joined the batch.
+    pub(super) fn on_joined(&mut self) {
         let Cost { requests, allowance } = std::mem::take(&mut self.command);
-        if has_joined {
-            self.batch.requests += requests;
-            self.batch.allowance += allowance;
-        } else if requests > 0 {
+        self.batch.requests += requests;
+        self.batch.allowance += allowance;
+    }
+
+    /// Notes that it has been answered, or runs alone.
+    pub(super) fn on_handled(&mut self) {
+        if std::mem::take(&mut self.command).requests > 0 {
             self.waited = Duration::ZERO;
             self.charge.end_request();
         }
+    }
+
+    /// Notes that it was refused behind a failure. The next one does not wait as long again.
+    pub(super) fn on_refused(&mut self) {
+        self.command = Cost::default();
     }
 
     /// Notes that a task holds the results now.

@@ -9,7 +9,7 @@
 //! that has given up could see it take effect much later.
 
 use super::holdings::{Holdings, LEAST_REPLY, REQUEST};
-use super::read_ahead::Overflow;
+use super::transport::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
 use crate::error_texts::NO_MEMORY;
@@ -54,10 +54,10 @@ fn is_exec(request: &Request<'_>) -> bool {
 impl<S: Stream> Connection<S> {
     /// Returns all memory of this connection besides its backlog and its transaction.
     pub(super) fn holding(&self) -> u64 {
-        let Holdings { command, batch, results, .. } = &self.memory;
+        let Holdings { command, batch, results, scripts, lent, .. } = &self.memory;
         let requests = command.requests + command.allowance + batch.requests + batch.allowance;
-        let buffers = (self.requests.held() + self.socket.unwritten()) as u64;
-        (buffers + requests + results + self.scripts.size).saturating_sub(self.scripts.lent)
+        let buffers = (self.transport.requests.held() + self.transport.socket.unwritten()) as u64;
+        (buffers + requests + results + scripts).saturating_sub(*lent)
     }
 
     /// Returns whether a task may take a step that needs this much memory, and then send a batch.
@@ -128,8 +128,8 @@ impl<S: Stream> Connection<S> {
         self.memory.waited_until = None;
 
         let holding = self.holding();
-        let will_be_large = holding + 2 * self.requests.wanted() as u64 > SMALL_REQUEST;
-        if will_be_large || self.stalled_since.is_some() {
+        let will_be_large = holding + 2 * self.transport.requests.wanted() as u64 > SMALL_REQUEST;
+        if will_be_large || self.transport.stalled_since.is_some() {
             self.memory.charge.set_large(holding);
         } else {
             self.memory.charge.set(holding);
@@ -140,15 +140,15 @@ impl<S: Stream> Connection<S> {
     /// were pipelined behind it fail too.
     pub(super) fn take_refusal(&mut self, state: &mut ConnectionState) -> Option<Parsed> {
         std::mem::take(&mut self.memory.is_refused).then_some(())?;
-        if self.requests.unwanted().is_some() {
-            state.on_refused_command(self.requests.skipped_name());
-        } else if let Ok(Some(request)) = self.requests.next_request() {
+        if self.transport.requests.unwanted().is_some() {
+            state.on_refused_command(self.transport.requests.skipped_name());
+        } else if let Ok(Some(request)) = self.transport.requests.next_request() {
             match is_exec(&request) {
                 true => state.discard_transaction(),
                 false => state.on_refused_command(request.get(0)),
             }
         }
-        (self.has_failed, self.socket.can_read) = (true, true);
+        self.fail();
         Some(Parsed::Reply(Value::Error(NO_MEMORY.into())))
     }
 
@@ -159,12 +159,12 @@ impl<S: Stream> Connection<S> {
         }
         // A long argument begins only if all of it fits. What a read takes beyond it stays small,
         // because the connection keeps that when it loses the turn.
-        let wanted = self.requests.wanted();
+        let wanted = self.transport.requests.wanted();
         if self.reserve_spare(2 * wanted.max(most) as u64) {
             return Some(most);
         }
         // The rest of a skipped command needs no memory.
-        let unwanted = self.requests.unwanted();
+        let unwanted = self.transport.requests.unwanted();
         let size = unwanted.unwrap_or(wanted).max(SMALL_READ);
         if unwanted.is_some() || self.admit(2 * size as u64, context) {
             return Some(size.min(most));
@@ -172,12 +172,12 @@ impl<S: Stream> Connection<S> {
         if !self.gives_up(context) {
             return None;
         }
-        if self.requests.skip_unfinished() {
-            match &mut self.overflow {
+        if self.transport.requests.skip_unfinished() {
+            match &mut self.transport.overflow {
                 Some(overflow) => overflow.unanswered += 1,
                 None => self.memory.is_refused = true,
             }
-        } else if self.requests.held() > SMALL_READ {
+        } else if self.transport.requests.held() > SMALL_READ {
             // A long line cannot be skipped, so it keeps waiting.
             return self.admit(2 * size as u64, context).then_some(size.min(most));
         }
@@ -194,7 +194,7 @@ impl<S: Stream> Connection<S> {
             self.memory.granted = self.memory.expected;
             return true;
         }
-        let Some(request) = self.requests.peek() else { return true };
+        let Some(request) = self.transport.requests.peek() else { return true };
         let arguments =
             request.iter().map(|argument| ARGUMENT + argument.len() as u64).sum::<u64>();
         let transaction = if is_exec(&request) { 2 * state.transaction_bytes() as u64 } else { 0 };
@@ -204,11 +204,12 @@ impl<S: Stream> Connection<S> {
             self.memory.command.requests = requests;
             return true;
         }
-        if self.batch.len() > 0 {
+        if self.pipeline.collected() > 0 {
             return false;
         }
         let gives_up = self.gives_up(context);
-        self.memory.is_refused = gives_up && !self.requests.peek().as_ref().is_some_and(is_needed);
+        self.memory.is_refused =
+            gives_up && !self.transport.requests.peek().as_ref().is_some_and(is_needed);
         gives_up
     }
 
@@ -218,7 +219,7 @@ impl<S: Stream> Connection<S> {
             return true;
         }
         let least = requests + LEAST_REPLY;
-        if self.batch.len() == 0 {
+        if self.pipeline.collected() == 0 {
             return self.admit(least, context);
         }
         if self.memory.batch.requests + self.memory.batch.allowance + least > SHORT_BATCH {
@@ -268,7 +269,7 @@ impl<S: Stream> Connection<S> {
     /// Returns whether the replies to the batch may take all that one batch should.
     pub(super) fn is_batch_full(&self, context: &LoopContext) -> bool {
         self.memory.batch.allowance >= USUAL_ALLOWANCE
-            || self.batch.reads() >= READS_WITHOUT_ALLOWANCE
+            || self.pipeline.collected_reads() >= READS_WITHOUT_ALLOWANCE
                 && context.registry.server.links.cluster_version() < versions::ALLOWANCES
     }
 
@@ -279,10 +280,10 @@ impl<S: Stream> Connection<S> {
             return Ok(true);
         }
         let is_over = self.memory.has_used_turn || self.holding() <= SMALL_REQUEST / 2;
-        let is_between_batches = self.held.is_none() && self.memory.batch.requests == 0;
+        let is_between_batches = !self.pipeline.holds_command() && self.memory.batch.requests == 0;
         if is_over && is_between_batches {
-            self.socket.write()?;
-            if self.socket.unwritten() > 0 {
+            self.transport.socket.write()?;
+            if self.transport.socket.unwritten() > 0 {
                 return Ok(false);
             }
             let holding = self.holding();
@@ -299,15 +300,15 @@ impl<S: Stream> Connection<S> {
         if !self.has_borrowed() || !context.registry.budget.is_overdrawn() {
             return;
         }
-        if self.buffers.transaction() > SMALL_TRANSACTION {
+        if self.memory.buffers.transaction() > SMALL_TRANSACTION {
             context.registry.on_overflow(self.id, "transactions", context.now);
             let mut state = self.state.lock();
             state.drop_transaction();
-            self.buffers.set_transaction(state.transaction_bytes());
+            self.memory.buffers.set_transaction(state.transaction_bytes());
         }
-        if !self.backlog.is_empty() && self.overflow.is_none() {
+        if !self.transport.backlog.is_empty() && self.transport.overflow.is_none() {
             context.registry.on_overflow(self.id, "pipelines", context.now);
-            self.overflow = Some(Overflow::default());
+            self.transport.overflow = Some(Overflow::default());
         }
     }
 
@@ -332,15 +333,15 @@ impl<S: Stream> Connection<S> {
     }
 
     fn has_borrowed(&self) -> bool {
-        !self.backlog.is_empty() || self.buffers.transaction() > SMALL_TRANSACTION
+        !self.transport.backlog.is_empty() || self.memory.buffers.transaction() > SMALL_TRANSACTION
     }
 
     /// Returns the time by which the rest of a command should have continued to arrive.
     fn input_deadline(&self, context: &LoopContext) -> Option<Instant> {
         let Holdings { charge, is_waiting, .. } = &self.memory;
         let awaits_input = (charge.bytes() > 0 || charge.has_turn())
-            && !(*is_waiting || self.is_executing() || self.socket.unwritten() > 0);
-        awaits_input.then(|| self.active_at + context.registry.settings().output_timeout)
+            && !(*is_waiting || self.is_executing() || self.transport.socket.unwritten() > 0);
+        awaits_input.then(|| self.transport.active_at + context.registry.settings().output_timeout)
     }
 
     /// Returns the next time at which a function of this file acts without an event.

@@ -3,92 +3,62 @@
 //! A wait sends reads like the client would, one at a time. Their results return here instead of
 //! going to the client. A result that is no reply ends the wait with its error.
 
-use super::{AFTER_FAILURE, Connection, LoopContext, Pause};
+use super::running::{Running, RunningWait};
+use super::{Connection, LoopContext};
+use crate::clients::pipeline::Solo;
 use crate::error_texts::NO_MEMORY;
 use crate::operator::PendingCommand;
-use quorate_kv::resp::{Protocol, Value};
-use quorate_kv::{MemberCommand, Reply, Task, Watched};
-use quorate_peers::forwarding::{RouteResult, SessionReply};
+use quorate_kv::resp::Value;
+use quorate_kv::{Reply, Watched};
+use quorate_peers::forwarding::{Requests, SessionReply};
 use quorate_peers::socket::{Next, Stream};
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
 const WAIT_ENDED: &str = "TRYAGAIN the wait has ended early, because the connection closes or the server needs its \
                           memory; send WATCH again, and read the keys";
 
-/// A WAITWATCH that is under way.
-pub(super) struct RunningWait {
-    /// `None` until the wait has ended the watch of the connection.
-    watched: Option<Arc<Watched>>,
-    until: Instant,
-    /// Whether the last check was sent after the timeout.
-    is_final: bool,
-    /// The result of the last check.
-    result: Option<RouteResult<SessionReply<Reply>>>,
-}
-
-impl RunningWait {
-    pub(super) fn add_results(&mut self, mut results: Vec<RouteResult<SessionReply<Reply>>>) {
-        self.result = results.pop();
-    }
-
-    /// Returns the end of the wait, unless its last check is under way.
-    pub(super) fn deadline(&self, now: Instant) -> Option<Instant> {
-        Some(self.until).filter(|until| *until > now)
-    }
-}
-
 impl<S: Stream> Connection<S> {
-    /// Starts a request with several steps. Returns a pause if the connection must wait for it.
-    pub(super) fn start_task(
-        &mut self,
-        task: Task,
-        protocol: Protocol,
-        context: &LoopContext,
-    ) -> Option<Pause> {
-        self.protocol = protocol;
-        match task {
-            Task::Script(command) => {
-                self.batch.add_script(command);
-                None
+    /// Starts a request with several steps.
+    pub(super) fn start_task(&mut self, task: Solo, context: &LoopContext) {
+        self.running = match task {
+            Solo::Operator { command, if_learner } => {
+                let wake = context.router.waker(self.slot);
+                let pending = PendingCommand::start(&context.registry, command, if_learner, wake);
+                Running::Operator(pending)
             }
-            _ if self.has_failed => {
-                self.replies(context).error(AFTER_FAILURE);
-                None
-            }
-            Task::Member(command) => self.start_operator(command, false, context),
-            Task::RemoveLearner(id) => {
-                self.start_operator(MemberCommand::Remove(id), true, context)
-            }
-            Task::Wait(time) => {
+            Solo::Wait(time) => {
                 context.registry.counters.waiting.add(1);
                 let until = context.now + time;
-                self.task =
-                    Some(RunningWait { watched: None, until, is_final: false, result: None });
-                Some(Pause::BatchStarted)
+                Running::Wait(RunningWait {
+                    watched: None,
+                    until,
+                    check: None,
+                    is_final: false,
+                    result: None,
+                })
             }
-        }
+        };
     }
 
-    fn start_operator(
-        &mut self,
-        command: MemberCommand,
-        if_learner: bool,
-        context: &LoopContext,
-    ) -> Option<Pause> {
-        let wake = context.router.waker(self.slot);
-        self.operator = Some(PendingCommand::start(&context.registry, command, if_learner, wake));
-        Some(Pause::BatchStarted)
+    /// Writes the reply to an operator. Returns `false` until it has arrived.
+    pub(super) fn finish_operator(&mut self, context: &LoopContext) -> bool {
+        let Running::Operator(pending) = &self.running else { return true };
+        let Some(reply) = pending.take() else { return false };
+        self.write_value(&reply, context);
+        self.pipeline.on_answered(1);
+        self.running = Running::Nothing;
+        true
     }
 
     /// Takes the next step of a wait whose batch has ended. Returns `None` if the connection can go on.
     pub(super) fn advance_task(&mut self, context: &mut LoopContext) -> io::Result<Option<Next>> {
-        let check = match self.task.as_mut().and_then(|wait| wait.result.take()) {
+        let Running::Wait(wait) = &mut self.running else { return Ok(None) };
+        let check = match wait.result.take() {
             None => None,
             Some(Ok(SessionReply::Reply(reply))) => Some(reply),
             Some(failure) => {
-                let protocol = self.protocol;
+                let protocol = self.pipeline.protocol();
                 self.replies(context).result(failure, protocol);
                 self.end_task(context);
                 return Ok(None);
@@ -102,7 +72,7 @@ impl<S: Stream> Connection<S> {
             }
         };
 
-        let Some(wait) = &mut self.task else { return Ok(None) };
+        let Running::Wait(wait) = &mut self.running else { return Ok(None) };
         wait.is_final = context.now >= wait.until;
         if !wait.is_final && context.waiters.has(self.slot) {
             // Others may need the turn of the share.
@@ -113,8 +83,10 @@ impl<S: Stream> Connection<S> {
         if self.admit_step(watched.memory() as u64, context) {
             let query = watched.query();
             self.memory.on_task_batch(query.size() as u64);
-            self.batch.add_read(query);
-            self.start_batch(self.protocol, context);
+            let check = self.send(Requests::Reads(vec![query]), context);
+            if let Running::Wait(wait) = &mut self.running {
+                wait.check = Some(check);
+            }
         } else if self.gives_up(context) {
             self.answer_task(&Value::Error(NO_MEMORY.into()), context);
         } else {
@@ -130,7 +102,7 @@ impl<S: Stream> Connection<S> {
         context: &mut LoopContext,
     ) -> Result<Arc<Watched>, Value> {
         let ended = || Value::Error(WAIT_ENDED.into());
-        let Some(wait) = &mut self.task else { return Err(ended()) };
+        let Running::Wait(wait) = &mut self.running else { return Err(ended()) };
         let checked = check.map(Reply::has_committed).transpose()?;
         let (watched, is_new) = match (&wait.watched, checked) {
             (_, Some(false)) => return Err(Value::Integer(1)),
@@ -139,12 +111,14 @@ impl<S: Stream> Connection<S> {
             // Only now do all earlier commands have their replies.
             (None, _) => {
                 let watched = self.state.lock().end_watch()?;
-                self.buffers.set_transaction(watched.memory());
+                self.memory.buffers.set_transaction(watched.memory());
                 (Arc::clone(wait.watched.insert(Arc::new(watched))), true)
             }
         };
         // The budget takes the memory of a transaction back by resetting its size.
-        if self.is_ended || self.socket.is_ending() || self.buffers.transaction() < watched.memory()
+        if self.transport.is_ended
+            || self.transport.socket.is_ending()
+            || self.memory.buffers.transaction() < watched.memory()
         {
             return Err(ended());
         }
@@ -155,17 +129,18 @@ impl<S: Stream> Connection<S> {
     }
 
     fn answer_task(&mut self, reply: &Value, context: &mut LoopContext) {
-        let protocol = self.protocol;
-        self.replies(context).value(reply, protocol);
+        self.write_value(reply, context);
         self.end_task(context);
     }
 
     /// Ends the wait, if there is one.
     pub(super) fn end_task(&mut self, context: &mut LoopContext) {
-        if self.task.take().is_some() {
+        if let Running::Wait(_) = self.running {
+            self.running = Running::Nothing;
+            self.pipeline.on_answered(1);
             context.registry.counters.waiting.subtract(1);
             context.waiters.remove(self.slot);
-            self.buffers.set_transaction(self.state.lock().transaction_bytes());
+            self.memory.buffers.set_transaction(self.state.lock().transaction_bytes());
         }
         self.memory.end_wait(context.router.timeout());
         self.memory.charge.end_request();

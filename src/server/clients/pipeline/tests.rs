@@ -1,0 +1,296 @@
+//! Runs random commands, cuts and failures through a pipeline, and compares with a sequential store.
+//!
+//! Each write increments one counter and each read returns it, so a misplaced command changes a
+//! reply. The check reads only the replies, as a client does.
+
+use super::{Effect, Outcome, Pipeline, State};
+use crate::clients::batch::{Batch, ParsedCommand, StoreRequests};
+use crate::clients::replies::{ErrorCounts, ReplyWriter};
+use fastrand::Rng;
+use quorate_kv::resp::{self, Protocol, Value};
+use quorate_kv::scripts::ScriptCommand;
+use quorate_kv::{ClientRequest, Command, Parsed, Query, Reply, Store, Task};
+use quorate_peers::forwarding::{Requests, RouteError, SessionCommand, SessionReply};
+use std::time::Duration;
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Kind {
+    Write,
+    Once,
+    Script,
+    Get,
+    StaleGet,
+    Size,
+    Wait,
+    Echo,
+    /// Changes the protocol version.
+    Hello,
+}
+
+fn increment() -> Command {
+    Command::Add { key: "n".into(), amount: 1 }
+}
+
+fn get() -> Query {
+    Query::Get("n".into())
+}
+
+fn echo(place: usize) -> Value {
+    Value::bulk(format!("echo {place}"))
+}
+
+fn random_kinds(random: &mut Rng) -> Vec<Kind> {
+    use Kind::*;
+    let mut kinds = Vec::new();
+    for _ in 0..random.usize(1..25) {
+        let choices: &[Kind] = match random.u8(..5) {
+            0 => &[Once, Script, Script, StaleGet, Size, Wait, Hello],
+            _ => &[Write, Write, Get, Get, Echo],
+        };
+        let kind = choices[random.usize(..choices.len())];
+        let run = if random.u8(..20) == 0 { random.usize(1..80) } else { 1 };
+        kinds.extend(std::iter::repeat_n(kind, run));
+    }
+    kinds
+}
+
+fn parse(kind: Kind, place: usize, protocol: Protocol) -> ParsedCommand {
+    use ClientRequest::Plain;
+    let request = match kind {
+        Kind::Write => Plain(Parsed::Write(increment())),
+        Kind::Once => {
+            Plain(Parsed::Once { session: 1, number: 1, received: 0, command: increment() })
+        }
+        // The pipeline does not look into a script.
+        Kind::Script => ClientRequest::Task(Task::Script(ScriptCommand::Flush)),
+        Kind::Get | Kind::StaleGet => Plain(Parsed::Read(get())),
+        Kind::Size => Plain(Parsed::Read(Query::Size)),
+        Kind::Wait => ClientRequest::Task(Task::Wait(Duration::ZERO)),
+        Kind::Echo | Kind::Hello => Plain(Parsed::Reply(echo(place))),
+    };
+    ParsedCommand { request, is_stale_read: kind == Kind::StaleGet, protocol }
+}
+
+/// A connection, and the cluster behind it.
+struct World {
+    pipeline: Pipeline,
+    store: Store,
+    random: Rng,
+    /// Without faults, batches are still cut.
+    has_faults: bool,
+    /// The number of increments that took effect although their replies were lost.
+    lost: i64,
+    replies: Vec<(Value, Protocol)>,
+}
+
+impl World {
+    fn new(seed: u64) -> World {
+        let mut store = Store::new();
+        store.apply(&increment());
+        let random = Rng::with_seed(seed);
+        let pipeline = Pipeline::default();
+        World { pipeline, store, random, has_faults: false, lost: 0, replies: Vec::new() }
+    }
+
+    fn counter(&self) -> i64 {
+        let Reply::Value(text) = self.store.query(&get()) else { panic!("no counter") };
+        resp::parse_integer(&text).expect("a number")
+    }
+
+    fn meets_fault(&mut self) -> bool {
+        self.has_faults && self.random.u8(..6) == 0
+    }
+
+    /// Does what a connection does with its input.
+    fn serve(&mut self, mut input: impl Iterator<Item = ParsedCommand>) {
+        loop {
+            if let Some(command) = self.pipeline.take_held() {
+                self.handle(command);
+            } else if self.random.u8(..100) == 0 {
+                // The input pauses, or the batch has reached a limit.
+                self.run_batch();
+            } else if let Some(command) = input.next() {
+                self.handle(command);
+            } else if !self.run_batch() {
+                return self.pipeline.on_input_empty();
+            }
+        }
+    }
+
+    fn handle(&mut self, command: ParsedCommand) {
+        match self.pipeline.push(command) {
+            Effect::Joined => {}
+            Effect::EndBatch => assert!(self.run_batch()),
+            Effect::Refuse => self.write_result(Err(RouteError::Busy)),
+            Effect::Reply { value, .. } => self.write(value),
+            Effect::ReadStale(query) if self.random.bool() => {
+                self.pipeline.postpone_stale_read(query);
+            }
+            Effect::ReadStale(query) => self.write_result(self.read(&query)),
+            Effect::Run(_) => {
+                self.write_result(self.read(&get()));
+                self.pipeline.on_answered(1);
+            }
+        }
+    }
+
+    fn run_batch(&mut self) -> bool {
+        match self.pipeline.start() {
+            None => return false,
+            Some(Batch::Store(requests)) => self.run_requests(requests),
+            Some(Batch::Scripts(scripts)) => self.run_scripts(&scripts),
+        }
+        true
+    }
+
+    /// Executes a batch in attempts. Each but the last is cut.
+    fn run_requests(&mut self, mut rest: StoreRequests) {
+        while !rest.is_empty() {
+            let count =
+                if self.random.bool() { rest.len() } else { self.random.usize(..rest.len()) };
+            let mut results = self.execute(&mut rest, count);
+            if self.meets_fault() {
+                let error = self.fail(&rest);
+                results.extend(vec![Err(error); rest.len()]);
+                rest = Requests::Reads(Vec::new());
+            }
+            self.pipeline.on_results(results);
+            self.write_replies();
+        }
+    }
+
+    /// Removes and executes the first requests.
+    fn execute(&mut self, requests: &mut StoreRequests, count: usize) -> Vec<Outcome> {
+        match requests {
+            Requests::Reads(reads) => reads.drain(..count).map(|read| self.read(&read)).collect(),
+            Requests::Writes(writes) => {
+                writes.drain(..count).map(|write| self.apply(&write)).collect()
+            }
+        }
+    }
+
+    /// Returns an error for the rest of a batch. If that is in doubt, a prefix takes effect.
+    fn fail(&mut self, rest: &StoreRequests) -> RouteError {
+        match self.random.u8(..3) {
+            0 if rest.are_writes() => {
+                let before = self.counter();
+                let count = self.random.usize(..=rest.len());
+                self.execute(&mut rest.clone(), count);
+                self.lost += self.counter() - before;
+                RouteError::InDoubt
+            }
+            1 if rest.are_writes() => RouteError::OutOfSpace(0),
+            _ => RouteError::Busy,
+        }
+    }
+
+    fn run_scripts(&mut self, scripts: &[ScriptCommand]) {
+        for _ in scripts {
+            if let Some(count) = self.pipeline.refuse_rest() {
+                return (0..count).for_each(|_| self.write_result(Err(RouteError::Busy)));
+            }
+            let result = if self.meets_fault() {
+                self.pipeline.fail();
+                Err(RouteError::Busy)
+            } else {
+                self.apply(&SessionCommand::Always(increment()))
+            };
+            self.write_result(result);
+            self.pipeline.on_answered(1);
+        }
+    }
+
+    fn read(&self, query: &Query) -> Outcome {
+        Ok(SessionReply::Reply(self.store.query(query)))
+    }
+
+    fn apply(&mut self, write: &SessionCommand<Command>) -> Outcome {
+        let (SessionCommand::Always(command) | SessionCommand::Once(_, command)) = write else {
+            panic!("no client registers a session");
+        };
+        let mut stamped = command.clone();
+        stamped.set_clock(0);
+        Ok(SessionReply::Reply(self.store.apply(&stamped)))
+    }
+
+    fn write_replies(&mut self) {
+        while let Some(result) = self.pipeline.next_result() {
+            self.write_result(result);
+        }
+    }
+
+    fn write_result(&mut self, result: Outcome) {
+        let mut out = Vec::new();
+        let errors = &ErrorCounts::default();
+        ReplyWriter { out: &mut out, errors }.result(result, Protocol::Resp2);
+        self.write(resp::decode(&out).expect("a reply").expect("all of it").0);
+    }
+
+    fn write(&mut self, value: Value) {
+        self.replies.push((value, self.pipeline.protocol()));
+    }
+
+    /// Compares the replies with those of a store that executes the commands one by one.
+    fn check(&mut self, sent: &[(Kind, Protocol)], mut counter: i64) {
+        assert_eq!(self.replies.len(), sent.len());
+        let mut has_failed = false;
+        let mut in_doubt = 0;
+        for (place, (&(kind, protocol), reply)) in sent.iter().zip(&self.replies).enumerate() {
+            let is_write = matches!(kind, Kind::Write | Kind::Once | Kind::Script);
+            let expected = match (kind, &reply.0) {
+                (Kind::Echo | Kind::Hello, _) => echo(place),
+                (_, Value::Error(text)) => {
+                    assert!(self.has_faults, "{place}: {text}");
+                    assert!(is_write || text.starts_with("TRYAGAIN"), "{place}: {text}");
+                    has_failed |= is_write;
+                    in_doubt += i64::from(text.starts_with("INDOUBT"));
+                    continue;
+                }
+                _ if has_failed => panic!("{place} was executed behind a failure"),
+                _ if is_write => {
+                    counter += 1;
+                    Value::Integer(counter)
+                }
+                (Kind::Size, _) => Value::Integer(1),
+                _ => Value::bulk(counter.to_string()),
+            };
+            assert_eq!(*reply, (expected, protocol), "{place}");
+        }
+
+        assert!(self.lost <= in_doubt, "a write with an effect was denied");
+        assert_eq!(self.counter(), counter + self.lost);
+        self.lost = 0;
+        self.replies.clear();
+    }
+
+    fn check_idle(&self) {
+        let pipeline = &self.pipeline;
+        assert_eq!(pipeline.state(), State::Collecting);
+        assert!(pipeline.collected() == 0 && !pipeline.holds_command());
+    }
+}
+
+#[test]
+fn random_pipelines_get_the_replies_of_a_sequential_store() {
+    for seed in 0..400 {
+        println!("seed {seed}");
+        let mut world = World::new(seed);
+        let mut protocol = Protocol::Resp2;
+        for has_faults in [true, true, false] {
+            let mut sent = Vec::new();
+            for kind in random_kinds(&mut world.random) {
+                if kind == Kind::Hello {
+                    protocol = if world.random.bool() { Protocol::Resp2 } else { Protocol::Resp3 };
+                }
+                sent.push((kind, protocol));
+            }
+
+            let counter = world.counter();
+            world.has_faults = has_faults;
+            let places = sent.iter().enumerate();
+            world.serve(places.map(|(place, &(kind, protocol))| parse(kind, place, protocol)));
+            world.check(&sent, counter);
+            world.check_idle();
+        }
+    }
+}
