@@ -129,7 +129,9 @@ impl State {
         let sha1 = lua.create_function(|_, text: LuaString| Ok(sha1_hex(&text.as_bytes())))?;
 
         let prelude = PRELUDE.as_ref().map_err(mlua::Error::runtime)?;
-        let (prepare, run) = prelude.load(&lua, lua.globals())?.call((check, locate, sha1))?;
+        let prelude = prelude.load(&lua, lua.globals())?;
+        let modules: Table = lua.named_registry_value("_LOADED")?;
+        let (prepare, run) = prelude.call((check, locate, sha1, modules))?;
         lua.set_memory_limit(lua.used_memory() + MAX_MEMORY)?;
         Ok(State { prepare, run, lua })
     }

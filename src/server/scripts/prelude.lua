@@ -5,7 +5,8 @@
 -- All calls share these functions. So none may keep anything of a call, or hand out a table that outlives it.
 --
 -- `check` gets each caught error, and fails if the script must stop. `locate` notes the line of an uncaught error.
-local check, locate, sha1 = ...
+-- `modules` is the table in which Lua looks up the name of a function for an error.
+local check, locate, sha1, modules = ...
 
 -- Runs a command of the current call.
 local execute
@@ -284,6 +285,7 @@ local function prepare(execute_command, keys, arguments)
   own.redis.pcall = execute_command
   execute = execute_command
   string_metatable.__index = own.string
+  modules._G, modules.math, modules.string, modules.table = own, own.math, own.string, own.table
   return setmetatable(own, no_other_globals)
 end
 

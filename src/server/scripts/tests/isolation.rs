@@ -118,6 +118,8 @@ fn no_call_sees_what_an_earlier_one_has_done_to_lua() {
 fn a_call_sees_its_own_changes_to_lua() {
     let mut server = Server::new();
     assert!(server.error("unpack = nil return unpack").contains("'unpack' does not exist"));
+    let rename = "math.kind, type = type error(select(2, pcall(math.kind)))";
+    assert!(server.error(rename).contains("bad argument #1 to 'math.kind'"));
     let script =
         "function string.twice(text) return text .. text end string = nil return ('a'):twice()";
     assert_eq!(server.ask(&["EVAL", script, "0"]), Value::bulk("aa"));
