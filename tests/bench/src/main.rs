@@ -16,7 +16,7 @@ mod searches;
 mod summary;
 mod trace;
 
-use cluster::{Scale, embedding, endurance, failover, scripts, snapshots, tls, waiters};
+use cluster::{Scale, embedding, endurance, failover, mixed, scripts, snapshots, tls, waiters};
 use scratch::ScratchDirectory;
 use std::path::Path;
 use std::process::ExitCode;
@@ -26,8 +26,9 @@ use summary::Summary;
 type Benchmark = (&'static str, fn(&Path, Scale, &mut Summary));
 
 /// All benchmarks. `all` leaves out the last, which takes 90 minutes.
-const BENCHMARKS: [Benchmark; 11] = [
+const BENCHMARKS: [Benchmark; 12] = [
     ("load", |directory, _, summary| cluster::measure_load(directory, summary)),
+    ("mixed", |directory, _, summary| mixed::measure(directory, summary)),
     ("failover", |directory, _, summary| failover::measure(directory, summary)),
     ("tls", |directory, _, summary| tls::measure(directory, summary)),
     ("embedding", |directory, _, summary| embedding::measure(directory, summary)),

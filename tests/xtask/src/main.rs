@@ -74,10 +74,10 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
-  reproduce    measures and prints the figures of MEASUREMENTS.md: all, or load, failover, tls,
-               embedding, waiters, scripts, snapshots, searches, replay, trace; endurance writes
-               for 90 minutes; binaries compares two builds of quorate; tests/bench/README.md has
-               the methods
+  reproduce    measures and prints the figures of MEASUREMENTS.md: all, or load, mixed, failover,
+               tls, embedding, waiters, scripts, snapshots, searches, replay, trace; endurance
+               writes for 90 minutes; binaries compares two builds of quorate; tests/bench/README.md
+               has the methods
   coverage     finds the lines of the protocol that the quick checks do not run; models/unreached.txt
                must explain them; minutes
   torture      injects faults into three servers under load; default: 5 minutes, seed 1;

@@ -9,13 +9,18 @@ use super::load::{
 };
 use super::report::{median, range, title};
 use super::servers::{Options, Servers};
-use super::usage::{MIB, Usage};
+use super::usage::{MIB, settle};
+use super::{mixed, scripts};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const PAIRS: usize = 7;
 /// Election timeouts are random, so failovers vary more than rates do.
 const FAILOVER_PAIRS: usize = 31;
+const MIXED_PAIRS: u64 = 41;
+/// The pipelines of scripts in one sample. The system counts CPU time in ticks of 10 ms, which is
+/// too coarse for a single pipeline.
+const PIPELINES: u32 = 15;
 const LARGE: Data = Data { keys: 1_000_000, ..SMALL };
 /// With its name, a key has 27 bytes of data.
 const SHORT_VALUES: Data = Data { value_bytes: 17, ..LARGE };
@@ -32,11 +37,13 @@ pub(super) const HEADER: &str = concat!(
 type Programs = [PathBuf; 2];
 type Part = (&'static str, fn(&Programs, &Path) -> Result<(), String>);
 
-const PARTS: [Part; 7] = [
+const PARTS: [Part; 9] = [
     ("set", |programs, directory| load(&start(programs, directory)?, Operation::Set, SMALL)),
     ("get", |programs, directory| load(&start(programs, directory)?, Operation::Get, SMALL)),
     ("million", |programs, directory| load(&start(programs, directory)?, Operation::Set, LARGE)),
     ("follower", follower),
+    ("mixed", mixed_loads),
+    ("scripts", pipelined_scripts),
     ("limited", limited),
     ("failover", failover),
     ("memory", memory),
@@ -85,18 +92,6 @@ fn start_with(
     Ok([start(old, "old")?, start(new, "new")?])
 }
 
-/// Waits until all servers have applied the log and none saves a snapshot, which would slow down the
-/// other binary.
-fn settle(servers: &Servers) -> Result<Vec<Usage>, String> {
-    let committed = servers.commit_index()?;
-    let idle = |index| {
-        let usage = Usage::of(servers, index).ok()?;
-        (usage.last_applied >= committed && usage.progress.is_none()).then_some(usage)
-    };
-    let cluster = &servers.cluster;
-    cluster.try_wait("the servers are idle", || cluster.running().map(idle).collect())
-}
-
 fn load(clusters: &[Servers; 2], operation: Operation, data: Data) -> Result<(), String> {
     clusters.iter().try_for_each(|servers| fill_pipelined(servers, data, false))?;
     // The numbers of clients, each with the pairs and the milliseconds of a sample. Rates follow the
@@ -130,6 +125,42 @@ fn follower(programs: &Programs, directory: &Path) -> Result<(), String> {
         let name = format!("{} of a follower: us of CPU", title(Operation::Set, clients));
         println!("{}", line(&name, &pairs, |sample| sample.server_time().unwrap_or(f64::NAN)));
     }
+    Ok(())
+}
+
+/// Compares the mixes of reads and writes on a shared connection.
+fn mixed_loads(programs: &Programs, directory: &Path) -> Result<(), String> {
+    let rounds = mixed::sample_rounds(&start(programs, directory)?.each_ref(), MIXED_PAIRS)?;
+    let print = |name: &str, value: &dyn Fn(&[f64]) -> f64| {
+        let pairs = Vec::from_iter(rounds.iter().map(|round| [value(&round[0]), value(&round[1])]));
+        println!("{}", line(name, &pairs, |value| *value));
+    };
+    for (mix, reads) in mixed::MIXES.into_iter().enumerate() {
+        print(&format!("{}: k/s", mixed::title(reads)), &|rates| rates[mix]);
+        if mixed::WRITE_BOUND_MIXES.contains(&reads) {
+            print("  relative to writes alone", &|rates| rates[mix] / rates[0]);
+        }
+    }
+    Ok(())
+}
+
+/// Compares the CPU time of all servers for a pipeline of scripts.
+fn pipelined_scripts(programs: &Programs, directory: &Path) -> Result<(), String> {
+    let clusters = start(programs, directory)?;
+    // The first pipeline creates the keys.
+    clusters.iter().try_for_each(|servers| retry(|| scripts::pipeline(servers)).map(drop))?;
+
+    let sample = |servers: &Servers| {
+        let cpu_seconds = || servers.cpu_seconds().ok_or("the system does not report CPU time");
+        let before = cpu_seconds()?;
+        for _ in 0..PIPELINES {
+            scripts::pipeline(servers)?;
+        }
+        settle(servers)?;
+        Ok((cpu_seconds()? - before) * 1e3 / f64::from(PIPELINES))
+    };
+    let pairs = alternate(PAIRS, |side| retry(|| sample(&clusters[side])))?;
+    println!("{}", line("1,000 pipelined scripts: ms of CPU", &pairs, |time| *time));
     Ok(())
 }
 

@@ -317,7 +317,7 @@ impl Clients {
     }
 }
 
-fn check_reply(operation: Operation, value: &[u8], reply: &Value) -> Result<(), String> {
+pub(super) fn check_reply(operation: Operation, value: &[u8], reply: &Value) -> Result<(), String> {
     match (operation, reply) {
         (Operation::Set, reply) if *reply == Value::OK => Ok(()),
         (Operation::Get, Value::Bulk(read)) if read == value => Ok(()),

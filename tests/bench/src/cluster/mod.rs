@@ -19,6 +19,7 @@ pub(crate) mod failover;
 mod grpc;
 mod limit;
 mod load;
+pub(crate) mod mixed;
 mod report;
 mod rounds;
 pub(crate) mod scripts;

@@ -146,7 +146,7 @@ fn hot_key(servers: &Servers) -> Result<Calls, String> {
 }
 
 /// Returns the milliseconds for one pipeline of scripts on different keys.
-fn pipeline(servers: &Servers) -> Result<f64, String> {
+pub(super) fn pipeline(servers: &Servers) -> Result<f64, String> {
     let mut commands = Vec::new();
     for key in 0..PIPELINED {
         let words = ["EVAL", LIMITER, "1", &format!("user:{key}")].map(Value::bulk);

@@ -56,7 +56,7 @@ pub(super) struct Options {
 
 /// The running servers of one system.
 pub(super) struct Servers {
-    system: System,
+    pub(super) system: System,
     pub(super) cluster: Cluster,
     /// The certificates of clients.
     certificates: Certificates,

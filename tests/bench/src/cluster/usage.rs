@@ -64,6 +64,18 @@ impl Usage {
     }
 }
 
+/// Waits until all servers have applied the log and none saves a snapshot, which would slow down
+/// the next sample.
+pub(super) fn settle(servers: &Servers) -> Result<Vec<Usage>, String> {
+    let committed = servers.commit_index()?;
+    let idle = |index| {
+        let usage = Usage::of(servers, index).ok()?;
+        (usage.last_applied >= committed && usage.progress.is_none()).then_some(usage)
+    };
+    let cluster = &servers.cluster;
+    cluster.try_wait("the servers are idle", || cluster.running().map(idle).collect())
+}
+
 #[cfg(test)]
 mod tests {
     use super::Usage;
