@@ -54,6 +54,11 @@ pub(crate) struct CommittedEntry {
     pub(crate) committed_at: Time,
 }
 
+/// Returns whether a command is a read that a batch of writes has carried into the log.
+pub(crate) fn is_carried_read(command: &LogCommand) -> bool {
+    matches!(&**command, Once(_, inner) | Always(inner) if inner.is_carried_read())
+}
+
 impl SharedLog {
     pub(crate) fn new(founders: Configuration) -> SharedLog {
         let mut memberships = BTreeMap::new();
@@ -139,6 +144,9 @@ impl CommittedLog {
             let index = self.last_index().next();
             if command.as_ref().is_some_and(|command| command.reply_limit().is_some()) {
                 self.report(self.check_format("the entry", index, versions::REPLY_LIMITS));
+            }
+            if command.as_ref().is_some_and(is_carried_read) {
+                self.report(self.check_format("the carried read", index, versions::CARRIED_READS));
             }
             if self.version_at(index) >= versions::TIME_BOUNDS {
                 self.exact_since.get_or_insert(committed_at);

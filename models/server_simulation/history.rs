@@ -181,6 +181,64 @@ mod tests {
         }
     }
 
+    /// Returns the verdict on the first replies to a pipeline that begins with these commands.
+    fn answer_pipeline(commands: &[&str], replies: &[Value]) -> Result<(), Anomaly> {
+        let draw = |seed| {
+            let mut recorder = Recorder::default();
+            recorder.pipelines.is_enabled = true;
+            recorder.transactions.is_enabled = true;
+            recorder.transactions.has_scripts = true;
+            let mut calls = recorder.next_calls(1, &mut fastrand::Rng::with_seed(seed), 0);
+            calls.retain(|(call, _)| matches!(call, Call::Pipeline(_)));
+            let names = Vec::from_iter(calls.iter().map(|(_, words)| words[0].as_str()));
+            names.starts_with(commands).then_some((recorder, calls))
+        };
+        let (mut recorder, calls) = (0..50_000).find_map(draw).expect("such pipelines occur");
+        for ((call, _), reply) in calls.into_iter().zip(replies) {
+            recorder.complete(call, reply.clone(), 1)?;
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn misplaced_reads_are_found_between_all_kinds_of_writes() {
+        let one = Value::Integer(1);
+        let executed = Value::Array(vec![one.clone()]);
+        for (write, reply) in [("APPEND", &one), ("EXEC", &executed), ("EVAL", &one)] {
+            let read = |value| answer_pipeline(&[write, "GET", write], &[reply.clone(), value]);
+            assert_eq!(read(Value::bulk("-")), Ok(()), "{write}");
+            assert_eq!(check(read(Value::Null)), "PipelinesKeepTheirOrder", "{write}");
+            assert_eq!(check(read(Value::bulk("---"))), "PipelinesKeepTheirOrder", "{write}");
+        }
+    }
+
+    #[test]
+    fn a_write_in_doubt_may_appear_but_not_vanish() {
+        let read = |first, second| {
+            let doubt = Value::Error("INDOUBT".into());
+            answer_pipeline(&["APPEND", "GET", "GET"], &[doubt, first, second])
+        };
+        assert_eq!(read(Value::Null, Value::bulk("-")), Ok(()));
+        assert_eq!(check(read(Value::bulk("-"), Value::Null)), "PipelinesKeepTheirOrder");
+    }
+
+    #[test]
+    fn reads_with_the_errors_of_writes_are_found() {
+        for text in ["INDOUBT", "OOM", "TRYAGAIN other clients keep changing the keys"] {
+            let error = || Value::Error(text.into());
+            let behind_write = |reply| answer_pipeline(&["APPEND", "GET"], &[error(), reply]);
+            assert_eq!(behind_write(Value::Error("TRYAGAIN".into())), Ok(()));
+            assert_eq!(check(behind_write(error())), REPLIES_FIT_REQUESTS);
+
+            let mut recorder = Recorder::default();
+            let (of_lease, _) = recorder.transactions.read(1, "lease", 0);
+            let others = ["GET", "MGET", "ECHO"].map(|word| call(&mut recorder, word));
+            for read in others.into_iter().chain([of_lease]) {
+                assert_eq!(check(recorder.complete(read, error(), 1)), REPLIES_FIT_REQUESTS);
+            }
+        }
+    }
+
     #[test]
     fn lost_writes_are_found() {
         let mut recorder = Recorder::default();

@@ -38,7 +38,7 @@
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and
 //! which faults happen. There are 24 kinds of faults, from a killed process to wrong settings. Some
 //! runs also lose packets, have short request timeouts, or limit the log to a small size. In a
-//! sixth of the runs, the cluster stays at version 1, 2 or 3 until a rolling restart.
+//! sixth of the runs, the cluster stays at an older version until a rolling restart.
 //!
 //! The seed also lowers some thresholds of the servers, so that rare paths are common: the snapshot
 //! interval and the number of sessions in half of the runs, and the size of each queue in a sixth.

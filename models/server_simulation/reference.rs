@@ -39,11 +39,13 @@ pub(crate) struct ReferenceStore {
     has_aborted: bool,
 }
 
-/// Returns whether a script has computed this value of a key: a count, or that of a key which it
-/// deletes again. Unlike the values of clients, these repeat.
+/// Returns whether a script has computed this value of a key: a count, the bytes that a pipeline
+/// appends, or the value of a key which it deletes again. Unlike the values of clients, these repeat.
 fn is_computed(key: &[u8], value: &[u8]) -> bool {
     let is_count = parse_integer(value).is_some_and(|number| number % STRIDE as i64 != 0);
-    value.is_empty() || is_count && (key.starts_with(b"total") || key.starts_with(b"lease"))
+    value.is_empty()
+        || key.starts_with(b"order")
+        || is_count && (key.starts_with(b"total") || key.starts_with(b"lease"))
 }
 
 /// Returns a value that a command writes, unless a condition prevents it.

@@ -150,24 +150,27 @@ impl World {
 
 #[cfg(test)]
 mod tests {
+    use super::{AGE, OLD_ADDRESS, REPORTS};
     use crate::changes::{Change, ChangeKind};
-    use crate::plan::{Choices, ChosenChanges, FaultKind, Plan, SECOND};
+    use crate::plan::{FaultKind, Plan, SECOND};
     use crate::testing::{begin, calm_plan, started};
 
     #[test]
     fn leader_may_first_try_the_old_address_of_the_follower() {
-        let choices = Choices {
-            servers: Some(3),
-            clients: Some(3),
-            rate: Some(5),
-            changes: ChosenChanges::Only(Vec::new()),
-            audit: Some(false),
-            ..Choices::default()
-        };
-        let plan = Plan::new(113, &choices);
-        let has = |kind| plan.faults.iter().any(|fault| fault.kind == kind);
-        assert!(has(FaultKind::NewAddress) && has(FaultKind::RolledBackDisk));
-        assert_eq!(crate::run(plan).violation, None);
+        let (mut world, leader) = started(Plan { rate: 30, ..calm_plan() });
+        let follower = (leader + 1) % 3;
+        begin(&mut world, FaultKind::NewAddress, follower, 1);
+        world.run(8 * SECOND, |_| false).expect("no violation");
+        assert_eq!(world.machines[follower].moves, 1);
+
+        begin(&mut world, FaultKind::RolledBackDisk, follower, 9);
+        let id = world.machines[follower].id;
+        world.run(world.now + 2 * AGE, |_| false).expect("no violation");
+        world.run(world.changed_at + REPORTS + OLD_ADDRESS / 2, |_| false).expect("no violation");
+        assert_eq!(world.due_report(), None);
+        world.run(world.now + OLD_ADDRESS, |_| false).expect("no violation");
+        assert_eq!(world.due_report(), Some((leader, id)));
+        assert_eq!(world.reported(leader), [id]);
     }
 
     #[test]

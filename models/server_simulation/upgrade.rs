@@ -70,6 +70,7 @@ impl World {
 #[cfg(test)]
 mod tests {
     use super::NEWEST_VERSION;
+    use crate::committed::is_carried_read;
     use crate::plan::{Plan, SECOND};
     use crate::testing::{calm_plan, started};
     use crate::world::World;
@@ -80,13 +81,17 @@ mod tests {
             let log = world.committed.lock();
             log.version_at(log.last_index())
         };
-        for old_version in [1, 2, 3] {
+        for old_version in 1..NEWEST_VERSION {
             let upgrade_at = Some(4 * SECOND);
             let (mut world, _) = started(Plan { upgrade_at, old_version, rate: 30, ..calm_plan() });
             assert_eq!(version(&world), old_version);
             world.run(9 * SECOND, |_| false).expect("no violation");
             world.run_to_the_end().expect("no violation");
             assert_eq!(version(&world), NEWEST_VERSION);
+
+            let log = world.committed.lock();
+            let mut commands = log.entries.iter().filter_map(|entry| entry.command.as_ref());
+            assert!(commands.any(is_carried_read), "no read is carried after {old_version}");
         }
     }
 }

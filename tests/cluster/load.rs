@@ -1,7 +1,7 @@
 //! Client threads that send the workload of the simulation to random servers.
 
 use crate::workload::{Call, ClockErrors, Lifetime, Recorder};
-use quorate_kv::resp::Value;
+use quorate_kv::resp::{self, Value};
 use quorate_linearizability::Object;
 use quorate_linearizability::key_value::{Request, bytes};
 use quorate_linearizability::transactions::Transactions;
@@ -113,6 +113,13 @@ impl Load {
         self.shared.recorder().transactions.is_enabled = true;
     }
 
+    /// Lets clients send scripts, and pipelines that mix all kinds of commands.
+    pub(crate) fn use_mixed_pipelines(&self) {
+        let mut recorder = self.shared.recorder();
+        recorder.pipelines.is_enabled = true;
+        recorder.transactions.has_scripts = true;
+    }
+
     /// Demands that no deadline from now on ends early. The cluster must have version 3.
     pub(crate) fn forbid_early_expiry(&self) {
         self.shared.exact_since.store(self.shared.now(), Ordering::Relaxed);
@@ -147,6 +154,13 @@ impl Load {
     pub(crate) fn wait_for(&self, more: u64) {
         let goal = self.acknowledged() + more;
         wait_until("writes are acknowledged", || self.acknowledged() >= goal);
+    }
+
+    /// Waits until this number of further reads have been checked against their pipelines.
+    pub(crate) fn wait_for_pipelined_reads(&self, more: u64) {
+        let checked = || self.shared.recorder().pipelines.checked_reads;
+        let goal = checked() + more;
+        wait_until("pipelined reads are answered", || checked() >= goal);
     }
 
     /// Stops all clients, when they have written enough for a check.
@@ -283,29 +297,51 @@ impl LoadClient {
         self.client = Client::connect(port, self.shared.options.timeout).ok();
     }
 
-    /// Sends the commands of a random request to the current server, one after another. Sometimes
-    /// the client then leaves in the middle of a transaction.
+    /// Sends the commands of a random request to the current server, or those of a few requests.
+    /// Sometimes the client then leaves in the middle of a transaction.
     fn request(&mut self) {
         if self.client.is_none() {
             return;
         }
         let (mut recorder, now) = (self.shared.recorder(), self.shared.now());
         let mut calls = recorder.next_calls(self.number, &mut self.random, now);
+        let is_pipelined = recorder.pipelines.is_enabled && self.random.u8(..4) > 0;
+        if is_pipelined && self.random.u8(..10) == 0 {
+            for _ in 0..self.random.u8(1..=4) {
+                calls.extend(recorder.next_calls(self.number, &mut self.random, now));
+            }
+        }
         let leaves = recorder.transactions.is_enabled && self.random.u16(..400) == 0;
         if leaves {
             calls.extend(recorder.unfinished_transaction(now));
         }
         drop(recorder);
-        calls.into_iter().for_each(|(call, words)| self.send(call, &words));
+
+        for pipeline in calls.chunks(if is_pipelined { calls.len() } else { 1 }) {
+            self.send(pipeline);
+            pipeline.iter().for_each(|(call, words)| self.receive(call.clone(), words));
+        }
         self.client.take_if(|_| leaves);
     }
 
-    /// Sends a command, and records its outcome.
-    fn send(&mut self, call: Call, words: &[String]) {
+    /// Sends commands in one write, so that the server can batch them.
+    fn send(&mut self, pipeline: &[(Call, Vec<String>)]) {
+        let Some(client) = &mut self.client else { return };
+        let mut bytes = Vec::new();
+        for (_, words) in pipeline {
+            resp::write_array(&mut bytes, words.len());
+            words.iter().for_each(|word| resp::write_bulk(&mut bytes, word.as_bytes()));
+        }
+        if client.stream.write_all(&bytes).is_err() {
+            self.client = None;
+        }
+    }
+
+    /// Waits for the reply to a command, and records its outcome.
+    fn receive(&mut self, call: Call, words: &[String]) {
         let shared = &self.shared;
         let Some(client) = &mut self.client else { return shared.recorder().give_up(call) };
-        let words: Vec<&str> = words.iter().map(String::as_str).collect();
-        let Ok(reply) = client.request(&words) else {
+        let Ok(reply) = client.receive() else {
             shared.recorder().give_up(call);
             self.client = None;
             return;
@@ -316,7 +352,7 @@ impl LoadClient {
             assert!(!why.starts_with("OOM "), "{words:?}: {why}");
             shared.in_doubt.fetch_add(u64::from(why.starts_with("INDOUBT ")), Ordering::Relaxed);
         }
-        let is_write = matches!(call, Call::Shared(_)) && !matches!(words[0], "GET" | "MGET");
+        let is_write = matches!(call, Call::Shared(_)) && !matches!(&*words[0], "GET" | "MGET");
         let outcome = shared.recorder().complete(call, reply, now);
         if outcome.unwrap_or_else(|anomaly| panic!("{anomaly:?}")) {
             shared.acknowledged.fetch_add(u64::from(is_write), Ordering::Relaxed);

@@ -6,7 +6,8 @@
 //! After each round, all servers must run, follow one leader, catch up, and accept writes within
 //! [`quorate_support::TIMEOUT`]. At the end, all servers restart. Each must have all acknowledged
 //! writes on its disk, and the history of the clients must be linearizable, with its
-//! transactions, watches and deadlines.
+//! transactions, scripts, watches and deadlines. Each reply in a pipeline must also fit the
+//! commands before it.
 //!
 //! `cargo xtask torture --minutes N --seed S` runs the test for any time. `upgrades` adds servers
 //! of the previous release, and `endurance` combines all of this with certificates, replaced
@@ -121,6 +122,7 @@ impl Torture {
         };
         let load = Load::start(options, cluster.client_ports());
         load.use_transactions();
+        load.use_mixed_pipelines();
         if previous.is_none() {
             upgrades::wait_for_version(&cluster, NEWEST_VERSION);
             load.forbid_early_expiry();
@@ -228,6 +230,7 @@ impl Torture {
 
     /// Stops the clients, and checks their history and the data of each server.
     fn check_history(&mut self) -> CheckedHistory {
+        self.load().wait_for_pipelined_reads(50);
         self.say("the clients end");
         let record = self.load.take().expect("a running load").end();
         record.write(&self.history()).expect("written");

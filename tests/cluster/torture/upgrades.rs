@@ -2,8 +2,8 @@
 //!
 //! The previous release bootstraps the cluster. After each restart, the restarted server leads for
 //! a while. Then the clients pause, and all servers must have the same data. So both releases lead
-//! each other, and apply the same commands alike. The load has transactions and deadlines, and
-//! each release must remember the sessions and the replies of the other.
+//! each other, and apply the same commands alike. The load has transactions, scripts, deadlines
+//! and mixed pipelines. Each release must remember the sessions and the replies of the other.
 
 use super::{Torture, setting};
 use crate::addresses::{commands_check_who_answers, set};
@@ -270,6 +270,7 @@ impl Torture {
             wait_for_check(&self.cluster, index, 0, "any one server may be stopped");
             complete(&self.cluster, &format!("TRANSFER {}", index + 1));
             self.load().wait_for(30);
+            self.load().wait_for_pipelined_reads(20);
             self.add_session(sessions);
             self.load().pause(true);
             assert_equal_data(&self.cluster, &self.members);

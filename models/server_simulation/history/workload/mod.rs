@@ -19,11 +19,11 @@ pub(crate) use transactions::ClockErrors;
 
 use Anomaly::WrongReply;
 use locks::{LockCall, Locks};
-use pipelines::{PipelineCall, Pipelines};
+use pipelines::{PipelineCall, Pipelines, WriteOptions};
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{Bytes, KeyValue, Request, Response, bytes};
 use quorate_linearizability::{BUDGET, History, Object, OperationId, Verdict, check};
-use transactions::{TransactionCall, TransactionRecorder};
+use transactions::{TransactionCall, TransactionRecorder, shared_key};
 
 /// Nanoseconds since the start of the run.
 type Time = u64;
@@ -100,6 +100,7 @@ impl Call {
     pub(crate) fn is_script_with_keys(&self) -> bool {
         match self {
             Call::Transaction(call) => call.is_script(),
+            Call::Pipeline(call) => call.is_script(),
             Call::Lock(LockCall::Extend(_)) | Call::FailingScript => true,
             _ => false,
         }
@@ -169,7 +170,15 @@ impl Recorder {
             0..8 => self.transactions.next_calls(client, random, now),
             8 if self.pipelines.is_enabled => {
                 self.next += 1;
-                self.pipelines.next_calls(client, &format!("{client}-{}", self.next), random)
+                let name = format!("{client}-{}", self.next);
+                let options = WriteOptions {
+                    // An EXEC would end the watch.
+                    has_transactions: self.transactions.is_enabled
+                        && !self.transactions.is_watching(client),
+                    has_scripts: self.transactions.has_scripts,
+                    contended_key: shared_key(now / EPOCH, true),
+                };
+                self.pipelines.next_calls(client, &name, &options, random)
             }
             9 if self.transactions.has_scripts => {
                 if random.bool() {
@@ -336,13 +345,18 @@ impl Recorder {
     fn note_error(&mut self, call: &Call, why: &str, now: Time) -> Result<bool, Anomaly> {
         let answered = || format!("{call:?} was answered with {why:?}");
         match (why.split(' ').next().unwrap_or_default(), call) {
-            ("INDOUBT", _) => return Ok(true),
             ("OOM", _) if why.contains("'maxmemory'") => match call {
                 Call::Once { key, .. } => self.refused.push(key.clone()),
                 _ if self.may_grow(call) => {}
                 _ => return Err(Anomaly::WrongRefusal(answered())),
             },
-            // A full log refuses any command.
+            // A read does not inherit the errors of the writes and scripts in its batch.
+            ("INDOUBT" | "OOM", _) if self.is_read(call) => return Err(WrongReply(answered())),
+            ("TRYAGAIN", _) if self.is_read(call) && why.contains(scripts::CONFLICT) => {
+                return Err(WrongReply(answered()));
+            }
+            ("INDOUBT", _) => return Ok(true),
+            // A full log refuses any write.
             ("TRYAGAIN" | "OOM", _) => {}
             ("CLOCKSKEW", Call::Transaction(call)) if self.transactions.sets_deadline(*call) => {
                 self.clock_refusals.push(now);
@@ -354,6 +368,8 @@ impl Recorder {
             }
             (_, Call::Transaction(_) | Call::Lock(_) | Call::FailingScript)
                 if why.contains("needs cluster version") => {}
+            (_, Call::Pipeline(call))
+                if call.needs_version() && why.contains("needs cluster version") => {}
             // An earlier copy of the command may have had an effect.
             (code @ ("NOSESSION" | "ERR"), Call::Pipeline(call)) if call.is_in_session() => {
                 if code == "NOSESSION" {
@@ -366,11 +382,28 @@ impl Recorder {
         Ok(false)
     }
 
+    /// Returns whether a call is a read, or has a local reply.
+    fn is_read(&self, call: &Call) -> bool {
+        match call {
+            Call::Shared(id) => self
+                .history
+                .get(*id)
+                .is_some_and(|shared| matches!(shared.op, Request::Get(_) | Request::GetAll(_))),
+            Call::Transaction(call) => self.transactions.is_read(*call),
+            Call::Pipeline(call) => !call.is_write(),
+            Call::Lock(call) => matches!(call, LockCall::ReadDeadline(_)),
+            Call::Once { .. } | Call::Status("OK") | Call::LargeWrite | Call::FailingScript => {
+                false
+            }
+            Call::Status(_) | Call::Echo(_) | Call::Check { .. } => true,
+        }
+    }
+
     fn may_grow(&self, call: &Call) -> bool {
         match call {
             Call::Shared(id) => self.history.get(*id).is_some_and(|shared| may_grow(&shared.op)),
             Call::Transaction(call) => self.transactions.may_grow(*call),
-            Call::Pipeline(call) => call.may_grow(),
+            Call::Pipeline(call) => call.is_write(),
             Call::Once { .. } | Call::Status("OK") | Call::LargeWrite => true,
             Call::Lock(call) => matches!(call, LockCall::Acquire | LockCall::Extend(_)),
             Call::Status(_) | Call::Echo(_) | Call::Check { .. } | Call::FailingScript => false,
@@ -421,11 +454,7 @@ impl Recorder {
     /// Records that a request has no reply.
     pub(crate) fn give_up(&mut self, call: Call) {
         match call {
-            Call::Shared(id)
-                if self.history.get(id).is_some_and(|operation| {
-                    matches!(operation.op, Request::Get(_) | Request::GetAll(_))
-                }) =>
-            {
+            Call::Shared(id) if self.is_read(&call) => {
                 // A read has no effect. It is pending, so it can be discarded.
                 let _ = self.history.discard(id);
             }

@@ -3,6 +3,9 @@
 /// The error of a script that fails on purpose.
 pub(super) const FAILURE: &str = "FAILED on purpose";
 
+/// A part of the error of a script that keeps meeting conflicts.
+pub(super) const CONFLICT: &str = "other clients keep changing";
+
 /// Returns the words of an EVAL that executes the commands, and then fails.
 pub(super) fn failing_script(commands: &[Vec<String>]) -> Vec<String> {
     let mut words = script(commands);

@@ -171,7 +171,7 @@ impl Draft<'_> {
     }
 }
 
-fn shared_key(epoch: u64, is_first: bool) -> String {
+pub(super) fn shared_key(epoch: u64, is_first: bool) -> String {
     format!("{}{epoch}", if is_first { "first" } else { "second" })
 }
 
@@ -248,7 +248,8 @@ impl TransactionRecorder {
     }
 
     /// Returns a pipeline of scripts on the shared keys, which their server runs as one group. Some
-    /// fail. The history omits those, so it cannot explain any effect of them.
+    /// fail. The history omits those, so it cannot explain any effect of them. GETs stand between
+    /// the scripts.
     pub(super) fn next_scripts(
         &mut self,
         client: u64,
@@ -257,6 +258,10 @@ impl TransactionRecorder {
     ) -> Calls {
         let mut calls = Calls::new();
         for _ in 0..random.u8(2..=3) {
+            if !calls.is_empty() && random.bool() {
+                calls.push(self.read(client, &shared_key(now / EPOCH, random.bool()), now));
+            }
+
             let fails = random.u8(..4) == 0;
             let mut draft = self.draft(random);
             draft.add_shared_step(now / EPOCH);
@@ -367,6 +372,17 @@ impl TransactionRecorder {
         self.sets_deadline(call) || self.steps(call).iter().any(grows)
     }
 
+    /// Returns whether a call only reads. A script does not count, because it shares the fate of
+    /// its group.
+    pub(super) fn is_read(&self, call: TransactionCall) -> bool {
+        let is_get = |step: &Step| matches!(step, Step::Basic(basic::Request::Get(_)));
+        !call.is_script() && self.steps(call).iter().all(is_get)
+    }
+
+    pub(super) fn is_watching(&self, client: u64) -> bool {
+        self.watches.contains_key(&client)
+    }
+
     pub(super) fn unwatch(&mut self, client: u64) {
         self.watches.remove(&client);
     }
@@ -377,7 +393,6 @@ impl TransactionRecorder {
     }
 
     /// Returns a read of one key, and its words.
-    #[cfg(test)]
     pub(crate) fn read(&mut self, client: u64, key: &str, now: Time) -> (Call, Vec<String>) {
         let get = Step::Basic(basic::Request::Get(bytes(key)));
         let (id, kind) = (self.history.invoke(client, get.into(), now), CallKind::Single);
@@ -474,7 +489,7 @@ impl TransactionRecorder {
 }
 
 /// Returns MULTI, and the commands that it queues.
-fn queued(commands: Vec<Vec<String>>) -> Calls {
+pub(super) fn queued(commands: Vec<Vec<String>>) -> Calls {
     let queued = commands.into_iter().map(|words| (Call::Status("QUEUED"), words));
     [(Call::Status("OK"), vec!["MULTI".into()])].into_iter().chain(queued).collect()
 }
