@@ -23,6 +23,8 @@ const MAX_GAPS: usize = 16_384;
 pub(crate) struct PendingRequest<M: StateMachine> {
     /// The query of a read. A write has none: its command is in the log.
     pub(crate) query: Option<M::Query>,
+    /// Whether the client has sent a read, even if that travels in the log.
+    pub(crate) counts_as_read: bool,
     pub(crate) sink: Arc<dyn ReplySink<M::Reply>>,
     pub(crate) tag: u64,
     /// When the driver accepted the request, by the server's clock.
@@ -181,6 +183,7 @@ mod tests {
         let (_, sink) = PendingReply::<()>::new(false, timeout);
         let request = |tag| PendingRequest::<Echo> {
             query: Some(tag),
+            counts_as_read: true,
             sink: Arc::clone(&sink) as _,
             tag,
             accepted: seconds(tag),

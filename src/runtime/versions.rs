@@ -46,5 +46,10 @@ pub const CALLS: u16 = 4;
 /// Connection: an operator may send `MEMBER REMOVE id IFLEARNER`.
 pub const REMOVE_IF_LEARNER: u16 = 4;
 
+// Version 5, which release 0.1.4 introduces.
+
+/// Cluster: a batch of writes may carry reads, because every leader bounds their replies.
+pub const CARRIED_READS: u16 = 5;
+
 /// The newest version of connections, records and commands that this release knows.
-pub const NEWEST_VERSION: u16 = 4;
+pub const NEWEST_VERSION: u16 = 5;

@@ -81,13 +81,16 @@ impl<C> WaitingWrites<C> {
     ) -> Vec<Proposal<C>> {
         let mut prepared = Vec::with_capacity(self.queue.len().min(room.entries as usize));
         while let Some((first, _)) = self.queue.front_mut().filter(|_| !room.is_full()) {
+            let Some(reply) = proposer.largest_reply(applier.machine(), &first.command) else {
+                break;
+            };
+            if !self.is_first_reserved && !applier.reserve(first.request, reply) {
+                self.queue.pop_front();
+                continue;
+            }
+            self.is_first_reserved = true;
+
             if let Some(bytes) = &mut room.bytes {
-                let reply = proposer.largest_reply(applier.machine(), &first.command);
-                if !self.is_first_reserved && !applier.reserve(first.request, reply) {
-                    self.queue.pop_front();
-                    continue;
-                }
-                self.is_first_reserved = true;
                 *bytes = bytes.saturating_sub(M::weigh_command(&first.command));
             }
             let (earlier, is_ready) = match proposer.prepare(applier.machine(), &mut first.command)

@@ -1,57 +1,143 @@
 //! Bounds the reply to each write on the leader, so that its memory can be reserved.
 //!
 //! The store lacks the entries that are not applied yet. So the leader remembers the longest value
-//! that they write, and the largest reply that they leave in a session of a client.
+//! that they write, and the replies that they leave in sessions.
+//!
+//! Sessions also keep the replies to carried reads, or a retry would see the writes behind them.
+//! **Such a read enters the log only while all kept replies, with its own, stay within a quarter of
+//! their limits.** Otherwise, the leader cuts its batch, and the client's server asks outside the log.
 
 use crate::state_machine::{LogCommand, Machine};
 use quorate_core::Index;
-use quorate_kv::Reply;
-use quorate_peers::forwarding::SessionCommand;
-use quorate_runtime::Leadership;
+use quorate_kv::{Command, Reply};
+use quorate_peers::forwarding::{RequestId, SessionCommand};
+use quorate_runtime::{Leadership, StateMachine};
 use std::mem;
 
-/// The greatest sizes among some entries, in bytes.
+/// The divisor of those limits. The rest of the smallest one still holds the largest reply.
+const PART_FOR_READS: u64 = 4;
+/// An upper bound on the memory of a kept reply besides its values, in bytes.
+const KEPT_REPLY: u64 = 256;
+/// A bound beyond the allowance of any batch that carries reads.
+const NEVER_FITS: u64 = u64::MAX;
+
+/// What some entries leave behind. Sizes are in bytes.
 #[derive(Clone, Copy, Default)]
-struct Greatest {
-    value: usize,
-    reply: usize,
+struct Entries {
+    longest_value: usize,
+    /// The largest reply in a session of a client.
+    largest_reply: usize,
+    /// The number of the replies in all sessions, and their memory.
+    replies: u64,
+    reply_bytes: u64,
 }
 
 /// The sizes of the entries that may not be applied yet.
 #[derive(Default)]
 pub(crate) struct ReplyBounds {
     /// Those of the entries up to `end`, and those of all later ones.
-    older: Greatest,
+    older: Entries,
     end: Index,
-    newer: Greatest,
+    newer: Entries,
+    /// Whether the entries of earlier leaders, whose sizes are unknown, are applied.
+    is_current: bool,
+    /// This leader's limit of kept replies, which the sessions may not have yet.
+    reply_limit: u64,
 }
 
 impl ReplyBounds {
-    /// Begins a batch, and forgets the older entries once they are applied.
+    /// Begins a batch, and forgets the entries that are applied.
     pub(crate) fn begin(&mut self, leadership: &Leadership) {
+        self.is_current = leadership.first_index <= leadership.last_applied;
+        self.reply_limit = leadership.budget.kept_replies;
+
+        if leadership.last_index <= leadership.last_applied {
+            self.newer = Entries::default();
+        }
         // Another leader may have truncated the log.
         if self.end.min(leadership.last_index) <= leadership.last_applied {
-            (self.older, self.end) = (mem::take(&mut self.newer), leadership.last_index);
+            self.older = mem::take(&mut self.newer);
+            self.end = leadership.last_index;
         }
     }
 
-    /// Returns an upper bound on the size of the reply to the next entry.
-    pub(crate) fn largest(&mut self, machine: &Machine, entry: &LogCommand) -> usize {
+    /// Returns an upper bound on the size of the reply to the next entry, or `None` until earlier
+    /// entries are applied.
+    pub(crate) fn largest(&mut self, machine: &Machine, entry: &LogCommand) -> Option<u64> {
         let (SessionCommand::Once(_, command) | SessionCommand::Always(command)) = &**entry else {
-            return 0;
+            return Some(0);
         };
-        let ReplyBounds { older, newer, .. } = self;
-        let own = machine.machine().lock().largest_reply(command, older.value, &mut newer.value);
-        let SessionCommand::Once(id, _) = &**entry else { return own };
+        let own = self.of_execution(machine, command);
+        let SessionCommand::Once(id, _) = &**entry else { return Some(own as u64) };
+
+        let memory = KEPT_REPLY + own as u64;
+        if Machine::is_carried_read(entry) {
+            if !self.is_current {
+                return None;
+            }
+            if let Some(kept) = machine.kept_reply(id) {
+                return Some(kept.size() as u64);
+            }
+            if !self.has_room_for_read(machine, id, memory) {
+                return Some(NEVER_FITS);
+            }
+        }
+        self.newer.replies += 1;
+        self.newer.reply_bytes += memory;
+
         // A copy gets the reply of the original, which for a client may be any other command.
         let is_of_client = id.session % 2 == 1;
-        if !is_of_client && !command.may_return_values() {
-            return own;
-        }
-        let kept = machine.kept_reply(id).map_or(0, Reply::size);
+        let mut largest = own;
         if is_of_client {
-            newer.reply = newer.reply.max(own);
+            self.newer.largest_reply = self.newer.largest_reply.max(own);
+            largest = self.newer.largest_reply.max(self.older.largest_reply);
         }
-        own.max(kept).max(if is_of_client { older.reply.max(newer.reply) } else { 0 })
+        if is_of_client || command.may_return_values() {
+            largest = largest.max(machine.kept_reply(id).map_or(0, Reply::size));
+        }
+        Some(largest as u64)
     }
+
+    /// Returns the bound for a command that is executed, and notes the values that it writes.
+    fn of_execution(&mut self, machine: &Machine, command: &Command) -> usize {
+        let longest = &mut self.newer.longest_value;
+        // Most writes need no lock.
+        if let Some(length) = command.longest_blind_write() {
+            *longest = length.max(*longest);
+            return 0;
+        }
+        machine.machine().lock().largest_reply(command, self.older.longest_value, longest)
+    }
+
+    fn has_room_for_read(&self, machine: &Machine, id: &RequestId, memory: u64) -> bool {
+        let (kept, max_count) = machine.reply_count(id.session);
+        let count = kept + self.older.replies + self.newer.replies + 1;
+
+        let (kept, max_bytes) = machine.reply_bytes();
+        let bytes = kept + self.older.reply_bytes + self.newer.reply_bytes + memory;
+
+        count <= max_count / PART_FOR_READS
+            && bytes <= max_bytes.min(self.reply_limit) / PART_FOR_READS
+    }
+}
+
+#[test]
+fn carried_reads_leave_room_for_a_retry_and_can_be_repeated() {
+    let mut machine = Machine::new(Default::default()).with_reply_limits(8, u64::MAX);
+    machine.apply(Index(1), &SessionCommand::Register.into());
+    let read = |number| {
+        let id = RequestId { session: 2, number, received: 0 };
+        LogCommand::new(SessionCommand::Once(id, quorate_kv::Query::Get("k".into()).to_carried()))
+    };
+    let fitting = |machine: &Machine, is_current| {
+        let mut bounds = ReplyBounds { is_current, reply_limit: u64::MAX, ..Default::default() };
+        [1, 2, 3].map(|number| Some(bounds.largest(machine, &read(number))? != NEVER_FITS))
+    };
+
+    assert_eq!(fitting(&machine, false), [None; 3]);
+    for number in 1..=3 {
+        assert_eq!(fitting(&machine, true), [true, true, false].map(Some));
+        machine.apply(Index(1 + number), &read(number));
+    }
+    assert_eq!(fitting(&machine, true), [Some(true); 3], "a copy needs no room");
 }

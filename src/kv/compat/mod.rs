@@ -1,4 +1,5 @@
 //! What exists only because of earlier releases.
 
+mod carried;
 mod envelope;
 pub(crate) mod names;

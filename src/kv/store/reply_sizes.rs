@@ -19,6 +19,33 @@ impl Command {
         self.version() > versions::PLAIN || self.returned_key().is_some()
     }
 
+    /// Returns an upper bound on the values that the command writes, in bytes, unless they or its
+    /// reply depend on the values in the store.
+    #[doc(hidden)]
+    #[inline]
+    pub fn longest_blind_write(&self) -> Option<usize> {
+        let needs_store = matches!(self, Command::Append { .. }) || self.returned_key().is_some();
+        (!needs_store).then(|| self.longest_argument())
+    }
+
+    /// Returns the length of the longest value or counter in a plain command.
+    fn longest_argument(&self) -> usize {
+        match self {
+            Command::Set { value, .. }
+            | Command::SetIfAbsent { value, .. }
+            | Command::SetExpiring { value, .. }
+            | Command::Append { value, .. } => value.len(),
+            Command::SetMany(pairs) => {
+                pairs.iter().map(|(_, value)| value.len()).max().unwrap_or(0)
+            }
+            Command::Add { .. } => super::footprint::COUNTER,
+            Command::Delete(_)
+            | Command::DeleteIfEqual { .. }
+            | Command::SetDeadline { .. }
+            | Command::Expire { .. } => 0,
+        }
+    }
+
     fn returned_key(&self) -> Option<&Bytes> {
         match self {
             Command::Set { key, get, .. }
@@ -65,21 +92,11 @@ impl Store {
         let longest = older.max(*newer);
         let reply = command.returned_key().map_or(0, |key| self.longest_of(key, longest));
         let written = match command {
-            Command::Set { value, .. }
-            | Command::SetIfAbsent { value, .. }
-            | Command::SetExpiring { value, .. } => value.len(),
-            Command::SetMany(pairs) => {
-                pairs.iter().map(|(_, value)| value.len()).max().unwrap_or(0)
-            }
             Command::Append { key, value, max_length } => {
                 let most = usize::try_from(*max_length).unwrap_or(usize::MAX);
                 most.min(self.longest_of(key, longest) + value.len())
             }
-            Command::Add { .. } => super::footprint::COUNTER,
-            Command::Delete(_)
-            | Command::DeleteIfEqual { .. }
-            | Command::SetDeadline { .. }
-            | Command::Expire { .. } => 0,
+            _ => command.longest_argument(),
         };
         *newer = written.max(*newer);
         reply

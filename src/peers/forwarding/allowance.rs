@@ -16,6 +16,9 @@ use quorate_runtime::Charge;
 /// The allowance that is enough for a batch, unless its first reply needs more. In bytes.
 pub const USUAL_ALLOWANCE: u64 = 4 * 1024 * 1024;
 
+// A leader can cut any batch within that allowance, by announcing the largest reply.
+const _: () = assert!(USUAL_ALLOWANCE < MAX_REPLY as u64);
+
 /// The allowance that the rest of a cut batch asks for, in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Need {
@@ -58,6 +61,11 @@ impl Allowance {
             return Err(RouteError::Busy);
         }
         Ok(Allowance { charge: Some((charge, requests)), ..Allowance::new(bytes) })
+    }
+
+    /// Returns whether a reply can be refused.
+    pub(crate) fn is_bounded(&self) -> bool {
+        self.left.is_some()
     }
 
     /// Takes the memory of a reply, or returns the error of its request.

@@ -476,6 +476,11 @@ impl<C: Wire, Q: Wire, R: Wire> Retry<C, Q, R> {
         self.progress.allowance()
     }
 
+    /// Returns the unanswered writes, if they are in doubt.
+    pub(super) fn writes_in_doubt(&mut self) -> Option<&mut [SessionCommand<C>]> {
+        self.progress.writes_in_doubt()
+    }
+
     /// Returns the time of the next [`Input::Timer`].
     pub(super) fn timer(&self) -> Option<Instant> {
         match self.state {

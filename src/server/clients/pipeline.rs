@@ -6,14 +6,17 @@
 //!
 //! | state | input | next state | effect |
 //! |---|---|---|---|
-//! | `Collecting` | `push`: it fits the batch | `Collecting` | `Joined` |
+//! | `Collecting` | `push`: it fits the batch, or is carried | `Collecting` | `Joined` |
 //! | | `push`: it does not | `Collecting` | `EndBatch`; the command is held |
 //! | | `push` without a batch: it needs no leader | `Collecting` | `Reply`, `ReadStale` |
 //! | | `push` without a batch: it runs alone | `Running` | `Run` |
+//! | | `collect_deferred` | `Collecting` | |
 //! | | `start` | `Running` | the batch |
 //! | `Running` | `on_results` | `Replying` | |
 //! | | `on_answered`, `refuse_rest` | *next* | |
-//! | `Replying` | `next_result` | *next*, after the last | a reply |
+//! | `Running`, `Replying` | `on_cut` at a large reply | | the rest is deferred |
+//! | | `on_cut_in_doubt` without room | | the reads of the rest are cancelled |
+//! | `Replying` | `next_reply` | *next*, after the last | a reply |
 //! | `Failed` | `push` | `Failed` | `Refuse`, or a local `Reply` |
 //! | | `on_input_empty` | `Collecting` | |
 //!
@@ -21,35 +24,44 @@
 //! write or `fail`, and otherwise `Collecting`.
 //!
 //! This code takes no lock, reads no clock and sends nothing: the connection performs the effects.
+//! `carried` keeps the reads and local replies between the writes of a batch.
 
+mod carried;
 #[cfg(test)]
 mod tests;
 
-use crate::clients::batch::{self, Batch, BatchBuilder, ParsedCommand};
+use crate::clients::batch::{Batch, BatchBuilder, Outcome, ParsedCommand, StoreRequests, Write};
+use carried::Carried;
 use quorate_kv::resp::{Protocol, Value};
-use quorate_kv::{ClientRequest, MemberCommand, Parsed, Query, Reply, Task};
-use quorate_peers::forwarding::{RequestId, RouteResult, SessionCommand, SessionReply};
+use quorate_kv::scripts::ScriptCommand;
+use quorate_kv::{ClientRequest, MemberCommand, Parsed, Query, Task};
+use quorate_peers::forwarding::{RequestId, Requests, SessionCommand, USUAL_ALLOWANCE};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 use std::{mem, vec};
 
-/// The result of a read or a write.
-pub(super) type Outcome = RouteResult<SessionReply<Reply>>;
+/// The allowance of an attempt that carries reads, in bytes. All servers keep these replies.
+pub(super) const CARRIED_BYTES: u64 = 256 * 1024;
+/// The size of a reply above which a cut batch stops carrying reads, in bytes.
+const LARGE_REPLY: u64 = 4096;
 
 /// The commands of a connection that are parsed, and whose replies are not written. The first
 /// fields have the oldest ones.
 #[derive(Default)]
 pub(super) struct Pipeline {
+    /// The number of results that were written: the place of the next one.
+    written: u64,
     results: vec::IntoIter<Outcome>,
     /// The number of requests that have started, and have no result.
     unanswered: usize,
-    /// Whether they are a batch of writes.
-    are_writes: bool,
     batch: BatchBuilder,
+    carried: Carried,
     /// A command that waits for all before it.
     held: Option<ParsedCommand>,
     /// The protocol version of all replies but that to the held command.
     protocol: Protocol,
     has_failed: bool,
+    may_carry_reads: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -77,6 +89,12 @@ pub(super) enum Effect {
     Run(Solo),
 }
 
+/// A reply that is due.
+pub(super) enum Output {
+    Result(Outcome),
+    Local(Value),
+}
+
 /// A command that runs alone.
 pub(super) enum Solo {
     Operator { command: MemberCommand, if_learner: bool },
@@ -90,8 +108,7 @@ impl Pipeline {
         debug_assert!(self.held.is_none());
 
         if !self.batch.accepts(&command) {
-            self.held = Some(command);
-            return Effect::EndBatch;
+            return self.carry(command);
         }
         if self.has_failed && !command.is_local() {
             return Effect::Refuse;
@@ -107,9 +124,44 @@ impl Pipeline {
         }
     }
 
+    /// Lets the batch take a command of another kind, or else holds the command.
+    fn carry(&mut self, command: ParsedCommand) -> Effect {
+        // Behind reads, not even a local reply waits: EXEC is parsed after the answer to WATCH.
+        let write = self.batch.open_write();
+        let takes_replies = write.is_some() && command.protocol == self.protocol;
+        // The session of a client has no numbers for reads.
+        let takes_reads = matches!(write, Some(SessionCommand::Always(_)))
+            && self.may_carry_reads
+            && !command.is_stale_read;
+
+        match command.request {
+            ClientRequest::Plain(Parsed::Reply(reply))
+                if takes_replies && carried::is_short(&reply) =>
+            {
+                self.carried.add_reply(reply, self.written + self.batch.len() as u64);
+            }
+            ClientRequest::Plain(Parsed::Read(query))
+                if takes_reads && self.carried.has_room_for(&query) =>
+            {
+                self.carried.add_read(query);
+            }
+            ClientRequest::Plain(Parsed::Read(Query::Get(key)))
+                if self.batch.takes_get() && !command.is_stale_read =>
+            {
+                self.batch.add_script(ScriptCommand::Get(key));
+            }
+            _ => {
+                self.held = Some(command);
+                return Effect::EndBatch;
+            }
+        }
+        Effect::Joined
+    }
+
     fn push_plain(&mut self, request: Parsed) -> Effect {
         match request {
             Parsed::Write(command) => {
+                self.carried.carry_reads(&mut self.batch, self.written);
                 let size = command.size();
                 self.batch.add_write(SessionCommand::Always(command), size);
             }
@@ -151,6 +203,14 @@ impl Pipeline {
         self.held = Some(ParsedCommand { request, is_stale_read: true, protocol: self.protocol });
     }
 
+    /// Begins a batch with the first [deferred](Self::has_deferred) requests. Returns whether
+    /// further commands may join it. If not, the connection must start it.
+    pub(super) fn collect_deferred(&mut self) -> bool {
+        debug_assert_eq!(self.state(), State::Collecting);
+        self.carried.take_run(&mut self.batch);
+        !self.carried.has_deferred() && !self.batch.has_writes()
+    }
+
     /// Returns the command that comes before further input.
     pub(super) fn take_held(&mut self) -> Option<ParsedCommand> {
         self.held.take()
@@ -158,27 +218,84 @@ impl Pipeline {
 
     /// Ends the batch, and returns it unless it is empty.
     pub(super) fn start(&mut self) -> Option<Batch> {
+        self.carried.end_batch(&mut self.batch, self.written);
         self.unanswered = self.batch.len();
-        self.are_writes = self.batch.has_writes();
         self.batch.take()
     }
 
-    /// Takes the next results of a batch of reads or writes.
-    pub(super) fn on_results(&mut self, results: Vec<Outcome>) {
+    /// Takes the next results of a batch, which belong to the first of these requests.
+    pub(super) fn on_results(&mut self, mut results: Vec<Outcome>, requests: &StoreRequests) {
         debug_assert_eq!(self.state(), State::Running);
         self.unanswered -= results.len();
-        self.has_failed |= self.are_writes && results.iter().any(batch::has_failed);
+
+        if let Requests::Writes(writes) = requests {
+            if self.unanswered == 0
+                && let Some(position) = self.carried.refused_read(&results, self.written)
+            {
+                self.carried.take_back(&writes[position..], self.written + position as u64);
+                results.truncate(position);
+            }
+            self.carried.settle(&mut results, self.written, &mut self.has_failed);
+        }
         self.results = results.into_iter();
     }
 
-    /// Returns the next result to write.
-    pub(super) fn next_result(&mut self) -> Option<Outcome> {
-        let result = self.results.next();
-        if result.is_none() {
-            // An idle connection keeps no memory.
-            self.results = vec::IntoIter::default();
+    /// Notes that the batch pauses, and needs this allowance for its next reply. Returns whether the
+    /// pipeline has taken the rest back, to run it unmixed. The connection then cancels the batch.
+    pub(super) fn on_cut(&mut self, need: u64, requests: &StoreRequests) -> bool {
+        let Requests::Writes(writes) = requests else { return false };
+        if need <= LARGE_REPLY || !self.carries_reads() {
+            return false;
         }
-        result
+        let rest = &writes[writes.len() - mem::take(&mut self.unanswered)..];
+        self.carried.take_back(rest, self.first_unanswered());
+        true
+    }
+
+    /// Notes the same for a rest that is in doubt, which must stay together under its numbers. If
+    /// the leader has no room for its reads, they fail, so that its writes can still be decided.
+    pub(super) fn on_cut_in_doubt(&self, need: u64, rest: &mut [Write]) {
+        if need > USUAL_ALLOWANCE {
+            self.carried.cancel_reads(rest, self.first_unanswered());
+        }
+    }
+
+    /// Returns the allowances with which a batch may resume, given those that it asks for.
+    pub(super) fn limit_allowances(&self, asked: RangeInclusive<u64>) -> RangeInclusive<u64> {
+        if !self.carries_reads() {
+            return asked;
+        }
+        let (mut least, wanted) = asked.into_inner();
+        if least > USUAL_ALLOWANCE && self.carried.is_read(self.first_unanswered()) {
+            // That read is cancelled.
+            least = 0;
+        }
+        least..=wanted.min(CARRIED_BYTES).max(least)
+    }
+
+    /// Returns the next reply to write.
+    pub(super) fn next_reply(&mut self) -> Option<Output> {
+        if let Some(reply) = self.carried.take_reply(self.written) {
+            return Some(Output::Local(reply));
+        }
+
+        let mut result = self.results.next();
+        if result.is_none() && self.has_failed && self.has_deferred() {
+            result = self.carried.refuse_deferred();
+        }
+        match result {
+            Some(_) => self.written += 1,
+            None => self.free_memory(),
+        }
+        result.map(Output::Result)
+    }
+
+    /// Frees the empty queues, so that an idle connection keeps no memory.
+    fn free_memory(&mut self) {
+        self.results = vec::IntoIter::default();
+        if self.carried.has_memory() && self.carried.is_empty() {
+            self.carried = Carried::default();
+        }
     }
 
     /// Notes that the connection has written the replies to scripts, or to a command that ran alone.
@@ -205,7 +322,7 @@ impl Pipeline {
 
 impl Pipeline {
     fn state(&self) -> State {
-        if !self.results().is_empty() {
+        if self.has_replies() {
             State::Replying
         } else if self.unanswered > 0 {
             State::Running
@@ -214,6 +331,36 @@ impl Pipeline {
         } else {
             State::Collecting
         }
+    }
+
+    /// Sets whether the cluster version allows reads in the log.
+    pub(super) fn allow_carried_reads(&mut self, is_allowed: bool) {
+        self.may_carry_reads = is_allowed;
+    }
+
+    /// Returns the place of the first request without a result.
+    fn first_unanswered(&self) -> u64 {
+        self.written + self.results.len() as u64
+    }
+
+    /// Returns whether replies are due.
+    pub(super) fn has_replies(&self) -> bool {
+        !self.results().is_empty() || self.carried.has_reply(self.written)
+    }
+
+    /// Returns whether deferred requests come next, even before the held command.
+    pub(super) fn has_deferred(&self) -> bool {
+        self.carried.has_deferred() && self.unanswered == 0 && self.collected() == 0
+    }
+
+    /// Returns whether the unanswered part of the batch has carried reads.
+    pub(super) fn carries_reads(&self) -> bool {
+        self.carried.has_reads()
+    }
+
+    /// Returns whether commands that have joined a batch still take memory.
+    pub(super) fn keeps_requests(&self) -> bool {
+        self.unanswered > 0 || !self.carried.is_empty()
     }
 
     /// Returns the results that are still to be written.

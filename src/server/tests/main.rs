@@ -7,6 +7,7 @@ mod expiry;
 mod forwarding;
 mod health;
 mod memory;
+mod pipelines;
 mod scripts;
 mod time;
 mod transactions;

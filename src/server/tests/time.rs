@@ -202,12 +202,31 @@ fn only_a_due_key_costs_an_entry() {
     single.ask("SET a 1 PX 50; SET b 1 PX 50; MULTI; INCR n; EXEC");
     let before = single.last_index();
     single.unix_time += 49;
-    single.ask("INCR n; GET a; MULTI; INCR n; INCR n; EXEC; MULTI; GET n; EXEC");
+    single.ask("GET a; INCR n; MULTI; INCR n; INCR n; EXEC; MULTI; GET n; EXEC");
     single.unix_time += 1;
     single.ask("GET n");
     assert_eq!(single.last_index(), before + 2);
     single.ask("GET a; GET n; GET b");
     assert_eq!(single.last_index(), before + 3);
+}
+
+#[test]
+fn a_carried_read_uses_the_clocks_like_any_other() {
+    let mut single = Single::start(&Disk::new(), |_| {});
+    single.ask("SET k 1");
+    let before = single.last_index();
+    assert_eq!(single.ask("SET k 2; GET k"), Value::bulk("2"));
+    assert_eq!(single.last_index(), before + 2);
+    assert_eq!(single.server.store().time(), 0, "no key has a deadline");
+
+    single.ask("SET k 7 PX 50");
+    single.unix_time += 20;
+    assert_eq!(single.ask("SET other 1; PTTL k"), Value::Integer(30));
+    single.set_clocks(NOW + 20, NOW + YEAR);
+    assert_eq!(single.ask("SET other 1; GET k"), Value::bulk("7"));
+    assert_eq!(single.ask("SET other 1; PTTL k"), single.ask("PTTL k"));
+    single.set_clocks(NOW + 50, NOW + 50);
+    assert_eq!(single.ask("SET other 1; GET k"), Value::Null);
 }
 
 #[test]

@@ -73,6 +73,14 @@ impl<C: Wire, Q: Wire, R: Wire> Progress<C, Q, R> {
         u32::try_from(size_of_encoding(&self.requests).unwrap_or(0)).unwrap_or(u32::MAX)
     }
 
+    /// Returns the unanswered writes, if an earlier copy of them may have an effect.
+    pub(super) fn writes_in_doubt(&mut self) -> Option<&mut [SessionCommand<C>]> {
+        match &mut self.requests {
+            Requests::Writes(writes) if self.is_in_doubt => Some(&mut writes[self.answered..]),
+            _ => None,
+        }
+    }
+
     pub(super) fn is_registering(&self) -> bool {
         self.numbers == Numbers::Registering
     }

@@ -2,9 +2,8 @@
 
 use super::running::Running;
 use super::{Connection, LoopContext};
-use crate::clients::batch::{self, Batch, StoreRequests};
+use crate::clients::batch::{self, Batch, Outcome, StoreRequests};
 use crate::clients::budget::SMALL_REPLY;
-use crate::clients::pipeline::Outcome;
 use crate::clients::replies::{over_budget, reply_size};
 use crate::state_machine::SharedStore;
 use quorate_peers::forwarding::PendingBatch;
@@ -52,31 +51,46 @@ impl<S: Stream> Connection<S> {
                 large.for_each(|result| *result = over_budget());
             }
         }
-        let pauses = pending.wanted().is_some();
-        if let Running::Batch(pending) = &self.running {
-            batch::settle(pending.requests(), &mut results, &self.state);
-        }
-
-        self.memory.on_results(&results, pauses);
-        self.deliver(results, pauses);
+        self.deliver(results, context);
         true
     }
 
     /// Passes results to the wait that has asked for them, or else to the pipeline.
-    fn deliver(&mut self, mut results: Vec<Outcome>, pauses: bool) {
-        if let Running::Wait(wait) = &mut self.running {
-            self.memory.hand_over_results();
-            wait.result = results.pop();
-            if !pauses {
-                wait.check = None;
+    fn deliver(&mut self, mut results: Vec<Outcome>, context: &mut LoopContext) {
+        let allowances = self.running.batch().and_then(PendingBatch::allowances);
+        let need = allowances.map(|allowances| *allowances.start());
+        match &mut self.running {
+            Running::Wait(wait) => {
+                self.memory.on_results(&results, need.is_some());
+                self.memory.hand_over_results();
+                wait.result = results.pop();
+                if need.is_none() {
+                    wait.check = None;
+                }
             }
-            return;
-        }
+            Running::Batch(pending) => {
+                batch::settle(pending.requests(), &mut results, &self.state);
+                self.pipeline.on_results(results, pending.requests());
+                match need {
+                    Some(need) => self.on_cut(need, context),
+                    None => self.running = Running::Nothing,
+                }
 
-        self.pipeline.on_results(results);
-        // Unread bytes have arrived behind a failed write, too.
-        self.transport.socket.can_read |= self.pipeline.has_failed();
-        if !pauses {
+                self.memory.on_results(self.pipeline.results(), self.pipeline.keeps_requests());
+                // Unread bytes have arrived behind a failed write, too.
+                self.transport.socket.can_read |= self.pipeline.has_failed();
+            }
+            _ => {}
+        }
+    }
+
+    /// Lets the pipeline decide about the rest of a batch, whose next reply needs this allowance.
+    fn on_cut(&mut self, need: u64, context: &mut LoopContext) {
+        let Running::Batch(pending) = &mut self.running else { return };
+        if let Some(rest) = pending.writes_in_doubt() {
+            self.pipeline.on_cut_in_doubt(need, rest);
+        } else if self.pipeline.on_cut(need, pending.requests()) {
+            pending.cancel(&mut context.router);
             self.running = Running::Nothing;
         }
     }
@@ -87,7 +101,7 @@ impl<S: Stream> Connection<S> {
         let Some(allowances) = self.running.batch().and_then(PendingBatch::allowances) else {
             return true;
         };
-        let allowance = self.admit_rest(allowances, context);
+        let allowance = self.admit_rest(self.pipeline.limit_allowances(allowances), context);
         if allowance.is_none() && !self.gives_up(context) {
             return false;
         }
@@ -98,8 +112,7 @@ impl<S: Stream> Connection<S> {
             pending.shorten(self.memory.end_wait(context.router.timeout()));
         } else {
             let results = pending.give_up(&mut context.router);
-            self.deliver(results, false);
-            self.memory.on_results(&[], false);
+            self.deliver(results, context);
         }
         true
     }

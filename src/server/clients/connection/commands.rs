@@ -11,6 +11,7 @@ use crate::stale_reads::NOT_REBUILT;
 use quorate_kv::resp::{ProtocolError, Value};
 use quorate_kv::{ClientRequest, ConnectionState, Parsed, Query, commands};
 use quorate_peers::socket::Stream;
+use quorate_runtime::versions;
 use std::sync::Arc;
 
 /// The maximum number of requests in a batch.
@@ -24,15 +25,16 @@ const OVER_BUDGET: &str = "ERR the transactions and buffers of all clients excee
 impl<S: Stream> Connection<S> {
     /// Parses commands until a batch starts or the input ends.
     pub(super) fn parse_commands(&mut self, context: &mut LoopContext) -> Pause {
-        if let Some(held) = self.pipeline.take_held()
-            && let Some(pause) = self.handle(held, context)
-        {
+        let version = context.registry.server.links.cluster_version();
+        self.pipeline.allow_carried_reads(version >= versions::CARRIED_READS);
+        if let Some(pause) = self.handle_waiting(context) {
             return pause;
         }
+
         let pipeline = context.registry.settings().pipeline.clamp(1, MAX_BATCH);
         let state = Arc::clone(&self.state);
         let mut state = state.lock();
-        for _ in 0..pipeline {
+        for _ in self.pipeline.collected()..pipeline {
             if self.is_batch_full(context) {
                 break;
             }
@@ -77,6 +79,21 @@ impl<S: Stream> Connection<S> {
             true => Pause::BatchStarted,
             false => Pause::LimitReached,
         }
+    }
+
+    /// Continues with the commands that have waited for the last batch. Returns the reason if the
+    /// connection must wait again.
+    fn handle_waiting(&mut self, context: &mut LoopContext) -> Option<Pause> {
+        if self.pipeline.has_deferred() {
+            let is_open = self.pipeline.collect_deferred();
+            self.reserve_deferred();
+            if !is_open {
+                self.start_batch(context);
+                return Some(Pause::BatchStarted);
+            }
+        }
+        let held = self.pipeline.take_held()?;
+        self.handle(held, context)
     }
 
     /// Returns the next command, or `None` until it has arrived. An HTTP request closes the

@@ -147,14 +147,16 @@ impl Holdings {
         }
     }
 
-    /// Replaces the allowance by the results of the batch. One that pauses keeps its requests.
+    /// Replaces the allowance by the results of the batch. Its requests stay charged while it
+    /// pauses, or while commands that it has carried remain.
     pub(super) fn on_results(
         &mut self,
         results: &[RouteResult<SessionReply<Reply>>],
-        pauses: bool,
+        keeps_requests: bool,
     ) {
         self.results = results.iter().flatten().map(weigh).sum();
-        self.batch = Cost { requests: if pauses { self.batch.requests } else { 0 }, allowance: 0 };
+        self.batch =
+            Cost { requests: if keeps_requests { self.batch.requests } else { 0 }, allowance: 0 };
         if let Some(mean) = self.results.checked_div(results.len() as u64) {
             let expected = (mean + mean / 4).max(self.expected / 4 * 3);
             self.expected = expected.clamp(LEAST_REPLY, USUAL_ALLOWANCE);

@@ -3,7 +3,7 @@
 //! Each step first asks for what would make it fast: a long read, a long batch, room for replies
 //! like the last ones. If the [share](quorate_runtime::Share) cannot spare that, the step falls back
 //! to the least that it needs, and waits only for that. Without a limit, nothing is counted, and
-//! only reads have an allowance.
+//! only batches with reads have an allowance.
 //!
 //! The wait is a part of the request timeout. After half of it, the command is refused, or a client
 //! that has given up could see it take effect much later.
@@ -12,6 +12,7 @@ use super::holdings::{Holdings, LEAST_REPLY, REQUEST};
 use super::transport::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
+use crate::clients::pipeline::CARRIED_BYTES;
 use crate::error_texts::NO_MEMORY;
 use quorate_kv::resp::{Request, Value};
 use quorate_kv::{ConnectionState, Parsed};
@@ -229,17 +230,37 @@ impl<S: Stream> Connection<S> {
         self.memory.charge.try_set(wanted)
     }
 
+    /// Reserves room for the replies to deferred requests, which are still charged themselves. This
+    /// never waits: without room, the leader cuts the batch and tells what it needs.
+    pub(super) fn reserve_deferred(&mut self) {
+        let count = self.pipeline.collected() as u64;
+        let expected = (count * self.memory.expected).min(USUAL_ALLOWANCE);
+        let least = count * LEAST_REPLY;
+        let with_least = self.holding() + least;
+        if self.reserve_spare(expected) {
+            self.memory.batch.allowance = expected;
+        } else if self.memory.charge.try_set(with_least) {
+            self.memory.batch.allowance = least;
+        }
+    }
+
     /// Returns the allowance of a batch that starts. A reply beyond it costs another round trip, so it
     /// is generous if memory is plentiful.
     pub(super) fn allowance(&mut self, are_writes: bool, context: &LoopContext) -> Option<u64> {
         let share = &context.registry.budget.requests;
         let expected = self.memory.batch.allowance;
         if !share.is_limited() {
+            if self.pipeline.carries_reads() {
+                return Some(CARRIED_BYTES);
+            }
             return (!are_writes).then_some(expected + USUAL_ALLOWANCE);
         }
         // Margins leave some of the spare memory to long reads and batches.
         if expected > 0 && share.used() < share.limit() / 4 {
             self.memory.batch.allowance += if self.reserve_spare(MARGIN) { MARGIN } else { 0 };
+        }
+        if self.pipeline.carries_reads() {
+            self.memory.batch.allowance = self.memory.batch.allowance.min(CARRIED_BYTES);
         }
         Some(self.memory.batch.allowance)
     }

@@ -1,6 +1,6 @@
 //! What a connection waits for. It executes one thing at a time.
 
-use crate::clients::pipeline::Outcome;
+use crate::clients::batch::Outcome;
 use crate::operator::PendingCommand;
 use crate::scripts::Returned;
 use crate::state_machine::SharedStore;

@@ -3,14 +3,16 @@
 //! Each write increments one counter and each read returns it, so a misplaced command changes a
 //! reply. The check reads only the replies, as a client does.
 
-use super::{Effect, Outcome, Pipeline, State};
-use crate::clients::batch::{Batch, ParsedCommand, StoreRequests};
+use super::{CARRIED_BYTES, Effect, LARGE_REPLY, Output, Pipeline, State};
+use crate::clients::batch::{Batch, Outcome, ParsedCommand, StoreRequests};
 use crate::clients::replies::{ErrorCounts, ReplyWriter};
 use fastrand::Rng;
 use quorate_kv::resp::{self, Protocol, Value};
 use quorate_kv::scripts::ScriptCommand;
 use quorate_kv::{ClientRequest, Command, Parsed, Query, Reply, Store, Task};
-use quorate_peers::forwarding::{Requests, RouteError, SessionCommand, SessionReply};
+use quorate_peers::forwarding::{
+    Requests, RouteError, SessionCommand, SessionReply, USUAL_ALLOWANCE,
+};
 use std::time::Duration;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -71,6 +73,12 @@ fn parse(kind: Kind, place: usize, protocol: Protocol) -> ParsedCommand {
     ParsedCommand { request, is_stale_read: kind == Kind::StaleGet, protocol }
 }
 
+fn carried_reads(requests: &StoreRequests) -> usize {
+    let Requests::Writes(writes) = requests else { return 0 };
+    let is_read = |write: &&_| matches!(write, SessionCommand::Always(command) if Command::is_carried_read(command));
+    writes.iter().filter(is_read).count()
+}
+
 /// A connection, and the cluster behind it.
 struct World {
     pipeline: Pipeline,
@@ -88,7 +96,8 @@ impl World {
         let mut store = Store::new();
         store.apply(&increment());
         let random = Rng::with_seed(seed);
-        let pipeline = Pipeline::default();
+        let mut pipeline = Pipeline::default();
+        pipeline.allow_carried_reads(!seed.is_multiple_of(8));
         World { pipeline, store, random, has_faults: false, lost: 0, replies: Vec::new() }
     }
 
@@ -104,7 +113,11 @@ impl World {
     /// Does what a connection does with its input.
     fn serve(&mut self, mut input: impl Iterator<Item = ParsedCommand>) {
         loop {
-            if let Some(command) = self.pipeline.take_held() {
+            if self.pipeline.has_deferred() {
+                if !self.pipeline.collect_deferred() {
+                    self.run_batch();
+                }
+            } else if let Some(command) = self.pipeline.take_held() {
                 self.handle(command);
             } else if self.random.u8(..100) == 0 {
                 // The input pauses, or the batch has reached a limit.
@@ -146,6 +159,7 @@ impl World {
     /// Executes a batch in attempts. Each but the last is cut.
     fn run_requests(&mut self, mut rest: StoreRequests) {
         while !rest.is_empty() {
+            let requests = rest.clone();
             let count =
                 if self.random.bool() { rest.len() } else { self.random.usize(..rest.len()) };
             let mut results = self.execute(&mut rest, count);
@@ -154,8 +168,27 @@ impl World {
                 results.extend(vec![Err(error); rest.len()]);
                 rest = Requests::Reads(Vec::new());
             }
-            self.pipeline.on_results(results);
+            self.pipeline.on_results(results, &requests);
+            if !rest.is_empty() {
+                self.cut(&mut rest, &requests);
+            }
             self.write_replies();
+        }
+    }
+
+    /// Reports a cut at a small reply, at a large one, or for lack of room in the sessions.
+    fn cut(&mut self, rest: &mut StoreRequests, requests: &StoreRequests) {
+        let need = [1, LARGE_REPLY + 1, USUAL_ALLOWANCE + 1][self.random.usize(..3)];
+        let is_in_doubt = self.meets_fault();
+        if is_in_doubt && let Requests::Writes(writes) = rest {
+            self.pipeline.on_cut_in_doubt(need, writes);
+        } else if self.pipeline.on_cut(need, requests) {
+            *rest = Requests::Reads(Vec::new());
+        }
+
+        if carried_reads(rest) > 0 {
+            let allowances = self.pipeline.limit_allowances(need..=2 * USUAL_ALLOWANCE);
+            assert_eq!(allowances, need..=CARRIED_BYTES);
         }
     }
 
@@ -185,11 +218,13 @@ impl World {
     }
 
     fn run_scripts(&mut self, scripts: &[ScriptCommand]) {
-        for _ in scripts {
+        for script in scripts {
             if let Some(count) = self.pipeline.refuse_rest() {
                 return (0..count).for_each(|_| self.write_result(Err(RouteError::Busy)));
             }
-            let result = if self.meets_fault() {
+            let result = if let ScriptCommand::Get(key) = script {
+                self.read(&Query::Get(key.clone()))
+            } else if self.meets_fault() {
                 self.pipeline.fail();
                 Err(RouteError::Busy)
             } else {
@@ -214,8 +249,11 @@ impl World {
     }
 
     fn write_replies(&mut self) {
-        while let Some(result) = self.pipeline.next_result() {
-            self.write_result(result);
+        while let Some(reply) = self.pipeline.next_reply() {
+            match reply {
+                Output::Result(result) => self.write_result(result),
+                Output::Local(value) => self.write(value),
+            }
         }
     }
 
@@ -267,6 +305,7 @@ impl World {
         let pipeline = &self.pipeline;
         assert_eq!(pipeline.state(), State::Collecting);
         assert!(pipeline.collected() == 0 && !pipeline.holds_command());
+        assert!(!pipeline.keeps_requests() && !pipeline.carried.has_memory());
     }
 }
 
@@ -293,4 +332,51 @@ fn random_pipelines_get_the_replies_of_a_sequential_store() {
             world.check_idle();
         }
     }
+}
+
+/// Returns a pipeline that has taken runs of commands, up to the end of its first batch.
+fn collect(runs: &[(Kind, usize)]) -> Pipeline {
+    let mut pipeline = Pipeline::default();
+    pipeline.allow_carried_reads(true);
+    for kind in runs.iter().flat_map(|&(kind, count)| std::iter::repeat_n(kind, count)) {
+        if let Effect::EndBatch = pipeline.push(parse(kind, 0, Protocol::Resp2)) {
+            break;
+        }
+    }
+    pipeline
+}
+
+#[test]
+fn a_batch_carries_reads_only_where_that_pays() {
+    use Kind::*;
+    for (runs, requests) in [
+        (&[(Write, 1), (Get, 64), (Echo, 1), (Write, 1)][..], 66),
+        (&[(Write, 1), (Get, 65), (Write, 1)], 1),
+        (&[(Write, 1), (Get, 16)], 17),
+        (&[(Write, 1), (Get, 17)], 1),
+        (&[(Get, 1), (Write, 1)], 1),
+        (&[(Get, 1), (Echo, 1), (Get, 1)], 1),
+        (&[(Write, 1), (Size, 1)], 1),
+        (&[(Write, 1), (StaleGet, 1)], 1),
+        (&[(Once, 1), (Echo, 1), (Once, 1), (Get, 1)], 2),
+        (&[(Script, 1), (Get, 64), (Script, 1), (Write, 1)], 66),
+        (&[(Script, 1), (Get, 65)], 65),
+        (&[(Script, 1), (StaleGet, 1)], 1),
+    ] {
+        let mut pipeline = collect(runs);
+        pipeline.start();
+        assert_eq!(pipeline.unanswered, requests, "{runs:?}");
+    }
+}
+
+#[test]
+fn a_read_that_finds_the_log_full_is_asked_outside_it() {
+    let mut pipeline = collect(&[(Kind::Write, 1), (Kind::Get, 1), (Kind::Write, 1)]);
+    let Some(Batch::Store(requests)) = pipeline.start() else { panic!("no batch") };
+    let full = Err(RouteError::OutOfSpace(0));
+    pipeline.on_results(vec![Ok(SessionReply::Reply(Reply::Done)), full.clone(), full], &requests);
+
+    assert_eq!(std::iter::from_fn(|| pipeline.next_reply()).count(), 1);
+    assert!(!pipeline.collect_deferred());
+    assert_eq!(pipeline.start(), Some(Batch::Store(Requests::Reads(vec![get()]))));
 }

@@ -33,6 +33,7 @@ pub(crate) struct Cluster {
     starts: u64,
     settings: ClientSettings,
     has_failover: bool,
+    configure: fn(&mut Config),
 }
 
 impl Cluster {
@@ -42,15 +43,25 @@ impl Cluster {
     }
 
     pub(crate) fn start_with(count: usize, settings: ClientSettings) -> Cluster {
-        Cluster::launch(count, settings, false)
+        Cluster::launch(count, settings, false, |_| {})
     }
 
     /// Starts servers that notice a missing leader or majority within two seconds.
     pub(crate) fn start_with_failover(count: usize) -> Cluster {
-        Cluster::launch(count, ClientSettings::default(), true)
+        Cluster::launch(count, ClientSettings::default(), true, |_| {})
     }
 
-    fn launch(count: usize, settings: ClientSettings, has_failover: bool) -> Cluster {
+    /// Starts servers with a changed configuration, in which the cluster version is 0 by default.
+    pub(crate) fn start_configured(count: usize, configure: fn(&mut Config)) -> Cluster {
+        Cluster::launch(count, ClientSettings::default(), false, configure)
+    }
+
+    fn launch(
+        count: usize,
+        settings: ClientSettings,
+        has_failover: bool,
+        configure: fn(&mut Config),
+    ) -> Cluster {
         let listeners: Vec<(TcpListener, TcpListener)> =
             (0..count).map(|_| (listen("127.0.0.1:0"), listen("127.0.0.1:0"))).collect();
         let address = |listener: &TcpListener| listener.local_addr().expect("it is bound");
@@ -61,6 +72,7 @@ impl Cluster {
             starts: 0,
             settings,
             has_failover,
+            configure,
         };
         for (place, listeners) in listeners.into_iter().enumerate() {
             cluster.start_server_on(place, listeners);
@@ -83,7 +95,8 @@ impl Cluster {
         let others = self.addresses.iter().zip(&ids).filter(|(_, other)| **other != id);
         let others = others.map(|((address, _), other)| (*other, address.to_string())).collect();
         let voters = Configuration::new(ids.iter().copied().collect()).expect("few enough");
-        let config = Config::new(id, voters);
+        let mut config = Config::new(id, voters);
+        (self.configure)(&mut config);
         let patience = Duration::from_millis(if self.has_failover { 600 } else { 10_000 });
         let mesh = quorate_peers::Config::new(identity(&ids, id, incarnation), others);
         let mesh = MeshThread::new(mesh, for_peers).expect("the configuration is valid");
