@@ -67,6 +67,7 @@ enum Rewrite {
     without_entries,
 }
 
+/// Assumes that a message states a fact, and proves the same of each message that is made from it.
 #[step(Rewrite)]
 fn transport(name: _) {
     let mut whole = named::<Envelope>("envelope");

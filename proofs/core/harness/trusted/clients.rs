@@ -4,6 +4,9 @@
 static mut ANSWERED: _ = 0;
 
 /// Assumes that the request is new, and lets a leader accept it.
+///
+/// It also assumes that the number of the read round does not overflow. No step proves either: the
+/// first is a duty of the caller, and the second limits the claim.
 #[splits]
 fn read_arrives(id: RequestId) {
     let request = WORLD.request(id.0);
@@ -15,6 +18,8 @@ fn read_arrives(id: RequestId) {
 }
 
 /// Assumes that the requests are new and differ from each other, and gives `carries` its meaning.
+///
+/// No step proves this: the caller must not use a request id twice between two starts.
 fn proposals_arrive(proposals: _) {
     let (a, request) = (WORLD.a, |k| WORLD.request(proposals[k].request.0));
     let all = |holds| below(proposals, proposals.len(), holds);
@@ -24,6 +29,7 @@ fn proposals_arrive(proposals: _) {
     assume(all(|k| forall(|v: value| a.carries(v, request(k)) == has_command(v, k))));
 }
 
+/// Returns whether the abstract state has no record of a request.
 fn is_unused(a: &Abstract, request: request) -> bool {
     !a.reads(request) && !a.writes(request) && !a.refused(request)
 }
@@ -51,10 +57,12 @@ fn is_proposed(start: &Start, count: int, request: request) -> bool {
     last < index && index <= last + count && request_at(start, index) == request
 }
 
+/// Returns the request of the proposal that gets this index, if the leader accepts all proposals.
 fn request_at(start: &Start, index: int) -> request {
     start.world.request(start.proposal(index).request.0)
 }
 
+/// Runs the source, and performs the action `begin_round` if a round has begun. Assumes nothing.
 #[replaces("Step::begin_round")]
 fn begin_abstract_round(step: &mut Step) -> bool {
     let has_begun = body("Step::begin_round", step);
@@ -97,6 +105,7 @@ impl Replies {
     }
 }
 
+/// Performs the action that an outcome stands for, and so proves its guards.
 #[splits]
 fn perform_reply(request: request, outcome: Outcome) {
     match outcome {
@@ -125,6 +134,7 @@ fn answer_from(index: int) {
     ANSWERED = max(ANSWERED, index);
 }
 
+/// Returns whether the index of each reply since the last cut is applied.
 fn replies_are_applied() -> bool {
     ANSWERED == 0 || ANSWERED <= WORLD.state.last_applied.0
 }

@@ -5,13 +5,16 @@
 #[replaces("Payload")]
 type PayloadModel = value;
 
+/// The variant of each payload: 0 is a no-op, 1 a command, and any other number a membership.
 const PAYLOAD_KIND: _ = named::<Map<value, int>>("payload.kind");
+/// The command in each payload of kind 1.
 const PAYLOAD_COMMAND: _ = named::<Map<value, int>>("payload.command");
 
 fn is_command(payload: value) -> bool {
     PAYLOAD_KIND(payload) == 1
 }
 
+/// Returns the `Payload` that the core sees when it matches on a value.
 #[replaces("Payload::open")]
 fn opened(payload: value) -> _ {
     let members = named::<Map<value, Membership>>("payload.membership")(payload);
@@ -22,12 +25,16 @@ fn opened(payload: value) -> _ {
     }
 }
 
+/// Converts each `Payload` that the core constructs to a value.
 #[replaces("Payload::seal")]
 fn seal_payload(payload: _) -> value {
     sealed(WORLD, payload)
 }
 
 /// Returns the value of a payload that a server creates in this world.
+///
+/// Assumes that a value with this kind, command and configuration exists. No step proves this: it
+/// defines the sort `value`.
 fn sealed(w: &World, payload: _) -> value {
     let (kind, content, configuration) = match payload {
         Payload::NoOp => (0, 0, in_force(w)),
@@ -40,7 +47,8 @@ fn sealed(w: &World, payload: _) -> value {
     value
 }
 
-/// The claim is only about runs in which no log reaches `LONGEST`.
+/// Assumes that the log stays shorter than `LONGEST`, and then runs the source. No step proves
+/// this: the claim is only about such runs.
 #[replaces("Step::append_as_leader")]
 fn append_within_bound(step: &mut Step, entries: _) {
     assume(memory(*step.state).last + entries.len() < LONGEST);
@@ -48,6 +56,7 @@ fn append_within_bound(step: &mut Step, entries: _) {
 }
 
 // Safety does not depend on these functions. They change nothing, and may return anything.
+// So these replacements assume nothing about a result, and need no step.
 
 #[replaces("State::may_lead")]
 #[replaces("Configuration::has_member")]

@@ -1,6 +1,9 @@
 //! How a step assumes and proves the invariant, and the calls at which a path is cut.
 //!
 //! The invariant consists of `mapping`, `coupling`, `of_disk`, and `of_number` for each number.
+//!
+//! Each step of the core ends with the same three calls. A *cut* proves the invariant before them
+//! and skips them, so that they are proved once instead of on each path.
 
 /// Nothing is assumed of this number, so a goal about it holds for all numbers.
 const K: int = named::<int>("k");
@@ -11,12 +14,14 @@ const SENDING: _ = [FLOW, NEXT, "role.Leader.0.round"];
 /// The world and the effects after the last cut, and whether a step may end there.
 static mut CUT: _ = None;
 
+/// Assumes each named predicate. Its label and name decide which queries get it as a hypothesis.
 fn know_all(label: &str, predicates: _) {
     for (name, holds) in predicates {
         know(tags(label, name), holds);
     }
 }
 
+/// Proves each named predicate. `attempts` selects the hypotheses for a name.
 fn prove_all(predicates: _, attempts: _) {
     for (name, holds) in predicates {
         goal_from(name, holds, attempts(name));
@@ -24,6 +29,9 @@ fn prove_all(predicates: _, attempts: _) {
 }
 
 /// Assumes what `replication.epr` proves of each reachable state, and the bound on logs.
+///
+/// The abstract state is reachable because `proved_successor` proves each action of each server. No
+/// step proves the bound: it limits the claim.
 fn assume_reachable() {
     for (name, tags) in THEOREMS {
         know(tags, claim(WORLD.a, name));
@@ -45,6 +53,9 @@ fn of_effects(is_end: bool) -> _ {
 }
 
 /// Assumes the invariant. The solver gets `of_number` only for `K` and these numbers.
+///
+/// This is the induction hypothesis, and the step `first_start` is its base case. `is_end` is true
+/// between two steps of the core, and false before one of the calls that `cut` skips.
 fn assume_invariant(is_end: bool, numbers: _) {
     assume_reachable();
     know_all("memory", coupling(WORLD));
@@ -57,6 +68,7 @@ fn assume_invariant(is_end: bool, numbers: _) {
     }
 }
 
+/// Proves the predicates of this server that `assume_invariant` assumes.
 fn prove_invariant(is_end: bool, attempts: _) {
     let (w, old) = (WORLD, START.world.state);
     let stays = w.state.id == old.id && w.state.first_configuration == old.first_configuration;
@@ -108,12 +120,16 @@ fn forget_effects() {
     EFFECTS = Effects { send, reply, events, ..any::<Effects>() };
 }
 
+/// Returns whether the path has passed a cut, and nothing has changed since the last one.
 fn is_at_cut() -> bool {
     CUT.is_some_and(|(world, effects, _)| same((world, effects), (WORLD, EFFECTS)))
 }
 
 /// Skips one of the calls with which each step ends. The steps `tail` prove that it preserves the
 /// invariant.
+///
+/// The first cut of a path proves the invariant. A later one inherits it from the call before, so
+/// nothing may change between them. The call may change the whole world and all effects.
 #[splits]
 fn cut(step: &mut Step, is_end: bool) {
     if CUT.is_none() {
@@ -136,6 +152,10 @@ fn assert_is_ours(step: &Step) {
     goal("the core has one state", same((*step.state, *step.effects), (WORLD.state, EFFECTS)));
 }
 
+/// Requires the invariant, and that the step has neither passed a cut nor applied anything. Assumes
+/// that the call preserves the invariant, and applies entries in order.
+///
+/// The step `tail.apply_committed` proves this.
 #[replaces("Step::apply_committed")]
 fn cut_at_applying(step: &mut Step) {
     let is_first = CUT.is_none() && EFFECTS.apply.is_none() && EFFECTS.restore.is_none();
@@ -143,17 +163,27 @@ fn cut_at_applying(step: &mut Step) {
     cut(step, false);
 }
 
+/// Requires the invariant. Assumes that the call preserves it, and applies nothing.
+///
+/// The step `tail.answer_reads` proves this.
 #[replaces("Step::answer_reads")]
 fn cut_at_reads(step: &mut Step) {
     cut(step, false);
 }
 
+/// Requires the invariant. Assumes that the call applies nothing, and leaves the invariant in the
+/// form for the end of a step.
+///
+/// The step `tail.continue_change` proves this.
 #[replaces("Step::continue_change")]
 fn cut_at_change(step: &mut Step) {
     cut(step, true);
 }
 
-/// Skips a call that sends entries. The steps `sending` prove that it preserves the coupling.
+/// Skips a call that sends entries. Requires the coupling, and assumes that the call preserves it.
+///
+/// It also assumes that the call changes only the places of `recording`: `SENDING`, the lists of
+/// the effects, the abstract read rounds and `QUORUM`.
 #[splits]
 fn skip_sending(step: &mut Step) {
     WORLD.witness = witness_of_memory(START, WORLD);
@@ -163,11 +193,14 @@ fn skip_sending(step: &mut Step) {
     know_all("memory", coupling(WORLD));
 }
 
+/// Has the contract of `skip_sending`. The step `sending.continue_replication` proves it for any
+/// arguments.
 #[replaces("Step::continue_replication")]
 fn skip_continue_replication(step: &mut Step, _: ServerId, _: bool) {
     skip_sending(step);
 }
 
+/// Has the contract of `skip_sending`. The step `sending.replicate_to_all` proves it.
 #[replaces("Step::replicate_to_all")]
 fn skip_replicate_to_all(step: &mut Step) {
     skip_sending(step);

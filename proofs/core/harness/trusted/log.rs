@@ -1,5 +1,6 @@
 //! The contract of `Log::replace_after`, and what recovery assumes of a log, with their proofs.
 
+/// Returns the index of the last entry.
 fn last_of(log: &Log) -> int {
     log.snapshot.last.index.0 + log.entries.items.len()
 }
@@ -21,6 +22,10 @@ fn describes(snapshot: &Snapshot, entry: _) -> bool {
 }
 
 /// Returns the log that the caller recovers from an image, and builds with the methods of `Log`.
+///
+/// - Assumes that the snapshot describes its entries. `issue` proves this of an installed snapshot,
+///   and the step `snapshot_at` of one that the caller takes.
+/// - Assumes `is_indexed`, the invariant of `Log`. The steps `log.*` prove it.
 #[splits]
 fn stored_log(Image { snapshot, last, entry, .. }: &Image) -> Log {
     let mut log = any::<Log>();
@@ -31,6 +36,7 @@ fn stored_log(Image { snapshot, last, entry, .. }: &Image) -> Log {
     log
 }
 
+/// Proves that a snapshot from `Log::snapshot_at` ends at the index, and describes its entries.
 #[step]
 fn snapshot_at() {
     let index = named::<Index>("index");
@@ -54,6 +60,11 @@ enum LogChange {
     replace_after,
 }
 
+/// Proves that each of these functions establishes or preserves `is_indexed`, and the contract of
+/// `replace_after`.
+///
+/// Assumes that logs are shorter than `LONGEST`, that a snapshot has no membership after its end,
+/// and that `begin_with` gets no older snapshot. Recovery must respect these conditions.
 #[step(LogChange)]
 fn log(name: _) {
     let (old, log) = (WORLD.state.log, &mut WORLD.state.log);
@@ -81,6 +92,7 @@ fn log(name: _) {
             only(forgettable(log), || body("Log::replace_after", log, index, entries));
             goal("replace_after replaces a suffix", has_replaced(old, index.0, entries, *log));
         }
+        // The precondition does not hold, so nothing is claimed.
         "from_iter" | "begin_with" | "replace_after" => stop(),
     }
     goal("it has the snapshot", !matches!(name, "from" | "begin_with") || log.snapshot == snapshot);
@@ -103,6 +115,11 @@ fn lemmas_of_configuration(Index(index): Index) {
     PROBE = last_of(WORLD.state.log) - held;
 }
 
+/// Requires `is_indexed`, that `keep` lies between the snapshot and the last entry, and that the
+/// log stays shorter than `LONGEST`. Assumes that `entries` replace those after `keep`, that
+/// `is_indexed` still holds, and that the snapshot stays.
+///
+/// The step `log.replace_after` proves this.
 #[replaces("Log::replace_after")]
 fn replace_after(log: &mut Log, keep: Index, entries: _) {
     let old = *log;
@@ -113,7 +130,7 @@ fn replace_after(log: &mut Log, keep: Index, entries: _) {
     know("indexed", is_indexed(*log));
 }
 
-/// Renumbers the entries that stay, which only helps the solver.
+/// Runs the source, and assumes nothing. It renumbers the entries that stay, to help the solver.
 #[replaces("Log::begin_with")]
 fn begin_with(log: &mut Log, snapshot: Snapshot) -> _ {
     let replaced = body("Log::begin_with", log, snapshot);
@@ -121,6 +138,7 @@ fn begin_with(log: &mut Log, snapshot: Snapshot) -> _ {
     replaced
 }
 
+/// After k rounds, the truncated log has gained the first k entries.
 #[looping("Log::replace_after")]
 fn pushing() -> Loop {
     let (old, Some(entries)) = (WORLD.state.log, local("entries")) else { out_of_scope("entries") };
@@ -129,6 +147,7 @@ fn pushing() -> Loop {
     Loop { changes: |_| forget_entries(&mut WORLD.state.log), holds }
 }
 
+/// After k rounds, the new log ends at index k.
 #[looping("Log::from_iter")]
 fn collecting_entries() -> Loop {
     let Some(log) = local("log") else { out_of_scope("log") };
@@ -136,10 +155,12 @@ fn collecting_entries() -> Loop {
     Loop { changes: move |_| forget_entries(log), holds }
 }
 
+/// Returns the places that `Log::replace_after` may change.
 fn forgettable(log: &mut Log) -> _ {
     [place(log, "entries"), place(log, "last_membership")]
 }
 
+/// Gives the places of `forgettable` arbitrary values, and returns these places.
 #[splits]
 fn forget_entries(log: &mut Log) -> _ {
     let first = log.snapshot.last.index.0 + 1;

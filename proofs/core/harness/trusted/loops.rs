@@ -1,4 +1,7 @@
 //! What each loop of the handlers may change, and its invariant. The executor checks both.
+//!
+//! A rule has no step of its own. Each step that reaches the loop proves that the invariant holds
+//! before it, and that an arbitrary round preserves the invariant and changes only these places.
 
 const FLOW: &str = "role.Leader.0.progress.*.flow";
 const NEXT: &str = "role.Leader.0.progress.*.next_index";
@@ -35,6 +38,7 @@ fn replying(symbol: &str, parts: _, holds: _) -> Loop {
     Loop { changes, holds: move |_| holds(WORLD) && replies_are_applied() }
 }
 
+/// These loops change only the lists of the effects. Each item is checked when it is added.
 #[looping("Step::become_follower")]
 #[looping("Step::cast_vote")]
 #[looping("Step::request_pre_votes")]
@@ -43,18 +47,21 @@ fn only_effects() -> Loop {
     Loop { changes: |_| changing([]), holds: |_| true }
 }
 
+/// These loops also change the flow control, of which nothing is assumed afterwards.
 #[looping("Step::on_heartbeat_timeout")]
 #[looping("Progress::accepted")]
 fn flow_control() -> Loop {
     Loop { changes: |_| changing([FLOW]), holds: |_| true }
 }
 
+/// These loops also move next indices, which must stay within reach.
 #[looping("Step::replicate_to")]
 #[looping("Step::replicate_to_all")]
 fn replicating() -> Loop {
     Loop { changes: |_| changing([FLOW, NEXT]), holds: |_| next_is_within_reach(WORLD.state) }
 }
 
+/// The reads that still wait keep their part of the coupling.
 #[looping("Step::answer_reads")]
 fn answering() -> Loop {
     reveal("old.reads_wait_for_the_commits, old.reads_wait_for_a_new_round");
@@ -62,6 +69,7 @@ fn answering() -> Loop {
     replying("readable", ["role.Leader.0.reads"], holds)
 }
 
+/// `last_applied` advances at most to `ready`, and each write that still waits has its entry.
 #[looping("Step::apply_committed")]
 fn applying_entries() -> Loop {
     let (first, Some(ready)) = (WORLD.state.last_applied, local("ready")) else {

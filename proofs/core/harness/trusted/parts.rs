@@ -1,4 +1,8 @@
 //! The contract of `LogParts`: it is a list. `parts_proof.rs` proves this.
+//!
+//! Each replacement assumes that the function acts like this operation on a list. The step with the
+//! name of the function proves it: `log_parts.push` for `LogParts::push`, and so on. These steps
+//! cover lists of at most `LONGEST` elements.
 
 /// The entries of the snapshot stay at negative positions of the list, which the core cannot read.
 struct Parts {
@@ -8,6 +12,8 @@ struct Parts {
 #[replaces("LogParts")]
 type PartsModel = Parts;
 
+/// Returns an empty list. Its negative positions hold `START.data`, the entries of the new
+/// snapshot.
 #[replaces("LogParts::starting_at")]
 fn parts_starting_at(place: u64) -> Parts {
     Parts { items: numbered(START.data, place + 1, 0) }
@@ -47,6 +53,7 @@ fn parts_truncate(parts: &mut Parts, len: usize) {
     parts.items = list(min(len, items.len()), base(items), move |k| items[k]);
 }
 
+/// Moves the first entries to negative positions. Assumes nothing about the parts that it returns.
 #[replaces("LogParts::remove_first")]
 fn parts_remove_first(parts: &mut Parts, count: usize) -> _ {
     let items = parts.items;
@@ -55,6 +62,7 @@ fn parts_remove_first(parts: &mut Parts, count: usize) -> _ {
     any::<Vec<Vec<Entry>>>()
 }
 
+/// Assumes nothing about the result, and so needs no step.
 #[replaces("LogParts::into_parts")]
 fn any_parts() -> _ {
     any::<Vec<Vec<Entry>>>()

@@ -4,6 +4,7 @@
 #[parameter_of("LogParts")]
 pub const SIZE: usize = PART;
 
+/// The real `LogParts` on which a step runs. The type is generic, so integers stand for entries.
 static mut STORED: _ = named::<LogParts<int>>("stored");
 
 /// The invariant: each part but the last is full, and the last is empty only if the list is.
@@ -51,6 +52,8 @@ enum OfParts {
     remove_first,
 }
 
+/// Runs a function and its replacement on the same list, and proves that they agree. Assumes
+/// `is_in_parts`, and proves it again after each change.
 #[step(OfParts)]
 fn log_parts(name: _) {
     read("LogParts*");
@@ -79,6 +82,7 @@ fn log_parts(name: _) {
     agrees(are_equal_lists(concatenated(STORED), model.items));
 }
 
+/// The list remains a prefix of the old one, with all elements that `truncate` must keep.
 #[looping("LogParts::truncate")]
 fn dropping_parts() -> Loop {
     let old = concatenated(STORED);

@@ -2,27 +2,44 @@
 //!
 //! A `quorum` is any set of servers, and a `config` is any valid configuration. Only the steps of
 //! this file know the meaning of `voter`, `member`, `of` and `near`.
+//!
+//! A contract runs in place of a function of the core. It returns an arbitrary value, and assumes a
+//! formula about it. A step runs the source of the function, and proves that formula. Both take
+//! their predicates from `checked/counting.rs`, so a predicate that promises too much fails the
+//! step.
+//!
+//! A `ServerSet` is an array of slots, in which 0 marks an empty slot.
 
+/// Outside the steps that read its source, a configuration is an opaque value of `replication.epr`.
 #[replaces("Configuration")]
 type ConfigurationModel = config;
 
 /// The majority that the last call of `is_quorum`, `has_majority` or `majority_index` has found.
 static mut QUORUM: _ = named::<quorum>("quorum");
 
+/// Returns the fields of a configuration. Assumes only that equal configurations have equal fields.
 #[replaces("Configuration::open")]
 fn sets_of(c: config) -> _ {
     let sets = named::<Map<config, Sets>>("sets")(c);
     Configuration { voters: sets.0, outgoing: sets.1, learners: sets.2 }
 }
 
+/// Returns whether a server is a voter or an outgoing voter. The symbol is uninterpreted: the steps
+/// `configuration.*` prove the contracts with `is_voter` in its place.
 fn voter(c: config, server: int) -> bool {
     named::<Map<config, int, bool>>("voter")(c, server)
 }
 
+/// Returns whether a set contains a server.
 fn has(set: ServerSet, server: int) -> bool {
     server != 0 && !each(set.0, |slot| slot != server)
 }
 
+/// Assumes that no other server enters the set, and that a sorted set stays sorted. Within the step
+/// `set_from_iter`, it also assumes that a sorted set keeps its servers, gains this one unless it
+/// is full, and grows only by a new server.
+///
+/// The step `set_insert` proves both forms.
 #[replaces("ServerSet::insert")]
 fn insert_by_contract(set: &mut ServerSet, server: ServerId) {
     let new = any::<ServerSet>();
@@ -34,6 +51,11 @@ fn insert_by_contract(set: &mut ServerSet, server: ServerId) {
 /// The slots of the last iterator over one set that was collected. Only lemmas use them.
 static mut COLLECTED: _ = [];
 
+/// Assumes that the set is sorted and has only servers of the iterator. It has all those of the
+/// first `end` slots, if `bound` shows that they fit.
+///
+/// The step `set_from_iter` proves this for each bound that satisfies `is_bound`. Each assumption
+/// has that premise, so the choice of `bound_of` needs no trust.
 #[replaces("ServerSet::from_iter")]
 fn collect_by_contract(servers: _) -> ServerSet {
     let (set, slots) = (any::<ServerSet>(), servers.into_iter().slots);
@@ -51,6 +73,7 @@ fn collect_by_contract(servers: _) -> ServerSet {
     set
 }
 
+/// The rule for the loop in `from_iter`, with the `bound` and `end` of the step `set_from_iter`.
 #[looping("ServerSet::from_iter")]
 fn collecting(slots: _) -> Loop {
     let Some(set) = local("set") else { out_of_scope("set") };
@@ -59,6 +82,7 @@ fn collecting(slots: _) -> Loop {
     Loop { changes: |_| [forget(set, "", any::<ServerSet>())], holds }
 }
 
+/// Assumes that each voter is a member. The step `configuration.members` proves this.
 #[replaces("Configuration::members")]
 fn members_by_contract(c: config) -> ServerSet {
     let members = any::<ServerSet>();
@@ -66,6 +90,7 @@ fn members_by_contract(c: config) -> ServerSet {
     members
 }
 
+/// Assumes that the set has exactly the voters. The step `configuration.all_voters` proves this.
 #[replaces("Configuration::all_voters")]
 fn all_voters_by_contract(c: config) -> ServerSet {
     let voters = any::<ServerSet>();
@@ -73,6 +98,10 @@ fn all_voters_by_contract(c: config) -> ServerSet {
     voters
 }
 
+/// Assumes after `true` that the servers include a quorum of `c`, which becomes `QUORUM`. The
+/// answer `false` promises nothing.
+///
+/// The step `configuration.is_quorum` proves this.
 #[splits]
 #[replaces("Configuration::is_quorum")]
 fn is_quorum_by_contract(c: config, servers: ServerSet) -> bool {
@@ -82,6 +111,10 @@ fn is_quorum_by_contract(c: config, servers: ServerSet) -> bool {
     is_quorum
 }
 
+/// Assumes after `true` that some nonempty quorum of `c` consists of voters that agree. It becomes
+/// `QUORUM`. The answer `false` promises nothing.
+///
+/// The step `configuration.has_majority` proves this.
 #[splits]
 #[replaces("Configuration::has_majority")]
 fn has_majority_by_contract(c: config, agrees: _) -> bool {
@@ -91,6 +124,10 @@ fn has_majority_by_contract(c: config, agrees: _) -> bool {
     has_majority
 }
 
+/// Assumes that some nonempty quorum of `c` consists of voters that have reached the index. It
+/// becomes `QUORUM`. The index need not be the greatest such one.
+///
+/// The step `configuration.majority_index` proves this.
 #[splits]
 #[replaces("Configuration::majority_index")]
 fn majority_index_by_contract(c: config, reached: _) -> Index {
@@ -100,11 +137,13 @@ fn majority_index_by_contract(c: config, reached: _) -> Index {
     index
 }
 
+/// Assumes that the answer `true` implies `near`. The step `configuration.is_near` proves this.
 #[replaces("Configuration::is_near")]
 fn is_near_by_contract(c: config, d: config) -> bool {
     any::<bool>() && WORLD.a.near(c, d)
 }
 
+/// Assumes that the result is valid and near `c`. The step `configuration.settled` proves this.
 #[replaces("Configuration::settled")]
 fn settled_by_contract(c: config) -> config {
     let settled = any::<config>();
@@ -112,6 +151,7 @@ fn settled_by_contract(c: config) -> config {
     settled
 }
 
+/// Proves `insert_by_contract` for any set and server, and that the empty set is sorted.
 #[step]
 fn set_insert() {
     let (old, server) = (any::<ServerSet>(), any::<ServerId>());
@@ -123,6 +163,7 @@ fn set_insert() {
     goal("each set is sorted", is_sorted(ServerSet::EMPTY) && (!is_sorted(old) || is_sorted(new)));
 }
 
+/// Proves `collect_by_contract` for any iterator and bound. Relies on the contract of `insert`.
 #[step]
 fn set_from_iter() {
     let slots = any::<Vec<Option<ServerId>>>();
@@ -142,6 +183,7 @@ enum SetMaker {
     intersection,
 }
 
+/// Proves that each of these functions yields a sorted set, if it gets sorted ones.
 #[step(SetMaker)]
 fn new_set(name: _) {
     let (mut set, other, server) = any::<(ServerSet, ServerSet, ServerId)>();
@@ -154,6 +196,10 @@ fn new_set(name: _) {
     goal_from("each set is sorted", is_sorted(set), ["facts, sets"]);
 }
 
+/// Requires that both sets of voters are sorted. Assumes that the result is an error or a valid
+/// configuration, which need not have these sets.
+///
+/// The step `configuration.try_from` proves this.
 #[replaces("Configuration::try_from")]
 fn any_configuration((voters, outgoing, _): Sets) -> _ {
     goal_from("each set is sorted", is_sorted(voters) && is_sorted(outgoing), ["facts, sets"]);
@@ -176,6 +222,8 @@ enum ConfigurationMaker {
     without,
 }
 
+/// Proves that each of these functions makes only valid configurations from sorted sets. The goals
+/// arise in `any_configuration` and `seal_configuration`.
 #[step(ConfigurationMaker)]
 fn new_configuration(name: _) {
     let (c, set, server) = any::<(config, ServerSet, ServerId)>();
@@ -191,12 +239,17 @@ fn new_configuration(name: _) {
 struct Meaning;
 
 impl Meaning {
+    /// Returns whether a server belongs to a quorum.
     fn member(&self, server: int, q: _) -> bool {
         q(server)
     }
+
+    /// Returns whether `q` has a majority of the voters, and of the outgoing voters if any exist.
     fn of(&self, q: _, c: _) -> bool {
         are_most(c.voters, q) && (size(c.outgoing) == 0 || are_most(c.outgoing, q))
     }
+
+    /// Returns whether a nonempty set of voters of `c` and one of `d` differ by at most one server.
     fn near(&self, c: _, d: _) -> bool {
         let are_far = |x, y| size(x) == 0 || size(y) == 0 || difference(x, y) > 1;
         !each([c.voters, c.outgoing], |x| each([d.voters, d.outgoing], |y| are_far(x, y)))
@@ -217,6 +270,11 @@ enum OfConfiguration {
     axioms,
 }
 
+/// Proves the contract of one function, or the axioms, with `Meaning` in place of the symbols.
+/// Where a contract assumes that a quorum exists, `q` is the witness.
+///
+/// Each case but `try_from` assumes that `c` and `d` are valid. The cases `try_from` and `settled`,
+/// and `seal_configuration`, prove that of each new configuration.
 #[step(OfConfiguration)]
 fn configuration(case: _) {
     read("Configuration*");
@@ -267,7 +325,8 @@ fn configuration(case: _) {
             let (p, q) = any::<(Map<int, bool>, Map<int, bool>)>();
             goal_from("near is symmetric", a.near(c, c) && a.near(c, d) == a.near(d, c), ["sizes"]);
             goal_from("the axioms say no more", are_the_axioms(WORLD.a), [""]);
-            // These stand for the two sets that make two configurations near.
+            // These stand for the two sets that make two configurations near. No goal covers the
+            // outgoing voters: if there are any, they are also the voters of a valid configuration.
             let (x, y) = (c.voters, d.voters);
             lemmas_of_majorities(p, q, x, y);
             let are_close = are_most(x, p) && are_most(y, q) && difference(x, y) <= 1;
@@ -288,10 +347,13 @@ fn are_the_axioms(a: &Abstract) -> bool {
     implies(are_proved, each(names, |name| claim(a, name)))
 }
 
+/// Returns whether a configuration has a voter, and its sets of voters are sorted and not too
+/// large.
 fn is_valid(c: _) -> bool {
     each(validity(c), |(_, holds)| holds)
 }
 
+/// Returns the number of servers in a set that satisfy `holds`.
 fn count(set: ServerSet, holds: _) -> int {
     set.0.iter().filter(|slot| slot != 0).filter(holds).count()
 }
@@ -300,10 +362,12 @@ fn size(set: ServerSet) -> int {
     count(set, |_| true)
 }
 
+/// Returns whether more than half of the servers in a set satisfy `holds`.
 fn are_most(set: ServerSet, holds: _) -> bool {
     count(set, holds) + count(set, holds) > size(set)
 }
 
+/// Returns the number of servers that are in exactly one of two sets.
 fn difference(x: ServerSet, y: ServerSet) -> int {
     count(x, |v| !has(y, v)) + count(y, |v| !has(x, v))
 }

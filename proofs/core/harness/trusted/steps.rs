@@ -25,6 +25,8 @@ fn crash() {
     restart(State::recover(id, founders, Term(image.term), image.vote, log), image, chooser);
 }
 
+/// Proves the invariant for a server that starts with this image on its disk, and with new
+/// requests.
 #[splits]
 fn restart(mut state: State, image: Image, chooser: Choice) {
     let done = WORLD.disk.done;
@@ -70,11 +72,14 @@ fn receive(kind: _) {
     take_step(Input::Receive(envelope));
 }
 
+/// Assumes the invariant and the conditions on an input, and runs `step_into`. The first `cut`
+/// proves the invariant again, and the last goal here ensures that no path avoids the cuts.
 #[splits]
 fn take_step(input: Input) {
     START.input = Some(input);
     assume_invariant(true, numbers(WORLD, START.input));
     match input {
+        // `Sent::push` and the steps `transport.*` prove the fact, and `in_flight.*` that it lasts.
         Input::Receive(envelope) => assume(fact(WORLD.a, envelope, START.chooser, START.data)),
         Input::Persisted(count) => {
             WORLD.disk.reported = WORLD.disk.reported + count;
@@ -101,10 +106,12 @@ enum Tail {
     continue_change,
 }
 
+/// Proves the contract of a call that `cut` skips, from any state that satisfies the invariant.
 #[step(Tail)]
 fn tail(name: _) {
     let (mut step, may_apply) = (any_step(), name == "apply_committed");
     if may_apply {
+        // `cut_at_applying` proves this precondition.
         (EFFECTS.apply, EFFECTS.restore) = (None, None);
     }
     assume_invariant(false, numbers(WORLD, None));
@@ -120,6 +127,8 @@ enum Sending {
     replicate_to_all,
 }
 
+/// Proves the contract of `skip_sending`: the call preserves the coupling, and changes only
+/// `places`.
 #[step(Sending)]
 fn sending(name: _) {
     let (mut step, places) = (any_step(), recording("round", SENDING));

@@ -62,6 +62,7 @@ fn any_world() -> World {
     World { state, disk, a: named::<Abstract>("a"), request, witness: named::<Witness>("witness") }
 }
 
+/// Returns the list of `element(first)`, `element(first + 1)` and so on, with `len` elements.
 fn numbered(element: _, first: int, len: int) -> _ {
     list(len, first, move |k| element(k + first))
 }
@@ -126,6 +127,7 @@ fn record(symbol: &str, action: &str, arguments: _) {
     goal(text(action, " modifies only ", symbol), same(WORLD.a, next));
 }
 
+/// Proves that this server may perform an action, and returns the abstract state after it.
 #[splits]
 fn proved_successor(Move { action, arguments, witnesses, logs }: Move) -> Abstract {
     let (a, next) = (WORLD.a, after(WORLD.a, action, arguments, logs));
@@ -182,6 +184,7 @@ impl Sent {
         self.0 == 0
     }
 
+    /// Returns arbitrary messages, because only their number is kept.
     pub fn iter(&self) -> _ {
         any::<Vec<Envelope>>().iter()
     }
