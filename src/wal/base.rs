@@ -26,7 +26,8 @@ impl Base {
             ));
         }
         if !me.can_follow(&founders) {
-            let (server, log) = (me.owner.server, me.log);
+            let server = me.owner.server;
+            let log = me.log;
             return Err(format!("has the initial member {server} with another log than {log}"));
         }
         self.founders = Some(founders);
@@ -72,6 +73,8 @@ impl Bounds {
                 "has a snapshot up to {last} with the membership of entry {index}"
             ));
         }
+
+        // An installed snapshot replaces the whole log. Any other leaves its length as it is.
         let is_installed = length == last;
         if length != self.length && !is_installed || last > length {
             let held = self.length;
@@ -102,6 +105,7 @@ impl Bounds {
         {
             return Err(format!("changes the vote of term {term}, which was for {before}"));
         }
+
         let mut previous = Term(1);
         for entry in entries {
             if entry.term < previous || entry.term > term {
@@ -112,6 +116,7 @@ impl Bounds {
             }
             previous = entry.term;
         }
+
         let length = truncate_to.plus(entries.len() as u64);
         Ok(Bounds { term, voted_for, length })
     }

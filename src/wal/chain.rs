@@ -104,6 +104,7 @@ impl Chain {
         if header.number != self.next || place != self.end || self.last.is_some() {
             return Err(self.damage(found));
         }
+
         self.end = match (is_intact, header.kind) {
             (false, _) => return Ok(*self.last.insert(Link::Torn)),
             (true, BatchKind::Seal) => return Ok(*self.last.insert(Link::Seal)),
@@ -124,7 +125,8 @@ impl Chain {
 
     /// Returns the damage that is proven by a batch at an unexpected place.
     fn damage(&self, found: &ScannedBatch<'_>) -> Damage {
-        let (number, place) = (found.header.number, found.place);
+        let number = found.header.number;
+        let place = found.place;
         Damage {
             at: self.end,
             found: format!(

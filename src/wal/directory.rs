@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 /// The number of zeros in one write.
-const PIECE: u64 = 1 << 20;
+const ZEROS_PER_WRITE: u64 = 1 << 20;
 
 /// The name of the file that a process locks.
 const LOCK: &str = "lock";
@@ -73,16 +73,18 @@ impl<F: Files> Directory<F> {
     }
 
     pub(crate) fn lock(&self) -> Result<F::Lock, WalError> {
-        self.taken(self.files.lock(&self.path.join(LOCK)))
+        self.require_lock(self.files.lock(&self.path.join(LOCK)))
     }
 
     /// Keeps servers out of the directory without changing it. A copy may have no lock file.
     pub(crate) fn lock_shared(&self) -> Result<Option<F::Lock>, WalError> {
         let has_file = self.names()?.iter().any(|name| name == LOCK);
-        has_file.then(|| self.taken(self.files.lock_shared(&self.path.join(LOCK)))).transpose()
+        has_file
+            .then(|| self.require_lock(self.files.lock_shared(&self.path.join(LOCK))))
+            .transpose()
     }
 
-    fn taken(&self, attempt: io::Result<Option<F::Lock>>) -> Result<F::Lock, WalError> {
+    fn require_lock(&self, attempt: io::Result<Option<F::Lock>>) -> Result<F::Lock, WalError> {
         let lock = attempt.map_err(WalError::io("take the lock", self.path.join(LOCK)))?;
         lock.ok_or_else(|| WalError::Locked { directory: self.path.clone() })
     }
@@ -121,9 +123,11 @@ impl<F: Files> Directory<F> {
         let corrupt = |offset, found: String, expected: String| {
             Err(WalError::Corrupt { file: file.clone(), offset, found, expected })
         };
+
         let header = match SegmentHeader::decode(bytes) {
             Ok(header) => header,
             Err(BadHeader::Format(0)) => {
+                // No release has this format, so the zeros are damage.
                 return corrupt(8, "log format 0".into(), format!("log format {FORMAT}"));
             }
             Err(BadHeader::Format(found)) => {
@@ -137,9 +141,11 @@ impl<F: Files> Directory<F> {
                 return corrupt(0, found, "the header of a segment".into());
             }
         };
+
         let Identity { owner: found, log: found_log } = &header.identity;
         if let Some(expected) = owner.filter(|owner| *owner != found) {
-            let (found, expected) = (found.clone(), expected.clone());
+            let found = found.clone();
+            let expected = expected.clone();
             return Err(WalError::Foreign { file, found, expected });
         }
         if let Some(log) = log.filter(|log| log != found_log) {
@@ -149,7 +155,8 @@ impl<F: Files> Directory<F> {
             return corrupt(32, format!("segment {}", header.number), format!("segment {number}"));
         }
         if header.length != bytes.len() as u64 {
-            let (found, end) = (bytes.len() as u64, header.length);
+            let found = bytes.len() as u64;
+            let end = header.length;
             return corrupt(found.min(end), format!("{found} bytes"), format!("{end} bytes"));
         }
         Ok(header)
@@ -225,10 +232,10 @@ impl<File> Draft<File> {
         offset: u64,
     ) -> Result<(), WalError> {
         let offset = offset.min(self.length);
-        let missing = offset.saturating_sub(self.filled).min(PIECE);
+        let missing = offset.saturating_sub(self.filled).min(ZEROS_PER_WRITE);
         let zeros = vec![0; missing as usize];
         while self.filled < offset {
-            let piece = (offset - self.filled).min(PIECE) as usize;
+            let piece = (offset - self.filled).min(ZEROS_PER_WRITE) as usize;
             self.write(directory, zeros.get(..piece).unwrap_or(&zeros))?;
         }
         Ok(())
@@ -255,7 +262,8 @@ impl<File> Draft<File> {
     ) -> Result<File, WalError> {
         self.fill(directory, self.length)?;
         self.sync(directory)?;
-        let (from, to) = (directory.temporary(self.number), directory.segment(self.number));
+        let from = directory.temporary(self.number);
+        let to = directory.segment(self.number);
         directory.files.rename(&from, &to).map_err(WalError::io("rename", from))?;
         directory.sync()?;
         Ok(self.file)

@@ -221,7 +221,7 @@ impl Files for RealFiles {
         match file.write_at(bytes, offset) {
             // Only whole blocks can bypass the page cache.
             Err(error)
-                if error.kind() == io::ErrorKind::InvalidInput && pass_cache(file, false) =>
+                if error.kind() == io::ErrorKind::InvalidInput && set_direct_io(file, false) =>
             {
                 file.write_at(bytes, offset)
             }
@@ -230,7 +230,7 @@ impl Files for RealFiles {
     }
 
     fn write_directly(&self, file: &File) {
-        pass_cache(file, true);
+        set_direct_io(file, true);
     }
 
     fn sync(&self, file: &File) -> io::Result<()> {
@@ -250,9 +250,9 @@ impl Files for RealFiles {
     }
 
     fn lock(&self, path: &Path) -> io::Result<Option<RealLock>> {
-        let options =
+        let opened =
             OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path);
-        let file = options?;
+        let file = opened?;
         RealLock::after(file.try_lock(), file)
     }
 
@@ -262,12 +262,13 @@ impl Files for RealFiles {
     }
 
     fn rest(&self, begun: Instant) {
-        if is_patient() {
+        if has_low_priority() {
             thread::sleep(begun.elapsed().min(LONGEST_REST));
         }
     }
 
     fn aside(&self, work: Aside) -> Result<Option<JoinHandle<Result<(), WalError>>>, WalError> {
+        // A failed spawn drops its closure, so the work is shared with the fallback.
         let work = Arc::new(Mutex::new(Some(work)));
         let run = move || {
             let work = work.lock().take();
@@ -283,30 +284,30 @@ impl Files for RealFiles {
 
 /// Returns whether the current thread has a lower priority than others.
 #[cfg(target_os = "linux")]
-fn is_patient() -> bool {
+fn has_low_priority() -> bool {
     use rustix::{process::getpriority_process, thread::gettid};
     getpriority_process(Some(gettid())).is_ok_and(|niceness| niceness > 0)
 }
 
 /// Other systems have no per-thread priorities, so no thread takes precedence.
 #[cfg(not(target_os = "linux"))]
-fn is_patient() -> bool {
+fn has_low_priority() -> bool {
     true
 }
 
 /// Turns direct I/O on or off for a file. Returns whether the setting has changed.
 #[cfg(target_os = "linux")]
-fn pass_cache(file: &File, passes: bool) -> bool {
+fn set_direct_io(file: &File, is_direct: bool) -> bool {
     use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
     let Ok(flags) = fcntl_getfl(file) else { return false };
-    let new = if passes { flags | OFlags::DIRECT } else { flags - OFlags::DIRECT };
+    let new = if is_direct { flags | OFlags::DIRECT } else { flags - OFlags::DIRECT };
     // Some file systems refuse, for example in-memory ones.
     new != flags && fcntl_setfl(file, new).is_ok()
 }
 
 /// Other systems have different mechanisms, which are not used.
 #[cfg(not(target_os = "linux"))]
-fn pass_cache(_: &File, _: bool) -> bool {
+fn set_direct_io(_: &File, _: bool) -> bool {
     false
 }
 
@@ -318,6 +319,7 @@ pub(crate) fn create_directories<F: Files>(files: &F, path: &Path) -> io::Result
     if files.list(path).is_ok() {
         return Ok(false);
     }
+
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     if let Some(parent) = parent {
         create_directories(files, parent)?;

@@ -62,6 +62,7 @@ impl SegmentHeader {
         sector[40..48].copy_from_slice(&self.length.to_le_bytes());
         sector[48..52].copy_from_slice(&(name.len() as u32).to_le_bytes());
         sector[52..52 + name.len()].copy_from_slice(name);
+
         let sum = crc32c::crc32c(&sector[..116]);
         sector[116..120].copy_from_slice(&sum.to_le_bytes());
         sector
@@ -76,15 +77,19 @@ impl SegmentHeader {
         if format != FORMAT {
             return Err(BadHeader::Format(format));
         }
+
+        // The format comes first, because it determines where the checksum is.
         let head = bytes.get(..116).ok_or(BadHeader::Damaged)?;
         if u32::from_le_bytes(part(bytes, 116)) != crc32c::crc32c(head) {
             return Err(BadHeader::Damaged);
         }
+
         let server = u32::from_le_bytes(part(bytes, 12));
         let server = ServerId::new(server).ok_or(BadHeader::Damaged)?;
         let length = u32::from_le_bytes(part(bytes, 48)) as usize;
         let name = head.get(52..).and_then(|name| name.get(..length));
         let name = name.and_then(|name| str::from_utf8(name).ok()).ok_or(BadHeader::Damaged)?;
+
         Ok(SegmentHeader {
             identity: Identity {
                 owner: Owner { cluster: name.into(), server },
@@ -162,6 +167,8 @@ impl BatchHeader {
             .copy_from_slice(&content_sum(log, number, crc32c::crc32c(content)).to_le_bytes());
         header[8..16].copy_from_slice(&number.to_le_bytes());
         header[16..24].copy_from_slice(&length.to_le_bytes());
+
+        // The checksum covers the place, so a copy of a batch inside a command is not a batch.
         let sum = place.sum(identity_sum(log, crc32c::crc32c(&header[..24])));
         header[24..].copy_from_slice(&sum.to_le_bytes());
         batch.resize(aligned(HEADER as u64 + length) as usize, 0);
@@ -193,12 +200,16 @@ impl BatchHeader {
         if u32::from_le_bytes(part(bytes, 24)) != sum {
             return None;
         }
+
         let header = BatchHeader {
             kind,
             content_sum: u32::from_le_bytes(part(bytes, 4)),
             number: u64::from_le_bytes(part(bytes, 8)),
             length: u64::from_le_bytes(part(bytes, 16)),
         };
+
+        // Records leave one sector free, for a seal or the closing batch. Their length is compared
+        // first, because the extent of a huge length would overflow.
         let room = rest.saturating_sub(SECTOR);
         let fits = match kind {
             BatchKind::Records => header.length <= room && header.extent() <= room,
@@ -208,7 +219,7 @@ impl BatchHeader {
     }
 
     /// Returns whether the content matches the checksum.
-    pub(crate) fn is_of(&self, content: &[u8], log: LogId) -> bool {
+    pub(crate) fn has_content(&self, content: &[u8], log: LogId) -> bool {
         self.has_sum(crc32c::crc32c(content), log)
     }
 

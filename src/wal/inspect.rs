@@ -103,7 +103,7 @@ fn examine<C: DeserializeOwned, F: Files>(
         Err(error) => return Ok(Verdict::Refused(error)),
     };
     let mut inspection = Inspection {
-        identity: owner(&directory, &contents),
+        identity: first_identity(&directory, &contents),
         chain: Chain::new(contents.segments.first().copied().unwrap_or(1)),
         directory,
         replay: Replay::new(),
@@ -113,40 +113,43 @@ fn examine<C: DeserializeOwned, F: Files>(
         refusal: None,
         show,
     };
+
     let complete = check_numbers(&inspection.directory, &contents);
-    inspection.note(complete);
+    inspection.note_refusal(complete);
     for number in &contents.segments {
-        inspection.segment(*number, out)?;
+        inspection.inspect_segment(*number, out)?;
     }
+
     // A running server may have created another segment meanwhile.
     let complete = check_end(&inspection.directory, &inspection.chain);
-    inspection.note(complete);
+    inspection.note_refusal(complete);
     if inspection.is_foreign {
         writeln!(out, "the commands are those of another program, or of a newer release")?;
         // The record of a snapshot may lie in a batch that does not decode.
         inspection.replay.lacks_beginning = !contents.has_snapshots;
     }
     let complete = check_beginning(&inspection.directory, &contents, &inspection.replay);
-    inspection.note(complete);
+    inspection.note_refusal(complete);
+
     for name in contents.temporary {
         writeln!(out, "{name}: not finished, will be removed")?;
     }
     Ok(inspection.verdict())
 }
 
-fn vote(voted_for: Option<ServerId>) -> String {
+fn format_vote(voted_for: Option<ServerId>) -> String {
     voted_for.map_or_else(|| "-".into(), |server| server.to_string())
 }
 
 /// Formats a server with its log and its addresses.
-fn member(kind: &str, Member { id, log, addresses }: &Member) -> String {
+fn format_member(kind: &str, Member { id, log, addresses }: &Member) -> String {
     let Addresses { peers, clients, http } = addresses;
     let http = http.as_ref().map_or_else(|| "-".into(), |http| format!("{http:?}"));
     format!("{kind} {id}, log {log}, peers {peers:?}, clients {clients:?}, http {http}")
 }
 
 /// Returns the identity in the first readable segment.
-fn owner<F: Files>(directory: &Directory<F>, contents: &Contents) -> Option<Identity> {
+fn first_identity<F: Files>(directory: &Directory<F>, contents: &Contents) -> Option<Identity> {
     contents.segments.iter().find_map(|number| {
         let bytes = directory.read(*number).ok()?;
         SegmentHeader::decode(&bytes).ok().map(|header| header.identity)
@@ -160,8 +163,9 @@ struct Inspection<'a, C, F> {
     chain: Chain,
     replay: Replay<C>,
     is_torn: bool,
-    /// Whether commands may fail to decode, and whether some have.
+    /// Whether the log may be that of another program, whose commands do not decode.
     may_be_foreign: bool,
+    /// Whether such commands have been found.
     is_foreign: bool,
     /// The first reason to refuse the log.
     refusal: Option<WalError>,
@@ -169,23 +173,24 @@ struct Inspection<'a, C, F> {
 }
 
 impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
-    fn note(&mut self, result: Result<(), WalError>) {
+    fn note_refusal(&mut self, result: Result<(), WalError>) {
         if let (Err(error), None) = (result, &self.refusal) {
             self.refusal = Some(error);
         }
     }
 
-    fn segment(&mut self, number: u64, out: &mut dyn io::Write) -> io::Result<()> {
+    fn inspect_segment(&mut self, number: u64, out: &mut dyn io::Write) -> io::Result<()> {
         let name = self.directory.segment(number);
         let name = name.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let bytes = match self.directory.read(number) {
             Ok(bytes) => bytes,
             Err(error) => {
                 writeln!(out, "{name}: {error}")?;
-                self.note(Err(error));
+                self.note_refusal(Err(error));
                 return Ok(());
             }
         };
+
         let (owner, log) = (self.identity.as_ref()).map(|me| (&me.owner, me.log)).unzip();
         match self.directory.check_header(number, &bytes, owner, log) {
             Ok(SegmentHeader { identity: Identity { owner, log }, length, .. }) => {
@@ -193,23 +198,24 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
             }
             Err(error @ WalError::Format { found, .. }) => {
                 writeln!(out, "{name}: {} bytes, log format {found}", bytes.len())?;
-                self.note(Err(error));
+                self.note_refusal(Err(error));
             }
             Err(error) => {
                 writeln!(out, "{name}: {} bytes, DAMAGED: {}", bytes.len(), error.fault())?;
-                self.note(Err(error));
+                self.note_refusal(Err(error));
             }
         }
+
         if let Some(me) = self.identity.clone() {
             for found in scan(&bytes, number, me.log) {
-                self.batch(&found, &me, out)?;
+                self.inspect_batch(&found, &me, out)?;
             }
         }
         self.is_torn |= self.chain.is_torn_in(number, &bytes);
         Ok(())
     }
 
-    fn batch(
+    fn inspect_batch(
         &mut self,
         found: &ScannedBatch<'_>,
         me: &Identity,
@@ -224,13 +230,16 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
             (true, BatchKind::Seal) => "seal".into(),
         };
         writeln!(out, "  {offset:>10} {content}")?;
+
         let link = self.chain.add(found);
+        // After a refusal or an undecoded batch, the replay has a gap, so records are only printed.
         let counts = matches!(link, Ok(Link::Next)) && self.refusal.is_none() && !self.is_foreign;
         let linked = link.map(|_| ()).map_err(|damage| corrupt(&self.directory, damage));
-        self.note(linked);
+        self.note_refusal(linked);
         if !found.is_intact {
             return Ok(());
         }
+
         let records = match records::<C, F>(&self.directory, found) {
             Ok(records) => records,
             Err(error) if self.may_be_foreign && error.is_of_another_program() => {
@@ -239,24 +248,26 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
             }
             Err(error) => {
                 writeln!(out, "             REFUSED: {error}")?;
-                self.note(Err(error));
+                self.note_refusal(Err(error));
                 return Ok(());
             }
         };
+
         for record in records {
-            writeln!(out, "             {}", self.record(&record))?;
+            writeln!(out, "             {}", self.format_record(&record))?;
             if counts && let Err(why) = self.replay.apply(record, found.place, me) {
                 writeln!(out, "             DAMAGED: {why}")?;
-                self.note(Err(unreadable(&self.directory, found, why)));
+                self.note_refusal(Err(unreadable(&self.directory, found, why)));
             }
         }
         Ok(())
     }
 
-    fn record(&self, record: &Record<C>) -> String {
+    fn format_record(&self, record: &Record<C>) -> String {
         match record {
             Record::Founding(founders) => {
-                let founders = founders.members().iter().map(|founder| member("founder", founder));
+                let founders =
+                    founders.members().iter().map(|founder| format_member("founder", founder));
                 founders.collect::<Vec<String>>().join(NEXT_LINE)
             }
             Record::Started => "started".into(),
@@ -271,26 +282,28 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
                 let founders = founders.as_ref().map_or_else(|| "-".into(), Founders::to_string);
                 let started = if *is_started { "started" } else { "not started" };
                 let Bounds { term, voted_for, length } = bounds;
-                let vote = vote(*voted_for);
+                let vote = format_vote(*voted_for);
                 format!(
                     "base: founders {founders}, {started}, term {term}, vote {vote}, {length} entries"
                 )
             }
             Record::Write(Write { truncate_to, entries, term, voted_for }) => {
-                let vote = vote(*voted_for);
-                let shown: Vec<String> = entries.iter().map(|entry| self.entry(entry)).collect();
+                let vote = format_vote(*voted_for);
+                let shown: Vec<String> =
+                    entries.iter().map(|entry| self.format_entry(entry)).collect();
                 let shown = shown.join(", ");
+
                 let memberships = entries.iter().filter_map(|entry| entry.payload.membership());
                 let members = memberships.flat_map(|membership| &membership.members);
                 let members =
-                    members.map(|server| format!("{NEXT_LINE}{}", member("server", server)));
+                    members.map(|server| format!("{NEXT_LINE}{}", format_member("server", server)));
                 let members: String = members.collect();
                 format!("keep {truncate_to}, term {term}, vote {vote}, add [{shown}]{members}")
             }
         }
     }
 
-    fn entry(&self, entry: &Entry<C>) -> String {
+    fn format_entry(&self, entry: &Entry<C>) -> String {
         match &entry.payload {
             Payload::NoOp => format!("{}:noop", entry.term),
             Payload::Command(command) => format!("{}:{}", entry.term, (self.show)(command)),

@@ -34,10 +34,15 @@ impl<'a, F: Files> LargeFile<'a, F> {
     pub(crate) fn open(files: &'a F, path: &Path, length: u64) -> io::Result<LargeFile<'a, F>> {
         let file = if length == 0 { files.create(path)? } else { files.open(path)? };
         files.write_directly(&file);
+
         let mut memory = vec![0; BLOCK + ALIGNMENT];
         let begin = memory.as_ptr().align_offset(ALIGNMENT).min(ALIGNMENT);
+
+        // A resumed file is rewritten from the last aligned offset, so the block begins with the
+        // bytes that follow it.
         let known = (length % ALIGNMENT as u64) as usize;
-        let (offset, end) = (length - known as u64, begin + known);
+        let offset = length - known as u64;
+        let end = begin + known;
         read_all(files, path, offset, &mut memory[begin..end])?;
         Ok(LargeFile { files, file, offset, memory, begin, end })
     }
@@ -48,7 +53,9 @@ impl<'a, F: Files> LargeFile<'a, F> {
             let room = self.begin + BLOCK - self.end;
             let (now, later) = bytes.split_at(room.min(bytes.len()));
             self.memory[self.end..self.end + now.len()].copy_from_slice(now);
-            (self.end, bytes) = (self.end + now.len(), later);
+            self.end += now.len();
+            bytes = later;
+
             if self.end == self.begin + BLOCK {
                 let begun = Instant::now();
                 self.write_block()?;

@@ -96,7 +96,8 @@ pub(crate) fn put_write<C: Serialize>(
     write: &quorate_core::Write<C>,
 ) -> Result<Vec<u8>, String> {
     let quorate_core::Write { snapshot, truncate_to, entries, term, voted_for, action: _ } = write;
-    let (term, voted_for) = (*term, *voted_for);
+    let term = *term;
+    let voted_for = *voted_for;
     let (batch, truncate_to) = match snapshot {
         None => (batch, *truncate_to),
         Some(snapshot) => {
@@ -107,11 +108,13 @@ pub(crate) fn put_write<C: Serialize>(
     put(batch, WRITE, &WriteRef { truncate_to, entries, term, voted_for })
 }
 
+/// Appends a record to a batch. Its length is filled in once its content is encoded.
 fn put(mut batch: Vec<u8>, kind: u8, content: &impl Serialize) -> Result<Vec<u8>, String> {
     let begin = batch.len();
     batch.extend([kind, 0, 0, 0, 0]);
     // `to_extend` would copy each value byte by byte.
     let mut batch = postcard::to_io(content, batch).map_err(|error| error.to_string())?;
+
     let (_, record) = batch.split_at_mut(begin);
     let length = u32::try_from(record.len() - HEAD).map_err(|_| "longer than 4 GiB")?;
     record[1..HEAD].copy_from_slice(&length.to_le_bytes());
@@ -122,21 +125,22 @@ fn put(mut batch: Vec<u8>, kind: u8, content: &impl Serialize) -> Result<Vec<u8>
 pub(crate) fn decode<C: DeserializeOwned>(mut batch: &[u8]) -> Result<Vec<Record<C>>, BadRecord> {
     let mut records = Vec::new();
     while !batch.is_empty() {
-        let wrong = |error: postcard::Error| {
+        let damaged = |error: postcard::Error| {
             let number = records.len() + 1;
             BadRecord::Damaged(format!("record {number} of the batch cannot be decoded: {error}"))
         };
         let end = postcard::Error::DeserializeUnexpectedEnd;
-        let (kind, content, rest) = split(batch).ok_or(end).map_err(wrong)?;
+        let (kind, content, rest) = split_record(batch).ok_or(end).map_err(damaged)?;
+
         let record = match kind {
-            FOUNDING => Record::Founding(whole(content).map_err(wrong)?),
-            STARTED => whole(content).map(|()| Record::Started).map_err(wrong)?,
+            FOUNDING => Record::Founding(decode_exact(content).map_err(damaged)?),
+            STARTED => decode_exact(content).map(|()| Record::Started).map_err(damaged)?,
             WRITE => Record::Write(
-                whole(content)
+                decode_exact(content)
                     .map_err(|error| BadRecord::Damaged(format!("{OTHER_COMMANDS}: {error}")))?,
             ),
-            SNAPSHOT => Record::Snapshot(whole(content).map_err(wrong)?),
-            BASE => Record::Base(whole(content).map_err(wrong)?),
+            SNAPSHOT => Record::Snapshot(decode_exact(content).map_err(damaged)?),
+            BASE => Record::Base(decode_exact(content).map_err(damaged)?),
             unknown => return Err(BadRecord::Unknown(unknown)),
         };
         records.push(record);
@@ -146,7 +150,7 @@ pub(crate) fn decode<C: DeserializeOwned>(mut batch: &[u8]) -> Result<Vec<Record
 }
 
 /// Returns the kind and the content of the first record, and the bytes after it.
-fn split(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
+fn split_record(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
     let (head, rest) = bytes.split_first_chunk::<HEAD>()?;
     let [kind, length @ ..] = *head;
     let (content, rest) = rest.split_at_checked(u32::from_le_bytes(length) as usize)?;
@@ -154,7 +158,7 @@ fn split(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
 }
 
 /// Decodes a value that fills its whole record.
-fn whole<T: DeserializeOwned>(content: &[u8]) -> postcard::Result<T> {
+fn decode_exact<T: DeserializeOwned>(content: &[u8]) -> postcard::Result<T> {
     match postcard::take_from_bytes(content)? {
         (value, []) => Ok(value),
         _ => Err(postcard::Error::DeserializeBadEncoding),

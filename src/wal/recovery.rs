@@ -102,17 +102,19 @@ pub(crate) fn recover<C: DeserializeOwned, F: Files>(
 ) -> Result<Opened<C, F::File>, WalError> {
     let contents = directory.contents()?;
     check_numbers(directory, &contents)?;
-    let mut reading = Recovery::<C>::new(&contents);
+
+    let mut recovery = Recovery::<C>::new(&contents);
     let mut log = None;
     for number in &contents.segments {
         let bytes = directory.read(*number)?;
         let header = directory.check_header(*number, &bytes, Some(owner), log)?;
         log = Some(header.identity.log);
-        reading.take_segment(directory, header, bytes)?;
+        recovery.take_segment(directory, header, bytes)?;
     }
-    check_end(directory, &reading.chain)?;
-    check_beginning(directory, &contents, &reading.replay)?;
-    reading.tidy(directory, &contents)
+
+    check_end(directory, &recovery.chain)?;
+    check_beginning(directory, &contents, &recovery.replay)?;
+    recovery.repair(directory, &contents)
 }
 
 /// Checks that a snapshot covers the missing segments.
@@ -141,6 +143,7 @@ pub(crate) fn check_numbers<F: Files>(
             false => WalError::NotInitialised { directory },
         });
     };
+
     // A snapshot can replace the first segments.
     let first = contents.segments.first().copied().unwrap_or(1);
     match contents.segments.iter().zip(first..).find(|(number, expected)| *number != expected) {
@@ -225,13 +228,16 @@ impl<C: DeserializeOwned> Recovery<C> {
         bytes: Vec<u8>,
     ) -> Result<(), WalError> {
         let mut batches = Vec::new();
-        let (number, bytes_before) = (header.number, self.bytes);
+        let number = header.number;
+        let bytes_before = self.bytes;
         let mut after = self.replay.base.bounds.length;
+
         for found in scan(&bytes, header.number, header.identity.log) {
             let link = self.chain.add(&found).map_err(|damage| corrupt(directory, damage))?;
             if link != Link::Next {
                 continue;
             }
+
             let end = found.place.offset + HEADER as u64 + found.header.length;
             batches.push((found.place.offset, end));
             self.bytes += found.header.extent();
@@ -239,15 +245,21 @@ impl<C: DeserializeOwned> Recovery<C> {
                 let applied = self.replay.apply(record, found.place, &header.identity);
                 applied.map_err(|why| unreadable(directory, &found, why))?;
             }
+
+            // If the earlier segments are gone, only the base in the first batch tells after which
+            // entry this segment begins.
             if batches.len() == 1 && number > 1 {
                 after = self.replay.base.bounds.length;
             }
         }
+
         if self.trimmed.is_none() && self.chain.is_torn_in(header.number, &bytes) {
             let Place { segment, offset } = self.chain.end();
             let offset = if segment == header.number { offset } else { FIRST };
             self.trimmed = Some(Trimmed { file: directory.segment(header.number), offset });
         }
+
+        // The first segment counts even without a batch, because a new log has only a seal.
         if !batches.is_empty() || self.last.is_none() {
             let size = self.bytes - bytes_before;
             self.segments.push_back(SegmentSize { number, after, bytes: size });
@@ -258,7 +270,7 @@ impl<C: DeserializeOwned> Recovery<C> {
     }
 
     /// Repairs the directory.
-    fn tidy<F: Files>(
+    fn repair<F: Files>(
         self,
         directory: &Directory<F>,
         contents: &Contents,
@@ -266,7 +278,9 @@ impl<C: DeserializeOwned> Recovery<C> {
         let Some((header, bytes)) = self.last else {
             return Err(no_beginning(directory));
         };
-        let (next_batch, end) = (self.chain.next(), self.chain.end());
+        let next_batch = self.chain.next();
+        let end = self.chain.end();
+
         let unused = contents.segments.iter().filter(|number| **number > end.segment);
         let removed: Vec<PathBuf> =
             (contents.temporary.iter().map(|name| directory.path.join(name)))
@@ -280,9 +294,11 @@ impl<C: DeserializeOwned> Recovery<C> {
             kept.extend(BatchHeader::empty(BatchKind::Seal, next_batch, end, header.identity.log));
         }
         let file = Draft::begin(directory, &header, &kept)?.finish(directory)?;
+
         let Replay { base, log, .. } = self.replay;
         // Only now is the record of the last snapshot certainly durable.
         SnapshotFiles::of(directory).tidy(log.snapshot().last, log.last_index())?;
+
         Ok(Opened {
             recovered: Recovered {
                 log_id: header.identity.log,
@@ -322,6 +338,7 @@ fn keep_only(mut bytes: Vec<u8>, batches: &[(u64, u64)]) -> Vec<u8> {
         }
         kept = *end as usize;
     }
+
     bytes.truncate(kept);
     bytes.resize(kept.next_multiple_of(SECTOR as usize), 0);
     bytes.drain(..FIRST as usize);

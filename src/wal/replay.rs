@@ -63,6 +63,7 @@ impl<C> Replay<C> {
             // The log begins with a backup. The server has entered the term of its last entry.
             self.base.bounds.term = last.term;
         }
+
         if last.index == length {
             self.log = Log::from(snapshot);
         } else if last.index >= self.log.snapshot().last.index {
@@ -74,6 +75,7 @@ impl<C> Replay<C> {
             }
             self.log.begin_with(snapshot);
         } else {
+            // The log already begins after this snapshot, so a missing beginning stays missing.
             return Ok(());
         }
         self.lacks_beginning = false;
@@ -84,13 +86,16 @@ impl<C> Replay<C> {
         self.base.check_write()?;
         let Write { truncate_to, entries, term, voted_for } = write;
         let bounds = self.base.bounds.after(truncate_to, &entries, term, voted_for)?;
+
         let begin = self.log.snapshot().last.index;
         if truncate_to < begin {
             if !self.lacks_beginning {
                 return Err(format!("keeps {truncate_to} entries, but a snapshot has {begin}"));
             }
+            // The write replaces entries of a segment that is gone.
             self.log = log_after(truncate_to);
         }
+
         // This is the only rule that needs the entries.
         let before = self.log.term_at(truncate_to).unwrap_or(Term::ZERO);
         if let Some(first) = entries.first().filter(|first| first.term < before) {

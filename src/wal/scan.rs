@@ -39,8 +39,9 @@ pub(crate) fn scan(
                 offset += SECTOR;
                 continue;
             };
+
             let content = rest.get(HEADER..)?.get(..usize::try_from(header.length).ok()?)?;
-            let is_intact = header.is_of(content, log);
+            let is_intact = header.has_content(content, log);
             offset += header.extent();
             return Some(ScannedBatch { place, header, content, is_intact });
         }

@@ -113,17 +113,16 @@ impl<F: Files> Scrubber<F> {
         extent: SharedExtent,
         interval: Duration,
     ) -> Scrubber<F> {
-        let (last_pass, last_recheck, queue, reader, damaged) = Default::default();
         Scrubber {
             directory,
             log,
             extent,
             interval,
-            last_pass,
-            last_recheck,
-            queue,
-            reader,
-            damaged,
+            last_pass: Duration::ZERO,
+            last_recheck: Duration::ZERO,
+            queue: Vec::new(),
+            reader: None,
+            damaged: Vec::new(),
         }
     }
 
@@ -145,7 +144,9 @@ impl<F: Files> Scrubber<F> {
         else {
             return Ok(false);
         };
-        let (mut header, place) = ([0; HEADER], Place { segment, offset });
+
+        let mut header = [0; HEADER];
+        let place = Place { segment, offset };
         let is_lost = match read_all(
             &self.directory.files,
             &self.directory.segment(segment),
@@ -160,8 +161,10 @@ impl<F: Files> Scrubber<F> {
     }
 
     fn open(&self, file: File) -> io::Result<Reader> {
-        let (files, path) = (self.directory.files.clone(), self.directory.path.join(file.name()));
+        let files = self.directory.files.clone();
+        let path = self.directory.path.join(file.name());
         files.uncache(&path);
+
         Ok(match file {
             File::Snapshot(_) => {
                 let mut data = SnapshotReader::open(files, path)?;
@@ -189,8 +192,10 @@ impl<F: Files> Scrubber<F> {
             }
             Ok(None) => true,
             Err(error) if shows_loss(&error)? => false,
+            // The process lacks memory or file descriptors, so the next step reopens the file.
             Err(_) => return Ok(()),
         };
+
         self.queue.pop();
         self.damaged.retain(|known| *known != file);
         self.damaged.extend((!is_intact).then_some(file));
@@ -202,12 +207,16 @@ impl<F: Files> Scrubber<F> {
         if self.lacks_a_file()? || self.lacks_the_last_batch()? {
             return Ok(Some(Problem::FilesMissing));
         }
+
         if self.queue.is_empty() && now.saturating_sub(self.last_pass) >= self.interval {
-            (self.last_pass, self.queue) = (now, self.extent.get().files().collect());
+            self.last_pass = now;
+            self.queue = self.extent.get().files().collect();
         } else if self.queue.is_empty() && now.saturating_sub(self.last_recheck) >= RECHECK {
-            (self.last_recheck, self.queue) = (now, self.damaged.clone());
+            self.last_recheck = now;
+            self.queue = self.damaged.clone();
         }
         self.advance()?;
+
         let extent = self.extent.get();
         self.damaged.retain(|file| extent.has(*file));
         Ok(self.damaged.first().map(|file| match *file {

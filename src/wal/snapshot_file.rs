@@ -18,13 +18,13 @@ const MAGIC: [u8; 12] = *b"QUORSNAP\x01\0\0\0";
 const PIECE: usize = 1 << 20;
 
 /// How far ahead of the reader the disk reads, in bytes.
-const AHEAD: u64 = 8 << 20;
+const READ_AHEAD: u64 = 8 << 20;
 
 /// The length of a piece without its data.
 const HEAD: usize = 8;
 
 /// Returns where a piece begins in the file. Pieces are counted from 0.
-fn begin_of(piece: u64) -> u64 {
+fn piece_offset(piece: u64) -> u64 {
     MAGIC.len() as u64 + piece * (HEAD + PIECE) as u64
 }
 
@@ -82,6 +82,7 @@ pub(crate) fn save_from<F: Files>(
         };
         return Err(error);
     }
+
     let checksum = out.checksum;
     files.rename(&unfinished, path)?;
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -116,9 +117,11 @@ impl<'a, F: Files> PieceWriter<LargeFile<'a, F>> {
         if offset == 0 {
             return PieceWriter::begin(LargeFile::open(files, path, 0)?);
         }
+
+        // The head of a piece covers all of its data, so an incomplete piece is written again.
         let mut reader = SnapshotReader::open(files.clone(), path.to_owned())?;
         let (checksum, data) = reader.skip_to(offset)?;
-        let offset = begin_of(offset / PIECE as u64);
+        let offset = piece_offset(offset / PIECE as u64);
         let file = LargeFile::open(files, path, offset)?;
         Ok(PieceWriter { file, data, offset, checksum })
     }
@@ -135,18 +138,21 @@ impl<W: Write> PieceWriter<W> {
     /// Writes the beginning of a file.
     pub(crate) fn begin(mut file: W) -> io::Result<PieceWriter<W>> {
         file.write_all(&MAGIC)?;
-        Ok(PieceWriter { file, data: Vec::new(), offset: begin_of(0), checksum: 0 })
+        Ok(PieceWriter { file, data: Vec::new(), offset: piece_offset(0), checksum: 0 })
     }
 
     fn put_piece(&mut self) -> io::Result<()> {
         let data = std::mem::take(&mut self.data);
         self.checksum = crc32c::crc32c_append(self.checksum, &data);
+
         let mut head = [0; HEAD];
         head[..4].copy_from_slice(&(data.len() as u32).to_le_bytes());
         head[4..].copy_from_slice(&self.checksum.to_le_bytes());
         self.file.write_all(&head)?;
         self.file.write_all(&data)?;
         self.offset += (HEAD + data.len()) as u64;
+
+        // The next piece reuses the memory.
         self.data = data;
         self.data.clear();
         Ok(())
@@ -221,6 +227,7 @@ impl<F: Files> SnapshotReader<F> {
             checksum: 0,
             is_complete: false,
         };
+
         let magic = reader.next_bytes(MAGIC.len())?;
         if magic != MAGIC {
             reader.offset = 0;
@@ -246,7 +253,8 @@ impl<F: Files> SnapshotReader<F> {
     }
 
     fn damaged(&self, found: &str) -> io::Error {
-        let (path, offset) = (self.path.display(), self.offset);
+        let path = self.path.display();
+        let offset = self.offset;
         let text = format!("{path}: offset {offset}: {found}; {}", self.remedy());
         io::Error::new(ErrorKind::InvalidData, text)
     }
@@ -277,6 +285,7 @@ impl<F: Files> SnapshotReader<F> {
             }
             kind => io::Error::new(kind, format!("{}: {error}", self.path.display())),
         })?;
+
         self.offset += count as u64;
         Ok(bytes)
     }
@@ -288,6 +297,7 @@ impl<F: Files> SnapshotReader<F> {
             |at: usize| head[at..].first_chunk().map_or(0, |field| u32::from_le_bytes(*field));
         let length = field(0) as usize;
         if length > PIECE {
+            // The error names the beginning of the piece.
             self.offset -= HEAD as u64;
             return Err(self.damaged("damaged data"));
         }
@@ -298,8 +308,9 @@ impl<F: Files> SnapshotReader<F> {
         let begin = self.offset;
         if self.stream.is_none() {
             // While the caller uses this piece, the disk reads later ones.
-            self.files.read_ahead(&self.path, begin + AHEAD, (HEAD + PIECE) as u64);
+            self.files.read_ahead(&self.path, begin + READ_AHEAD, (HEAD + PIECE) as u64);
         }
+
         let (length, stated) = self.next_head()?;
         let data = self.next_bytes(length)?;
         let checksum = crc32c::crc32c_append(self.checksum, &data);
@@ -307,6 +318,7 @@ impl<F: Files> SnapshotReader<F> {
             self.offset = begin;
             return Err(self.damaged("damaged data"));
         }
+
         self.checksum = checksum;
         self.is_complete = data.is_empty();
         self.data = Cursor::new(data);
@@ -330,7 +342,8 @@ impl<F: Files> SnapshotReader<F> {
         let mut sum = 0;
         loop {
             let length = self.next_head()?.0 as u64;
-            (sum, self.offset) = (sum + length, self.offset + length);
+            sum += length;
+            self.offset += length;
             if length == 0 {
                 return Ok(sum);
             }
@@ -340,16 +353,20 @@ impl<F: Files> SnapshotReader<F> {
     /// Skips the first `count` bytes of the data. Returns the checksum of all data before the piece
     /// with the last of these bytes, and the data of this piece up to there.
     pub(crate) fn skip_to(&mut self, count: u64) -> io::Result<(u32, Vec<u8>)> {
-        let (piece, rest) = (count / PIECE as u64, (count % PIECE as u64) as usize);
+        let piece = count / PIECE as u64;
+        let rest = (count % PIECE as u64) as usize;
         if let Some(previous) = piece.checked_sub(1) {
-            self.offset = begin_of(previous);
+            // Checksums are cumulative, so the previous head replaces reading the earlier data.
+            self.offset = piece_offset(previous);
             self.checksum = self.next_head()?.1;
-            self.offset = begin_of(piece);
+            self.offset = piece_offset(piece);
         }
+
         let before = self.checksum;
         if rest == 0 {
             return Ok((before, Vec::new()));
         }
+
         self.next_piece()?;
         self.data.set_position(rest as u64);
         let known = self.data.get_ref().get(..rest).map(<[u8]>::to_vec);

@@ -79,10 +79,12 @@ impl<F: Files> SnapshotStore for SnapshotFiles<F> {
     fn part(&self, last: LogPosition) -> io::Result<Part> {
         let path = self.directory.join(name(last));
         let unfinished = unfinished(&path);
+        // A complete file that was never installed is resumed like an unfinished one.
         match self.files.rename(&path, &unfinished) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
         }
+
         // A power failure can have damaged the end, or the whole file.
         let reader = SnapshotReader::open(self.files.clone(), unfinished);
         Ok(reader.map_or(Part::default(), SnapshotReader::part))
@@ -91,11 +93,15 @@ impl<F: Files> SnapshotStore for SnapshotFiles<F> {
     fn open(&self, last: LogPosition, known: Part) -> io::Result<SnapshotData> {
         let path = self.directory.join(name(last));
         let open = || SnapshotReader::open(self.files.clone(), path.clone());
-        let (length, mut data) = (open()?.length()?, open()?);
+        let length = open()?.length()?;
+        let mut data = open()?;
+
+        // The transfer resumes only if the receiver's part is a prefix of this data.
         let is_same =
             |(before, rest): (u32, Vec<u8>)| crc32c::crc32c_append(before, &rest) == known.checksum;
         let is_known =
             (1..=length).contains(&known.length) && data.skip_to(known.length).is_ok_and(is_same);
+
         let (offset, data) = if is_known { (known.length, data) } else { (0, open()?) };
         Ok(SnapshotData { offset, length: Some(length), data: Box::new(data) })
     }

@@ -43,7 +43,9 @@ impl<C: DeserializeOwned> StoppedLog<C> {
         let directory = Directory { files, path: directory.into() };
         let _lock = directory.lock_shared()?;
         let contents = directory.contents()?;
-        let (mut recovery, mut identity) = (Recovery::new(&contents), None);
+
+        let mut recovery = Recovery::new(&contents);
+        let mut identity = None;
         let read = read_segments(&directory, &contents, &mut recovery, &mut identity);
         // A missing segment explains the damage that the next one shows.
         let damage = match check_numbers(&directory, &contents).and(read) {
@@ -56,6 +58,7 @@ impl<C: DeserializeOwned> StoppedLog<C> {
             ) => Some(error),
             Err(error) => return Err(error),
         };
+
         let mut replay = recovery.replay;
         if damage.is_some() {
             begin_with_newest_snapshot(&directory, &mut replay)?;
@@ -64,6 +67,7 @@ impl<C: DeserializeOwned> StoppedLog<C> {
         else {
             return Err(damage.unwrap_or(WalError::NotInitialised { directory: directory.path }));
         };
+
         let Replay { base, log, .. } = replay;
         let last = log.snapshot().last;
         let snapshot = (last.index > Index::ZERO).then(|| directory.path.join(name(last)));
@@ -101,6 +105,7 @@ fn begin_with_newest_snapshot<C, F: Files>(
     if last == replay.log.snapshot().last {
         return Ok(());
     }
+
     let snapshot = Snapshot { last, membership: None };
     // A log without its beginning does not know the term before its first entry.
     match replay.log.term_at(last.index) {

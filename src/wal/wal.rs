@@ -51,18 +51,22 @@ pub struct Wal<C, F: Files = RealFiles> {
     current: Segment<F::File>,
     /// The unfinished next segment.
     draft: Option<Draft<F::File>>,
+    /// The number of the next batch.
     next_batch: u64,
+    /// Whether a seal follows the last batch.
     is_sealed: bool,
+    /// The state after the durable records, which the next record must continue.
     base: Base,
     bytes: u64,
     /// All segments, the oldest first, with the last entry before each of them and their size.
     segments: VecDeque<SegmentSize>,
     /// The size of the log at which its server refuses writes.
     limit: u64,
-    /// The removal of older ones.
+    /// The removal of the segments that a snapshot covers.
     removal: Removal,
-    /// The files that the next start needs, and the time between two passes of a scrubber.
-    extent: SharedExtent,
+    /// The files that the next start needs, which the scrubber rereads.
+    needed_files: SharedExtent,
+    /// The time between two passes of a scrubber.
     scrub_interval: Duration,
     /// The memory of the last batch, for reuse.
     buffer: Vec<u8>,
@@ -73,7 +77,13 @@ pub struct Wal<C, F: Files = RealFiles> {
 }
 
 /// The smallest step in which the next segment is created, in bytes.
-const PIECE: u64 = 256 << 10;
+const MIN_PREALLOCATION: u64 = 256 << 10;
+
+/// The size up to which that step grows with the length of the batches.
+const MAX_PREALLOCATION: u64 = 4 * MIN_PREALLOCATION;
+
+/// The size of that step, as a multiple of the length of the last batch.
+const PREALLOCATED_BATCHES: u64 = 64;
 
 /// The log position that a restored backup occupies in a new cluster.
 const RESTORED: LogPosition = LogPosition { term: Term(1), index: Index(1) };
@@ -99,7 +109,7 @@ impl<C, F: Files> Wal<C, F> {
     pub(crate) fn new_scrubber(&self) -> Scrubber<F> {
         let Directory { files, path } = &self.directory;
         let directory = Directory { files: files.clone(), path: path.clone() };
-        Scrubber::new(directory, self.identity.log, self.extent.clone(), self.scrub_interval)
+        Scrubber::new(directory, self.identity.log, self.needed_files.clone(), self.scrub_interval)
     }
 
     /// Seals the last batch, unless it is sealed. Call this after 10 ms without a write, and before
@@ -115,6 +125,7 @@ impl<C, F: Files> Wal<C, F> {
         if self.is_sealed {
             return Ok(());
         }
+
         let seal = self.write_batch(BatchKind::Seal, &mut vec![0; HEADER]);
         self.keep_failure(seal)?;
         self.is_sealed = true;
@@ -132,10 +143,12 @@ impl<C, F: Files> Wal<C, F> {
         let mut base = self.base.clone();
         base.found(founders.clone(), &self.identity)
             .map_err(|reason| self.discontinuous(reason))?;
+
         let batch =
             put_founding(self.new_batch(), founders).map_err(|reason| self.encoding(reason))?;
         self.append_batch(batch)?;
         self.base = base;
+
         // Other servers rely on this record, and the next one may come much later.
         self.idle()
     }
@@ -149,6 +162,7 @@ impl<C, F: Files> Wal<C, F> {
         self.check_failure()?;
         let mut base = self.base.clone();
         base.start().map_err(|reason| self.discontinuous(reason))?;
+
         let batch = put_started(self.new_batch()).map_err(|reason| self.encoding(reason))?;
         self.append_batch(batch)?;
         self.base = base;
@@ -193,9 +207,11 @@ impl<C, F: Files> Wal<C, F> {
     fn append_batch(&mut self, mut batch: Vec<u8>) -> Result<(), WalError> {
         let extent = aligned(batch.len() as u64);
         let room = self.current.length - self.current.end;
+        // A segment keeps one sector free, for a seal or its closing batch.
         let begun = if extent + SECTOR > room { self.begin_segment(extent) } else { Ok(()) };
         let written = begun.and_then(|()| self.add(BatchKind::Records, &mut batch));
         let written = written.and_then(|()| self.preallocate(extent));
+
         self.buffer = batch;
         self.keep_failure(written)
     }
@@ -203,11 +219,15 @@ impl<C, F: Files> Wal<C, F> {
     /// Appends a batch to the current segment.
     fn add(&mut self, kind: BatchKind, batch: &mut Vec<u8>) -> Result<(), WalError> {
         self.write_batch(kind, batch)?;
+
         let extent = batch.len() as u64;
         let Segment { number, end, .. } = self.current;
-        self.extent.change(|files| {
-            (files.last_segment, files.last_batch, files.end) = (number, Some(end), end + extent)
+        self.needed_files.change(|files| {
+            files.last_segment = number;
+            files.last_batch = Some(end);
+            files.end = end + extent;
         });
+
         self.current.end += extent;
         self.next_batch += 1;
         self.bytes += extent;
@@ -223,46 +243,56 @@ impl<C, F: Files> Wal<C, F> {
         let Segment { number, end, file, .. } = &self.current;
         let place = Place { segment: *number, offset: *end };
         BatchHeader::put(batch, kind, self.next_batch, place, self.identity.log);
+
         let files = &self.directory.files;
         let written = write_all(files, file, place.offset, batch).map_err(|why| ("write", why));
         let synced = written.and_then(|()| files.sync(file).map_err(|why| ("sync", why)));
         synced.map_err(|(doing, why)| WalError::io(doing, self.directory.segment(*number))(why))
     }
 
-    fn header(&self, length: u64) -> SegmentHeader {
+    /// Returns the header of the next segment.
+    fn next_header(&self, length: u64) -> SegmentHeader {
         SegmentHeader { identity: self.identity.clone(), number: self.current.number + 1, length }
     }
 
     /// Closes the current segment, and continues in the next one with room for a batch of this
     /// length.
     fn begin_segment(&mut self, extent: u64) -> Result<(), WalError> {
-        let (next, mut base) = self.next_segment(extent)?;
+        let (next, mut first_batch) = self.next_segment(extent)?;
         self.add(BatchKind::Closing, &mut vec![0; HEADER])?;
-        self.continue_in(next, &mut base)
+        self.continue_in(next, &mut first_batch)
     }
 
     /// Continues in a new segment, which begins with the state after the ones before.
-    fn continue_in(&mut self, next: Segment<F::File>, base: &mut Vec<u8>) -> Result<(), WalError> {
-        let (number, after) = (next.number, self.base.bounds.length);
+    fn continue_in(
+        &mut self,
+        next: Segment<F::File>,
+        first_batch: &mut Vec<u8>,
+    ) -> Result<(), WalError> {
+        let number = next.number;
+        let after = self.base.bounds.length;
         self.current = next;
         self.segments.push_back(SegmentSize { number, after, bytes: 0 });
-        self.add(BatchKind::Records, base)
+        self.add(BatchKind::Records, first_batch)
     }
 
     /// Finishes the next segment, with room for a batch of this length. Also returns its first
     /// batch.
     fn next_segment(&mut self, extent: u64) -> Result<(Segment<F::File>, Vec<u8>), WalError> {
-        let base = put_base(vec![0; HEADER], &self.base).map_err(|reason| self.encoding(reason))?;
-        let length = FIRST + aligned(base.len() as u64) + extent + SECTOR;
+        let first_batch =
+            put_base(vec![0; HEADER], &self.base).map_err(|reason| self.encoding(reason))?;
+        let length = FIRST + aligned(first_batch.len() as u64) + extent + SECTOR;
         let length = self.options.segment_bytes.max(length);
+
         let draft = match self.draft.take() {
             Some(draft) if draft.length >= length => draft,
             // A draft that is too short is replaced under the same name.
-            _ => Draft::begin(&self.directory, &self.header(length), &[])?,
+            _ => Draft::begin(&self.directory, &self.next_header(length), &[])?,
         };
-        let (number, length) = (draft.number, draft.length);
+        let number = draft.number;
+        let length = draft.length;
         let file = draft.finish(&self.directory)?;
-        Ok((Segment { number, length, file, end: FIRST }, base))
+        Ok((Segment { number, length, file, end: FIRST }, first_batch))
     }
 
     /// Preallocates more of the next segment, if the current one is more than half full.
@@ -270,17 +300,22 @@ impl<C, F: Files> Wal<C, F> {
     /// Each step costs a sync. So steps grow with the length of the last batch, and few batches wait
     /// for one.
     fn preallocate(&mut self, extent: u64) -> Result<(), WalError> {
-        let Some(beyond) = self.current.end.checked_sub(self.current.length / 2) else {
+        let Some(past_half) = self.current.end.checked_sub(self.current.length / 2) else {
             return Ok(());
         };
+
         let length = self.options.segment_bytes;
         let mut draft = match self.draft.take() {
             Some(draft) => draft,
-            None => Draft::begin(&self.directory, &self.header(length), &[])?,
+            None => Draft::begin(&self.directory, &self.next_header(length), &[])?,
         };
-        let wanted = beyond.saturating_mul(2).min(draft.length);
+
+        // At twice the pace of the log, the draft is complete when the current segment is full.
+        let wanted = past_half.saturating_mul(2).min(draft.length);
         if draft.filled() < wanted {
-            let step = extent.saturating_mul(64).clamp(PIECE, 4 * PIECE);
+            let step = extent
+                .saturating_mul(PREALLOCATED_BATCHES)
+                .clamp(MIN_PREALLOCATION, MAX_PREALLOCATION);
             draft.fill(&self.directory, wanted.max(draft.filled() + step))?;
             draft.sync(&self.directory)?;
         }
@@ -303,10 +338,12 @@ impl<C: Serialize, F: Files> Wal<C, F> {
         if writes.is_empty() {
             return Ok(());
         }
+
         self.base.check_write().map_err(|reason| self.discontinuous(reason))?;
         let (batch, bounds) = self.encode(writes)?;
         self.append_batch(batch)?;
         self.base.bounds = bounds;
+
         let installed = writes.iter().rev().find_map(|write| write.snapshot.as_ref());
         let removed = installed.map_or(Ok(()), |snapshot| self.remove_segments(snapshot.last));
         self.keep_failure(removed)
@@ -324,6 +361,7 @@ impl<C: Serialize, F: Files> Wal<C, F> {
                 let compacted = bounds.compacted(snapshot, truncate_to);
                 bounds = compacted.map_err(|reason| self.discontinuous(reason))?;
             }
+
             bounds = bounds
                 .after(truncate_to, &write.entries, write.term, write.voted_for)
                 .map_err(|reason| self.discontinuous(reason))?;
@@ -356,7 +394,8 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
             lock => lock?,
         };
         let opened = recover(&directory, owner)?;
-        let extent = SharedExtent::new(Extent {
+
+        let needed_files = SharedExtent::new(Extent {
             snapshot: opened.recovered.log.snapshot().last,
             first_segment: opened.segments.front().map_or(1, |segment| segment.number),
             last_segment: opened.current.number,
@@ -364,7 +403,7 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
             end: opened.current.end,
         });
         let mut wal = Wal {
-            extent,
+            needed_files,
             scrub_interval: DAY,
             directory,
             identity: opened.identity,
@@ -383,10 +422,11 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
             removal: Removal::default(),
             commands: PhantomData,
         };
+
         if opened.is_closed {
             // A crash has stopped the log at the beginning of the next segment.
-            let (next, mut base) = wal.next_segment(SECTOR)?;
-            wal.continue_in(next, &mut base)?;
+            let (next, mut first_batch) = wal.next_segment(SECTOR)?;
+            wal.continue_in(next, &mut first_batch)?;
             wal.idle()?;
         }
         Ok((wal, opened.recovered))
@@ -422,12 +462,14 @@ impl<C, F: Files> Wal<C, F> {
             .map_err(|reason| self.discontinuous(reason))?;
         let batch =
             put_snapshot(self.new_batch(), &compaction).map_err(|reason| self.encoding(reason))?;
+
         // The record must lie in a segment that stays.
         if self.needs_new_segment(snapshot.last.index) {
             let begun = self.begin_segment(aligned(batch.len() as u64));
             self.keep_failure(begun)?;
         }
         self.append_batch(batch)?;
+
         let removed = self.remove_segments(snapshot.last);
         self.keep_failure(removed)
     }
@@ -435,6 +477,8 @@ impl<C, F: Files> Wal<C, F> {
     /// Returns whether a new segment would let a snapshot up to this index, or the next one, remove
     /// a large part of the log that would otherwise stay.
     fn needs_new_segment(&self, index: Index) -> bool {
+        // A snapshot of the whole log could remove all segments that would otherwise stay. After
+        // any other snapshot, only the current segment counts.
         let first = match index == self.base.bounds.length {
             true => self.covered_segments(index),
             false => self.segments.len().saturating_sub(1),
@@ -456,8 +500,13 @@ impl<C, F: Files> Wal<C, F> {
             old.push(self.directory.segment(segment.number));
             self.bytes -= segment.bytes;
         }
+
+        // The scrubber learns of the removal first, or it would report the files as missing.
         let first = self.segments.front().map_or(self.current.number, |segment| segment.number);
-        self.extent.change(|files| (files.snapshot, files.first_segment) = (last, first));
+        self.needed_files.change(|files| {
+            files.snapshot = last;
+            files.first_segment = first;
+        });
         self.removal.start(&self.directory, old)
     }
 }
@@ -485,6 +534,7 @@ impl<C, F: Files> Wal<C, F> {
         if contents.has_snapshots {
             return Err(WalError::Unfinished { directory: directory.path });
         }
+
         let place = Place { segment: 1, offset: FIRST };
         let seal = BatchHeader::empty(BatchKind::Seal, 1, place, log);
         create_first_segment(&directory, Identity { owner: owner.clone(), log }, options, &seal)
@@ -509,6 +559,7 @@ impl<C, F: Files> Wal<C, F> {
         let (directory, _, _lock) = prepare_directory(files, directory, owner, options)?;
         let checksum = SnapshotFiles::of(&directory).restore(RESTORED, write)?;
         let log = log.with_backup(checksum);
+
         let snapshot = Snapshot { last: RESTORED, membership: None };
         let record = Compaction { snapshot, length: RESTORED.index };
         let mut batches = put_snapshot(vec![0; HEADER], &record)
@@ -517,6 +568,7 @@ impl<C, F: Files> Wal<C, F> {
         BatchHeader::put(&mut batches, BatchKind::Records, 1, place, log);
         let next = Place { offset: FIRST + batches.len() as u64, ..place };
         batches.extend(BatchHeader::empty(BatchKind::Seal, 2, next, log));
+
         create_first_segment(
             &directory,
             Identity { owner: owner.clone(), log },
@@ -539,6 +591,7 @@ fn prepare_directory<F: Files>(
         let found = format!("cluster: {:?}", owner.cluster);
         return Err(WalError::Options { found, expected: "a name of 1 to 64 bytes" });
     }
+
     let is_new = create_directories(&files, directory)
         .map_err(WalError::io("create the directory", directory))?;
     let directory = Directory { files, path: directory.into() };
@@ -547,9 +600,12 @@ fn prepare_directory<F: Files>(
     if !contents.segments.is_empty() {
         return Err(WalError::AlreadyInitialised { directory: directory.path });
     }
-    let left: Vec<PathBuf> =
+
+    let drafts: Vec<PathBuf> =
         contents.temporary.iter().map(|name| directory.path.join(name)).collect();
-    directory.remove(&left)?;
+    directory.remove(&drafts)?;
+
+    // The name of the directory must be durable too, or a crash could lose the whole log.
     let parent = match directory.path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),

@@ -49,6 +49,7 @@ impl<C: DeserializeOwned> Format1Log<C> {
         let Some(&newest) = contents.segments.last() else {
             return Err(WalError::NotInitialised { directory: directory.path });
         };
+
         let (identity, first) = read_segment(&directory, &contents, 1)?;
         let mut reader = Reader {
             directory: &directory,
@@ -61,6 +62,7 @@ impl<C: DeserializeOwned> Format1Log<C> {
             candidates: BTreeSet::new(),
         };
         let damage = reader.read_all(first, &contents, newest).err();
+
         let Reader { log, candidates, .. } = reader;
         let Identity { cluster, server } = identity;
         Ok(Format1Log { server, cluster, log, candidates, damage })
@@ -84,7 +86,8 @@ impl Identity {
 }
 
 fn corrupt<F: Files>(directory: &Directory<F>, at: Place, found: &str, expected: &str) -> WalError {
-    let (file, offset) = (directory.segment(at.segment), at.offset);
+    let file = directory.segment(at.segment);
+    let offset = at.offset;
     WalError::Corrupt { file, offset, found: found.into(), expected: expected.into() }
 }
 
@@ -102,6 +105,7 @@ fn read_segment<F: Files>(
     let wrong = |offset, found: &str, expected: &str| {
         Err(corrupt(directory, Place { segment, offset }, found, expected))
     };
+
     let is_intact = part(&bytes, 0) == SEGMENT_MAGIC
         && u32::from_le_bytes(part(&bytes, 8)) == 1
         && u32::from_le_bytes(part(&bytes, 48)) == crc32c(&part::<48>(&bytes, 0));
@@ -109,7 +113,9 @@ fn read_segment<F: Files>(
     let Some(server) = server.filter(|_| is_intact) else {
         return wrong(0, "another header", "that of a segment of log format 1");
     };
-    let (number, length) = (u64::from_le_bytes(part(&bytes, 32)), bytes.len() as u64);
+
+    let number = u64::from_le_bytes(part(&bytes, 32));
+    let length = bytes.len() as u64;
     if number != segment {
         return wrong(32, &format!("segment {number}"), &format!("segment {segment}"));
     }
@@ -141,6 +147,7 @@ impl Batch<'_> {
                 == identity.sum(&header[..28], &[place.segment, place.offset]);
         let length = usize::try_from(u64::from_le_bytes(part(header, 16))).ok()?;
         let content = rest.get(..length).filter(|_| is_valid)?;
+
         let number = u64::from_le_bytes(part(header, 8));
         let is_intact = u32::from_le_bytes(part(header, 4)) == identity.sum(content, &[number]);
         let writes = u32::from_le_bytes(part(header, 24));
@@ -180,11 +187,13 @@ impl<C: DeserializeOwned, F: Files> Reader<'_, C, F> {
         for segment in 2..=newest {
             let (identity, bytes) = read_segment(self.directory, contents, segment)?;
             if identity != self.identity {
-                let (at, expected) = (Place { segment, offset: 12 }, "the owner of segment 1");
+                let at = Place { segment, offset: 12 };
+                let expected = "the owner of segment 1";
                 return Err(corrupt(self.directory, at, "another server or cluster", expected));
             }
             self.scan(segment, bytes)?;
         }
+
         if self.next == 1 {
             let expected = "batch 1, with which every log is created";
             return Err(corrupt(self.directory, self.end, "no intact batch", expected));
@@ -219,6 +228,7 @@ impl<C: DeserializeOwned, F: Files> Reader<'_, C, F> {
             self.is_torn = true;
             return Ok(());
         }
+
         let expected = "writes that continue the log";
         self.replay(batch).map_err(|why| corrupt(self.directory, place, &why, expected))?;
         self.next += 1;
@@ -233,12 +243,14 @@ impl<C: DeserializeOwned, F: Files> Reader<'_, C, F> {
             let (write, after) = postcard::take_from_bytes::<Write<C>>(rest)
                 .map_err(|error| format!("write {number} cannot be decoded: {error}"))?;
             rest = after;
+
             let Write { truncate_to, entries, term, voted_for } = write;
             self.bounds = self.bounds.after(truncate_to, &entries, term, voted_for)?;
             let before = self.log.term_at(truncate_to).unwrap_or(Term::ZERO);
             if entries.first().is_some_and(|first| first.term < before) {
                 return Err(format!("an entry of an earlier term behind one of term {before}"));
             }
+
             self.log.truncate_after(truncate_to);
             entries.into_iter().for_each(|entry| self.log.push(entry));
             self.candidates.extend(voted_for);

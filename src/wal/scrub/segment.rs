@@ -36,10 +36,13 @@ impl<F: Files> SegmentReader<F> {
         read_all(&files, &path, 0, &mut sector)?;
         let SegmentHeader { identity, number, length } =
             SegmentHeader::decode(&sector).map_err(|_| damaged())?;
+
+        // A read of two bytes at the last offset returns one only if the file ends exactly there.
         let has_length = files.read_at(&path, length.saturating_sub(1), &mut [0; 2])? == 1;
         if identity.log != log || number != segment || !has_length {
             return Err(damaged());
         }
+
         let place = Place { segment, offset: FIRST };
         Ok(SegmentReader { files, path, log, place, length, end, batch: None })
     }
@@ -54,9 +57,11 @@ impl<F: Files> SegmentReader<F> {
                 return Ok(true);
             }
         }
+
         match rest > most {
             true => Ok(false),
             false if self.end.is_some() && self.batch.is_none() => Ok(true),
+            // A closed segment lacks its closing batch, or the last batch is incomplete.
             false => Err(damaged()),
         }
     }
@@ -72,12 +77,15 @@ impl<F: Files> SegmentReader<F> {
             }
         };
         self.place.offset += SECTOR;
+
         let content = &bytes[..rest.min(bytes.len() as u64) as usize];
-        let (sum, rest) = (crc32c::crc32c_append(sum, content), rest - content.len() as u64);
+        let sum = crc32c::crc32c_append(sum, content);
+        let rest = rest - content.len() as u64;
         if rest > 0 {
             self.batch = Some((header, sum, rest));
             return Some(false);
         }
+
         // A seal before the end stands where a later write was lost.
         let is_intact = header.has_sum(sum, self.log) && header.kind != BatchKind::Seal;
         is_intact.then_some(header.kind == BatchKind::Closing)

@@ -72,13 +72,16 @@ pub(super) struct Inode {
 
 impl Inode {
     fn write(&mut self, offset: usize, bytes: &[u8]) {
+        // A write after the end of the file also dirties the gap before it.
         let sectors =
             offset.min(self.volatile.len()) / SECTOR..(offset + bytes.len()).div_ceil(SECTOR);
+
         let length = self.volatile.len().max(offset);
         self.volatile.resize(length, 0);
         let (over, beyond) = bytes.split_at(bytes.len().min(length - offset));
         self.volatile[offset..offset + over.len()].copy_from_slice(over);
         self.volatile.extend_from_slice(beyond);
+
         self.sectors.resize(self.sectors.len().max(sectors.end), Sector::Durable);
         self.sectors[sectors.clone()].fill(Sector::Dirty);
         self.dirty = if self.dirty.is_empty() {
@@ -225,6 +228,7 @@ impl Disk {
         if most == 0 && !bytes.is_empty() {
             return Err(io::ErrorKind::StorageFull.into());
         }
+
         let bytes = bytes.get(..most).unwrap_or(bytes);
         inode.write(offset, bytes);
         Ok(bytes.len())
@@ -256,6 +260,7 @@ impl Disk {
                 is_named[*inode] = true;
             }
         }
+
         let removed = self.inodes.iter_mut().zip(is_named).filter(|(_, is_named)| !is_named);
         removed.for_each(|(inode, _)| *inode = Inode::default());
     }
@@ -267,6 +272,7 @@ impl Disk {
                 change.apply(&mut self.durable);
             }
         }
+
         // Files in a lost directory are lost, too.
         let durable = self.durable.clone();
         let is_reachable = |path: &Path| {
@@ -274,6 +280,7 @@ impl Disk {
             folders.all(|folder| durable.get(folder) == Some(&Node::Directory))
         };
         self.durable.retain(|path, _| is_reachable(path));
+
         self.names = self.durable.clone();
         self.inodes.iter_mut().for_each(|inode| inode.crash(keep));
     }
