@@ -106,6 +106,8 @@ impl Cluster {
         let before = BeforeStep::of(&server.state);
         let mut effects = Effects::default();
         step_into(parameters, &mut server.state, input, &mut effects);
+
+        // Each write and message waits for an action of its own.
         if let Some(write) = &effects.write {
             server.disk.issue(write.clone());
         }
@@ -115,6 +117,7 @@ impl Cluster {
         for reply in &effects.reply {
             self.clients.receive(reply);
         }
+
         effects.replaced.clear();
         let step = ServerStep { server: id, effects };
         self.history.note_step(before, &server.state, &step);
@@ -156,6 +159,7 @@ impl Cluster {
         if count == 0 || count > pending_writes {
             return Err(InvalidAction::Writes { named: count, pending_writes });
         }
+
         let synced = disk.sync(count);
         let result = self.step(parameters, id, Input::Persisted(count))?;
         Ok(ActionResult { synced, ..result })
@@ -194,6 +198,8 @@ impl Cluster {
         for (named, next) in requests.iter().zip(first..) {
             self.must_be_next(*named, RequestId(next))?;
         }
+
+        // All ids are checked first, because an invalid action must leave the cluster unchanged.
         let mut proposals = Vec::with_capacity(requests.len());
         for request in requests {
             self.clients.issue(*request, id, WaitingKind::Write);
@@ -210,6 +216,7 @@ impl Cluster {
     ) -> Result<ActionResult, InvalidAction> {
         self.place(id)?;
         self.must_be_next(request, self.next_request())?;
+
         let must_see = self.history.published_index();
         self.clients.issue(request, id, WaitingKind::Read { must_see });
         self.step(parameters, id, Input::Read(request))
@@ -248,10 +255,13 @@ impl Cluster {
     ) -> Result<ActionResult, InvalidAction> {
         let place = self.place(id)?;
         let Server { state, disk } = &mut self.servers[place];
-        let (snapshot, last_applied) = (state.log.snapshot().last.index, state.last_applied);
+        let snapshot = state.log.snapshot().last.index;
+        let last_applied = state.last_applied;
         if index <= snapshot || index > last_applied {
             return Err(InvalidAction::Compaction { named: index, snapshot, last_applied });
         }
+
+        // The snapshot is durable before the core learns of it.
         disk.log.compact(index);
         self.step(parameters, id, Input::Compact(index))
     }
@@ -267,7 +277,8 @@ impl Cluster {
 #[test]
 fn a_leader_is_recorded_even_if_no_event_reports_it() {
     let setup = Setup::new(1, crate::NetworkKind::InFlight, Parameters::default());
-    let (mut cluster, server) = (Cluster::new(&setup), ServerId::new(1).expect("a server"));
+    let mut cluster = Cluster::new(&setup);
+    let server = ServerId::new(1).expect("a server");
     for action in [Action::ElectionTimeout(server), Action::Sync { server, count: 1 }] {
         cluster.perform(&setup.parameters, &action).expect("a possible action");
     }

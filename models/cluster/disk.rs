@@ -60,6 +60,7 @@ impl Disk {
 
     /// Returns the durable state that the server knows if every finished write was reported to it.
     pub fn confirmed(&self) -> Durable {
+        // An entry that a pending write will remove no longer counts as durable.
         let untouched = self.pending_writes.iter().map(|write| write.truncate_to).min();
         let length = self.log.last_index();
         Durable {

@@ -46,6 +46,7 @@ impl SyncGranularity {
 
     /// Returns the numbers of writes that can become durable at once.
     pub const fn counts(self, pending_writes: usize) -> RangeInclusive<usize> {
+        // Without pending writes, each range is the empty `1..=0`.
         match self {
             SyncGranularity::WholeQueue | SyncGranularity::Immediate => {
                 (if pending_writes == 0 { 1 } else { pending_writes })..=pending_writes
@@ -98,9 +99,9 @@ impl Cluster {
     /// Returns the sync that must come before any other action, if writes finish immediately and
     /// one is pending.
     fn due_sync(&self, sync: SyncGranularity) -> Option<Action> {
-        let due = |server: &&Server| !server.disk.pending_writes.is_empty();
+        let has_writes = |server: &&Server| !server.disk.pending_writes.is_empty();
         let server =
-            self.servers.iter().find(due).filter(|_| sync == SyncGranularity::Immediate)?;
+            self.servers.iter().find(has_writes).filter(|_| sync == SyncGranularity::Immediate)?;
         Some(Action::Sync { server: server.state.id, count: server.disk.pending_writes.len() })
     }
 
@@ -111,6 +112,7 @@ impl Cluster {
             out.push(due);
             return;
         }
+
         for server in &self.servers {
             self.add_server_actions(server, choices, out);
         }
@@ -119,14 +121,19 @@ impl Cluster {
 
     fn add_server_actions(&self, server: &Server, choices: &Choices, out: &mut Vec<Action>) {
         let offers = |kind| choices.offers(kind);
-        let (id, pending_writes) = (server.state.id, server.disk.pending_writes.len());
+        let id = server.state.id;
+        let pending_writes = server.disk.pending_writes.len();
         let is_leader = matches!(server.state.role, Role::Leader(_));
+
+        // Timers.
         if offers(ActionKind::ElectionTimeout) && (!is_leader || choices.leader_timeouts) {
             out.push(Action::ElectionTimeout(id));
         }
         if offers(ActionKind::HeartbeatTimeout) && is_leader {
             out.push(Action::HeartbeatTimeout(id));
         }
+
+        // The disk and its faults.
         if offers(ActionKind::Sync) {
             let counts = choices.sync.counts(pending_writes);
             out.extend(counts.map(|count| Action::Sync { server: id, count }));
@@ -141,6 +148,8 @@ impl Cluster {
         if offers(ActionKind::Wipe) {
             out.push(Action::Wipe(id));
         }
+
+        // Clients.
         let request = self.next_request();
         let is_asked = is_leader || choices.ask_anyone;
         if offers(ActionKind::Propose) && is_asked {
@@ -149,6 +158,8 @@ impl Cluster {
         if offers(ActionKind::Read) && is_asked {
             out.push(Action::Read { server: id, request });
         }
+
+        // Operators.
         if offers(ActionKind::Change) && is_leader {
             let all: Vec<ServerId> = self.servers.iter().map(|server| server.state.id).collect();
             let next = choices.changes.after(server.state.configuration(), &all);
@@ -163,6 +174,7 @@ impl Cluster {
     fn add_network_actions(&self, choices: &Choices, out: &mut Vec<Action>) {
         let offers = |kind| choices.offers(kind);
         let is_faulty = self.network.kind == NetworkKind::Faulty;
+
         if offers(ActionKind::Deliver) {
             out.extend(self.network.arriving().cloned().map(Action::Deliver));
         }
@@ -170,6 +182,8 @@ impl Cluster {
         if offers(ActionKind::Duplicate) && self.network.kind != NetworkKind::Facts {
             out.extend(self.network.arriving().cloned().map(Action::Duplicate));
         }
+
+        // The other networks need no faults: a lost message is one that is never delivered.
         if offers(ActionKind::Drop) && is_faulty {
             out.extend(self.network.in_flight.keys().cloned().map(Action::Drop));
         }

@@ -96,12 +96,15 @@ impl History {
     #[doc(hidden)]
     pub fn note_step(&mut self, before: BeforeStep, state: &State, step: &ServerStep) {
         self.note_elections(state, step);
+
         if let Some(index) = before.leader_commit(state) {
             self.note_commit(state, state.current_term, index);
         }
         if let Some(applied) = step.effects.apply {
             self.note_applied(state, applied.last);
         }
+
+        // Answers come last, because they publish only entries that are already recorded.
         for reply in &step.effects.reply {
             match reply.outcome {
                 Outcome::Written(index) => self.note_answer(state.current_term, index),
@@ -128,6 +131,7 @@ impl History {
         {
             self.note_vote(state.current_term, state.id, state.id);
         }
+
         // An edited core may lead without reporting it.
         if state.role.is_leader() {
             self.leaders.entry(state.current_term).or_default().insert(state.id);
@@ -146,6 +150,7 @@ impl History {
         self.votes.entry((term, voter)).or_default().insert(candidate);
     }
 
+    /// Records that a leader has committed its log up to an index, which publishes these entries.
     pub(crate) fn note_commit(&mut self, leader: &State, term: Term, index: Index) {
         // All entries in the snapshot were committed before.
         for known in self.committed.iter_mut().take(index.0 as usize) {
@@ -154,6 +159,7 @@ impl History {
         self.extend(leader, term, index);
     }
 
+    /// Records the entries that a server is the first to apply, without publishing them.
     fn note_applied(&mut self, state: &State, index: Index) {
         // A snapshot does not show its entries. `StateMachineSafety` reports one with unknown ones.
         if state.log.snapshot().last.index <= self.commit_index() {
@@ -193,8 +199,11 @@ impl History {
     /// The body of [`History::assumed_of`]. It is not generic, so that it is compiled once.
     fn assumed(servers: &[Server], committed_in: &dyn Fn(&State) -> Option<Term>) -> History {
         let mut history = History::default();
+
+        // Earlier snapshots come first: their logs may show entries that later snapshots hide.
         let mut servers: Vec<&Server> = servers.iter().collect();
         servers.sort_by_key(|server| server.state.log.snapshot().last.index);
+
         for server in &servers {
             let state = &server.state;
             if let Some(candidate) = server.disk.voted_for {
@@ -203,6 +212,7 @@ impl History {
             if matches!(state.role, Role::Leader(_)) {
                 history.leaders.entry(state.current_term).or_default().insert(state.id);
             }
+
             let created_in = state.log.term_at(state.commit_index);
             if let Some(term) = committed_in(state).or(created_in) {
                 // An unfinished installation leaves an earlier snapshot on the disk.
@@ -219,25 +229,34 @@ impl History {
     /// all of them, or else from the most up-to-date one. Unknown entries become no-ops, or the
     /// last membership change.
     fn assume_snapshot(&mut self, snapshot: &Snapshot, term: Term, servers: &[&Server]) {
-        let (known, last) = (self.commit_index(), snapshot.last);
+        let known = self.commit_index();
+        let last = snapshot.last;
         let logs = servers.iter().flat_map(|server| [&server.state.log, &server.disk.log]);
+
+        // Choose the log that most likely continues the committed entries.
         let newest = self.committed.last().map_or(Term::ZERO, |known| known.entry.term);
         let agrees = |log: &&Log| log.term_at(known) == Some(newest);
         let has_all = |log: &&Log| log.term_at(last.index) == Some(last.term);
-        let likely =
+        let likely_log =
             logs.clone().filter(agrees).max_by_key(|log| (has_all(log), log.last_position()));
+
+        // If the leader of the snapshot's last term still leads, it knows where that term begins.
         let mut leaders = servers.iter().filter(|server| server.state.current_term == last.term);
         let first_index = leaders.find_map(|server| Some(server.state.role.leader()?.first_index));
+
         for index in (known.0 + 1..=last.index.0).map(Index) {
-            let previous = self.committed.last().map_or(Term(1), |known| known.entry.term);
+            let previous_term = self.committed.last().map_or(Term(1), |known| known.entry.term);
             let is_earlier = first_index.is_some_and(|first| index < first);
-            let created_in = if is_earlier { previous } else { last.term };
-            let shown =
-                likely.and_then(|log| log.get(index)).filter(|entry| fits(snapshot, index, entry));
+            let created_in = if is_earlier { previous_term } else { last.term };
+
+            let shown = likely_log
+                .and_then(|log| log.get(index))
+                .filter(|entry| fits(snapshot, index, entry));
             let mut others = logs.clone().filter_map(|log| log.get(index));
             let shown = shown.or_else(|| {
                 others.find(|entry| entry.term == created_in && fits(snapshot, index, entry))
             });
+
             let entry = shown.cloned().unwrap_or_else(|| {
                 let change = change_at(snapshot, index).cloned().map(Box::new);
                 Entry {

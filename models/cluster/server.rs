@@ -17,7 +17,8 @@ impl Server {
     #[doc(hidden)]
     pub fn restart(&mut self) {
         let Server { state, disk } = self;
-        let (id, first) = (state.id, state.first_configuration);
+        let id = state.id;
+        let first = state.first_configuration;
         *state = State::recover(id, first, disk.term, disk.voted_for, disk.log.clone());
     }
 }

@@ -8,6 +8,8 @@ use std::cmp::Ordering;
 #[doc(hidden)]
 pub fn cold_sort<T, K: Ord>(items: &mut Vec<T>, key: impl Fn(&T) -> K) {
     let places = sorted_places(items.len(), &|a, b| key(&items[a]).cmp(&key(&items[b])));
+
+    // The options let each item move out of its place without a clone.
     let mut unsorted = Vec::new();
     for item in std::mem::take(items) {
         unsorted.push(Some(item));

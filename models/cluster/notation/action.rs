@@ -51,6 +51,7 @@ impl Notation for Action {
         if kind != ActionKind::Heal {
             reader.space()?;
         }
+
         Ok(match kind {
             ActionKind::ElectionTimeout => Action::ElectionTimeout(Notation::read(reader)?),
             ActionKind::HeartbeatTimeout => Action::HeartbeatTimeout(Notation::read(reader)?),

@@ -123,9 +123,11 @@ impl Notation for Configuration {
             false => Ok(ServerSet::EMPTY),
         };
         let outgoing = set_after(reader, "<")?;
+
         // After a snapshot, `+[` begins the entries of the log.
         let has_learners = !reader.rest().starts_with("+[");
         let learners = if has_learners { set_after(reader, "+")? } else { ServerSet::EMPTY };
+
         let configuration = Configuration::try_from((voters, outgoing, learners));
         configuration.map_err(|invalid| start.error(invalid.to_string()))
     }
@@ -202,10 +204,13 @@ impl Notation for Snapshot {
         let last = LogPosition::read(reader)?;
         let membership = match reader.take("/") {
             true => {
-                Some((Index::read(reader)?, Box::new(reader.after::<Configuration>(":")?.into())))
+                let index = Index::read(reader)?;
+                let configuration: Configuration = reader.after(":")?;
+                Some((index, Box::new(configuration.into())))
             }
             false => None,
         };
+
         if membership.as_ref().is_some_and(|(index, _)| *index > last.index) {
             return Err(start.error("a snapshot whose membership change is not after its end"));
         }
@@ -228,6 +233,8 @@ impl Notation for Log {
         let start = reader.clone();
         let mut log = Log::from(read_snapshot(reader)?.unwrap_or_default());
         reader.list("[", "]")?.into_iter().for_each(|entry| log.push(entry));
+
+        // The term of the server is unknown here, so it sets no limit.
         if !log.is_well_formed(Term(u64::MAX)) {
             return Err(start.error("a log whose terms begin at 1 or later and never decrease"));
         }
@@ -281,11 +288,13 @@ impl Notation for Setup {
     fn write(&self, out: &mut dyn fmt::Write) -> fmt::Result {
         let Parameters { batch, window, max_uncommitted, max_reads, .. } = self.parameters;
         let Parameters { commit_notice, careful_changes, pre_vote, .. } = self.parameters;
+
         write!(out, "setting servers={}", self.servers)?;
         if self.voters != self.servers {
             write!(out, " voters={}", self.voters)?;
         }
         write!(out, " network={}", self.network.name())?;
+
         write!(out, " batch={batch} window={window} max_uncommitted={max_uncommitted}")?;
         write!(out, " max_reads={max_reads}")?;
         write_field(out, "spreading", &commit_notice)?;
@@ -300,10 +309,13 @@ impl Notation for Setup {
         let servers = read_servers(reader, Configuration::MAX_VOTERS)?;
         let has_voters = reader.take(" voters=");
         let voters = if has_voters { read_servers(reader, usize::from(servers))? } else { servers };
+
         if !reader.take(" network=") {
             return Err(reader.error("network=faulty, network=in-flight or network=facts"));
         }
         let network = NetworkKind::read(reader)?;
+
+        // Each parameter is optional, but those that are given must come in this order.
         let standard = Parameters::default();
         let parameters = Parameters {
             batch: reader.optional("batch")?.unwrap_or(standard.batch),
@@ -358,6 +370,8 @@ impl Notation for AbstractAction {
     fn read(reader: &mut Reader<'_>) -> Result<AbstractAction, NotationError> {
         let kind = reader.one_of(&AbstractAction::NAMES)?;
         reader.must("(")?;
+
+        // The numbers are offsets in `AbstractAction::NAMES`.
         let action = match kind {
             0 => AbstractAction::BumpTerm { server: first(reader)?, term: next(reader)? },
             1 => AbstractAction::BecomeCandidate { server: first(reader)?, term: next(reader)? },

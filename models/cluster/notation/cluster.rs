@@ -18,10 +18,12 @@ impl Notation for Cluster {
         if let Some(founders) = founders.filter(|founders| *founders != all) {
             write_field(out, "founders", &founders)?;
         }
+
         for server in servers {
             out.write_str("\n")?;
             server.write(out)?;
         }
+
         for (envelope, count) in &network.in_flight {
             out.write_str("\nmessage ")?;
             envelope.write(out)?;
@@ -32,6 +34,7 @@ impl Notation for Cluster {
         for (from, to) in &network.cuts {
             write!(out, "\ncut {from}>{to}")?;
         }
+
         for (request, waiting) in &clients.waiting {
             write!(out, "\nwaiting {request} {}", waiting.server)?;
             match waiting.kind {
@@ -39,6 +42,7 @@ impl Notation for Cluster {
                 WaitingKind::Read { must_see } => write!(out, " read must_see={must_see}")?,
             }
         }
+
         write_history(history, out)
     }
 
@@ -47,11 +51,14 @@ impl Notation for Cluster {
         let network = Network::new(reader.field("network")?);
         let clients = Clients { issued: reader.field("issued")?, ..Clients::default() };
         let founders: Option<ServerSet> = reader.optional("founders")?;
+
         let mut cluster =
             Cluster { servers: Vec::new(), network, clients, history: History::default() };
         while reader.take("\n") {
             read_line(reader, &mut cluster)?;
         }
+
+        // Unless the heading names the initial members, they are all servers.
         let all = cluster.servers.iter().map(|server| server.state.id);
         let founders = Configuration::new(founders.unwrap_or_else(|| all.collect()));
         let founders = founders.map_err(|invalid| reader.error(invalid.to_string()))?;
@@ -81,6 +88,7 @@ fn write_history(history: &History, out: &mut dyn fmt::Write) -> fmt::Result {
 
 /// Reads one line and adds its content to `cluster`.
 fn read_line(reader: &mut Reader<'_>, cluster: &mut Cluster) -> Result<(), NotationError> {
+    // The line of a server begins with its id, and no keyword begins with `n`.
     if reader.rest().starts_with('n') {
         let start = reader.clone();
         let server = Server::read(reader)?;
@@ -90,11 +98,12 @@ fn read_line(reader: &mut Reader<'_>, cluster: &mut Cluster) -> Result<(), Notat
         cluster.servers.push(server);
         return Ok(());
     }
-    let words = ["message", "cut", "waiting", "led", "voted", "committed"];
-    let kind = reader.one_of(&words)?;
+
+    let keywords = ["message", "cut", "waiting", "led", "voted", "committed"];
+    let keyword = keywords[reader.one_of(&keywords)?];
     reader.must(" ")?;
-    match kind {
-        0 => {
+    match keyword {
+        "message" => {
             let envelope = Envelope::read(reader)?;
             let start = reader.clone();
             let count = if reader.take(" x") { reader.number()? } else { 1 };
@@ -102,12 +111,13 @@ fn read_line(reader: &mut Reader<'_>, cluster: &mut Cluster) -> Result<(), Notat
             let count = count.ok_or_else(|| start.error("a number of messages, at least 1"))?;
             cluster.network.in_flight.insert(envelope, count);
         }
-        1 => {
+        "cut" => {
             let from = ServerId::read(reader)?;
             cluster.network.cuts.insert((from, reader.after(">")?));
         }
-        2 => {
-            let (request, server) = (RequestId::read(reader)?, reader.after(" ")?);
+        "waiting" => {
+            let request = RequestId::read(reader)?;
+            let server = reader.after(" ")?;
             let kind = if reader.take(" write") {
                 WaitingKind::Write
             } else {
@@ -116,13 +126,14 @@ fn read_line(reader: &mut Reader<'_>, cluster: &mut Cluster) -> Result<(), Notat
             };
             cluster.clients.waiting.insert(request, Waiting { server, kind });
         }
-        3 => {
+        "led" => {
             let term = Term::read(reader)?;
             cluster.history.leaders.insert(term, reader.after(" ")?);
         }
-        4 => {
-            let vote = (Term::read(reader)?, reader.after(" ")?);
-            cluster.history.votes.insert(vote, reader.after(" ")?);
+        "voted" => {
+            let term = Term::read(reader)?;
+            let voter = reader.after(" ")?;
+            cluster.history.votes.insert((term, voter), reader.after(" ")?);
         }
         _ => {
             let entry = Entry::read(reader)?;

@@ -28,7 +28,8 @@ impl Notation for Envelope {
 
     fn read(reader: &mut Reader<'_>) -> Result<Envelope, NotationError> {
         let from = Notation::read(reader)?;
-        let (to, term) = (reader.after(">")?, reader.after("@")?);
+        let to = reader.after(">")?;
+        let term = reader.after("@")?;
         Ok(Envelope { from, to, term, message: reader.after(" ")? })
     }
 }

@@ -3,6 +3,9 @@
 use super::Notation;
 use core::fmt;
 
+/// The most characters of a word that an error quotes.
+const MAX_QUOTED: usize = 40;
+
 /// A text and a position in it.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
@@ -51,19 +54,21 @@ impl<'a> Reader<'a> {
     pub fn error(&self, expected: impl Into<String>) -> NotationError {
         let before = self.text.get(..self.position).unwrap_or_default();
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
+
         // The word after a separating space says more than the space.
         let is_word = |rest: &&str| rest.starts_with(|c: char| !c.is_whitespace());
-        let word = self.rest().strip_prefix(' ').filter(is_word);
-        let rest = word.unwrap_or(self.rest());
+        let after_space = self.rest().strip_prefix(' ').filter(is_word);
+        let rest = after_space.unwrap_or(self.rest());
         let word_end = rest.find(char::is_whitespace).unwrap_or(rest.len());
         let found: String = match rest.chars().next() {
             Some('\n') => "the end of the line".to_owned(),
             Some(first) if first.is_whitespace() => "a space".to_owned(),
-            _ => rest[..word_end].chars().take(40).collect(),
+            _ => rest[..word_end].chars().take(MAX_QUOTED).collect(),
         };
+
         NotationError {
             line: before.matches('\n').count() + 1,
-            column: before[line_start..].chars().count() + 1 + usize::from(word.is_some()),
+            column: before[line_start..].chars().count() + 1 + usize::from(after_space.is_some()),
             found,
             expected: expected.into(),
         }

@@ -20,6 +20,7 @@ impl Notation for Server {
             Role::Leader(_) => "leader",
         };
         write!(out, "{} {role}", state.id)?;
+
         write_field(out, "term", &state.current_term)?;
         write_unless_default(out, "vote", &state.voted_for)?;
         write_field(out, "log", &state.log)?;
@@ -44,11 +45,13 @@ impl Notation for Server {
         let id = ServerId::read(reader)?;
         reader.space()?;
         let kind = reader.one_of(&["follower", "candidate", "leader"])?;
+
         let current_term = reader.field("term")?;
         let voted_for = reader.optional("vote")?.unwrap_or_default();
         let log: Log = reader.field("log")?;
         let commit_index = reader.optional("commit")?.unwrap_or_default();
         let last_applied = reader.optional("applied")?.unwrap_or_default();
+
         let role = match kind {
             0 => Role::Follower(Follower {
                 leader: reader.optional("leader")?.unwrap_or_default(),
@@ -64,9 +67,12 @@ impl Notation for Server {
         let standard = Disk { term: current_term, voted_for, log: log.clone(), ..Disk::default() };
         let mut disk = reader.optional("disk")?.unwrap_or(standard);
         disk.pending_writes = reader.optional::<Vec<Write>>("writes")?.unwrap_or_default().into();
+
+        // Unless the line says otherwise, the server knows the true state of its disk.
         let durable = reader.optional("durable")?.unwrap_or_else(|| disk.confirmed());
         let remembered = reader.optional::<Vec<PendingWrite>>("remembered")?;
         let pending_writes = remembered.map_or_else(|| disk.remembered(), VecDeque::from);
+
         // The line of a server omits the initial members. The notation of the cluster adds them.
         let first_configuration = Configuration::new(ServerSet::only(id))
             .map_err(|invalid| reader.error(invalid.to_string()))?;
@@ -98,6 +104,7 @@ fn write_disk(state: &State, disk: &Disk, out: &mut dyn fmt::Write) -> fmt::Resu
     if !disk.pending_writes.is_empty() {
         write_list(out, " writes=[", &disk.pending_writes, "]")?;
     }
+
     if state.durable != disk.confirmed() {
         write_field(out, "durable", &state.durable)?;
     }
@@ -162,9 +169,11 @@ impl Notation for Progress {
     }
 
     fn read(reader: &mut Reader<'_>) -> Result<Progress, NotationError> {
-        let (server, next_index) = (Notation::read(reader)?, reader.after("(next=")?);
+        let server = Notation::read(reader)?;
+        let next_index = reader.after("(next=")?;
         let match_index = reader.optional("match")?.unwrap_or_default();
         let round = reader.optional("round")?.unwrap_or_default();
+
         let flow = if reader.take(" probing") {
             Flow::Probing { waiting: false }
         } else if reader.take(" probe_sent") {
@@ -270,7 +279,8 @@ impl Notation for PendingWrite {
     }
 
     fn read(reader: &mut Reader<'_>) -> Result<PendingWrite, NotationError> {
-        let (truncate_to, length) = (Notation::read(reader)?, reader.after("..")?);
+        let truncate_to = Notation::read(reader)?;
+        let length = reader.after("..")?;
         let (term, voted_for) = read_ballot(reader)?;
         Ok(PendingWrite { truncate_to, length, term, voted_for })
     }
