@@ -49,6 +49,8 @@ fn commits_and_applies_the_same(
     if let Some(index) = leader_commit(change) {
         commits_the_same(before.history, state, index)?;
     }
+
+    // The step may apply what it has just committed, so this needs the history after it.
     let applied = change.applied;
     applied
         .map_or(Ok(()), |applied| applies_committed(after.history.committed(), state, applied.last))
@@ -61,11 +63,12 @@ fn leader_commit(change: &ServerChange<'_>) -> Option<Index> {
 
 /// Checks that all entries up to an applied index are committed.
 fn applies_committed(committed: &[Committed], state: &State, applied: Index) -> Verdict {
-    let agree = committed_prefix(&state.log, committed);
-    if agree >= applied {
+    let agreed_up_to = committed_prefix(&state.log, committed);
+    if agreed_up_to >= applied {
         return Ok(());
     }
-    let index = agree.next();
+
+    let index = agreed_up_to.next();
     Err(format!(
         "{} applied {} at index {index}, where {} is committed",
         state.id,
@@ -77,11 +80,12 @@ fn applies_committed(committed: &[Committed], state: &State, applied: Index) -> 
 /// Checks that a new commit agrees with the earlier ones.
 fn commits_the_same(before: Past<'_>, leader: &State, index: Index) -> Verdict {
     let known = before.commit_index().min(index);
-    let agree = committed_prefix(&leader.log, before.committed());
-    let at = if agree < known { agree.next() } else { index };
-    if agree >= known && leader.log.get(index).is_some() {
+    let agreed_up_to = committed_prefix(&leader.log, before.committed());
+    let at = if agreed_up_to < known { agreed_up_to.next() } else { index };
+    if agreed_up_to >= known && leader.log.get(index).is_some() {
         return Ok(());
     }
+
     Err(format!(
         "{}, leader of term {}, committed {} at index {at}, where {} was committed before",
         leader.id,
@@ -109,8 +113,10 @@ impl Property for ApplyInOrder {
 }
 
 fn applies_in_order(change: &ServerChange<'_>) -> Verdict {
-    let (before, after) = (&change.before.state, &change.after.state);
+    let before = &change.before.state;
+    let after = &change.after.state;
     let is = after.last_applied;
+
     // A snapshot brings the effects of all entries up to its end.
     let was = change.restored.unwrap_or(before.last_applied);
     if was < before.last_applied {
@@ -119,6 +125,7 @@ fn applies_in_order(change: &ServerChange<'_>) -> Verdict {
             before.id, before.last_applied
         ));
     }
+
     match change.applied {
         _ if change.restarted => Ok(()),
         None if was == is => Ok(()),
@@ -163,10 +170,12 @@ fn applied_stays_durable(change: &ServerChange<'_>) -> Verdict {
 
 /// Checks that the disk of `now` has all entries that `applied` has applied.
 fn keeps_applied(applied: &Server, now: &Server) -> Verdict {
-    let (state, disk) = (&applied.state, &now.disk);
+    let state = &applied.state;
+    let disk = &now.disk;
     if equal_up_to(&state.log, &disk.log, state.last_applied) {
         return Ok(());
     }
+
     let index = common_prefix(&state.log, &disk.log).next();
     Err(format!(
         "{} applied {} at index {index}, where its disk has {}",

@@ -86,7 +86,8 @@ impl<'a> Past<'a> {
 
 impl fmt::Debug for Past<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (leaders, committed) = (self.leaders(), self.committed());
+        let leaders = self.leaders();
+        let committed = self.committed();
         f.debug_struct("Past").field("leaders", leaders).field("committed", &committed).finish()
     }
 }
@@ -266,6 +267,7 @@ impl<'a> Transition<'a> {
             replies: effects.map_or(&[], |effects| &effects.reply),
             events: effects.map_or(&[], |effects| &effects.events),
         };
+
         // A sent vote enters the history.
         let is_vote = |sent: &Envelope| matches!(sent.message, Message::VoteGranted);
         let has_voted = effects.is_some_and(|effects| effects.send.iter().any(is_vote));

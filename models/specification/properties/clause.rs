@@ -52,6 +52,7 @@ impl Check {
             let facts = Facts { history, clients };
             P::CLAUSE.map_or(Ok(()), |clause| clause.holds(servers, &facts, votes))
         }
+
         match P::CLAUSE.expect("the property has a clause") {
             Clause::Votes(_) => Check::Votes(holds::<P>),
             _ => Check::State(|cluster| holds::<P>(cluster, &Votes::new())),

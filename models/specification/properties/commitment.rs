@@ -34,6 +34,7 @@ fn leader_holds_committed(Server { state, .. }: &Server, committed: &[Committed]
     if !state.role.is_leader() {
         return Ok(());
     }
+
     // `SnapshotCommitted` and `StateMachineSafety` cover the entries in the snapshot.
     let snapshot = state.log.snapshot().last.index.0;
     for (committed, index) in committed.iter().zip(1..).skip(snapshot as usize) {
@@ -74,7 +75,8 @@ fn snapshots_are_committed(Server { state, disk }: &Server, committed: &[Committ
     let committed = published(committed);
     for log in [&state.log, &disk.log] {
         if !snapshot_is_committed(log, committed) {
-            let (id, snapshot) = (state.id, log.snapshot());
+            let id = state.id;
+            let snapshot = log.snapshot();
             let known = committed_entry(committed, snapshot.last.index);
             let is_known = known.is_some_and(|known| known.term == snapshot.last.term);
             let notation = snapshot.to_notation();
@@ -116,9 +118,11 @@ impl Property for CommittedDurable {
 fn majority_holds_committed(servers: Replicas<'_>, committed: &[Committed]) -> Verdict {
     let committed = published(committed);
     let Some(first) = servers.iter().next() else { return Ok(()) };
+
     let memberships = committed.iter().rev().filter_map(|known| known.entry.payload.membership());
     let configuration = memberships.map(|membership| &membership.configuration).next();
     let configuration = configuration.unwrap_or(first.first_configuration);
+
     let holds =
         |server: &Replica<'_>, index| committed_prefix(server.durable_log, committed) >= index;
     let holders = |index| -> ServerSet {
@@ -127,6 +131,8 @@ fn majority_holds_committed(servers: Replicas<'_>, committed: &[Committed]) -> V
     if configuration.is_quorum(holders(Index(committed.len() as u64))) {
         return Ok(());
     }
+
+    // Report the first entry without a majority. The loop ends, because the last entry has none.
     let mut lost = Index(1);
     while configuration.is_quorum(holders(lost)) {
         lost = lost.next();
@@ -160,11 +166,12 @@ impl Property for CommitKnown {
 
 fn commit_index_is_true(Server { state, .. }: &Server, committed: &[Committed]) -> Verdict {
     let committed = published(committed);
-    let agree = committed_prefix(&state.log, committed);
-    if agree >= state.commit_index {
+    let agreed_up_to = committed_prefix(&state.log, committed);
+    if agreed_up_to >= state.commit_index {
         return Ok(());
     }
-    let index = agree.next();
+
+    let index = agreed_up_to.next();
     Err(format!(
         "{} has commit index {}, but {} at index {index}, where {} was committed",
         state.id,
@@ -211,10 +218,11 @@ fn match_indices_are_true(servers: Replicas<'_>, _: &[Committed]) -> Verdict {
 fn holds_match(leader: &Replica<'_>, term: Term, follower: &Replica<'_>, index: Index) -> Verdict {
     let Replica { id, durable_log, durable_term, .. } = *follower;
     // A later leader may have replaced these entries.
-    let is_over = durable_term > term;
-    if index == Index::ZERO || is_over {
+    let has_left_term = durable_term > term;
+    if index == Index::ZERO || has_left_term {
         return Ok(());
     }
+
     let counted =
         format_args!("{}, leader of term {term}, has match index {index} for {id}", leader.id);
     if durable_term < term {
@@ -223,6 +231,7 @@ fn holds_match(leader: &Replica<'_>, term: Term, follower: &Replica<'_>, index: 
     if equal_up_to(leader.log, durable_log, index) {
         return Ok(());
     }
+
     let missing = common_prefix(leader.log, durable_log).next();
     Err(format!(
         "{counted}, whose disk has {} at index {missing} instead of {}",

@@ -30,7 +30,8 @@ impl Property for ElectionSafety {
 fn terms_have_one_leader(_: &Server, facts: &Facts<'_>) -> Verdict {
     for (term, leaders) in facts.history.leaders() {
         if leaders.len() > 1 {
-            let (who, all) = (names(*leaders), if leaders.len() == 2 { "both" } else { "all" });
+            let who = names(*leaders);
+            let all = if leaders.len() == 2 { "both" } else { "all" };
             return Err(format!("{who} {all} became leader of term {term}"));
         }
     }
@@ -68,10 +69,13 @@ fn votes_are_for_one(_: &Server, _: &Facts<'_>, votes: &Votes) -> Verdict {
 fn votes_are_kept(change: &ServerChange<'_>) -> Verdict {
     let ServerChange { before, after, restarted, .. } = change;
     let id = before.state.id;
+
+    // A crash may lose a vote that was not yet durable.
     if !restarted {
         let was = (before.state.current_term, before.state.voted_for);
         vote_is_kept(id, "vote", was, (after.state.current_term, after.state.voted_for))?;
     }
+
     let was = (before.disk.term, before.disk.voted_for);
     vote_is_kept(id, "durable vote", was, (after.disk.term, after.disk.voted_for))
 }
@@ -80,9 +84,11 @@ fn votes_are_kept(change: &ServerChange<'_>) -> Verdict {
 type TermAndVote = (Term, Option<ServerId>);
 
 fn vote_is_kept(id: ServerId, kind: &str, was: TermAndVote, is: TermAndVote) -> Verdict {
-    let ((old_term, old_vote), (term, vote)) = (was, is);
+    let (old_term, old_vote) = was;
+    let (term, vote) = is;
     if term == old_term && old_vote.is_some() && vote != old_vote {
-        let (old_vote, vote) = (name(old_vote), name(vote));
+        let old_vote = name(old_vote);
+        let vote = name(vote);
         return Err(format!("the {kind} of {id} in term {term} changed from {old_vote} to {vote}"));
     }
     Ok(())
@@ -107,17 +113,22 @@ impl Property for LeaderVotes {
 }
 
 fn leader_voted(Server { state, disk }: &Server, facts: &Facts<'_>, votes: &Votes) -> Verdict {
-    let (id, term) = (state.id, state.current_term);
+    let id = state.id;
+    let term = state.current_term;
+
     if state.role.is_leader() && state.voted_for != Some(id) {
         let voted_for = name(state.voted_for);
         return Err(format!("{id} is the leader of term {term} but voted for {voted_for}"));
     }
     if state.role.is_leader() && (disk.term, disk.voted_for) != (term, Some(id)) {
-        let (durable, voted_for) = (disk.term, name(disk.voted_for));
+        let disk_term = disk.term;
+        let voted_for = name(disk.voted_for);
         return Err(format!(
-            "{id} is the leader of term {term} but its disk has term {durable} and a vote for {voted_for}"
+            "{id} is the leader of term {term} but its disk has term {disk_term} and a vote for {voted_for}"
         ));
     }
+
+    // The history also covers the terms that this server no longer leads.
     for (term, _) in facts.history.leaders().iter().filter(|(_, leaders)| leaders.contains(id)) {
         if !votes.get(&(*term, id)).is_some_and(|candidates| candidates.contains(id)) {
             return Err(format!("{id} became leader of term {term} without its own vote"));

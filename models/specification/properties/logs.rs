@@ -25,13 +25,15 @@ impl Property for LeaderAppendOnly {
 }
 
 fn leaders_only_append(change: &ServerChange<'_>) -> Verdict {
-    let (before, after) = (&change.before.state, &change.after.state);
-    let is_leaders = matches!(before.role, Role::Leader(_))
+    let before = &change.before.state;
+    let after = &change.after.state;
+    let is_in_own_term = matches!(before.role, Role::Leader(_))
         && before.current_term == after.current_term
         && !change.restarted;
-    if !is_leaders || equal_up_to(&before.log, &after.log, before.log.last_index()) {
+    if !is_in_own_term || equal_up_to(&before.log, &after.log, before.log.last_index()) {
         return Ok(());
     }
+
     let index = common_prefix(&before.log, &after.log).next();
     Err(format!(
         "{}, leader of term {}, had {} at index {index} and now has {}",
@@ -62,6 +64,7 @@ impl Property for LogMatching {
     const CHECKS: &'static [Check] = &[Check::clause::<Self>()];
 }
 
+/// Compares each pair of logs once, including the two logs of one server.
 fn logs_match(servers: Replicas<'_>, _: &[Committed]) -> Verdict {
     for (place, server) in servers.iter().enumerate() {
         for (own, log) in logs(server).enumerate() {
@@ -75,34 +78,38 @@ fn logs_match(servers: Replicas<'_>, _: &[Committed]) -> Verdict {
 }
 
 /// A log with its server and its kind.
-type Named<'a> = (ServerId, &'static str, &'a Log);
+type NamedLog<'a> = (ServerId, &'static str, &'a Log);
 
-fn volatile(server: Replica<'_>) -> Named<'_> {
+fn volatile(server: Replica<'_>) -> NamedLog<'_> {
     (server.id, "volatile", server.log)
 }
 
-fn durable(server: Replica<'_>) -> Named<'_> {
+fn durable(server: Replica<'_>) -> NamedLog<'_> {
     (server.id, "durable", server.durable_log)
 }
 
 /// Returns the volatile log of a server, and the durable one if it differs.
-fn logs(server: Replica<'_>) -> impl Iterator<Item = Named<'_>> {
+fn logs(server: Replica<'_>) -> impl Iterator<Item = NamedLog<'_>> {
     let differs = server.log != server.durable_log;
     [Some(volatile(server)), differs.then(|| durable(server))].into_iter().flatten()
 }
 
 /// Checks that two logs match.
-fn match_logs(one: Named<'_>, other: Named<'_>) -> Verdict {
-    let ((id, kind, log), (other_id, other_kind, other_log)) = (one, other);
-    let agree = last_same_term(log, other_log);
-    if agree == Index::ZERO || equal_up_to(log, other_log, agree) {
+fn match_logs(one: NamedLog<'_>, other: NamedLog<'_>) -> Verdict {
+    let (id, kind, log) = one;
+    let (other_id, other_kind, other_log) = other;
+
+    // Logs that are equal up to the last such index are also equal up to each earlier one.
+    let last_match = last_same_term(log, other_log);
+    if last_match == Index::ZERO || equal_up_to(log, other_log, last_match) {
         return Ok(());
     }
+
     let index = common_prefix(log, other_log).next();
     Err(format!(
         "the {kind} log of {id} and the {other_kind} log of {other_id} both have an entry of term {} \
-         at index {agree}, but at index {index} the first has {} and the second {}",
-        log.term_at(agree).unwrap_or_default(),
+         at index {last_match}, but at index {index} the first has {} and the second {}",
+        log.term_at(last_match).unwrap_or_default(),
         entry_at(log, index),
         entry_at(other_log, index),
     ))
@@ -132,6 +139,7 @@ fn log_terms_are_ordered(server: &Server, _: &[Committed]) -> Verdict {
     let replica = Replica::of(server);
     let logs =
         [(volatile(replica), server.state.current_term), (durable(replica), server.disk.term)];
+
     for ((id, kind, log), newest) in logs {
         if !log.is_well_formed(newest) {
             let snapshot = Some(log.snapshot().last.term.0).filter(|term| *term > 0);

@@ -30,7 +30,9 @@ fn refuses_nothing(change: &ServerChange<'_>) -> Verdict {
     for event in change.events {
         if let Event::Refused { from, why } = event {
             let state = &change.after.state;
-            let (id, term, why) = (state.id, state.current_term, refusal_in_words(*why));
+            let id = state.id;
+            let term = state.current_term;
+            let why = refusal_in_words(*why);
             return Err(format!("{id} in term {term} refused a message from {from}: {why}"));
         }
     }

@@ -29,11 +29,15 @@ impl Property for TermMonotonic {
 fn terms_never_fall(change: &ServerChange<'_>) -> Verdict {
     let ServerChange { before, after, restarted, .. } = change;
     let id = before.state.id;
-    let (was, is) = (before.state.current_term, after.state.current_term);
+
+    let was = before.state.current_term;
+    let is = after.state.current_term;
     if is < was && !restarted {
         return Err(format!("the term of {id} decreased from {was} to {is}"));
     }
-    let (was, is) = (before.disk.term, after.disk.term);
+
+    let was = before.disk.term;
+    let is = after.disk.term;
     if is < was {
         return Err(format!("the durable term of {id} decreased from {was} to {is}"));
     }
@@ -59,9 +63,11 @@ impl Property for CommitMonotonic {
 }
 
 fn commit_indices_never_fall(change: &ServerChange<'_>) -> Verdict {
-    let (before, after) = (&change.before.state, &change.after.state);
+    let before = &change.before.state;
+    let after = &change.after.state;
     let decreased =
         |what, was, is| Err(format!("the {what} of {} decreased from {was} to {is}", before.id));
+
     if change.restarted {
         return Ok(());
     }
@@ -91,21 +97,27 @@ impl Property for MatchMonotonic {
 }
 
 fn match_indices_never_fall(change: &ServerChange<'_>) -> Verdict {
-    let (before, after) = (&change.before.state, &change.after.state);
+    let before = &change.before.state;
+    let after = &change.after.state;
     let (Role::Leader(old), Role::Leader(new)) = (&before.role, &after.role) else {
         return Ok(());
     };
     if change.restarted || before.current_term != after.current_term {
         return Ok(());
     }
+
     for was in &old.progress {
+        // A membership change may have removed the peer.
         let Some(is) = new.progress_of(was.server) else { continue };
         let decreased = |what, old, new| {
-            let (id, term, peer) = (before.id, before.current_term, was.server);
+            let id = before.id;
+            let term = before.current_term;
+            let peer = was.server;
             Err(format!(
                 "{id}, leader of term {term}: the {what} of {peer} decreased from {old} to {new}"
             ))
         };
+
         if is.match_index < was.match_index {
             return decreased("match index", was.match_index.0, is.match_index.0);
         }

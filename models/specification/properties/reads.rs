@@ -29,7 +29,9 @@ impl Property for ReadNeverStale {
 }
 
 fn reads_are_fresh(change: &ServerChange<'_>, before: &Facts<'_>, _: &Facts<'_>) -> Verdict {
-    let (id, applied) = (change.after.state.id, change.after.state.last_applied);
+    let id = change.after.state.id;
+    let applied = change.after.state.last_applied;
+
     for reply in change.replies {
         let Outcome::Readable(index) = reply.outcome else { continue };
         // `OneOutcome` reports an answer to a request that is not waiting.
@@ -37,6 +39,8 @@ fn reads_are_fresh(change: &ServerChange<'_>, before: &Facts<'_>, _: &Facts<'_>)
         let Some(WaitingKind::Read { must_see }) = waiting.map(|waiting| waiting.kind) else {
             continue;
         };
+
+        // The read index must cover what the client may know, and the state machine must reach it.
         if index < must_see || applied < index {
             return Err(format!(
                 "{id} answered read {} for index {index} after applying index {applied}, but index \

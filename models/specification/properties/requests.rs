@@ -41,12 +41,14 @@ pub(super) fn answers(change: &ServerChange<'_>) -> bool {
 fn answers_are_true(change: &ServerChange<'_>, before: &Facts<'_>, after: &Facts<'_>) -> Verdict {
     let replies = change.replies;
     replies.iter().try_for_each(|reply| answer_is_true(change, before, after, reply))?;
+
     // Every answer removes one waiting request, unless a request is answered twice.
     let waited = before.clients.waiting.len() + issued(change.requests);
     let waits = after.clients.waiting.len();
     if waited.saturating_sub(waits) == replies.len() {
         return Ok(());
     }
+
     let twice = replies.iter().enumerate().find(|(place, reply)| {
         replies.iter().take(*place).any(|earlier| earlier.request == reply.request)
     });
@@ -101,8 +103,11 @@ fn answer_is_true(
     after: &Facts<'_>,
     reply: &Reply,
 ) -> Verdict {
-    let (state, Reply { request, outcome }) = (&change.after.state, reply);
+    let state = &change.after.state;
+    let Reply { request, outcome } = reply;
     let id = state.id;
+
+    // The answer must end a request of its kind that was waiting at this server.
     let Some(waiting) = waiting_for(change, before, *request) else {
         return Err(format!("{id} answered {request}, which is not waiting"));
     };
@@ -117,6 +122,8 @@ fn answer_is_true(
         let outcome = outcome_in_words(outcome);
         return Err(format!("{id} answered {request}, a {kind}: {outcome}"));
     }
+
+    // What the answer claims must be true.
     match outcome {
         Outcome::Written(index) => {
             let committed = after.history.committed_at(*index).map(|known| &known.entry);
@@ -142,6 +149,7 @@ fn answer_is_true(
                 }
             }
         }
+        // `ReadNeverStale` checks reads, and the other two outcomes promise nothing.
         Outcome::Readable(_) | Outcome::Unknown | Outcome::ReadFailed(_) => {}
     }
     Ok(())
@@ -177,12 +185,15 @@ fn commands_come_from_clients(
     for (place, new) in committed.iter().enumerate().skip(known) {
         let Payload::Command(Command(number)) = new.entry.payload else { continue };
         let index = Index(place as u64).next();
+
+        // A command is the number of its request, and requests count from 1.
         let issued = after.clients.issued;
         if number == 0 || number > issued {
             return Err(format!(
                 "command {number} is committed at index {index}, but clients issued only {issued}"
             ));
         }
+
         let earlier = committed.iter().take(place).zip(1..);
         for (other, first) in earlier {
             if other.entry.payload == new.entry.payload {

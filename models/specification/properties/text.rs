@@ -49,8 +49,10 @@ pub(super) fn snapshot_is_committed(log: &Log, committed: &[Committed]) -> bool 
     let Snapshot { last, membership } = log.snapshot();
     let committed = committed.get(..last.index.0 as usize);
     let Some((newest, _)) = committed.and_then(|known| known.split_last()) else {
+        // Either there is no snapshot, or it ends after the committed entries.
         return last.index == Index::ZERO;
     };
+
     let changes = committed.into_iter().flatten().zip((1..).map(Index));
     let changes =
         changes.filter_map(|(known, index)| Some((index, known.entry.payload.membership()?)));
@@ -67,6 +69,7 @@ pub fn committed_prefix(log: &Log, committed: &[Committed]) -> Index {
     if in_snapshot.len() as u64 != snapshot.0 || newest != term {
         return Index::ZERO;
     }
+
     let pairs = log.after(snapshot, usize::MAX).zip(later);
     snapshot.plus(pairs.take_while(|(held, known)| **held == known.entry).count() as u64)
 }
@@ -97,6 +100,7 @@ pub(super) fn equal_up_to(one: &Log, other: &Log, index: Index) -> bool {
     if [one, other].iter().any(|log| index < log.snapshot().last.index) {
         return true;
     }
+
     let Some(snapshot) = comparable_after(one, other) else { return false };
     let length = index.beyond(snapshot) as usize;
     one.after(snapshot, length).eq(other.after(snapshot, length))

@@ -25,7 +25,9 @@ impl Property for RequestsKept {
 }
 
 fn leader_knows_its_requests(Server { state, .. }: &Server, facts: &Facts<'_>) -> Verdict {
-    let (id, Some(leader)) = (state.id, state.role.leader()) else { return Ok(()) };
+    let id = state.id;
+    let Some(leader) = state.role.leader() else { return Ok(()) };
+
     let mut writes = 0;
     for (request, wait) in facts.clients.waiting.iter().filter(|(_, wait)| wait.server == id) {
         // The queues are sorted by id, unless followers forward their reads.
@@ -47,6 +49,8 @@ fn leader_knows_its_requests(Server { state, .. }: &Server, facts: &Facts<'_>) -
             return Err(format!("{request} is waiting, but {id} does not know it"));
         }
     }
+
+    // The leader holds each waiting write, so a greater count means that it holds another one.
     match leader.writes.len() {
         held if held > writes => {
             Err(format!("{id} holds {held} writes, but {writes} are waiting there"))
@@ -62,11 +66,13 @@ fn moves_on(ServerChange { before, after, restarted, .. }: &ServerChange<'_>) ->
 }
 
 fn nothing_waits(change: &ServerChange<'_>, _: &Facts<'_>, after: &Facts<'_>) -> Verdict {
-    let (id, term) = (change.before.state.id, change.before.state.current_term);
+    let id = change.before.state.id;
+    let term = change.before.state.current_term;
     let Some((request, _)) = after.clients.waiting.iter().find(|(_, wait)| wait.server == id)
     else {
         return Ok(());
     };
+
     Err(match change.after.state.current_term == term {
         true => format!("{request} is still waiting at {id}, which no longer leads"),
         false => format!("{request} is still waiting at {id}, which has left term {term}"),
