@@ -62,7 +62,7 @@ impl OperatorState {
 
     /// Returns whether a message comes from the listed log of its sender. A server that is not
     /// listed may know a newer membership.
-    pub(crate) fn admits<C>(&mut self, state: &State<C>, delivery: &Delivery<C>) -> bool {
+    pub(crate) fn admit<C>(&mut self, state: &State<C>, delivery: &Delivery<C>) -> bool {
         let (from, Origin { log, version }) = (delivery.message.from, delivery.origin);
         let member = self.membership(state).member(from);
         let is_listed = member.is_none_or(|member| member.log == log);

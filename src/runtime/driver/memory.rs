@@ -19,6 +19,7 @@ use crate::machine::{SnapshotRule, StateMachine, StateSize};
 use crate::transport::{Transport, is_sign_of_life};
 use crate::waiting_writes::Room;
 use quorate_core::{Envelope, Flow, Index, Log, Message};
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,12 +52,27 @@ impl LogGate {
         log: &Log<M::Command>,
         timing: Timing,
     ) -> LogGate {
-        let (budget, entries) = (shared.budget(), LogMemory::of::<M>(log));
+        let budget = shared.budget();
+        let entries = LogMemory::of::<M>(log);
         LogGate { shared, budget, entries, timing, saved_bytes: 0, quiet_until: Duration::ZERO }
     }
 }
 
 impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T, K> {
+    /// Accounts for the entries that the last step has added or removed. Another thread frees the
+    /// removed ones.
+    pub(super) fn track_log_memory(&mut self) {
+        let replaced = mem::take(&mut self.batch.effects.replaced);
+        let write = self.batch.effects.write.as_ref();
+        let entries = &mut self.memory.entries;
+        if write.is_some() || !replaced.is_empty() {
+            let bytes = entries.follow::<M>(&self.state.log, write);
+            if !replaced.is_empty() {
+                self.snapshots.discard((replaced, entries.garbage(bytes)));
+            }
+        }
+    }
+
     /// Returns the size of the state under a limit. Without one, nothing depends on it.
     fn state_size(&self) -> StateSize {
         let size = self.memory.budget.is_limited().then(|| self.applier.machine().state_size());
@@ -85,13 +101,14 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
     /// Returns the part of a message for which this server has room. Without its entries, it still
     /// shows that the leader lives, and what is committed.
-    pub(super) fn part_with_room(
+    pub(super) fn trim_to_room(
         &mut self,
         envelope: Envelope<M::Command>,
     ) -> Option<Envelope<M::Command>> {
         if self.has_room_for(&envelope.message) {
             return Some(envelope);
         }
+
         // The leader answers each reply with more entries, so replies must be rare.
         let now = self.timers.now();
         if now < self.memory.quiet_until {
@@ -101,16 +118,19 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         T::without_entries(&envelope)
     }
 
+    /// Returns whether this follower can take the entries of a message.
     fn has_room_for(&self, message: &Message<M::Command>) -> bool {
         let LogGate { budget, entries, .. } = &self.memory;
         let Message::AppendEntries { previous, commit_index, .. } = message else { return true };
         if !budget.is_limited() || is_sign_of_life(message) {
             return true;
         }
+
         let share = self.log_share();
         let is_known = self.state.log.matches(previous.index, previous.term);
         let announced = if is_known { previous.index.min(*commit_index) } else { Index::ZERO };
         let committed = self.state.commit_index.max(announced);
+
         // A follower has more room than its leader, which therefore stops first.
         let is_full = entries.used() >= share + budget.unapplied;
         let can_make_room = entries.used() - entries.after(committed) >= share / 2;
@@ -128,18 +148,22 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             }
             _ => false,
         };
-        let (messages, mut place) = (&mut self.batch.messages, 0);
+
+        // A half may still be heavy, so the loop advances only past a message that stays whole.
+        let messages = &mut self.batch.messages;
+        let mut place = 0;
         while let Some(whole) = messages.get(place) {
             let Some([first, second]) = is_heavy(whole).then(|| T::halves(whole)).flatten() else {
                 place += 1;
                 continue;
             };
+
             // Each heartbeat repeats a probe, so its first part is enough.
             let is_probe = leader
                 .progress_of(whole.to)
                 .is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }));
-            messages
-                .splice(place..=place, [first, second].into_iter().take(2 - usize::from(is_probe)));
+            let kept_halves = if is_probe { 1 } else { 2 };
+            messages.splice(place..=place, [first, second].into_iter().take(kept_halves));
         }
     }
 
@@ -153,6 +177,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 StateSize { snapshot: self.snapshots.length(), ..StateSize::default() }
             }
         };
+
         let interval = self.memory.budget.snapshot_interval(size).min(self.log_share() / 2);
         // A state machine without snapshots is asked only once in each interval.
         let start = self.snapshots.latest().max(self.applier.declined_at());
@@ -162,7 +187,8 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     /// Returns whether a long command must wait for the end of a snapshot. Both hold a copy of the
     /// state, and there is a share for only one.
     pub(super) fn awaits_snapshot(&self) -> bool {
-        let (budget, snapshots) = (&self.memory.budget, &self.snapshots);
+        let budget = &self.memory.budget;
+        let snapshots = &self.snapshots;
         let exceeds = |size: StateSize| {
             size.copied > budget.requests + 2 * budget.store.saturating_sub(size.memory)
         };
@@ -186,6 +212,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             let size = self.state_size();
             // A leader with a larger quota can take the store beyond its share.
             let needed = frozen + size.copied + size.memory.saturating_sub(budget.store);
+
             // The size of the leader's store is unknown until its snapshot has arrived.
             let spare =
                 if self.snapshots.is_fetching() { 0 } else { budget.store + budget.unassigned };

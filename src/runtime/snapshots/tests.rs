@@ -84,9 +84,9 @@ impl Server {
     }
 
     /// Returns whether a snapshot of server 2 is loaded, after this number of milliseconds.
-    fn is_loaded(&mut self, index: u64, time: u64) -> bool {
+    fn poll_load(&mut self, index: u64, time: u64) -> bool {
         let (from, now) = (ServerId::new(2).expect("a server"), Duration::from_millis(time));
-        self.snapshots.is_loaded(from, &snapshot(index), &self.state, now)
+        self.snapshots.poll_load(from, &snapshot(index), &self.state, now)
     }
 
     fn compact(&mut self, kept_entries: u64) -> Option<Index> {
@@ -138,9 +138,9 @@ fn loaded_snapshot_stays_until_it_is_installed() {
     assert!(server.snapshots.finish(loaded, Duration::ZERO).is_none());
     server.save(10);
     assert_eq!(server.files(&[200]), [200]);
-    assert!(!server.is_loaded(200, 0), "the snapshot of this server is not recorded yet");
+    assert!(!server.poll_load(200, 0), "the snapshot of this server is not recorded yet");
     server.snapshots.note_recorded(end(10), 0);
-    assert!(server.is_loaded(200, 0));
+    assert!(server.poll_load(200, 0));
     assert!(server.snapshots.take_loaded(Index(200)).is_some());
     assert_eq!(server.compact(0), None);
 }
@@ -151,7 +151,7 @@ fn outdated_state_machine_is_dropped_before_the_next_is_read() {
         let mut server = Server::new();
         server.snapshots.finish(Finished::Loaded(end(200), Nothing), Duration::ZERO);
         server.state.last_applied = Index(last_applied);
-        assert!(!server.is_loaded(named, 0));
+        assert!(!server.poll_load(named, 0));
         assert_eq!(server.snapshots.take_loaded(Index(200)).is_some(), stays);
     }
 }
@@ -160,7 +160,7 @@ fn outdated_state_machine_is_dropped_before_the_next_is_read() {
 fn snapshot_is_not_fetched_again_at_once() {
     let mut server = Server::new();
     let mut fetch = |time, failure: ErrorKind, end| {
-        assert!(!server.is_loaded(200, time));
+        assert!(!server.poll_load(200, time));
         let has_begun = server.finished.lock().pop().is_some();
         if has_begun {
             let failed = Finished::Failed(failure.into());
@@ -292,7 +292,7 @@ fn fetches_of_ever_newer_snapshots_are_a_problem_until_they_end() {
     let mut fetch = |index, seconds| {
         let now = Duration::from_secs(seconds);
         server.snapshots.problem(|| now);
-        server.is_loaded(index, seconds * 1000);
+        server.poll_load(index, seconds * 1000);
         let failed = server.finished.lock().pop().expect("the job has ended");
         server.snapshots.finish(failed, now);
         server.snapshots.problem(|| now)
