@@ -51,7 +51,8 @@ impl Backlog {
             let now = now();
             self.is_overdue = now >= *self.since.get_or_insert(now) + self.timeout;
         } else {
-            (self.since, self.is_overdue) = (None, false);
+            self.since = None;
+            self.is_overdue = false;
         }
     }
 

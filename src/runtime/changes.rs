@@ -149,7 +149,7 @@ pub(crate) fn next_membership(
         MemberChange::Promote(id) if voters.contains(*id) => Ok(None),
         MemberChange::Promote(id) => {
             check_member(now, *id)?;
-            next(now, now.configuration.with_voter(*id)).map(Some)
+            with_configuration(now, now.configuration.with_voter(*id)).map(Some)
         }
         MemberChange::Replace { old, new } => replace(now, *old, new),
         MemberChange::Remove(id) if now.has_removed(*id) => Ok(None),
@@ -160,17 +160,20 @@ pub(crate) fn next_membership(
                     "{id} is the last server with a vote; add and promote another one first"
                 ));
             }
-            next(now, now.configuration.without(*id)).map(Some)
+            with_configuration(now, now.configuration.without(*id)).map(Some)
         }
         MemberChange::Move(id, addresses) => {
             check_member(now, *id)?;
             if now.member(*id).is_some_and(|member| member.addresses == *addresses) {
                 return Ok(None);
             }
+
             // Another member may have had the address, until both have moved.
             let mut next = now.clone();
             let moved = next.members.iter_mut().filter(|member| member.id == *id);
-            moved.for_each(|member| member.addresses = addresses.clone());
+            for member in moved {
+                member.addresses = addresses.clone();
+            }
             Ok(Some(next))
         }
     }
@@ -182,30 +185,37 @@ fn replace(now: &Membership, old: ServerId, new: &Member) -> Result<Option<Membe
     if old == new.id {
         return Err(format!("{old} cannot replace itself; give the new server a new id"));
     }
+
     let is_listed = is_listed(now, new)?;
     let has_vote = configuration.voters().contains(new.id);
     if has_vote && now.has_removed(old) {
         return Ok(None);
     }
+
     check_member(now, old)?;
     if !configuration.has_voter(old) {
         return Err(format!("{old} has no vote that {} could get; remove it instead", new.id));
     }
+
+    // The first step adds the new server as a learner.
     if !is_listed {
         return with_learner(now, new).map(Some);
     }
+
     check_replacement(configuration.voters(), old, new.id)?;
     if has_vote {
-        return next(now, configuration.without(old)).map(Some);
+        return with_configuration(now, configuration.without(old)).map(Some);
     }
+
+    // The second step moves the vote by joint consensus, so the number of voters never drops.
     let mut voters = configuration.voters();
     voters.remove(old);
     voters.insert(new.id);
-    next(now, configuration.joint(voters)).map(Some)
+    with_configuration(now, configuration.joint(voters)).map(Some)
 }
 
 /// Returns the membership with another configuration, without the data of removed servers.
-fn next(
+fn with_configuration(
     now: &Membership,
     configuration: Result<Configuration, InvalidConfiguration>,
 ) -> Result<Membership, String> {
@@ -287,7 +297,7 @@ pub fn check_new_id(now: &Membership, id: ServerId) -> Result<(), String> {
 fn with_learner(now: &Membership, new: &Member) -> Result<Membership, String> {
     let id = new.id;
     check_new_id(now, id)?;
-    let mut next = next(now, now.configuration.with_learner(id))?;
+    let mut next = with_configuration(now, now.configuration.with_learner(id))?;
     next.greatest_id = Some(id);
     next.members.push(new.clone());
     Ok(next)
@@ -320,7 +330,8 @@ fn check_member(now: &Membership, id: ServerId) -> Result<(), String> {
 
 /// Checks that no member has the peer address of an additional server.
 fn check_address(now: &Membership, new: &Member) -> Result<(), String> {
-    let (id, address) = (new.id, &new.addresses.peers);
+    let id = new.id;
+    let address = &new.addresses.peers;
     match now.members.iter().find(|other| other.addresses.peers == *address) {
         Some(Member { id: old, .. }) if !address.is_empty() => Err(format!(
             "{address} is the address of {old}; give {id} its own, or use member replace {} {}={address}",

@@ -97,11 +97,13 @@ impl Detector {
             }
             _ => return,
         };
+
         let follower = envelope.from;
         let leader = state.role.leader().filter(|_| envelope.term == state.current_term);
         let Some(progress) = leader.and_then(|leader| leader.progress_of(follower)) else { return };
         let acknowledged = progress.match_index;
         self.follow_role(state);
+
         // A leader asks only about later entries. So a follower that has the acknowledged ones
         // accepts, or hints at the last of them at least.
         if held >= acknowledged {
@@ -111,7 +113,9 @@ impl Detector {
         if !rejects {
             return;
         }
-        let (now, patience) = (now(), self.patience());
+
+        let now = now();
+        let patience = self.patience();
         match self.suspects.iter_mut().find(|suspect| suspect.follower == follower) {
             None => self.suspects.push(Suspect { follower, since: now, problem: None }),
             Some(suspect) if suspect.problem.is_none() && now >= suspect.since + patience => {
@@ -129,8 +133,9 @@ impl Detector {
         }
         self.follow_role(state);
         self.keep_suspects(|suspect| state.configuration().has_member(suspect));
+
         let is_waiting = state.log.last_index() > state.commit_index;
-        let is_stalled = self.is_stalled(is_waiting.then_some(state.commit_index), now);
+        let is_stalled = self.note_progress(is_waiting.then_some(state.commit_index), now);
         self.set_own(is_stalled.then_some(Problem::NoCommit));
     }
 
@@ -159,7 +164,9 @@ impl Detector {
         if peer.is_none() && self.undecodable.is_none() {
             return;
         }
-        let (now, before) = (now(), self.undecodable.map(|(peer, _)| peer));
+
+        let now = now();
+        let before = self.undecodable.map(|(peer, _)| peer);
         let recent = self.undecodable.filter(|(_, last)| now < *last + UNDECODABLE_TIME);
         self.undecodable = peer.map(|peer| (peer, now)).or(recent);
         self.has_changed |= self.undecodable.map(|(peer, _)| peer) != before;
@@ -176,6 +183,7 @@ impl Detector {
         if state.role.is_leader() {
             return;
         }
+
         let was_rejecting = self.rejects_since.is_some();
         let is_rejection = |envelope: &Envelope<C>| match envelope.message {
             // Every log accepts the heartbeat of an overtaking read.
@@ -184,14 +192,18 @@ impl Detector {
             Message::AppendRejected { .. } => Some(true),
             _ => None,
         };
+        // Only the last reply of the batch counts.
         let Some(rejects) = messages.iter().rev().find_map(is_rejection) else { return };
+
         self.follow_role(state);
         if !rejects {
-            (self.rejects_since, self.needs_snapshot) = (None, false);
+            self.rejects_since = None;
+            self.needs_snapshot = false;
         }
+
         let own = if self.needs_snapshot {
             Some(Problem::NeedsSnapshot)
-        } else if rejects && self.keeps_rejecting(now()) {
+        } else if rejects && self.note_rejection(now()) {
             Some(Problem::MissingEntries { last_index: state.log.last_index() })
         } else {
             None
@@ -204,13 +216,13 @@ impl Detector {
     }
 
     /// Notes a rejection. Returns whether this follower has accepted nothing for too long.
-    fn keeps_rejecting(&mut self, now: Duration) -> bool {
+    fn note_rejection(&mut self, now: Duration) -> bool {
         let since = *self.rejects_since.get_or_insert(now);
         now >= since + self.patience()
     }
 
-    /// Returns whether an index that should advance has not done so for a whole request timeout.
-    fn is_stalled(&mut self, index: Option<Index>, now: impl FnOnce() -> Duration) -> bool {
+    /// Notes an index that should advance. Returns whether it has stalled for a request timeout.
+    fn note_progress(&mut self, index: Option<Index>, now: impl FnOnce() -> Duration) -> bool {
         let Some(index) = index else {
             self.stall = None;
             return false;

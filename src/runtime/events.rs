@@ -49,7 +49,8 @@ pub(crate) struct EventQueue {
 impl EventQueue {
     /// Moves events into the queue. Returns whether there were any.
     pub(crate) fn add(&mut self, new: &mut Vec<ServerEvent>) -> bool {
-        let (has_new, room) = (!new.is_empty(), CAPACITY.saturating_sub(self.events.len()));
+        let has_new = !new.is_empty();
+        let room = CAPACITY.saturating_sub(self.events.len());
         self.lost += new.len().saturating_sub(room) as u64;
         self.events.extend(new.drain(..).take(room));
         has_new
@@ -96,12 +97,15 @@ impl EventRecorder {
                 }
             }
         }
-        let leadership = (term, state.leader_hint());
-        let stepped_down = effects.events.iter().any(|e| matches!(e, Event::SteppedDown(_)));
+
+        let leader = state.leader_hint();
+        let leadership = (term, leader);
+        let stepped_down =
+            effects.events.iter().any(|event| matches!(event, Event::SteppedDown(_)));
         // `SteppedDown` already says that there is no leader.
-        let has_changed =
-            leadership != self.leadership && !(stepped_down && leadership.1.is_none());
+        let has_changed = leadership != self.leadership && !(stepped_down && leader.is_none());
         self.leadership = leadership;
+
         let action = effects.write.as_ref().map(|write| write.action);
         match action {
             Some(
@@ -110,7 +114,7 @@ impl EventRecorder {
             ) => self.events.push(ServerEvent::Performs(action)),
             // A new leader has recorded `BecomeLeader`.
             _ if has_changed && matches!(state.role, Role::Follower(_)) => {
-                self.events.push(ServerEvent::Follows { term, leader: leadership.1 });
+                self.events.push(ServerEvent::Follows { term, leader });
             }
             _ => {}
         }

@@ -42,17 +42,21 @@ impl LeaderView {
         else {
             return false;
         };
-        let (term, batches) = (envelope.term, self.batches);
+
+        let term = envelope.term;
+        let batches = self.batches;
         if term < state.current_term {
             return false;
         }
         if term != self.term {
             *self = LeaderView { batches, term, ..LeaderView::default() };
         }
+
         let last = Index(previous.index.0.saturating_add(entries.len() as u64));
         if commit_index < last {
             self.commit = Some(Evidence { index: commit_index, round, batches });
         }
+
         // The heartbeat of an overtaking read names index 0, and says nothing about the log.
         if last > Index::ZERO {
             self.ordered_round = self.ordered_round.max(round);
@@ -61,6 +65,7 @@ impl LeaderView {
                 && state.log.last_position() == previous;
             self.quiet = is_quiet.then_some(Evidence { index: last, round, batches });
         }
+
         let is_repeated = Round::ZERO < round && round <= self.round;
         self.round = self.round.max(round);
         is_repeated

@@ -17,11 +17,14 @@ pub(crate) struct LogMemory {
 }
 
 /// Counts memory that has left the log or the state machine, until it is dropped.
-pub(crate) struct Garbage(Arc<Gauge>, u64);
+pub(crate) struct Garbage {
+    total: Arc<Gauge>,
+    bytes: u64,
+}
 
 impl Drop for Garbage {
     fn drop(&mut self) {
-        self.0.subtract(self.1);
+        self.total.subtract(self.bytes);
     }
 }
 
@@ -37,7 +40,8 @@ pub(crate) fn weigh<M: StateMachine>(entry: &Entry<M::Command>) -> u64 {
 
 impl LogMemory {
     pub(crate) fn of<M: StateMachine>(log: &Log<M::Command>) -> LogMemory {
-        let (first, sums) = (log.snapshot().last.index, VecDeque::from([0]));
+        let first = log.snapshot().last.index;
+        let sums = VecDeque::from([0]);
         let mut memory = LogMemory { first, sums, garbage: Arc::default() };
         memory.follow::<M>(log, None);
         memory
@@ -53,14 +57,19 @@ impl LogMemory {
         let first = log.snapshot().last.index;
         let mut replaced = self.between(self.first, first);
         match write {
+            // The leader's snapshot replaces the whole log, even entries after its end.
             Some(Write { snapshot: Some(_), .. }) => {
-                (replaced, self.sums) = (self.after(self.first), VecDeque::from([0]));
+                replaced = self.after(self.first);
+                self.sums = VecDeque::from([0]);
             }
             Some(write) => self.sums.truncate(self.place(write.truncate_to) + 1),
             None => {}
         }
+
+        // Only differences of sums are used, so the remaining ones stay valid.
         self.sums.drain(..self.place(first));
         self.first = first;
+
         let mut sum = self.sums.back().copied().unwrap_or(0);
         for entry in log.after(first.plus(self.sums.len() as u64 - 1), usize::MAX) {
             sum += weigh::<M>(entry);
@@ -72,7 +81,7 @@ impl LogMemory {
     /// Counts bytes as used until the result is dropped.
     pub(crate) fn garbage(&self, bytes: u64) -> Garbage {
         self.garbage.add(bytes);
-        Garbage(Arc::clone(&self.garbage), bytes)
+        Garbage { total: Arc::clone(&self.garbage), bytes }
     }
 
     pub(crate) fn has_garbage(&self) -> bool {
@@ -101,6 +110,7 @@ impl LogMemory {
         self.after(self.first) + self.garbage.get()
     }
 
+    /// Returns the position of an index in `sums`, or the nearest one if it is outside the log.
     fn place(&self, index: Index) -> usize {
         index.beyond(self.first).min(self.sums.len() as u64 - 1) as usize
     }

@@ -60,7 +60,8 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> LogWriter<M, S> {
         driver: Arc<Combiner<M>>,
         status: Arc<StatusWatch>,
     ) -> LogWriter<M, S> {
-        let (batch, metrics) = (WriteQueue::default(), DiskMetrics::default());
+        let batch = WriteQueue::default();
+        let metrics = DiskMetrics::default();
         LogWriter { storage, queue, batch, driver, status, metrics }
     }
 
@@ -113,6 +114,7 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> LogWriter<M, S> {
         let writes = self.batch.writes.len();
         self.metrics.sync_latency.record_time(sync_time);
         self.metrics.writes_per_sync.record(writes as u64);
+
         // With more work for the storage, this thread has no time to run the driver.
         let may_run = !self.batch.is_idle && self.queue.peek(Content::is_empty);
         self.driver.report_durable(writes, self.disk_report(), may_run);
@@ -139,6 +141,7 @@ impl<M: StateMachine, S: Storage<Command = M::Command>> LogWriter<M, S> {
                 format!("the storage panicked: {}", panic_text(panic.as_ref())),
             ),
         };
+
         // Further writes are neither performed nor kept.
         self.queue.close();
         if self.driver.report_failure(reason.clone()).is_err() {

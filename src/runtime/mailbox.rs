@@ -96,7 +96,8 @@ impl<C: Content> Mailbox<C> {
     /// Creates an empty mailbox whose owner sleeps in [`take`](Mailbox::take) or
     /// [`wait`](Mailbox::wait).
     pub fn new() -> Mailbox<C> {
-        let (content, owner) = (C::default(), Owner::Awake);
+        let content = C::default();
+        let owner = Owner::Awake;
         let inner = Inner { content, is_closed: false, owner, is_waiting: false };
         Mailbox { inner: Mutex::new(inner), pushed: Condvar::new(), waker: None }
     }

@@ -33,10 +33,15 @@ pub(crate) struct OperatorState {
     published: Option<(Index, Term, bool, ServerSet)>,
     /// The index of a committed configuration without this server, if it was removed.
     pub(crate) removed: Option<Index>,
-    /// The commit indices at the last two heartbeats, the older one first.
-    commits: [Index; 2],
-    /// The last term in which this server has led, and the number of its heartbeats.
-    heartbeats: (Term, u32),
+    /// The commit index at the last heartbeat.
+    last_commit: Index,
+    /// The commit index one heartbeat earlier, which a successor must have reached.
+    earlier_commit: Index,
+    /// The last term in which this server has led.
+    led_term: Term,
+    /// The number of its heartbeats in that term.
+    heartbeats: u32,
+    /// The results that wait until the status is published.
     answers: Vec<(Answer, ChangeResult)>,
 }
 
@@ -49,8 +54,10 @@ impl OperatorState {
             announced: Vec::new(),
             published: None,
             removed: None,
-            commits: [Index::ZERO; 2],
-            heartbeats: (Term::ZERO, 0),
+            last_commit: Index::ZERO,
+            earlier_commit: Index::ZERO,
+            led_term: Term::ZERO,
+            heartbeats: 0,
             answers: Vec::new(),
         }
     }
@@ -61,11 +68,13 @@ impl OperatorState {
     }
 
     /// Returns whether a message comes from the listed log of its sender. A server that is not
-    /// listed may know a newer membership.
+    /// listed may know a newer membership. Notes the version that an admitted sender announces.
     pub(crate) fn admit<C>(&mut self, state: &State<C>, delivery: &Delivery<C>) -> bool {
-        let (from, Origin { log, version }) = (delivery.message.from, delivery.origin);
+        let from = delivery.message.from;
+        let Origin { log, version } = delivery.origin;
         let member = self.membership(state).member(from);
         let is_listed = member.is_none_or(|member| member.log == log);
+
         if is_listed && !self.announced.contains(&(from, version)) {
             let is_member = |id| state.configuration().has_member(id);
             self.announced.retain(|(known, _)| *known != from && is_member(*known));
@@ -96,12 +105,14 @@ impl OperatorState {
 
     /// Notes the commit index at a heartbeat, against which a successor is measured.
     pub(crate) fn note_heartbeat<C>(&mut self, state: &State<C>) {
-        self.commits = [self.commits[1], state.commit_index];
-        self.heartbeats = (state.current_term, self.heartbeats_of(state).saturating_add(1));
+        self.earlier_commit = self.last_commit;
+        self.last_commit = state.commit_index;
+        self.heartbeats = self.heartbeats_of(state).saturating_add(1);
+        self.led_term = state.current_term;
     }
 
     fn heartbeats_of<C>(&self, state: &State<C>) -> u32 {
-        if self.heartbeats.0 == state.current_term { self.heartbeats.1 } else { 0 }
+        if self.led_term == state.current_term { self.heartbeats } else { 0 }
     }
 
     /// Returns the input of the core for the next step that an operator requests, or the answer if
@@ -116,6 +127,7 @@ impl OperatorState {
         if hint != Some(state.id) {
             return Err(Err(Error::NotLeader { hint }.into()));
         }
+
         match request {
             Step::Change(change) => self.plan_change(state, &change, problems),
             Step::RemoveLearner(id) => {
@@ -123,7 +135,9 @@ impl OperatorState {
                 check_no_vote(id, has_vote).map_err(|why| Err(ChangeError::Refused(why)))?;
                 self.plan_change(state, &MemberChange::Remove(id), problems)
             }
-            Step::Transfer(successor) => plan_transfer(state, successor, self.commits[0], problems),
+            Step::Transfer(successor) => {
+                plan_transfer(state, successor, self.earlier_commit, problems)
+            }
         }
     }
 
@@ -174,6 +188,7 @@ impl OperatorState {
         if !may_rise || !state.role.is_leader() {
             return None;
         }
+
         let common = self.common_version(state, 0);
         (common > now.version).then(|| Input::Change(Membership { version: common, ..now.clone() }))
     }
@@ -192,9 +207,11 @@ impl OperatorState {
     pub(crate) fn usable_version<C>(&self, state: &State<C>) -> (u16, bool) {
         let version = match self.membership(state).version {
             version if version >= self.version || self.hold_version => return (version, false),
+            // A closed system records no version, so the announcements decide.
             0 => self.common_version(state, 0),
             version => version,
         };
+
         let is_new_leader = self.heartbeats_of(state) < VERSION_PATIENCE;
         (version, is_new_leader && self.common_version(state, self.version) > version)
     }
@@ -239,6 +256,7 @@ fn check_disks(now: &Membership, next: &Configuration, problems: &[Problem]) -> 
     } else {
         "remove it first, and then add and promote a new server"
     };
+
     match next.all_voters().iter().find(|voter| !is_intact(*voter)) {
         Some(voter) if !next.has_majority(is_intact) => Err(format!(
             "the cluster would depend on {voter}, whose disk went back in time; {remedy}"
@@ -258,9 +276,11 @@ fn plan_transfer<C>(
     committed: Index,
     problems: &[Problem],
 ) -> Result<Input<C>, ChangeResult> {
-    let (me, voters) = (state.id, state.configuration().voters());
+    let me = state.id;
+    let voters = state.configuration().voters();
     // A voter that leaves a joint configuration would have to hand over again.
     let candidates: ServerSet = successor.among(voters, me).collect();
+
     let refused = |why: String| Err(Err(ChangeError::Refused(why)));
     match successor {
         Successor::Server(id) if id == me => {
@@ -279,6 +299,7 @@ fn plan_transfer<C>(
         }
         Successor::Any => {}
     }
+
     let waiting = |why: String| Err(Ok(ChangeProgress::Waiting(why)));
     let closest = state.role.leader().and_then(|leader| {
         let answers = |id| candidates.contains(id) && leader.recently_heard.contains(id);

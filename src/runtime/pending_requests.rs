@@ -62,7 +62,8 @@ pub(crate) struct PendingRequests<M: StateMachine> {
 
 impl<M: StateMachine> PendingRequests<M> {
     pub(crate) fn new(timeout: Duration) -> PendingRequests<M> {
-        let (queue, overtaken) = (VecDeque::new(), BTreeMap::new());
+        let queue = VecDeque::new();
+        let overtaken = BTreeMap::new();
         PendingRequests { queue, first: 1, overtaken, count: 0, timeout }
     }
 

@@ -10,7 +10,8 @@ use quorate_core::Index;
 /// Returns a sentence for the operator of a server whose id is retired, or `None` for any other.
 #[doc(hidden)]
 pub fn describe_removal(status: &Status) -> Option<String> {
-    let (id, index) = (status.id, status.removed?);
+    let id = status.id;
+    let index = status.removed?;
     // A server gets its first entry as a member. An initial member is listed without one.
     let was_member =
         status.last_index > Index::ZERO || status.cluster.membership.configuration.has_member(id);

@@ -90,6 +90,7 @@ fn update_terms<C>(terms: &mut Vec<LogTerm>, log: &Log<C>) {
     while terms.last().is_some_and(|last| !is_in_log(last)) {
         terms.pop();
     }
+
     let newest = log.last_position();
     let mut known = terms.last().map_or(Term::ZERO, |last| last.term);
     while known < newest.term {
@@ -99,6 +100,7 @@ fn update_terms<C>(terms: &mut Vec<LogTerm>, log: &Log<C>) {
         known = log.term_at(first_index).unwrap_or(newest.term);
         terms.push(LogTerm { term: known, first_index });
     }
+
     terms.drain(..terms.len().saturating_sub(MAX_LOG_TERMS));
 }
 
@@ -245,12 +247,14 @@ impl Status {
         self.term = state.current_term;
         self.voted_for = state.voted_for;
         self.leader = state.leader_hint();
+
         self.last_index = state.log.last_index();
         update_terms(&mut self.log_terms, &state.log);
         self.durable_index = state.durable.index;
         self.commit_index = state.commit_index;
         self.last_applied = state.last_applied;
         self.pending_writes = state.pending_writes.len();
+
         self.followers.clear();
         if let Role::Leader(leader) = &state.role {
             self.followers.extend(leader.progress.iter().map(FollowerStatus::of));
@@ -362,8 +366,10 @@ impl StatusWatch {
         change(&mut inner.status);
         inner.leader_view = leader_view;
         inner.logged_events.add(&mut events.clone());
-        let (has_events, watchers) = (inner.events.add(events), mem::take(&mut inner.watchers));
+        let has_events = inner.events.add(events);
+        let watchers = mem::take(&mut inner.watchers);
         drop(inner);
+
         if has_events {
             self.changed.notify_all();
         }
@@ -375,7 +381,9 @@ impl StatusWatch {
         let mut inner = self.inner.lock();
         inner.stop_cause = Some(reason.cause);
         let Status { stopped, role, leader, followers, .. } = &mut inner.status;
-        (*stopped, *role, *leader) = (Some(Arc::clone(&reason.text)), RoleName::Follower, None);
+        *stopped = Some(Arc::clone(&reason.text));
+        *role = RoleName::Follower;
+        *leader = None;
         followers.clear();
         let watchers = mem::take(&mut inner.watchers);
         drop(inner);

@@ -65,7 +65,8 @@ impl Default for SystemClock {
 
 impl Clock for SystemClock {
     fn start(&mut self, sink: TimerSink) -> io::Result<()> {
-        let (origin, timers) = (self.origin, Arc::clone(&self.timers));
+        let origin = self.origin;
+        let timers = Arc::clone(&self.timers);
         self.thread = Some(sync::spawn("clock".into(), move || timers.run(origin, &sink))?);
         Ok(())
     }

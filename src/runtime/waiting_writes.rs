@@ -18,6 +18,7 @@ pub(crate) struct WaitingWrites<C> {
     queue: VecDeque<(Proposal<C>, Duration)>,
     /// Whether the memory for the reply to the first one is reserved.
     is_first_reserved: bool,
+    /// Whether the preparation has paused, and continues in the next batch.
     has_yielded: bool,
 }
 
@@ -53,7 +54,8 @@ impl<C> WaitingWrites<C> {
     /// Returns whether the writes need another batch, even without input. They may have waited for
     /// entries that this batch has applied.
     pub(crate) fn take_wake(&mut self, has_applied: bool) -> bool {
-        mem::take(&mut self.has_yielded) || has_applied && !self.is_empty()
+        let has_yielded = mem::take(&mut self.has_yielded);
+        has_yielded || (has_applied && !self.is_empty())
     }
 
     /// Removes all writes.
@@ -81,10 +83,12 @@ impl<C> WaitingWrites<C> {
     ) -> Vec<Proposal<C>> {
         let mut prepared = Vec::with_capacity(self.queue.len().min(room.entries as usize));
         while let Some((first, _)) = self.queue.front_mut().filter(|_| !room.is_full()) {
-            let Some(reply) = proposer.largest_reply(applier.machine(), &first.command) else {
+            let Some(reply_bytes) = proposer.largest_reply(applier.machine(), &first.command)
+            else {
                 break;
             };
-            if !self.is_first_reserved && !applier.reserve(first.request, reply) {
+            if !self.is_first_reserved && !applier.reserve(first.request, reply_bytes) {
+                // Without room for its reply, the request has already ended.
                 self.queue.pop_front();
                 continue;
             }
@@ -105,12 +109,14 @@ impl<C> WaitingWrites<C> {
                     break;
                 }
             };
+
             let before = prepared.len();
             prepared
                 .extend(earlier.map(|command| Proposal { request: applier.unused_id(), command }));
             prepared.extend(self.queue.pop_front_if(|_| is_ready).map(|(proposal, _)| proposal));
             self.is_first_reserved &= !is_ready;
             room.entries -= (prepared.len() - before) as u64;
+
             if is_ready && !self.is_empty() && must_pause() {
                 self.has_yielded = true;
                 break;

@@ -61,7 +61,8 @@ impl<C> Disk<C> {
     /// Creates an empty disk.
     pub fn new() -> Disk<C> {
         let content = Content { recovered: Recovered::default(), writes_until_failure: None };
-        let (content, written) = (Mutex::new(content), Condvar::new());
+        let content = Mutex::new(content);
+        let written = Condvar::new();
         let snapshots = Arc::new(Snapshots(Mutex::new(BTreeMap::new())));
         Disk { inner: Arc::new(Inner { content, written, snapshots }) }
     }
@@ -125,6 +126,7 @@ impl<C: Clone + Send + 'static> Storage for MemoryStorage<C> {
                 Some(left) => *left -= 1,
                 None => {}
             }
+
             let Recovered { term, voted_for, log } = &mut content.recovered;
             if write.truncate_to > log.last_index() {
                 return Err(StorageError::new("a write keeps entries that do not exist"));
@@ -133,8 +135,10 @@ impl<C: Clone + Send + 'static> Storage for MemoryStorage<C> {
                 Some(snapshot) => *log = Log::from(snapshot.clone()),
                 None => log.replace_after(write.truncate_to, &write.entries),
             }
-            (*term, *voted_for) = (write.term, write.voted_for);
+            *term = write.term;
+            *voted_for = write.voted_for;
         }
+
         drop(content);
         self.disk.inner.written.notify_all();
         Ok(())
@@ -167,6 +171,7 @@ impl SnapshotStore for Snapshots {
             _ => Vec::new(),
         };
         data.truncate(offset as usize);
+
         let written = write(&mut data);
         let saved = match &written {
             Ok(()) => Saved::Whole(data.into()),

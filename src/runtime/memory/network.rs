@@ -28,7 +28,8 @@ struct Inner<C> {
 
 impl<C> fmt::Debug for Inner<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (servers, isolated) = (self.sinks.keys(), self.isolated);
+        let servers = self.sinks.keys();
+        let isolated = self.isolated;
         f.debug_struct("Inner").field("servers", &servers).field("isolated", &isolated).finish()
     }
 }
