@@ -15,7 +15,7 @@ const KINDS: u32 = ActionKind::COUNT as u32;
 pub(super) fn name(parts: &PartTables, state: &FastState, action: FastAction) -> u32 {
     let FastAction { kind, place, argument } = action;
     let number = if is_delivery(kind) {
-        let own = parts.message_hash(argument as u16);
+        let own = parts.message_hash(action.message());
         state.messages.iter().filter(|other| parts.message_hash(**other) < own).count() as u32
     } else {
         argument * u32::from(state.server_count) + u32::from(place)
@@ -38,6 +38,6 @@ pub(super) fn action(parts: &PartTables, state: &FastState, name: u32) -> Option
         state.messages.iter().map(|message| parts.message_hash(*message)).collect();
     let smaller = |own: &u64| hashes.iter().filter(|other| *other < own).count();
     let place = hashes.iter().position(|hash| smaller(hash) == number as usize)?;
-    let argument = u32::from(state.messages[place]);
-    Some(FastAction { kind, place: parts.endpoints.receiver(argument), argument })
+    let message = state.messages[place];
+    Some(FastAction::arrival(kind, parts.endpoints.receiver(message), message))
 }

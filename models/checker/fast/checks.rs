@@ -45,6 +45,15 @@ use quorate_specification::properties::{self, Check, PropertyInfo, Verdict};
 use quorate_specification::{Exercised, ExtraCheck, Refinement, Transition, refine};
 use std::sync::Arc;
 
+/// The kinds of formulas about steps, by what they read.
+#[derive(Clone, Copy)]
+pub(super) enum FormulaKind {
+    /// Reads no server but the acting one, so its verdict is remembered.
+    OfOneServer,
+    /// Reads whole clusters, so it is evaluated for each action.
+    OfClusters,
+}
+
 /// The checks of a search.
 #[derive(Debug)]
 pub(super) struct Checks {
@@ -91,13 +100,13 @@ impl Checks {
         violation.map(|violation| violation.property)
     }
 
-    /// Returns the first formula that the actions of a step violate, among those that read whole
-    /// clusters or among the others.
+    /// Returns the first formula of a kind that the actions of a step violate.
     pub(super) fn violated_formula(
         &self,
         performed: &[PerformedAction],
-        of_clusters: bool,
+        kind: FormulaKind,
     ) -> Option<&'static str> {
+        let of_clusters = matches!(kind, FormulaKind::OfClusters);
         let violated = |performed: &PerformedAction| {
             let mut formulas = self
                 .custom

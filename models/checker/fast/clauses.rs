@@ -3,6 +3,7 @@
 //! Most states have only parts that have already passed. Their checks cost four lookups, and need no
 //! cluster.
 
+use super::ids::ServerPartId;
 use super::lossy_cache::{Key, RecentKeys};
 use super::parts::Ghost;
 use super::state::FastState;
@@ -10,6 +11,9 @@ use super::steps::Steps;
 use quorate_cluster::{Cluster, Server};
 use quorate_specification::properties::{Check, Clause, Facts, PropertyInfo};
 use std::slice;
+
+/// The binary logarithm of the id of remembered verdicts.
+const CACHE_BITS: u32 = 18;
 
 /// The data that some clauses read. It begins their key.
 #[derive(Clone, Copy)]
@@ -44,22 +48,23 @@ impl Clauses {
             let rest = property.checks.iter().skip(usize::from(sorted.is_some()));
             others.extend(rest.filter(|check| matches!(check, Check::State(_) | Check::Votes(_))));
         }
-        Clauses { clauses, others, held: RecentKeys::new(18) }
+        Clauses { clauses, others, held: RecentKeys::new(CACHE_BITS) }
     }
 
     /// Returns whether all checks hold in a state.
     pub(super) fn hold(&self, steps: &Steps, state: &FastState) -> bool {
-        let (parts, key) = (&steps.parts, |reads: Reads, ghost| Key::of(&[ghost], reads as u32));
+        let parts = &steps.parts;
+        let key = |reads: Reads, facts: u32| Key::EMPTY.and(reads as u32).and(facts);
         let committed = parts.committed(state.ghost);
-        let server_passes = |number: &u32| {
+        let server_passes = |id: &ServerPartId| {
             let passes = |reads| {
                 let Ghost { history, clients, .. } = parts.ghost(state.ghost);
-                let server: &[Server] = slice::from_ref(&parts.server(*number).server);
+                let server: &[Server] = slice::from_ref(&parts.server(*id).server);
                 let facts = Facts::new(history, clients);
                 self.all(reads, |clause| clause.holds(server, &facts, &history.votes).is_ok())
             };
-            self.remember(key(Reads::ServerAndGhost, state.ghost).and(*number), || {
-                let key = key(Reads::ServerAndCommitted, committed).and(*number);
+            self.remember(key(Reads::ServerAndGhost, state.ghost.0).and(id.0), || {
+                let key = key(Reads::ServerAndCommitted, committed.0).and(id.0);
                 passes(Reads::ServerAndGhost)
                     && self.remember(key, || passes(Reads::ServerAndCommitted))
             })
@@ -72,8 +77,8 @@ impl Clauses {
         };
         let others_pass =
             |cluster: &Cluster| self.others.iter().all(|check| check.state(cluster).is_ok());
-        let replicas = state.servers().iter().map(|number| parts.server(*number).replica);
-        let replicas = replicas.fold(key(Reads::Replicas, committed), Key::and);
+        let replicas = state.servers().iter().map(|id| parts.server(*id).replica.0);
+        let replicas = replicas.fold(key(Reads::Replicas, committed.0), Key::and);
         state.servers().iter().all(server_passes)
             && self.remember(replicas, || steps.with_cluster(state, replicas_pass))
             && (self.others.is_empty() || steps.with_cluster(state, others_pass))

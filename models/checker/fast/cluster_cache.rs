@@ -6,6 +6,7 @@
 //! search soon returns to them. A step borrows two such clusters. If it has several actions, it needs
 //! further copies, and reuses those of earlier steps.
 
+use super::ids::{GhostId, ServerPartId};
 use super::part_tables::PartTables;
 use super::parts::Ghost;
 use super::state::{FastState, MAX_SERVERS};
@@ -15,6 +16,10 @@ use quorate_cluster::{Clients, Cluster, History, Network, Server};
 use std::mem;
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+
+// The binary logarithms of the numbers of replaced parts that a cached cluster keeps.
+const REPLACED_SERVER_BITS: u32 = 12;
+const REPLACED_GHOST_BITS: u32 = 10;
 
 /// Replaced parts with their numbers.
 #[derive(Debug)]
@@ -56,11 +61,11 @@ impl<T> ReplacedParts<T> {
     }
 }
 
-/// A cluster without messages, and the numbers of its parts.
+/// A cluster without messages, and the ids of its parts.
 #[derive(Debug)]
 struct CachedCluster {
-    servers: [u32; MAX_SERVERS],
-    ghost: u32,
+    servers: [ServerPartId; MAX_SERVERS],
+    ghost: GhostId,
     cluster: Cluster,
     replaced_servers: ReplacedParts<Server>,
     replaced_ghosts: ReplacedParts<(History, Clients)>,
@@ -73,8 +78,8 @@ impl CachedCluster {
             servers: state.servers,
             ghost: state.ghost,
             cluster: Cluster { network, ..parts.cluster(state) },
-            replaced_servers: ReplacedParts::new(12),
-            replaced_ghosts: ReplacedParts::new(10),
+            replaced_servers: ReplacedParts::new(REPLACED_SERVER_BITS),
+            replaced_ghosts: ReplacedParts::new(REPLACED_GHOST_BITS),
         }
     }
 
@@ -82,13 +87,13 @@ impl CachedCluster {
     fn update(&mut self, parts: &PartTables, state: &FastState) {
         let cluster = &mut self.cluster;
         let cached = cluster.servers.iter_mut().zip(&mut self.servers);
-        for ((server, number), new) in cached.zip(state.servers) {
+        for ((server, id), new) in cached.zip(state.servers) {
             let make = || parts.server(new).server.clone();
-            self.replaced_servers.replace(server, number, new, make);
+            self.replaced_servers.replace(server, &mut id.0, new.0, make);
         }
         if self.ghost != state.ghost {
             let mut ghost = (mem::take(&mut cluster.history), mem::take(&mut cluster.clients));
-            self.replaced_ghosts.replace(&mut ghost, &mut self.ghost, state.ghost, || {
+            self.replaced_ghosts.replace(&mut ghost, &mut self.ghost.0, state.ghost.0, || {
                 let Ghost { history, clients, .. } = parts.ghost(state.ghost);
                 (history.clone(), clients.clone())
             });

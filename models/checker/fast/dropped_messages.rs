@@ -9,6 +9,7 @@
 //! replies are messages too, and get the same test at their receiver.
 
 use super::dead_messages::DeadRule;
+use super::ids::{RenamingId, ServerPartId};
 use super::model::FastModel;
 use super::parts::server_at;
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
@@ -42,7 +43,7 @@ impl FastModel {
                     continue;
                 }
                 for renaming in 0..parts.symmetry.count() {
-                    let names = parts.symmetry.names(renaming as u16);
+                    let names = parts.symmetry.names(RenamingId(renaming as u16));
                     let renamed = envelope.permute(&|server| names[place_of(server)]);
                     batch.extend(tested.insert(renamed.clone()).then_some(renamed));
                 }
@@ -98,13 +99,11 @@ impl Test<'_> {
             return Ok(());
         };
         let (receiver, crashes) = (first.to, steps.bounds.crashes);
-        let own =
-            |number| (steps.parts.server(number).server.state.id == receiver).then_some(number);
-        let dropped: Vec<Option<Vec<Dropped>>> = (0..steps.parts.server_count())
-            .map(|number| Some(self.dropped_at(own(number)?)))
-            .collect();
+        let own = |id| (steps.parts.server(id).server.state.id == receiver).then_some(id);
+        let dropped: Vec<Option<Vec<Dropped>>> =
+            steps.parts.server_ids().map(|id| Some(self.dropped_at(own(id)?))).collect();
         for result in steps.all_results().filter(|result| result.before != result.server) {
-            let ends = [result.before, result.server].map(|server| &dropped[server as usize]);
+            let ends = [result.before, result.server].map(|server| &dropped[server.0 as usize]);
             let [Some(before), Some(after)] = ends else { continue };
             let revives = |([early, late], [early_after, late_after]): (&Dropped, &Dropped)| {
                 (crashes > 0 && early & !early_after != 0)
@@ -129,7 +128,7 @@ impl Test<'_> {
     }
 
     /// Returns when the search would drop each message at a server.
-    fn dropped_at(&mut self, server: u32) -> Vec<Dropped> {
+    fn dropped_at(&mut self, server: ServerPartId) -> Vec<Dropped> {
         let Test { model, rule, .. } = *self;
         let (parts, part) = (&model.steps.parts, model.steps.parts.server(server));
         let futures = [0, model.steps.bounds.crashes].map(|crashes| model.messages.future(crashes));

@@ -6,6 +6,7 @@
 //!
 //! Some caches hold only the first million distinct server states, so a model with more is slower.
 
+use super::ids::{GhostId, MessageId, ServerPartId, StepId};
 use crate::hashing::mix;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -15,8 +16,17 @@ const PART_BITS: u32 = 20;
 /// The bits of a step's number in a packed entry.
 const STEP_BITS: u32 = 64 - 2 * PART_BITS;
 
-/// The bits of a message's number in a packed entry.
+/// The bits of a message's number in a packed entry. Three bits remain for flags.
 const MESSAGE_BITS: u32 = STEP_BITS - 3;
+
+/// The binary logarithm of the number of recent ghost steps.
+const GHOST_STEP_CACHE_BITS: u32 = 18;
+
+/// The bit of a question's word that holds the answer.
+const ANSWER: u64 = 1;
+
+/// The bit that is set in the word of every question, because 0 means an empty slot.
+const OCCUPIED: u64 = 2;
 
 /// The factor of the polynomial hash that selects a slot. It is the multiplier of Knuth's MMIX.
 const SLOT_FACTOR: u64 = 0x5851_F42D_4C95_7F2D;
@@ -51,11 +61,11 @@ pub(super) struct Key {
 
 impl Key {
     /// The key of no numbers.
-    const EMPTY: Key = Key { slot: 0, word: 0 };
+    pub(super) const EMPTY: Key = Key { slot: 0, word: 0 };
 
     /// Returns the key of servers and a ghost state.
-    pub(super) fn of(servers: &[u32], ghost: u32) -> Key {
-        servers.iter().copied().fold(Key::EMPTY.and(ghost), Key::and)
+    pub(super) fn of(servers: &[ServerPartId], ghost: GhostId) -> Key {
+        servers.iter().fold(Key::EMPTY.and(ghost.0), |key, server| key.and(server.0))
     }
 
     /// Returns the key with one more number.
@@ -93,7 +103,7 @@ impl RecentKeys {
 /// The ghost states after recent steps that violated nothing. An entry is one word, so that readers
 /// never see a part of it.
 ///
-/// An answer is the number of a part that another thread may have added just before. `Release` and
+/// An answer is the id of a part that another thread may have added just before. `Release` and
 /// `Acquire` make that part visible together with its number. The other caches hold answers that
 /// refer to no other memory, so `Relaxed` suffices there.
 #[derive(Debug)]
@@ -101,29 +111,29 @@ pub(super) struct RecentGhostSteps(Slots);
 
 impl Default for RecentGhostSteps {
     fn default() -> RecentGhostSteps {
-        RecentGhostSteps(Slots::new(18))
+        RecentGhostSteps(Slots::new(GHOST_STEP_CACHE_BITS))
     }
 }
 
 impl RecentGhostSteps {
     /// Packs a ghost state and a step, if their numbers fit.
-    fn pack(ghost: u32, step: u32) -> Option<u64> {
+    fn pack(GhostId(ghost): GhostId, StepId(step): StepId) -> Option<u64> {
         let fits = ghost >> PART_BITS == 0 && step >> STEP_BITS == 0;
         fits.then(|| (u64::from(step) << PART_BITS | u64::from(ghost)) << PART_BITS)
     }
 
     /// Returns the ghost state after a step from a ghost state, if the cache still holds it.
-    pub(super) fn get(&self, ghost: u32, step: u32) -> Option<u32> {
+    pub(super) fn get(&self, ghost: GhostId, step: StepId) -> Option<GhostId> {
         let packed = Self::pack(ghost, step)?;
         let word = self.0.at(packed).load(Ordering::Acquire);
         // The answer is stored plus one, so that 0 means none.
         let answer = word.checked_sub(packed).filter(|answer| *answer >> PART_BITS == 0)?;
-        u32::try_from(answer.checked_sub(1)?).ok()
+        u32::try_from(answer.checked_sub(1)?).ok().map(GhostId)
     }
 
     /// Stores the ghost state after a step from a ghost state.
-    pub(super) fn set(&self, ghost: u32, step: u32, after: u32) {
-        let answer = u64::from(after) + 1;
+    pub(super) fn set(&self, ghost: GhostId, step: StepId, after: GhostId) {
+        let answer = u64::from(after.0) + 1;
         if let Some(packed) = Self::pack(ghost, step).filter(|_| answer >> PART_BITS == 0) {
             self.0.at(packed).store(packed | answer, Ordering::Release);
         }
@@ -135,21 +145,25 @@ impl RecentGhostSteps {
 pub(super) struct Question(Key);
 
 impl Question {
-    /// Returns the question whether a message is dead. It consists of the numbers of the message,
+    /// Returns the question whether a message is dead. It consists of the ids of the message,
     /// its sender and its receiver, and whether a server can still crash, if they fit.
-    pub(super) fn about_message(message: u32, ends: [u32; 2], can_crash: bool) -> Option<Question> {
-        let fits = message >> MESSAGE_BITS == 0 && ends.iter().all(|end| end >> PART_BITS == 0);
-        let [from, to] = ends.map(u64::from);
-        let parts = (u64::from(message) << PART_BITS | from) << PART_BITS | to;
-        // The second bit is set, because 0 means an empty slot.
-        let word = (parts << 1 | u64::from(can_crash)) << 2 | 2;
+    pub(super) fn about_message(
+        message: MessageId,
+        ends: [ServerPartId; 2],
+        can_crash: bool,
+    ) -> Option<Question> {
+        const { assert!(u16::BITS <= MESSAGE_BITS, "the id of every message fits") };
+        let fits = ends.iter().all(|end| end.0 >> PART_BITS == 0);
+        let [from, to] = ends.map(|end| u64::from(end.0));
+        let parts = (u64::from(message.0) << PART_BITS | from) << PART_BITS | to;
+        let word = (parts << 1 | u64::from(can_crash)) << 2 | OCCUPIED;
         fits.then_some(Question(Key { slot: word, word }))
     }
 
     /// Returns a question about any numbers.
     pub(super) fn about_numbers(numbers: &[u32]) -> Question {
         let Key { slot, word } = numbers.iter().copied().fold(Key::EMPTY, Key::and);
-        Question(Key { slot, word: word & !1 | 2 })
+        Question(Key { slot, word: word & !ANSWER | OCCUPIED })
     }
 }
 
@@ -166,7 +180,7 @@ impl RecentAnswers {
     /// Returns the answer to a question, if the cache still holds it.
     pub(super) fn get(&self, Question(key): Question) -> Option<bool> {
         let word = self.0.at(key.slot).load(Ordering::Relaxed);
-        (word & !1 == key.word).then_some(word & 1 == 1)
+        (word & !ANSWER == key.word).then_some(word & ANSWER == ANSWER)
     }
 
     /// Stores the answer to a question.
@@ -178,17 +192,18 @@ impl RecentAnswers {
 #[cfg(test)]
 mod tests {
     use super::{Key, Question, RecentAnswers, RecentGhostSteps, RecentKeys};
+    use crate::fast::ids::{GhostId, MessageId, ServerPartId, StepId};
     use std::collections::BTreeMap;
 
     #[test]
     fn set_contains_only_inserted_keys() {
         let held = RecentKeys::new(10);
-        let key = Key::of(&[1, 2, 3], 4);
+        let key = Key::of(&[1, 2, 3].map(ServerPartId), GhostId(4));
         assert!(!held.contains(key));
         held.insert(key);
         assert!(held.contains(key));
         for (servers, ghost) in [([2, 1, 3], 4), ([1, 2, 3], 5), ([1, 2, 4], 4)] {
-            assert!(!held.contains(Key::of(&servers, ghost)));
+            assert!(!held.contains(Key::of(&servers.map(ServerPartId), GhostId(ghost))));
         }
     }
 
@@ -207,7 +222,8 @@ mod tests {
     #[test]
     fn keys_with_the_same_word_are_told_apart() {
         let pairs = pairs_with_one_word();
-        let [key, other] = pairs.map(|[ghost, server]| Key::of(&[server], ghost));
+        let [key, other] =
+            pairs.map(|[ghost, server]| Key::of(&[ServerPartId(server)], GhostId(ghost)));
         assert_eq!(key.word, other.word);
         let held = RecentKeys::new(16);
         held.insert(key);
@@ -224,12 +240,12 @@ mod tests {
         let cases =
             |count: u32| (0..count).flat_map(move |n| [(n, 7 * n, n + 1), (n, 7 * n + 1, n)]);
         for (ghost, step, after) in cases(50_000) {
-            assert_eq!(steps.get(ghost, step), None);
-            steps.set(ghost, step, after);
-            assert_eq!(steps.get(ghost, step), Some(after));
+            assert_eq!(steps.get(GhostId(ghost), StepId(step)), None);
+            steps.set(GhostId(ghost), StepId(step), GhostId(after));
+            assert_eq!(steps.get(GhostId(ghost), StepId(step)), Some(GhostId(after)));
         }
         let held = cases(50_000).filter_map(|(ghost, step, after)| {
-            steps.get(ghost, step).map(|found| assert_eq!(found, after))
+            steps.get(GhostId(ghost), StepId(step)).map(|found| assert_eq!(found, GhostId(after)))
         });
         assert!(held.count() > 25_000, "the cache holds most entries");
     }
@@ -238,10 +254,11 @@ mod tests {
     fn answers_belong_to_their_own_questions() {
         let dead = RecentAnswers::new(14);
         let pack = |message, from, to, can_crash| {
-            Question::about_message(message, [from, to], can_crash).expect("the numbers fit")
+            Question::about_message(MessageId(message), [from, to].map(ServerPartId), can_crash)
+                .expect("the numbers fit")
         };
         let last = (1 << 20) - 1;
-        for (message, from, to) in [(0, 0, 0), (7, 1, 2), ((1 << 21) - 1, last, last)] {
+        for (message, from, to) in [(0, 0, 0), (7, 1, 2), (u16::MAX, last, last)] {
             for is_dead in [true, false] {
                 let delivery = pack(message, from, to, is_dead);
                 assert_eq!(dead.get(delivery), None);
@@ -259,12 +276,12 @@ mod tests {
     fn numbers_that_do_not_fit_are_not_stored() {
         let steps = RecentGhostSteps::default();
         for (ghost, step, after) in [(1 << 20, 0, 0), (0, 1 << 24, 0), (0, 0, 1 << 20)] {
-            steps.set(ghost, step, after);
-            assert_eq!(steps.get(ghost, step), None);
+            steps.set(GhostId(ghost), StepId(step), GhostId(after));
+            assert_eq!(steps.get(GhostId(ghost), StepId(step)), None);
         }
         let last = (1 << 20) - 1;
-        for (message, from, to) in [(1 << 21, 0, 0), (0, last + 1, 0), (0, 0, last + 1)] {
-            assert!(Question::about_message(message, [from, to], true).is_none());
+        for ends in [[last + 1, 0], [0, last + 1]] {
+            assert!(Question::about_message(MessageId(0), ends.map(ServerPartId), true).is_none());
         }
     }
 }

@@ -3,7 +3,7 @@
 //! It explores the same closed system on the same core within the same bounds. The difference is
 //! the representation of a state. A state consists of *parts*: servers with their disks, messages,
 //! and the ghost state that properties read. A model with 10^8 states has only some 10^4 distinct
-//! servers, so tables hold each part once, and a state holds numbers.
+//! servers, so tables hold each part once, and a state holds their ids (`ids`).
 //!
 //! # Structure
 //! [`FastModel`] is a stateright model. It consists of
@@ -31,6 +31,8 @@ pub(crate) mod covering;
 mod dead_messages;
 mod diagnose;
 mod dropped_messages;
+mod endpoints;
+mod ids;
 mod interner;
 mod invariants;
 mod lossy_cache;

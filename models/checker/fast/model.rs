@@ -1,6 +1,7 @@
 //! The fast model: the actions of a state, and the states that they lead to.
 
 use super::checks::Checks;
+use super::ids::{GhostId, MessageId, ServerPartId, StepId};
 use super::invariants;
 use super::old_votes::{self, OldVotes};
 use super::part_tables::PartTables;
@@ -10,7 +11,7 @@ use super::reductions::{MessageFilter, Reductions};
 use super::remembered_steps::{Step, StepResult};
 use super::state::{FastAction, FastState, LastStep, PackedBudgetUse};
 use super::state_checks::{RecoveryTests, StateChecks};
-use super::steps::Steps;
+use super::steps::{GhostStep, Steps};
 use super::summary::{MessageSummary, RoleKind, ServerSummary, place_of};
 use super::symmetry::Symmetry;
 use crate::model::additions::Additions;
@@ -44,9 +45,9 @@ pub struct FastModel {
 /// The effect of an action in a state.
 pub(super) struct Effect<'a> {
     pub(super) result: &'a StepResult,
-    /// The number of the result.
-    number: u32,
-    ghost: u32,
+    /// The id of the result.
+    id: StepId,
+    ghost: GhostId,
     pub(super) budget_use: PackedBudgetUse,
     pub(super) violated: Option<&'static str>,
     /// Whether the action removes its message from the network.
@@ -56,7 +57,7 @@ pub(super) struct Effect<'a> {
 impl Effect<'_> {
     /// Returns whether the action leads to another state.
     fn changes(&self, last: &FastState, action: FastAction) -> bool {
-        let is_new = |sent: &u16| last.messages.binary_search(sent).is_err();
+        let is_new = |sent: &MessageId| last.messages.binary_search(sent).is_err();
         self.changes_core(last, action)
             || self.takes_message
             || self.budget_use != last.budget_use
@@ -65,7 +66,7 @@ impl Effect<'_> {
 
     /// Returns whether the action changes its server or the ghost state, or violates a property.
     pub(super) fn changes_core(&self, last: &FastState, action: FastAction) -> bool {
-        self.result.server != last.servers[usize::from(action.place)]
+        self.result.server != last.acting(action)
             || self.violated.is_some()
             || self.ghost != last.ghost
     }
@@ -329,27 +330,27 @@ impl FastModel {
     pub(super) fn effect_of<'a, const IS_REPEATED: bool>(
         &self,
         state: &FastState,
-        Step { action, number, result }: Step<'a>,
+        Step { action, id, result }: Step<'a>,
     ) -> Option<Effect<'a>> {
         let steps = &self.steps;
-        let changes_server = result.server != state.servers[usize::from(action.place)];
+        let changes_server = result.server != state.acting(action);
         let budget_use =
             self.budget_use_after(state.budget_use, action.kind, result, changes_server)?;
         if !IS_REPEATED && result.possible_goals & !steps.status.reached_goals() != 0 {
-            steps.search_goals(state, action, number);
-        } else if !IS_REPEATED && self.skips(state, &Step { action, number, result }) {
+            steps.search_goals(state, action, id);
+        } else if !IS_REPEATED && self.skips(state, &Step { action, id, result }) {
             return None;
         }
-        let (ghost, violated) = match result.reads_ghost {
-            true => steps.ghost_step(state, action, number),
-            false => (state.ghost, None),
+        let GhostStep { ghost, violated } = match result.reads_ghost {
+            true => steps.ghost_step(state, action, id),
+            false => GhostStep { ghost: state.ghost, violated: None },
         };
         let mut violated = result.violated.or(violated);
         if self.checks_clusters {
             violated = violated.or_else(|| steps.check_clusters(state, action));
         }
         let takes_message = steps.takes_message(action);
-        Some(Effect { result, number, ghost, budget_use, violated, takes_message })
+        Some(Effect { result, id, ghost, budget_use, violated, takes_message })
     }
 
     /// Returns the state after a step that the search has taken before, maybe in another process.
@@ -362,8 +363,7 @@ impl FastModel {
     #[inline(always)]
     fn successor(&self, last: &FastState, action: FastAction, effect: &Effect<'_>) -> FastState {
         let mut next = last.with(effect.budget_use, effect.violated.is_some());
-        next.last_step =
-            LastStep { action: Some(action), result: effect.number, ghost: last.ghost };
+        next.last_step = LastStep { action: Some(action), result: effect.id, ghost: last.ghost };
         self.apply_step(&mut next, action, effect);
         self.messages.drop_dead(&self.steps, &mut next, action, effect.result);
         self.messages.send(&self.steps, &mut next, effect.result);
@@ -373,7 +373,7 @@ impl FastModel {
     /// Replaces the parts of a state that an action changes.
     fn apply_step(&self, state: &mut FastState, action: FastAction, effect: &Effect<'_>) {
         if effect.takes_message {
-            let message = state.messages.binary_search(&(action.argument as u16));
+            let message = state.messages.binary_search(&action.message());
             self.steps.parts.remove_message(state, message.expect("the message is in flight"));
         }
         self.replace_core(state, action, effect);
@@ -407,7 +407,7 @@ impl Model for FastModel {
         let cluster = Cluster::new(&parts.setup);
         let ghost = parts.add_ghost(Ghost::initial(&cluster, self.steps.checks.refinement));
         let servers = cluster.servers.into_iter().map(|server| parts.add_server(server));
-        vec![parts.state(&servers.collect::<Vec<u32>>(), ghost)]
+        vec![parts.state(&servers.collect::<Vec<ServerPartId>>(), ghost)]
     }
 
     fn actions(&self, state: &FastState, actions: &mut Vec<FastAction>) {
@@ -461,11 +461,10 @@ impl Model for FastModel {
         let can_duplicate =
             budget_use.duplicates < bounds.duplicates && bounds.network != NetworkKind::Facts;
         for message in &state.messages {
-            let argument = u32::from(*message);
-            let place = parts.endpoints.receiver(argument);
-            actions.push(FastAction { kind: ActionKind::Deliver, place, argument });
+            let place = parts.endpoints.receiver(*message);
+            actions.push(FastAction::arrival(ActionKind::Deliver, place, *message));
             if can_duplicate {
-                actions.push(FastAction { kind: ActionKind::Duplicate, place, argument });
+                actions.push(FastAction::arrival(ActionKind::Duplicate, place, *message));
             }
         }
     }

@@ -1,5 +1,7 @@
 //! The tables of interned parts, and the operations on states that consist of them.
 
+use super::endpoints::Endpoints;
+use super::ids::{CommittedId, GhostId, MessageId, RenamingId, ReplicaId, ServerPartId, ValuesId};
 use super::interner::Interner;
 use super::parts::{Ghost, Part};
 use super::progress::progress;
@@ -17,11 +19,26 @@ use quorate_specification::custom::Reads;
 use quorate_specification::properties::Replica;
 use smallvec::SmallVec;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// The numbers for messages that remain when the tables are nearly full. They let the threads of a
+/// The ids for messages that remain when the tables are nearly full. They let the threads of a
 /// search finish their steps.
 const SPARE_MESSAGES: usize = 1_024;
+
+/// The lowest bits of a rank, which hold a hash.
+const RANK_HASH_BITS: u32 = 11;
+
+/// The next bits of a rank, which say how few messages the step sends.
+const RANK_SENDS_BITS: u32 = 2;
+
+/// The greatest number of sent messages that a rank distinguishes.
+const RANK_MAX_SENDS: usize = (1 << RANK_SENDS_BITS) - 1;
+
+/// The position of the bit of a rank that says whether the server changes.
+const RANK_CHANGES_SHIFT: u32 = RANK_HASH_BITS + RANK_SENDS_BITS;
+
+/// The position of the role in a rank.
+const RANK_ROLE_SHIFT: u32 = RANK_CHANGES_SHIFT + 1;
 
 /// The entry of a server with its disk. A step to it reads only the first cache line.
 #[derive(Debug)]
@@ -29,8 +46,8 @@ const SPARE_MESSAGES: usize = 1_024;
 pub(super) struct ServerPart {
     keys: Keys,
     pub(super) progress: u64,
-    /// The number of its [`Replica`], which many servers share.
-    pub(super) replica: u32,
+    /// The id of its [`Replica`], which many servers share.
+    pub(super) replica: ReplicaId,
     /// Whether it refuses all inputs that are meant for a leader, once that is known.
     pub(super) refuses_all: OnceLock<bool>,
     pub(super) summary: ServerSummary,
@@ -38,8 +55,8 @@ pub(super) struct ServerPart {
     pub(super) steps: StepSlots,
     pub(super) server: Server,
     hashes: RenamedHashes,
-    /// For each of [`PartTables::reads`], the number of the values of these variables.
-    pub(super) values: Box<[u32]>,
+    /// For each of [`PartTables::reads`], the id of the values of these variables.
+    pub(super) values: Box<[ValuesId]>,
 }
 
 /// The entry of a message.
@@ -56,15 +73,15 @@ pub(super) struct MessagePart {
 #[repr(C)]
 pub(super) struct GhostPart {
     keys: Keys,
-    /// The number of its list of committed entries.
-    committed: u32,
-    /// The number of its committed entries and leaders, if some invariant reads them.
-    past: u32,
+    /// The id of its list of committed entries.
+    committed: CommittedId,
+    /// The id of its committed entries and leaders, if some invariant reads them.
+    past: ValuesId,
     pub(super) ghost: Ghost,
     hashes: RenamedHashes,
 }
 
-/// Every distinct part that a search has met, by number.
+/// Every distinct part that a search has met, by id.
 #[derive(Debug)]
 pub(super) struct PartTables {
     pub(super) setup: Setup,
@@ -80,15 +97,15 @@ pub(super) struct PartTables {
     servers: Interner<Box<ServerPart>>,
     messages: Interner<MessagePart>,
     pub(super) endpoints: Endpoints,
-    /// The hash of each message, by its number.
+    /// The hash of each message, by its id.
     message_hashes: Box<[AtomicU64]>,
     ghosts: Interner<GhostPart>,
-    /// The numbers of replicas and of lists of committed entries.
+    /// The ids of replicas and of lists of committed entries.
     replicas: Interner<()>,
     committed: Interner<()>,
     /// The sets of variables that invariants read. They are set before the first part is added.
     pub(super) reads: Vec<Reads>,
-    /// The numbers of the values of these variables.
+    /// The ids of the values of these variables.
     values: Interner<()>,
     is_nearly_full: AtomicBool,
 }
@@ -118,60 +135,62 @@ impl PartTables {
         }
     }
 
-    /// Returns whether the next steps may need more numbers for messages or writes than there are.
+    /// Returns whether the next steps may need more room for messages or writes than there is.
     pub(super) fn is_nearly_full(&self) -> bool {
         self.is_nearly_full.load(Ordering::Relaxed)
     }
 
-    pub(super) fn server(&self, number: u32) -> &ServerPart {
-        self.servers.get(number)
+    pub(super) fn server(&self, id: ServerPartId) -> &ServerPart {
+        self.servers.get(id.0)
     }
 
-    pub(super) fn message(&self, number: u32) -> &MessagePart {
-        self.messages.get(number)
+    pub(super) fn message(&self, id: MessageId) -> &MessagePart {
+        self.messages.get(id.0 as u32)
     }
 
-    pub(super) fn ghost(&self, number: u32) -> &Ghost {
-        &self.ghosts.get(number).ghost
+    pub(super) fn ghost(&self, id: GhostId) -> &Ghost {
+        &self.ghosts.get(id.0).ghost
     }
 
-    /// Returns a number that ghost states share exactly if they have the same committed entries.
-    pub(super) fn committed(&self, ghost: u32) -> u32 {
-        self.ghosts.get(ghost).committed
+    /// Returns an id that ghost states share exactly if they have the same committed entries.
+    pub(super) fn committed(&self, ghost: GhostId) -> CommittedId {
+        self.ghosts.get(ghost.0).committed
     }
 
-    /// Returns a number that ghost states share exactly if they have the same committed entries and
+    /// Returns an id that ghost states share exactly if they have the same committed entries and
     /// leaders. Some invariant must read them.
-    pub(super) fn past(&self, ghost: u32) -> u32 {
-        self.ghosts.get(ghost).past
+    pub(super) fn past(&self, ghost: GhostId) -> ValuesId {
+        self.ghosts.get(ghost.0).past
     }
 
-    /// Returns the number of the values that some variables have in a server.
-    fn values_of(&self, reads: Reads, server: &Server) -> u32 {
+    /// Returns the id of the values that some variables have in a server.
+    fn values_of(&self, reads: Reads, server: &Server) -> ValuesId {
         let mut words = Vec::new();
         reads.encode(server, &mut words);
-        self.values.number(hash128(&words), || ())
+        ValuesId(self.values.number(hash128(&words), || ()))
     }
 
-    /// Returns the number of a server, without its dead fields.
-    pub(super) fn add_server(&self, mut server: Server) -> u32 {
+    /// Returns the id of a server, without its dead fields.
+    pub(super) fn add_server(&self, mut server: Server) -> ServerPartId {
         self.forget_dead_fields(&mut server.state);
         if server.disk.pending_writes.len() > MAX_PENDING_WRITES {
             self.is_nearly_full.store(true, Ordering::Relaxed);
         }
-        self.servers.number(hash128(&server), || {
+
+        let number = self.servers.number(hash128(&server), || {
             Box::new(ServerPart {
                 refuses_all: OnceLock::new(),
                 summary: ServerSummary::of(&server),
                 progress: progress(&server),
-                replica: self.replicas.number(hash128(&Replica::of(&server)), || ()),
+                replica: ReplicaId(self.replicas.number(hash128(&Replica::of(&server)), || ())),
                 steps: StepSlots::new(),
                 keys: self.symmetry.keys(&server),
                 hashes: RenamedHashes::default(),
                 values: self.reads.iter().map(|reads| self.values_of(*reads, &server)).collect(),
                 server,
             })
-        })
+        });
+        ServerPartId(number)
     }
 
     /// Clears the fields that nothing reads within the bounds.
@@ -181,9 +200,9 @@ impl PartTables {
         }
     }
 
-    /// Returns the number of distinct servers so far.
-    pub(super) fn server_count(&self) -> u32 {
-        self.servers.iter().len() as u32
+    /// Returns the ids of the distinct servers so far, in ascending order.
+    pub(super) fn server_ids(&self) -> impl Iterator<Item = ServerPartId> {
+        (0..self.servers.iter().len() as u32).map(ServerPartId)
     }
 
     /// Returns the distinct messages so far.
@@ -198,8 +217,8 @@ impl PartTables {
         MessageSummary { kind: if is_kept { MessageKind::Other } else { summary.kind }, ..summary }
     }
 
-    /// Returns the number of a message.
-    pub(super) fn add_message(&self, envelope: &Envelope) -> u16 {
+    /// Returns the id of a message.
+    pub(super) fn add_message(&self, envelope: &Envelope) -> MessageId {
         let hash = hash128(envelope);
         let number = self.messages.number(hash, || MessagePart {
             envelope: envelope.clone(),
@@ -207,48 +226,61 @@ impl PartTables {
             keys: self.symmetry.keys(envelope),
             hashes: RenamedHashes::default(),
         });
+
         assert!((number as usize) < MAX_MESSAGES, "more than {MAX_MESSAGES} messages; try --plain");
         if number as usize >= MAX_MESSAGES - SPARE_MESSAGES {
             self.is_nearly_full.store(true, Ordering::Relaxed);
         }
-        self.endpoints.set(number, envelope);
-        self.message_hashes[number as usize].store(hash as u64, Ordering::Relaxed);
-        number as u16
+
+        // A thread that finds the message stores these entries too, because the thread that added
+        // it may not have stored them yet.
+        let id = MessageId(number as u16);
+        self.endpoints.set(id, envelope);
+        self.message_hashes[id.index()].store(hash as u64, Ordering::Relaxed);
+        id
     }
 
-    /// Returns the number of a message after a renaming, unless the tables are nearly full.
-    pub(super) fn rename_message(&self, message: u16, renaming: u16) -> Option<u16> {
-        let (names, envelope) =
-            (self.symmetry.names(renaming), &self.message(message.into()).envelope);
-        (!self.is_nearly_full())
-            .then(|| self.add_message(&envelope.permute(&|server| names[place_of(server)])))
+    /// Returns the id of a message after a renaming, unless the tables are nearly full.
+    pub(super) fn rename_message(
+        &self,
+        message: MessageId,
+        renaming: RenamingId,
+    ) -> Option<MessageId> {
+        if self.is_nearly_full() {
+            return None;
+        }
+
+        let names = self.symmetry.names(renaming);
+        let renamed = self.message(message).envelope.permute(&|server| names[place_of(server)]);
+        Some(self.add_message(&renamed))
     }
 
     /// Returns a hash of a message, which is the same in every process.
-    pub(super) fn message_hash(&self, message: u16) -> u64 {
-        self.message_hashes[usize::from(message)].load(Ordering::Relaxed)
+    pub(super) fn message_hash(&self, message: MessageId) -> u64 {
+        self.message_hashes[message.index()].load(Ordering::Relaxed)
     }
 
-    /// Returns the number of a ghost state.
-    pub(super) fn add_ghost(&self, ghost: Ghost) -> u32 {
-        self.ghosts.number(hash128(&ghost), || GhostPart {
+    /// Returns the id of a ghost state.
+    pub(super) fn add_ghost(&self, ghost: Ghost) -> GhostId {
+        let number = self.ghosts.number(hash128(&ghost), || GhostPart {
             keys: self.symmetry.keys(&ghost),
-            committed: self.committed.number(hash128(&ghost.history.committed), || ()),
+            committed: CommittedId(self.committed.number(hash128(&ghost.history.committed), || ())),
             past: match self.reads.iter().any(|reads| reads.history()) {
                 true => {
                     let past = (&ghost.history.committed, &ghost.history.leaders);
-                    self.values.number(hash128(&past), || ())
+                    ValuesId(self.values.number(hash128(&past), || ()))
                 }
-                false => 0,
+                false => ValuesId::UNREAD,
             },
             hashes: RenamedHashes::default(),
             ghost,
-        })
+        });
+        GhostId(number)
     }
 
     /// Returns the state with these servers and this ghost state, without messages and with full
     /// budgets.
-    pub(super) fn state(&self, servers: &[u32], ghost: u32) -> FastState {
+    pub(super) fn state(&self, servers: &[ServerPartId], ghost: GhostId) -> FastState {
         let mut state = self.assemble(servers, ghost);
         self.complete(&mut state);
         state
@@ -256,18 +288,19 @@ impl PartTables {
 
     /// Returns the same state without its fingerprint.
     #[inline(always)]
-    pub(super) fn assemble(&self, servers: &[u32], ghost: u32) -> FastState {
-        let mut numbers = [0; MAX_SERVERS];
-        numbers[..servers.len()].copy_from_slice(servers);
+    pub(super) fn assemble(&self, servers: &[ServerPartId], ghost: GhostId) -> FastState {
+        let mut ids = [ServerPartId::PADDING; MAX_SERVERS];
+        ids[..servers.len()].copy_from_slice(servers);
+
         let mut state = FastState {
-            servers: numbers,
+            servers: ids,
             ghost,
             server_count: self.setup.servers,
             budget_use: PackedBudgetUse::default(),
             is_violated: false,
             last_step: LastStep::NONE,
             messages: SmallVec::new(),
-            keys: self.ghosts.get(ghost).keys,
+            keys: self.ghosts.get(ghost.0).keys,
             fingerprint: Fingerprint::new(0, 0),
         };
         servers.iter().for_each(|server| state.add_keys(&self.server(*server).keys));
@@ -281,7 +314,7 @@ impl PartTables {
 
     /// Replaces the server at a place of a state.
     #[inline(always)]
-    pub(super) fn replace_server(&self, state: &mut FastState, place: usize, server: u32) {
+    pub(super) fn replace_server(&self, state: &mut FastState, place: usize, server: ServerPartId) {
         state.subtract_keys(&self.server(state.servers[place]).keys);
         state.add_keys(&self.server(server).keys);
         state.servers[place] = server;
@@ -289,24 +322,24 @@ impl PartTables {
 
     /// Replaces the ghost state of a state.
     #[inline(always)]
-    pub(super) fn replace_ghost(&self, state: &mut FastState, ghost: u32) {
-        state.subtract_keys(&self.ghosts.get(state.ghost).keys);
-        state.add_keys(&self.ghosts.get(ghost).keys);
+    pub(super) fn replace_ghost(&self, state: &mut FastState, ghost: GhostId) {
+        state.subtract_keys(&self.ghosts.get(state.ghost.0).keys);
+        state.add_keys(&self.ghosts.get(ghost.0).keys);
         state.ghost = ghost;
     }
 
     /// Adds a message to a state, unless it is in flight.
-    pub(super) fn send(&self, state: &mut FastState, message: u16) {
-        if let Err(place) = state.messages.binary_search(&message) {
-            state.messages.insert(place, message);
-            state.add_keys(&self.message(u32::from(message)).keys);
+    pub(super) fn send(&self, state: &mut FastState, message: MessageId) {
+        if let Err(index) = state.messages.binary_search(&message) {
+            state.messages.insert(index, message);
+            state.add_keys(&self.message(message).keys);
         }
     }
 
-    /// Removes the message at a place among those in flight.
-    pub(super) fn remove_message(&self, state: &mut FastState, place: usize) {
-        let message = state.messages.remove(place);
-        state.subtract_keys(&self.message(u32::from(message)).keys);
+    /// Removes the message at an index among those in flight.
+    pub(super) fn remove_message(&self, state: &mut FastState, index: usize) {
+        let message = state.messages.remove(index);
+        state.subtract_keys(&self.message(message).keys);
     }
 
     /// Computes the fingerprint of a state after its last change.
@@ -315,8 +348,9 @@ impl PartTables {
             state.fingerprint = fingerprint;
             return;
         }
-        let messages = state.messages.iter().map(|number| -> HashedPart<'_> {
-            let part = self.message(u32::from(*number));
+
+        let messages = state.messages.iter().map(|id| -> HashedPart<'_> {
+            let part = self.message(*id);
             (&part.envelope as &dyn Part, &part.hashes)
         });
         let parts = self.servers_and_ghost(state).chain(messages);
@@ -334,11 +368,11 @@ impl PartTables {
     }
 
     fn servers_and_ghost(&self, state: &FastState) -> impl Iterator<Item = HashedPart<'_>> {
-        let servers = state.servers().iter().map(|number| -> HashedPart<'_> {
-            let part = self.server(*number);
+        let servers = state.servers().iter().map(|id| -> HashedPart<'_> {
+            let part = self.server(*id);
             (&part.server as &dyn Part, &part.hashes)
         });
-        let ghost = self.ghosts.get(state.ghost);
+        let ghost = self.ghosts.get(state.ghost.0);
         servers.chain([(&ghost.ghost as &dyn Part, &ghost.hashes)])
     }
 
@@ -347,9 +381,10 @@ impl PartTables {
         let Ghost { history, clients, .. } = self.ghost(state.ghost);
         let mut network = Network::new(self.setup.network);
         for message in &state.messages {
-            network.send(self.message(u32::from(*message)).envelope.clone());
+            network.send(self.message(*message).envelope.clone());
         }
-        let servers = state.servers().iter().map(|number| self.server(*number).server.clone());
+
+        let servers = state.servers().iter().map(|id| self.server(*id).server.clone());
         Cluster {
             servers: servers.collect(),
             network,
@@ -363,21 +398,25 @@ impl PartTables {
     pub(super) fn rank(&self, action: FastAction, result: &StepResult) -> u16 {
         let role = self.server(result.before).summary.role as u16;
         let changes = u16::from(result.server != result.before);
-        let fewer_sends = 3 - result.sends.len().min(3) as u16;
-        let hash = (self.step_hash(result.before, action) >> (u64::BITS - 11)) as u16;
-        role << 14 | changes << 13 | fewer_sends << 11 | hash
+        let fewer_sends = (RANK_MAX_SENDS - result.sends.len().min(RANK_MAX_SENDS)) as u16;
+        let hash = (self.step_hash(result.before, action) >> (u64::BITS - RANK_HASH_BITS)) as u16;
+        role << RANK_ROLE_SHIFT
+            | changes << RANK_CHANGES_SHIFT
+            | fewer_sends << RANK_HASH_BITS
+            | hash
     }
 
     /// Returns a hash of an action of a server. It does not depend on the names of servers, so it
     /// ignores arguments that are names.
-    fn step_hash(&self, server: u32, action: FastAction) -> u64 {
+    fn step_hash(&self, server: ServerPartId, action: FastAction) -> u64 {
         let argument = match action.kind {
             ActionKind::Deliver | ActionKind::Duplicate => {
-                nameless_hash(&self.message(action.argument).keys)
+                nameless_hash(&self.message(action.message()).keys)
             }
             ActionKind::Change | ActionKind::Transfer => 0,
             _ => u64::from(action.argument),
         };
+
         // A duplicate shares the result of the delivery, and either can come first in a process.
         let kind =
             if action.kind == ActionKind::Duplicate { ActionKind::Deliver } else { action.kind };
@@ -385,19 +424,20 @@ impl PartTables {
         mix(input ^ nameless_hash(&self.server(server).keys))
     }
 
-    /// Returns the configurations that operators request from a server with this number.
-    pub(super) fn changes_of(&self, server: u32) -> Vec<Configuration> {
+    /// Returns the configurations that operators request from a server.
+    pub(super) fn changes_of(&self, server: ServerPartId) -> Vec<Configuration> {
         let ids: Vec<ServerId> = self.setup.ids().collect();
         self.requested_changes.after(self.server(server).server.state.configuration(), &ids)
     }
 
     /// Returns the action of the cluster that an action in a state stands for.
     pub(super) fn action(&self, state: &FastState, action: FastAction) -> Action {
-        let FastAction { kind, place, argument } = action;
-        let server = self.server(state.servers[usize::from(place)]).server.state.id;
+        let FastAction { kind, argument, .. } = action;
+        let server = self.server(state.acting(action)).server.state.id;
         let writes = argument as usize;
-        let envelope = || self.message(argument).envelope.clone();
+        let envelope = || self.message(action.message()).envelope.clone();
         let request = RequestId(u64::from(argument));
+
         match kind {
             ActionKind::ElectionTimeout => Action::ElectionTimeout(server),
             ActionKind::HeartbeatTimeout => Action::HeartbeatTimeout(server),
@@ -408,13 +448,13 @@ impl PartTables {
             ActionKind::Propose => Action::Propose { server, requests: vec![request] },
             ActionKind::Read => Action::Read { server, request },
             ActionKind::Compact => {
-                let server_part = &self.server(state.servers[usize::from(place)]).server;
+                let server_part = &self.server(state.acting(action)).server;
                 let index = server_part.next_snapshot().expect("an enabled action is valid");
                 Action::Compact { server, index }
             }
             ActionKind::Wipe => Action::Wipe(server),
             ActionKind::Change => {
-                let next = self.changes_of(state.servers[usize::from(place)])[argument as usize];
+                let next = self.changes_of(state.acting(action))[argument as usize];
                 Action::Change { server, next }
             }
             ActionKind::Transfer => {
@@ -425,43 +465,5 @@ impl PartTables {
                 unreachable!("the models never take this action")
             }
         }
-    }
-}
-
-/// The places of the sender and the receiver of each message, by its number. They are all that most
-/// queries about a message need, in two bytes.
-#[derive(Debug)]
-pub(super) struct Endpoints(Box<[AtomicU16]>);
-
-impl Endpoints {
-    fn new() -> Endpoints {
-        Endpoints((0..MAX_MESSAGES).map(|_| AtomicU16::new(0)).collect())
-    }
-
-    /// Stores the endpoints of a message before any other thread knows its number.
-    fn set(&self, message: u32, envelope: &Envelope) {
-        let [sender, receiver] = [envelope.from, envelope.to].map(place_of);
-        // One byte holds the receiver's place, the other a set of both places.
-        let packed = receiver << 8 | 1 << sender | 1 << receiver;
-        self.0[message as usize].store(packed as u16, Ordering::Relaxed);
-    }
-
-    /// Returns the place of the receiver.
-    pub(super) fn receiver(&self, message: u32) -> u8 {
-        (self.0[message as usize].load(Ordering::Relaxed) >> 8) as u8
-    }
-
-    /// Returns the places of the sender and the receiver.
-    pub(super) fn of(&self, message: u32) -> [usize; 2] {
-        let packed = self.0[message as usize].load(Ordering::Relaxed);
-        let receiver = packed >> 8;
-        let others = packed & 0xFF & !(1 << receiver);
-        let sender = if others == 0 { receiver.into() } else { others.trailing_zeros() };
-        [sender as usize, usize::from(receiver)]
-    }
-
-    /// Returns whether the server at a place is the sender or the receiver.
-    pub(super) fn include(&self, message: u32, place: usize) -> bool {
-        self.0[message as usize].load(Ordering::Relaxed) & 1 << place != 0
     }
 }

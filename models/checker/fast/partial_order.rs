@@ -49,12 +49,16 @@
 //! - Checks that read whole clusters need every step, so they switch the filter off. So do
 //!   ordered timers, with which the timeout of one server can hold back a read at another.
 
+use super::ids::{GhostId, MessageId, ServerPartId};
 use super::lossy_cache::{Question, RecentAnswers};
 use super::remembered_steps::Step;
 use super::state::{FastAction, FastState, MAX_SERVERS, is_delivery};
-use super::steps::Steps;
+use super::steps::{GhostStep, Steps};
 use quorate_cluster::ActionKind;
 use std::collections::BTreeMap;
+
+/// The binary logarithm of the number of remembered decisions.
+const CACHE_BITS: u32 = 16;
 
 /// Finds the steps that a breadth-first search can skip.
 #[derive(Debug)]
@@ -72,12 +76,12 @@ pub(super) type SkipRule = fn(taken: &TwoSteps, other: &TwoSteps) -> bool;
 #[derive(Clone, Debug)]
 pub(super) struct TwoSteps {
     /// The servers and the ghost state after both steps.
-    pub(super) servers: [u32; MAX_SERVERS],
-    pub(super) ghost: u32,
+    pub(super) servers: [ServerPartId; MAX_SERVERS],
+    pub(super) ghost: GhostId,
     /// Whether a step reads the ghost state.
     pub(super) reads_ghost: bool,
     /// The messages that the steps deliver or send, and whether each is in flight after them.
-    pub(super) messages: BTreeMap<u16, bool>,
+    pub(super) messages: BTreeMap<MessageId, bool>,
     /// The rank of the second step.
     pub(super) rank: u16,
 }
@@ -91,7 +95,7 @@ pub(super) fn is_unnecessary(taken: &TwoSteps, other: &TwoSteps) -> bool {
 
 impl StepFilter {
     pub(super) fn new() -> StepFilter {
-        StepFilter { rule: is_unnecessary, recent: RecentAnswers::new(16) }
+        StepFilter { rule: is_unnecessary, recent: RecentAnswers::new(CACHE_BITS) }
     }
 
     /// Returns whether the search can skip a step in a state.
@@ -104,10 +108,10 @@ impl StepFilter {
             return skips;
         }
         let reads_ghost = last.result.reads_ghost || next.result.reads_ghost;
-        let ghost = if reads_ghost { state.last_step.ghost } else { 0 };
+        let ghost = if reads_ghost { state.last_step.ghost } else { GhostId::INITIAL };
         let is_duplicate = |step: &Step<'_>| u32::from(step.action.kind == ActionKind::Duplicate);
         let duplicates = is_duplicate(last) << 1 | is_duplicate(next);
-        let question = Question::about_numbers(&[last.number, next.number, ghost, duplicates]);
+        let question = Question::about_numbers(&[last.id.0, next.id.0, ghost.0, duplicates]);
         self.recent.get(question).unwrap_or_else(|| {
             let skips = self.compare(steps, state, last, next).unwrap_or(false);
             self.recent.set(question, skips);
@@ -140,10 +144,10 @@ impl TwoSteps {
     fn from(steps: &Steps, mut state: FastState, actions: [FastAction; 2]) -> Option<TwoSteps> {
         let (mut reads_ghost, mut messages, mut rank) = (false, BTreeMap::new(), 0);
         for action in actions {
-            let (number, result) = steps.result(&state, action)?;
-            let (ghost, violated) = match result.reads_ghost {
-                true => steps.ghost_step(&state, action, number),
-                false => (state.ghost, None),
+            let (id, result) = steps.result(&state, action)?;
+            let GhostStep { ghost, violated } = match result.reads_ghost {
+                true => steps.ghost_step(&state, action, id),
+                false => GhostStep { ghost: state.ghost, violated: None },
             };
             if result.violated.or(violated).is_some() {
                 return None;
@@ -151,7 +155,7 @@ impl TwoSteps {
             state.ghost = ghost;
             state.servers[usize::from(action.place)] = result.server;
             if steps.takes_message(action) {
-                messages.insert(action.argument as u16, false);
+                messages.insert(action.message(), false);
             }
             messages.extend(result.sends.iter().map(|sent| (*sent, true)));
             reads_ghost |= result.reads_ghost;
@@ -169,7 +173,7 @@ pub(super) fn can_exchange(last: &Step<'_>, next: &Step<'_>) -> bool {
     if last.action.kind == ActionKind::Duplicate && may_remove_message(last, next) {
         return false;
     }
-    let message = next.action.argument as u16;
+    let message = next.action.message();
     let is_answer = is_delivery(next.action.kind) && last.result.sends.contains(&message);
     let are_requests = both(|kind| matches!(kind, ActionKind::Propose | ActionKind::Read))
         || both(|kind| matches!(kind, ActionKind::Change | ActionKind::Transfer));
@@ -195,7 +199,7 @@ pub(super) fn skips_at_once(steps: &Steps, last: &Step<'_>, next: &Step<'_>) -> 
     if last.result.rank <= next.result.rank {
         return Some(false);
     }
-    let is_sent_again = steps.takes_message(last.action)
-        && next.result.sends.contains(&(last.action.argument as u16));
+    let is_sent_again =
+        steps.takes_message(last.action) && next.result.sends.contains(&last.action.message());
     (!(last.result.reads_ghost && next.result.reads_ghost)).then_some(!is_sent_again)
 }

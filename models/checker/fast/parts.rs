@@ -17,6 +17,16 @@ use quorate_core::{Message, Payload, Role, ServerId, Term};
 use quorate_specification::Refinement;
 use smallvec::SmallVec;
 
+// The first value in the hash of a part, which keeps the kinds of parts apart.
+const SERVER_TAG: u8 = 0;
+const MESSAGE_TAG: u8 = 1;
+const GHOST_TAG: u8 = 2;
+
+// The values that stand for the roles in the views of a server.
+const FOLLOWER_TAG: i32 = 0;
+const CANDIDATE_TAG: i32 = 1;
+const LEADER_TAG: i32 = 2;
+
 /// A part of a state.
 pub(super) trait Part {
     /// Returns a hash of the part after renaming: the server at a place gets the name at this
@@ -74,14 +84,22 @@ fn views_by(servers: usize, view: impl Fn(ServerId) -> u64) -> Keys {
     views
 }
 
-/// An entry without names: its term and its command, or that it is a membership.
-type Nameless = (Term, Option<Command>, bool);
+/// An entry without the names of servers, which only a membership contains.
+#[derive(Hash)]
+struct NamelessEntry {
+    term: Term,
+    command: Option<Command>,
+    is_membership: bool,
+}
 
-fn nameless<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> SmallVec<[Nameless; 8]> {
-    let entry = |Entry { term, payload }: &Entry| match payload {
-        Payload::NoOp => (*term, None, false),
-        Payload::Command(command) => (*term, Some(*command), false),
-        Payload::Membership(_) => (*term, None, true),
+fn nameless<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> SmallVec<[NamelessEntry; 8]> {
+    let entry = |Entry { term, payload }: &Entry| NamelessEntry {
+        term: *term,
+        command: match payload {
+            Payload::Command(command) => Some(*command),
+            Payload::NoOp | Payload::Membership(_) => None,
+        },
+        is_membership: matches!(payload, Payload::Membership(_)),
     };
     entries.into_iter().map(entry).collect()
 }
@@ -94,22 +112,29 @@ fn nameless_log(log: &Log) -> u64 {
 
 impl Part for Server {
     fn renamed_hash(&self, names: &[ServerId]) -> u64 {
-        hash64(&(0_u8, self.permute(&|server| names[place_of(server)])))
+        hash64(&(SERVER_TAG, self.permute(&|server| names[place_of(server)])))
     }
 
     fn views(&self, servers: usize) -> Keys {
         let Server { state, disk } = self;
+
+        // All views share the content that names no server.
         let role = match &state.role {
-            Role::Follower(follower) => (0, follower.verified, 0),
-            Role::Candidate(candidate) => (1, state.commit_index, candidate.votes.len()),
-            Role::Leader(leader) => (2, leader.first_index, leader.reads.len()),
+            Role::Follower(follower) => (FOLLOWER_TAG, follower.verified, 0),
+            Role::Candidate(candidate) => {
+                (CANDIDATE_TAG, state.commit_index, candidate.votes.len())
+            }
+            Role::Leader(leader) => (LEADER_TAG, leader.first_index, leader.reads.len()),
         };
         let pending = disk.pending_writes.iter();
-        let pending: SmallVec<[_; 4]> =
-            pending.map(|w| (w.term, w.truncate_to, nameless(&w.entries))).collect();
+        let pending: SmallVec<[_; 4]> = pending
+            .map(|write| (write.term, write.truncate_to, nameless(&write.entries)))
+            .collect();
         let [log, durable] = [&state.log, &disk.log].map(nameless_log);
         let memory = (state.current_term, log, state.commit_index, state.last_applied);
         let nameless = hash64(&(role, memory, disk.term, durable, pending.as_slice()));
+
+        // Each view adds where this part names the viewer.
         let configuration = state.configuration();
         views_by(servers, |viewer| {
             let is_viewer = |server: Option<ServerId>| server == Some(viewer);
@@ -119,9 +144,9 @@ impl Part for Server {
                 }
                 Role::Candidate(candidate) => (candidate.votes.contains(viewer), None),
                 Role::Leader(leader) => {
-                    let progress = leader.progress.iter().find(|p| p.server == viewer);
-                    let progress =
-                        progress.map(|p| (p.next_index, p.match_index, p.round, &p.flow));
+                    let peer = leader.progress.iter().find(|peer| peer.server == viewer);
+                    let progress = peer
+                        .map(|peer| (peer.next_index, peer.match_index, peer.round, &peer.flow));
                     (leader.recently_heard.contains(viewer), progress)
                 }
             };
@@ -135,7 +160,7 @@ impl Part for Server {
 
 impl Part for Envelope {
     fn renamed_hash(&self, names: &[ServerId]) -> u64 {
-        hash64(&(1_u8, self.permute(&|server| names[place_of(server)])))
+        hash64(&(MESSAGE_TAG, self.permute(&|server| names[place_of(server)])))
     }
 
     fn views(&self, servers: usize) -> Keys {
@@ -154,7 +179,7 @@ impl Part for Envelope {
 
 impl Part for Ghost {
     fn renamed_hash(&self, names: &[ServerId]) -> u64 {
-        hash64(&(2_u8, self.permute(&|server| names[place_of(server)])))
+        hash64(&(GHOST_TAG, self.permute(&|server| names[place_of(server)])))
     }
 
     fn views(&self, servers: usize) -> Keys {
@@ -163,14 +188,18 @@ impl Part for Ghost {
         views_by(servers, |viewer| {
             let led = history.leaders.iter().filter(|(_, leaders)| leaders.contains(viewer));
             let led: SmallVec<[Term; 8]> = led.map(|(term, _)| *term).collect();
+
+            // The map is ordered by the names of voters. Sorting removes that order.
             let votes = history.votes.iter().map(|((term, voter), candidates)| {
                 (*term, *voter == viewer, candidates.contains(viewer), candidates.len())
             });
             let mut votes: SmallVec<[(Term, bool, bool, usize); 16]> = votes.collect();
             votes.sort_unstable();
+
             let waiting = clients.waiting.iter().filter(|(_, waiting)| waiting.server == viewer);
             let waiting: SmallVec<[(u64, WaitingKind); 8]> =
                 waiting.map(|(request, waiting)| (request.0, waiting.kind)).collect();
+
             hash64(&(committed.as_slice(), led.as_slice(), votes.as_slice(), waiting.as_slice()))
         })
     }

@@ -1,6 +1,7 @@
 //! Removes dead messages and dead fields from the states of the fast model.
 
 use super::dead_messages::{DeadRule, Future, is_dead};
+use super::ids::{MessageId, ServerPartId};
 use super::lossy_cache::{Question, RecentAnswers};
 use super::remembered_steps::StepResult;
 use super::state::{FastAction, FastState};
@@ -43,12 +44,24 @@ impl Lifetime {
     }
 }
 
+/// The binary logarithm of the number of decisions that a [`MessageFilter`] remembers.
+const DECISION_CACHE_BITS: u32 = 14;
+
 /// The number of lifetimes that a thread remembers.
 const RECENT_LIFETIMES: usize = 1 << 14;
 
+/// The lifetime of a message while its sender and its receiver are in certain states.
+#[derive(Clone, Copy, Debug)]
+struct KnownLifetime {
+    message: MessageId,
+    from: ServerPartId,
+    to: ServerPartId,
+    lifetime: Lifetime,
+}
+
 /// The lifetimes that one thread has recently needed, by message and by its sender and receiver.
 #[derive(Debug)]
-pub(super) struct RecentLifetimes(Vec<Option<(u16, [u32; 2], Lifetime)>>);
+pub(super) struct RecentLifetimes(Vec<Option<KnownLifetime>>);
 
 impl RecentLifetimes {
     pub(super) fn new() -> RecentLifetimes {
@@ -62,19 +75,22 @@ impl RecentLifetimes {
         filter: &MessageFilter,
         steps: &Steps,
         state: &FastState,
-        message: u16,
+        message: MessageId,
     ) -> Lifetime {
-        let [from, to] = steps.parts.endpoints.of(u32::from(message));
-        let ends @ [from, to] = [state.servers[from], state.servers[to]];
-        let slot = &mut self.0[(FxBuildHasher.hash_one((from, to)) as usize)
-            .wrapping_add(message.into())
-            % RECENT_LIFETIMES];
+        let [from, to] = steps.parts.endpoints.of(message);
+        let from = state.servers[from];
+        let to = state.servers[to];
+        let hash = (FxBuildHasher.hash_one((from, to)) as usize).wrapping_add(message.index());
+        let slot = &mut self.0[hash % RECENT_LIFETIMES];
+
         match *slot {
-            Some((known, between, lifetime)) if (known, between) == (message, ends) => lifetime,
+            Some(known) if known.message == message && known.from == from && known.to == to => {
+                known.lifetime
+            }
             _ => {
                 let lifetime = filter.lifetime(steps, state, message);
                 if !filter.has_read_more.load(Ordering::Relaxed) {
-                    *slot = Some((message, ends, lifetime));
+                    *slot = Some(KnownLifetime { message, from, to, lifetime });
                 }
                 lifetime
             }
@@ -100,7 +116,7 @@ impl MessageFilter {
             rule: drops.then_some(is_dead),
             max_crashes: bounds.crashes,
             every_reply_counts: bounds.every_reply_counts(),
-            recent: RecentAnswers::new(14),
+            recent: RecentAnswers::new(DECISION_CACHE_BITS),
             has_read_more: AtomicBool::new(false),
         }
     }
@@ -130,7 +146,7 @@ impl MessageFilter {
         let place = usize::from(action.place);
         let mut index = 0;
         while index < state.messages.len() {
-            let message = u32::from(state.messages[index]);
+            let message = state.messages[index];
             let is_affected = is_last_crash || steps.parts.endpoints.include(message, place);
             if is_affected && self.is_dead(steps, state, message, rule, future) {
                 steps.parts.remove_message(state, index);
@@ -144,7 +160,7 @@ impl MessageFilter {
     pub(super) fn send(&self, steps: &Steps, state: &mut FastState, result: &StepResult) {
         let future = self.future(u64::from(state.budget_use.crashes));
         for message in &result.sends {
-            let is_dead = |rule| self.is_dead(steps, state, u32::from(*message), rule, future);
+            let is_dead = |rule| self.is_dead(steps, state, *message, rule, future);
             if !self.rule.is_some_and(is_dead) {
                 steps.parts.send(state, *message);
             }
@@ -153,15 +169,19 @@ impl MessageFilter {
 
     /// Returns the lifetime of a message. It does not read the messages or budgets of the state.
     #[inline(never)]
-    pub(super) fn lifetime(&self, steps: &Steps, state: &FastState, message: u16) -> Lifetime {
+    pub(super) fn lifetime(
+        &self,
+        steps: &Steps,
+        state: &FastState,
+        message: MessageId,
+    ) -> Lifetime {
         let Some(rule) = self.rule else { return Lifetime::Alive };
-        let summary = &steps.parts.message(u32::from(message)).summary;
+        let summary = &steps.parts.message(message).summary;
         let server = |id| &steps.parts.server(state.servers[place_of(id)]).summary;
         let (from, to) = (server(summary.from), server(summary.to));
         let is_dead = |can_crash| {
             let future = Future { can_crash, every_reply_counts: self.every_reply_counts };
-            rule(summary, from, to, future)
-                && self.is_dead(steps, state, u32::from(message), rule, future)
+            rule(summary, from, to, future) && self.is_dead(steps, state, message, rule, future)
         };
         if self.max_crashes > 0 && is_dead(true) {
             Lifetime::Dead
@@ -177,7 +197,7 @@ impl MessageFilter {
         &self,
         steps: &Steps,
         state: &FastState,
-        message: u32,
+        message: MessageId,
         rule: DeadRule,
         future: Future,
     ) -> bool {
@@ -194,7 +214,7 @@ impl MessageFilter {
         &self,
         steps: &Steps,
         state: &FastState,
-        message: u32,
+        message: MessageId,
         rule: DeadRule,
         future: Future,
         question: Option<Question>,
@@ -216,11 +236,11 @@ impl MessageFilter {
 
 /// Returns whether the arrival of a message depends only on its sender and receiver: neither on the
 /// ghost state nor on a third server.
-fn depends_on_endpoints(steps: &Steps, state: &FastState, message: u32) -> bool {
+fn depends_on_endpoints(steps: &Steps, state: &FastState, message: MessageId) -> bool {
     let endpoints = &steps.parts.endpoints;
     let ends = endpoints.of(message);
     let is_between =
-        |sent: &u16| endpoints.of(u32::from(*sent)).iter().all(|place| ends.contains(place));
+        |sent: &MessageId| endpoints.of(*sent).iter().all(|place| ends.contains(place));
     let delivery = steps.delivery(state, message);
     !steps.checks.refinement
         && delivery.is_none_or(|(_, result)| result.sends.iter().all(is_between))
@@ -233,11 +253,11 @@ fn depends_on_endpoints(steps: &Steps, state: &FastState, message: u32) -> bool 
 fn is_inert(
     steps: &Steps,
     state: &FastState,
-    message: u32,
+    message: MessageId,
     rule: DeadRule,
     future: Future,
 ) -> bool {
-    let changes_nothing = |result: &StepResult, message: u32| {
+    let changes_nothing = |result: &StepResult, message: MessageId| {
         let receiver = usize::from(steps.parts.endpoints.receiver(message));
         let is_unchanged = result.server == state.servers[receiver];
         result.violated.is_none() && !result.is_observable && is_unchanged
@@ -245,7 +265,7 @@ fn is_inert(
     let Some((_, result)) = steps.delivery(state, message) else { return false };
     changes_nothing(result, message)
         && (!result.reads_ghost || steps.delivery_is_allowed(state, message))
-        && result.sends.iter().map(|sent| u32::from(*sent)).all(|sent| {
+        && result.sends.iter().all(|&sent| {
             let ends = steps.parts.endpoints.of(sent).map(|place| state.servers[place]);
             let [from, to] = ends.map(|server| &steps.parts.server(server).summary);
             rule(&steps.parts.message(sent).summary, from, to, future)
@@ -257,7 +277,7 @@ fn is_inert(
 
 #[cfg(test)]
 mod tests {
-    use super::{RecentLifetimes, Reductions};
+    use super::{MessageId, RecentLifetimes, Reductions};
     use crate::Bounds;
     use crate::fast::FastModel;
     use crate::fast::tests::status;
@@ -270,7 +290,7 @@ mod tests {
             let model = FastModel::new(bounds, Reductions::ALL, None, status());
             model.search_shallow(100, &mut |_| ());
             let mut recent = RecentLifetimes::new();
-            recent.get(&model.messages, &model.steps, &model.init_states()[0], 0);
+            recent.get(&model.messages, &model.steps, &model.init_states()[0], MessageId(0));
             assert_eq!(recent.0.iter().all(Option::is_none), refinement);
         }
     }

@@ -1,10 +1,12 @@
 //! The memoized results of steps, by server and input.
 //!
 //! The result of a step at its own server depends only on this server and on the input. Each server
-//! part therefore has a slot for each input, which holds the number of the result.
+//! part therefore has a slot for each input, which holds the id of the result.
 
+use super::ids::{MessageId, ServerPartId, SlotId, StepId};
 use super::interner::Store;
-use super::state::FastAction;
+use super::state::{FastAction, MAX_SERVERS};
+use crate::model::MAX_FAST_REQUESTS;
 use quorate_cluster::ActionKind;
 use quorate_specification::reachability::GoalSet;
 use smallvec::SmallVec;
@@ -14,14 +16,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// The result of an input at a server.
 #[derive(Debug)]
 pub(super) struct StepResult {
-    /// The number of the server before the step.
-    pub(super) before: u32,
+    /// The id of the server before the step.
+    pub(super) before: ServerPartId,
     /// A number that does not depend on the names of servers. Different steps rarely share it.
     pub(super) rank: u16,
-    /// The number of the server after the step.
-    pub(super) server: u32,
-    /// The numbers of the messages sent.
-    pub(super) sends: SmallVec<[u16; 4]>,
+    /// The id of the server after the step.
+    pub(super) server: ServerPartId,
+    /// The ids of the messages sent.
+    pub(super) sends: SmallVec<[MessageId; 4]>,
     /// Whether the step may change the ghost state, or some check must read the ghost state.
     pub(super) reads_ghost: bool,
     /// Whether the step has an effect that checks observe, besides the change of the server.
@@ -42,13 +44,26 @@ pub(super) struct StepResult {
 /// An action with its result. A delivery and a duplicate of a message share one result.
 pub(super) struct Step<'a> {
     pub(super) action: FastAction,
-    /// The number of the result.
-    pub(super) number: u32,
+    /// The id of the result.
+    pub(super) id: StepId,
     pub(super) result: &'a StepResult,
 }
 
 /// The greatest number of pending writes on a disk.
 pub(super) const MAX_PENDING_WRITES: usize = 16;
+
+// The slots of the inputs that are not messages. The argument of an action is added to its base.
+// Numbers of writes begin at 0. Requests begin at 1, so their base is the slot before their first.
+const ELECTION_TIMEOUT_SLOT: usize = 0;
+const HEARTBEAT_TIMEOUT_SLOT: usize = 1;
+const SYNC_BASE: usize = 2;
+const COMPACT_SLOT: usize = SYNC_BASE + MAX_PENDING_WRITES + 1;
+const CRASH_BASE: usize = COMPACT_SLOT + 1;
+const PROPOSE_BASE: usize = CRASH_BASE + MAX_PENDING_WRITES;
+const READ_BASE: usize = PROPOSE_BASE + MAX_FAST_REQUESTS as usize;
+const WIPE_SLOT: usize = READ_BASE + MAX_FAST_REQUESTS as usize + 1;
+const TRANSFER_BASE: usize = WIPE_SLOT + 1;
+const CHANGE_BASE: usize = TRANSFER_BASE + MAX_SERVERS;
 
 /// The number of slots for inputs that are not messages.
 const INPUTS: usize = 128;
@@ -62,7 +77,7 @@ const CHUNKS: usize = 64;
 /// The greatest number of distinct messages in a model.
 pub(super) const MAX_MESSAGES: usize = CHUNK * CHUNKS;
 
-/// The numbers of the results at one server, by input.
+/// The ids of the results at one server, by input.
 #[derive(Debug)]
 pub(super) struct StepSlots {
     inputs: [AtomicU32; INPUTS],
@@ -85,37 +100,36 @@ pub(super) enum Remembered {
     Nothing,
     /// The step leaves the bounds.
     OutOfBounds,
-    /// The number of the result.
-    Result(u32),
+    /// The id of the result.
+    Result(StepId),
 }
 
 impl FastAction {
     /// Returns the slot of this action. The slots of messages begin at [`INPUTS`].
     #[inline(always)]
-    pub(super) fn slot(self) -> usize {
+    pub(super) fn slot(self) -> SlotId {
         let argument = self.argument as usize;
-        match self.kind {
-            ActionKind::ElectionTimeout => 0,
-            ActionKind::HeartbeatTimeout => 1,
+        SlotId(match self.kind {
+            ActionKind::ElectionTimeout => ELECTION_TIMEOUT_SLOT,
+            ActionKind::HeartbeatTimeout => HEARTBEAT_TIMEOUT_SLOT,
             ActionKind::Sync | ActionKind::Crash => {
                 assert!(argument <= MAX_PENDING_WRITES, "at most {MAX_PENDING_WRITES} writes");
-                argument + if self.kind == ActionKind::Sync { 2 } else { 20 }
+                argument + if self.kind == ActionKind::Sync { SYNC_BASE } else { CRASH_BASE }
             }
-            ActionKind::Compact => 19,
-            // There are at most 32 requests, numbered from 1.
-            ActionKind::Propose => 36 + argument,
-            ActionKind::Read => 68 + argument,
-            ActionKind::Wipe => 101,
-            ActionKind::Transfer => 102 + argument,
+            ActionKind::Compact => COMPACT_SLOT,
+            ActionKind::Propose => PROPOSE_BASE + argument,
+            ActionKind::Read => READ_BASE + argument,
+            ActionKind::Wipe => WIPE_SLOT,
+            ActionKind::Transfer => TRANSFER_BASE + argument,
             ActionKind::Change => {
-                assert!(argument < INPUTS - 109, "too many possible changes");
-                109 + argument
+                assert!(argument < INPUTS - CHANGE_BASE, "too many possible changes");
+                CHANGE_BASE + argument
             }
             ActionKind::Deliver | ActionKind::Duplicate => INPUTS + argument,
             ActionKind::Drop | ActionKind::Cut | ActionKind::Heal => {
                 unreachable!("the models never take this action")
             }
-        }
+        })
     }
 }
 
@@ -128,7 +142,7 @@ impl StepSlots {
     }
 
     #[inline(always)]
-    fn at(&self, slot: usize) -> &AtomicU32 {
+    fn at(&self, SlotId(slot): SlotId) -> &AtomicU32 {
         if slot < INPUTS {
             return &self.inputs[slot];
         }
@@ -140,18 +154,23 @@ impl StepSlots {
 
     /// Returns the content of a slot.
     #[inline(always)]
-    pub(super) fn get(&self, slot: usize) -> Remembered {
+    pub(super) fn get(&self, slot: SlotId) -> Remembered {
         // Pairs with the release in `set`: a reader of the number sees the result.
         match self.at(slot).load(Ordering::Acquire) {
             UNKNOWN => Remembered::Nothing,
             OUT_OF_BOUNDS => Remembered::OutOfBounds,
-            number => Remembered::Result(number - FIRST),
+            number => Remembered::Result(StepId(number - FIRST)),
         }
     }
 
     /// Stores a result, or that the step leaves the bounds. If two threads compute the same result,
     /// either may remain.
-    pub(super) fn set(&self, slot: usize, results: &Store<StepResult>, result: Option<StepResult>) {
+    pub(super) fn set(
+        &self,
+        slot: SlotId,
+        results: &Store<StepResult>,
+        result: Option<StepResult>,
+    ) {
         let number = result.map_or(OUT_OF_BOUNDS, |result| FIRST + results.add(result));
         self.at(slot).store(number, Ordering::Release);
     }

@@ -1,5 +1,6 @@
-//! States and actions of the fast model, as numbers of parts.
+//! States and actions of the fast model, as ids of parts.
 
+use super::ids::{GhostId, MessageId, ServerPartId, StepId};
 use crate::BudgetUse;
 use crate::hashing::mix;
 use quorate_cluster::ActionKind;
@@ -21,11 +22,25 @@ pub struct FastAction {
     pub(super) kind: ActionKind,
     /// The place of the server that acts.
     pub(super) place: u8,
-    /// A number of writes, a request or the number of a message, depending on the kind.
+    /// A number of writes, a request or the id of a message, depending on the kind.
     pub(super) argument: u32,
 }
 
-/// Returns whether a message arrives in actions of this kind. Their argument is its number.
+impl FastAction {
+    /// Returns the action of this kind in which a message arrives at the server at a place.
+    #[inline(always)]
+    pub(super) const fn arrival(kind: ActionKind, place: u8, message: MessageId) -> FastAction {
+        FastAction { kind, place, argument: message.0 as u32 }
+    }
+
+    /// Returns the message that arrives. It has a meaning only if the kind [`is_delivery`].
+    #[inline(always)]
+    pub(super) const fn message(self) -> MessageId {
+        MessageId(self.argument as u16)
+    }
+}
+
+/// Returns whether a message arrives in actions of this kind. Their argument is its id.
 pub(super) const fn is_delivery(kind: ActionKind) -> bool {
     matches!(kind, ActionKind::Deliver | ActionKind::Duplicate)
 }
@@ -33,18 +48,18 @@ pub(super) const fn is_delivery(kind: ActionKind) -> bool {
 /// A state of the fast model.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FastState {
-    /// The numbers of the servers, then zeros.
-    pub(super) servers: [u32; MAX_SERVERS],
-    /// The number of the ghost state.
-    pub(super) ghost: u32,
+    /// The ids of the servers, then padding.
+    pub(super) servers: [ServerPartId; MAX_SERVERS],
+    /// The id of the ghost state.
+    pub(super) ghost: GhostId,
     pub(super) server_count: u8,
     pub(super) budget_use: PackedBudgetUse,
     /// Whether the step to this state violated a property.
     pub(super) is_violated: bool,
     /// The step to this state, which is no part of its fingerprint.
     pub(super) last_step: LastStep,
-    /// The numbers of the messages in flight, in ascending order.
-    pub(super) messages: SmallVec<[u16; 16]>,
+    /// The ids of the messages in flight, in ascending order.
+    pub(super) messages: SmallVec<[MessageId; 16]>,
     /// The sums of the keys of all parts.
     pub(super) keys: Keys,
     /// The fingerprint, once the state is complete.
@@ -55,15 +70,16 @@ pub struct FastState {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct LastStep {
     pub(super) action: Option<FastAction>,
-    /// The number of its result.
-    pub(super) result: u32,
+    /// The id of its result.
+    pub(super) result: StepId,
     /// The ghost state before the step.
-    pub(super) ghost: u32,
+    pub(super) ghost: GhostId,
 }
 
 impl LastStep {
     /// Stands for the missing step before the initial state.
-    pub(super) const NONE: LastStep = LastStep { action: None, result: 0, ghost: 0 };
+    pub(super) const NONE: LastStep =
+        LastStep { action: None, result: StepId(0), ghost: GhostId::INITIAL };
 }
 
 /// The use of each budget in one byte. Plain mode checks bounds with greater budgets.
@@ -122,9 +138,15 @@ impl FastState {
         self.fingerprint
     }
 
-    /// Returns the numbers of the servers.
-    pub(super) fn servers(&self) -> &[u32] {
+    /// Returns the ids of the servers.
+    pub(super) fn servers(&self) -> &[ServerPartId] {
         &self.servers[..usize::from(self.server_count)]
+    }
+
+    /// Returns the id of the server that takes an action.
+    #[inline(always)]
+    pub(super) const fn acting(&self, action: FastAction) -> ServerPartId {
+        self.servers[action.place as usize]
     }
 
     /// Returns whether this state has the servers and the ghost state of another one, all of its
@@ -139,7 +161,7 @@ impl FastState {
 
     /// Returns a copy with a new budget use and violation.
     pub(super) fn with(&self, budget_use: PackedBudgetUse, is_violated: bool) -> FastState {
-        // Copies the numbers as one block, which `SmallVec::clone` does not.
+        // Copies the ids as one block, which `SmallVec::clone` does not.
         let messages = SmallVec::from_slice(&self.messages);
         FastState { messages, budget_use, is_violated, ..*self }
     }

@@ -1,6 +1,7 @@
 //! Checks the states of the fast model, once for each combination of parts that a check reads.
 
 use super::clauses::Clauses;
+use super::ids::{GhostId, ServerPartId};
 use super::invariants::Invariants;
 use super::lossy_cache::{Key, RecentKeys};
 use super::part_tables::PartTables;
@@ -18,6 +19,12 @@ use quorate_specification::{PropertyInfo, coupled_server};
 use rustc_hash::FxBuildHasher;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+// The binary logarithms of the sizes of the caches: for states without a violation, for sets of
+// servers whose recovery was tested, and for those that have recovered.
+const HELD_CACHE_BITS: u32 = 20;
+const TESTED_CACHE_BITS: u32 = 16;
+const RECOVERED_CACHE_BITS: u32 = 15;
+
 /// The remembered checks of states.
 #[derive(Debug)]
 pub(super) struct StateChecks {
@@ -27,7 +34,7 @@ pub(super) struct StateChecks {
     /// The invariants that are formulas, if there are any.
     invariants: Option<Invariants>,
     /// The pairs of ghost state and server that are coupled.
-    coupled: DashSet<(u32, u32), FxBuildHasher>,
+    coupled: DashSet<(GhostId, ServerPartId), FxBuildHasher>,
     /// The recovery tests, if the search includes them.
     pub(super) recovery: Option<RecoveryTests>,
     is_reported: AtomicBool,
@@ -36,7 +43,7 @@ pub(super) struct StateChecks {
 impl StateChecks {
     pub(super) fn new(properties: &[&PropertyInfo], parts: &PartTables) -> StateChecks {
         StateChecks {
-            recently_held: RecentKeys::new(20),
+            recently_held: RecentKeys::new(HELD_CACHE_BITS),
             clauses: Clauses::new(properties),
             invariants: (!parts.reads.is_empty()).then(Invariants::new),
             coupled: DashSet::default(),
@@ -87,9 +94,9 @@ impl StateChecks {
         else {
             return true;
         };
-        state.servers().iter().all(|number| {
-            let pair = (state.ghost, *number);
-            let server = &steps.parts.server(*number).server;
+        state.servers().iter().all(|id| {
+            let pair = (state.ghost, *id);
+            let server = &steps.parts.server(*id).server;
             let is_coupled = self.coupled.contains(&pair)
                 || coupled_server(&refinement.abstract_state, server, &history.committed).is_ok();
             if is_coupled {
@@ -113,9 +120,6 @@ pub(super) struct RecoveryTests {
     recently_recovered: RecentKeys,
 }
 
-/// The number of the initial ghost state, which names no server.
-const INITIAL_GHOST: u32 = 0;
-
 impl RecoveryTests {
     /// Returns the tests of these properties, unless there is neither a property nor a hook.
     pub(super) fn new(
@@ -126,15 +130,15 @@ impl RecoveryTests {
         let check = RecoveryCheck::new(scope, possibilities, hook)?;
         Some(RecoveryTests {
             check,
-            recent: RecentKeys::new(16),
-            recently_recovered: RecentKeys::new(15),
+            recent: RecentKeys::new(TESTED_CACHE_BITS),
+            recently_recovered: RecentKeys::new(RECOVERED_CACHE_BITS),
         })
     }
 
     /// Returns whether the cluster recovers. One violation ends the search, so known servers are
     /// not tested again.
     fn hold(&self, steps: &Steps, state: &FastState) -> bool {
-        let key = Key::of(state.servers(), INITIAL_GHOST);
+        let key = Key::of(state.servers(), GhostId::INITIAL);
         if self.recent.contains(key) {
             return true;
         }
@@ -151,11 +155,11 @@ impl RecoveryTests {
             return false;
         }
         let finished = with_finished_writes(steps, state);
-        let key = Key::of(finished.servers(), INITIAL_GHOST);
+        let key = Key::of(finished.servers(), GhostId::INITIAL);
         if self.recently_recovered.contains(key) {
             return true;
         }
-        let server = |number: &u32| &steps.parts.server(*number).server.state;
+        let server = |id: &ServerPartId| &steps.parts.server(*id).server.state;
         let passes = || self.check.passes(finished.servers().iter().map(server));
         if self.check.tested.recover(servers_fingerprint(steps, &finished), passes) {
             self.recently_recovered.insert(key);
@@ -186,7 +190,7 @@ fn with_finished_writes(steps: &Steps, state: &FastState) -> FastState {
 
 /// Returns the fingerprint of the servers only. It is the same if they differ only in names.
 pub(super) fn servers_fingerprint(steps: &Steps, state: &FastState) -> Fingerprint {
-    let mut servers = steps.parts.assemble(state.servers(), INITIAL_GHOST);
+    let mut servers = steps.parts.assemble(state.servers(), GhostId::INITIAL);
     steps.parts.complete(&mut servers);
     servers.fingerprint
 }

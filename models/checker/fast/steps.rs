@@ -4,9 +4,10 @@
 //! the acting server is remembered for this server and the input. Its effect on the ghost state is
 //! remembered for the ghost state, the server and the input.
 
-use super::checks::{Checks, has_abstract_effect};
+use super::checks::{Checks, FormulaKind, has_abstract_effect};
 use super::cluster_cache::ClusterCache;
 use super::dead_messages::Future;
+use super::ids::{GhostId, MessageId, ServerPartId, SlotId, StepId};
 use super::interner::Store;
 use super::lossy_cache::{Key, RecentGhostSteps, RecentKeys};
 use super::old_votes::OldVotes;
@@ -29,8 +30,20 @@ use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
 use std::mem;
 
-/// The ghost state after a step, and the property that the step violates.
-pub(super) type GhostStep = (u32, Option<&'static str>);
+/// The binary logarithm of the id of recent searches for goals that are remembered.
+const GOAL_SEARCH_BITS: u32 = 14;
+
+/// The empty set of goals.
+const NO_GOALS: reachability::GoalSet = 0;
+
+/// The part of a step's result that depends on the ghost state.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct GhostStep {
+    /// The ghost state after the step.
+    pub(super) ghost: GhostId,
+    /// The property that the step violates.
+    pub(super) violated: Option<&'static str>,
+}
 
 /// All remembered steps, with everything that is needed to compute one.
 #[derive(Debug)]
@@ -45,7 +58,7 @@ pub(super) struct Steps {
     clusters: ClusterCache,
     results: Store<StepResult>,
     /// The ghost steps by ghost state, server and input.
-    ghost_steps: DashMap<(u32, u32, usize), GhostStep, FxBuildHasher>,
+    ghost_steps: DashMap<(GhostId, ServerPartId, SlotId), GhostStep, FxBuildHasher>,
     recent_ghost_steps: RecentGhostSteps,
     /// Recent states and steps that were searched for goals.
     recent_goal_searches: RecentKeys,
@@ -69,7 +82,7 @@ impl Steps {
             results: Store::default(),
             ghost_steps: DashMap::default(),
             recent_ghost_steps: RecentGhostSteps::default(),
-            recent_goal_searches: RecentKeys::new(14),
+            recent_goal_searches: RecentKeys::new(GOAL_SEARCH_BITS),
         }
     }
 
@@ -78,19 +91,19 @@ impl Steps {
         self.clusters.with(&self.parts, state, read)
     }
 
-    /// Returns the result of an action at its server, with its number, unless the step leaves the
+    /// Returns the result of an action at its server, with its id, unless the step leaves the
     /// bounds.
     #[inline(always)]
     pub(super) fn result(
         &self,
         state: &FastState,
         action: FastAction,
-    ) -> Option<(u32, &StepResult)> {
-        let slots = &self.parts.server(state.servers[usize::from(action.place)]).steps;
+    ) -> Option<(StepId, &StepResult)> {
+        let slots = &self.parts.server(state.acting(action)).steps;
         let slot = action.slot();
         loop {
             match slots.get(slot) {
-                Remembered::Result(number) => return Some((number, self.results.get(number))),
+                Remembered::Result(id) => return Some((id, self.results.get(id.0))),
                 Remembered::OutOfBounds => return None,
                 Remembered::Nothing => self.learn(state, action),
             }
@@ -100,7 +113,7 @@ impl Steps {
     /// Returns an action with its result, unless the step leaves the bounds.
     #[inline(always)]
     pub(super) fn step(&self, state: &FastState, action: FastAction) -> Option<Step<'_>> {
-        self.result(state, action).map(|(number, result)| Step { action, number, result })
+        self.result(state, action).map(|(id, result)| Step { action, id, result })
     }
 
     /// Returns the results of all steps so far.
@@ -115,19 +128,23 @@ impl Steps {
 
     /// Returns the step that led to a state, unless the state is the initial one.
     pub(super) fn last_step(&self, state: &FastState) -> Option<Step<'_>> {
-        let LastStep { action, result: number, .. } = state.last_step;
-        Some(Step { action: action?, number, result: self.results.get(number) })
+        let LastStep { action, result: id, .. } = state.last_step;
+        Some(Step { action: action?, id, result: self.results.get(id.0) })
     }
 
     /// Returns the result of delivering a message, unless the step leaves the bounds.
-    pub(super) fn delivery(&self, state: &FastState, message: u32) -> Option<(u32, &StepResult)> {
+    pub(super) fn delivery(
+        &self,
+        state: &FastState,
+        message: MessageId,
+    ) -> Option<(StepId, &StepResult)> {
         self.result(state, self.deliver(message))
     }
 
     /// Returns the action that delivers a message.
-    pub(super) fn deliver(&self, message: u32) -> FastAction {
+    pub(super) fn deliver(&self, message: MessageId) -> FastAction {
         let place = self.parts.endpoints.receiver(message);
-        FastAction { kind: ActionKind::Deliver, place, argument: message }
+        FastAction::arrival(ActionKind::Deliver, place, message)
     }
 
     /// Performs an action on the cluster that a state stands for, and calls `read` with the step.
@@ -176,10 +193,11 @@ impl Steps {
     #[inline(never)]
     fn learn(&self, state: &FastState, action: FastAction) {
         let result = self.perform(state, action, |step| self.result_of(state, action, step));
-        let slots = &self.parts.server(state.servers[usize::from(action.place)]).steps;
+        let slots = &self.parts.server(state.acting(action)).steps;
         slots.set(action.slot(), &self.results, result);
     }
 
+    /// Extracts what a step does at its server, unless it leaves the bounds or is a plain refusal.
     fn result_of(
         &self,
         state: &FastState,
@@ -199,9 +217,10 @@ impl Steps {
             affects_dead_messages: [false; 2],
             restarts: matches!(action.kind, ActionKind::Crash | ActionKind::Wipe),
             started_election: false,
-            possible_goals: 0,
+            possible_goals: NO_GOALS,
             violated: self.asymmetry(state, step).or(failed.as_ref().map(|_| ASSERTIONS)),
         };
+
         if !self.meets_assumptions(place, step) {
             // Under other assumptions, the step may be within the bounds.
             return Some(StepResult { violated: Some(CONTRADICTED), ..result });
@@ -209,6 +228,7 @@ impl Steps {
         if result.violated.is_none() && self.is_refusal(place, step) {
             return None;
         }
+
         let Bounds { max_term, max_log, .. } = self.bounds;
         for performed in performed {
             let server = &performed.after.servers[place].state;
@@ -220,10 +240,12 @@ impl Steps {
             self.add_effects(&mut result, performed);
         }
         self.add_formulas(&mut result, performed);
+
         if let Some(last) = performed.last() {
             result.server = self.parts.add_server(last.after.servers[place].clone());
         }
         result.rank = self.parts.rank(action, &result);
+
         let [old, new] = [before, result.server].map(|server| self.parts.server(server).summary);
         let every_reply_counts = self.bounds.every_reply_counts();
         result.affects_dead_messages = [true, false]
@@ -236,11 +258,12 @@ impl Steps {
         let transition = performed.transition();
         if result.started_election {
             // The election may exceed its budget. Its goals count only when the search takes it.
-            result.possible_goals |= reachability::newly_seen(&transition, 0);
+            result.possible_goals |= reachability::newly_seen(&transition, NO_GOALS);
         } else {
             self.status.note_goals(&transition);
         }
         result.possible_goals |= reachability::possible_in(&transition);
+
         if let Some(change) = transition.server_change() {
             let violated = self.checks.first_violation(|check| check.server(&change));
             result.violated = result.violated.or(violated);
@@ -250,11 +273,13 @@ impl Steps {
                 || checks.any(|check| check.concerns(&change))
                 || (self.old_votes.is_some() && change.before.disk.term != change.after.disk.term);
         }
+
         result.reads_ghost |= self.checks.refinement && has_abstract_effect(&performed.result);
         if let Some(event) = TimerEvent::of(&transition).filter(|_| self.scope.has_ordered_timers) {
             result.reads_ghost = true;
             result.is_observable |= event.begins_period();
         }
+
         let sent = performed.result.step.iter().flat_map(|step| &step.effects.send);
         result.sends.extend(sent.map(|envelope| self.parts.add_message(envelope)));
     }
@@ -266,27 +291,33 @@ impl Steps {
             (result.started_election && defined.formula().is_step())
                 || performed.iter().any(|done| defined.reads_history_in(&done.transition()))
         });
-        match is_deferred {
-            true => result.reads_ghost = true,
-            false => {
-                result.violated = result.violated.or(self.checks.violated_formula(performed, false))
-            }
+        if is_deferred {
+            result.reads_ghost = true;
+        } else {
+            let violated = self.checks.violated_formula(performed, FormulaKind::OfOneServer);
+            result.violated = result.violated.or(violated);
         }
     }
 
-    /// Returns the ghost state after an action whose result has this number, and the property that
+    /// Returns the ghost state after an action whose result has this id, and the property that
     /// the step violates.
     #[inline(always)]
-    pub(super) fn ghost_step(&self, state: &FastState, action: FastAction, step: u32) -> GhostStep {
+    pub(super) fn ghost_step(
+        &self,
+        state: &FastState,
+        action: FastAction,
+        step: StepId,
+    ) -> GhostStep {
         match self.recent_ghost_steps.get(state.ghost, step) {
-            Some(ghost) => (ghost, None),
+            Some(ghost) => GhostStep { ghost, violated: None },
             None => self.older_ghost_step(state, action, step),
         }
     }
 
+    /// Looks up a ghost step that is not in the cache of recent ones, and computes it if it is new.
     #[inline(never)]
-    fn older_ghost_step(&self, state: &FastState, action: FastAction, step: u32) -> GhostStep {
-        let server = state.servers[usize::from(action.place)];
+    fn older_ghost_step(&self, state: &FastState, action: FastAction, step: StepId) -> GhostStep {
+        let server = state.acting(action);
         let key = (state.ghost, server, action.slot());
         let known = self.ghost_steps.get(&key).map(|known| *known);
         let ghost_step = known.unwrap_or_else(|| {
@@ -294,7 +325,9 @@ impl Steps {
             self.ghost_steps.insert(key, computed);
             computed
         });
-        if let (ghost, None) = ghost_step {
+
+        // An entry of the cache has no room for a violation.
+        if let GhostStep { ghost, violated: None } = ghost_step {
             self.recent_ghost_steps.set(state.ghost, step, ghost);
         }
         ghost_step
@@ -306,6 +339,7 @@ impl Steps {
         self.perform(state, action, |step| self.ghost_step_of(state, action, step))
     }
 
+    /// Runs the checks of a step that read the ghost state, and interns the ghost state after it.
     fn ghost_step_of(
         &self,
         state: &FastState,
@@ -315,12 +349,14 @@ impl Steps {
         let old = self.parts.ghost(state.ghost);
         let (mut refinement, mut periods) = (old.refinement.clone(), old.periods.clone());
         let mut violated = self.asymmetry(state, step);
+
         for performed in &step.performed {
             let transition = performed.transition();
             self.status.note_goals(&transition);
             if self.scope.has_ordered_timers {
                 periods.note(&transition);
             }
+
             let broken = transition.server_change().and_then(|change| {
                 let PerformedAction { before, after, .. } = performed;
                 self.checks.first_violation(|check| check.server_and_facts(&change, before, after))
@@ -329,39 +365,47 @@ impl Steps {
             self.status.note_exercised(refined.unwrap_or_default());
             violated = violated.or(broken).or(refined.err());
         }
-        violated = violated.or(self.checks.violated_formula(&step.performed, false));
+        violated =
+            violated.or(self.checks.violated_formula(&step.performed, FormulaKind::OfOneServer));
+
         let place = usize::from(action.place);
         if let Some(old_votes) = &self.old_votes {
             old_votes.watch(&step.performed, place);
         }
         // The result of the step reports a failed assertion.
         let Some(last) = step.performed.last_mut() else {
-            return (state.ghost, None);
+            return GhostStep { ghost: state.ghost, violated: None };
         };
         if let Some(old_votes) = &self.old_votes {
             (old_votes.forget)(&mut last.after, place);
         }
+
+        // An unchanged ghost state keeps its id, and needs no hashing.
         let Cluster { history, clients, .. } = &mut last.after;
         if (&*history, &*clients, &refinement, &periods)
             == (&old.history, &old.clients, &old.refinement, &old.periods)
         {
-            return (state.ghost, violated);
+            return GhostStep { ghost: state.ghost, violated };
         }
+
         let (history, clients) = (mem::take(history), mem::take(clients));
-        (self.parts.add_ghost(Ghost { history, clients, refinement, periods }), violated)
+        let ghost = self.parts.add_ghost(Ghost { history, clients, refinement, periods });
+        GhostStep { ghost, violated }
     }
 
     /// Returns whether the abstract protocol allows everything that the arrival of a message does.
-    pub(super) fn delivery_is_allowed(&self, state: &FastState, message: u32) -> bool {
+    pub(super) fn delivery_is_allowed(&self, state: &FastState, message: MessageId) -> bool {
         let step = self.delivery(state, message).filter(|_| self.checks.refinement);
-        step.is_none_or(|(step, _)| self.ghost_step(state, self.deliver(message), step).1.is_none())
+        step.is_none_or(|(step, _)| {
+            self.ghost_step(state, self.deliver(message), step).violated.is_none()
+        })
     }
 
     /// Notes the goals that an action reaches and that depend on other servers than the acting one.
     /// Other goals are noted when the step or ghost step is computed.
     #[cold]
-    pub(super) fn search_goals(&self, state: &FastState, action: FastAction, step: u32) {
-        let key = Key::of(state.servers(), state.ghost).and(step);
+    pub(super) fn search_goals(&self, state: &FastState, action: FastAction, step: StepId) {
+        let key = Key::of(state.servers(), state.ghost).and(step.0);
         if self.recent_goal_searches.contains(key) {
             return;
         }
@@ -386,11 +430,12 @@ impl Steps {
         {
             cluster.network.send(envelope.clone());
         }
+
         let step = self.perform_on(cluster, None, action);
         let violated = step.performed.iter().find_map(|performed| {
             self.checks.first_violation(|check| check.whole(&performed.transition()))
         });
-        violated.or_else(|| self.checks.violated_formula(&step.performed, true))
+        violated.or_else(|| self.checks.violated_formula(&step.performed, FormulaKind::OfClusters))
     }
 }
 
@@ -403,6 +448,8 @@ fn changes_ghost(change: &ServerChange<'_>, result: &ActionResult) -> bool {
     if leader_commit.is_some() || change.applied.is_some() {
         return true;
     }
+
+    // The smallest history holds only what the server's state before the step implies.
     let idle = ServerStep { server: step.server, effects: Effects::default() };
     let mut smallest = History::default();
     smallest.note_elections(&change.before.state, &idle);

@@ -29,6 +29,7 @@
 //!
 //! Few of the hashes are needed, so they are computed on demand ([`RenamedHashes`]).
 
+use super::ids::RenamingId;
 use super::parts::Part;
 use super::state::{FastState, Keys, MAX_SERVERS};
 use super::summary::place_of;
@@ -45,6 +46,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// is one permutation, and one key has too few bits.
 const RENAMED: RangeInclusive<u8> = 2..=3;
 
+/// The greatest number of servers for which a table holds all results of [`Symmetry::then_undo`].
+const MAX_TABULATED_SERVERS: u8 = 4;
+
+/// The shift that leaves the 16 bits that a second hash adds to a fingerprint.
+const EXTRA_BITS_SHIFT: u32 = u64::BITS - u16::BITS;
+
 /// A method to recognize states that differ only in the names of servers.
 #[derive(Clone, Debug)]
 pub(super) struct Symmetry {
@@ -53,14 +60,14 @@ pub(super) struct Symmetry {
     permutations: Vec<Vec<ServerId>>,
     sorts: bool,
     /// The results of [`Symmetry::then_undo`], if there are few.
-    undone: Vec<u16>,
+    undone: Vec<RenamingId>,
 }
 
 /// A part with its hashes after each renaming.
 pub(super) type HashedPart<'a> = (&'a dyn Part, &'a RenamedHashes);
 
-/// Some renamings, as indices in the list of permutations. The identity is 0.
-pub(super) type Renamings = SmallVec<[u16; 8]>;
+/// Some renamings.
+pub(super) type Renamings = SmallVec<[RenamingId; 8]>;
 
 impl Symmetry {
     /// Returns the faster method for this number of servers.
@@ -72,9 +79,10 @@ impl Symmetry {
     pub(super) fn by_renamings(servers: u8) -> Symmetry {
         let ids: Vec<ServerId> = (1..=u32::from(servers)).filter_map(ServerId::new).collect();
         let permutations = permutations(&ids);
-        let count = if servers <= 4 { permutations.len() as u16 } else { 0 };
+        let count = if servers <= MAX_TABULATED_SERVERS { permutations.len() as u16 } else { 0 };
         let plain = Symmetry { servers: ids.len(), permutations, sorts: false, undone: Vec::new() };
-        let undone = (0..count * count).map(|pair| plain.then_undo(pair / count, pair % count));
+        let undone = (0..count * count)
+            .map(|pair| plain.then_undo(RenamingId(pair / count), RenamingId(pair % count)));
         Symmetry { undone: undone.collect(), ..plain }
     }
 
@@ -96,7 +104,7 @@ impl Symmetry {
     pub(super) fn broken(mut self) -> Symmetry {
         let identity = self.permutations[0].clone();
         self.permutations.fill(identity);
-        self.undone.fill(0);
+        self.undone.fill(RenamingId::IDENTITY);
         self
     }
 
@@ -123,7 +131,7 @@ impl Symmetry {
                 total = total.wrapping_add(mixed);
                 squares = squares.wrapping_add(mixed.wrapping_mul(mixed));
             }
-            Fingerprint::new((squares >> 48) as u16, total)
+            Fingerprint::new((squares >> EXTRA_BITS_SHIFT) as u16, total)
         })
     }
 
@@ -136,7 +144,10 @@ impl Symmetry {
         let mut all: SmallVec<[HashedPart<'_>; 32]> = SmallVec::new();
         all.extend(parts);
         let [total, more] = self.sorted_sums(state, &all);
-        Fingerprint::new((more >> 48) as u16, mix(total.wrapping_add(nameless_key(state))))
+        Fingerprint::new(
+            (more >> EXTRA_BITS_SHIFT) as u16,
+            mix(total.wrapping_add(nameless_key(state))),
+        )
     }
 
     /// Returns the number of renamings.
@@ -145,19 +156,17 @@ impl Symmetry {
     }
 
     /// Returns the new name of each server after a renaming.
-    pub(super) fn names(&self, renaming: u16) -> &[ServerId] {
-        &self.permutations[usize::from(renaming)]
+    pub(super) fn names(&self, renaming: RenamingId) -> &[ServerId] {
+        &self.permutations[renaming.index()]
     }
 
     /// Returns the renaming that applies one renaming and then undoes another.
-    pub(super) fn then_undo(&self, applied: u16, undone: u16) -> u16 {
-        if let Some(known) =
-            self.undone.get(usize::from(applied) * self.count() + usize::from(undone))
-        {
+    pub(super) fn then_undo(&self, applied: RenamingId, undone: RenamingId) -> RenamingId {
+        if let Some(known) = self.undone.get(applied.index() * self.count() + undone.index()) {
             return *known;
         }
         if applied == undone {
-            return 0;
+            return RenamingId::IDENTITY;
         }
         let (mut before, mut images) = ([0; MAX_SERVERS], [0; MAX_SERVERS]);
         for (place, name) in (0..).zip(self.names(undone)) {
@@ -166,7 +175,7 @@ impl Symmetry {
         for (image, name) in images.iter_mut().zip(self.names(applied)) {
             *image = before[place_of(*name)];
         }
-        rank(&images[..self.servers]) as u16
+        RenamingId(rank(&images[..self.servers]) as u16)
     }
 
     /// Returns a fingerprint of some parts with these sums of keys, and finds the renamings that
@@ -191,10 +200,10 @@ impl Symmetry {
                 renamings.clear();
             }
             if sums == least {
-                renamings.push(renaming as u16);
+                renamings.push(RenamingId(renaming as u16));
             }
         });
-        Fingerprint::new((least[1] >> 48) as u16, mix(least[0]))
+        Fingerprint::new((least[1] >> EXTRA_BITS_SHIFT) as u16, mix(least[0]))
     }
 
     /// Adds the mixed sums of the hashes of all parts, over the permutations that fit. The second
@@ -254,11 +263,11 @@ fn least_renamed(sums: &[u64], renamings: &mut Renamings) -> Fingerprint {
     let least = sums.iter().fold(u64::MAX, |least, sum| least.min(*sum));
     let mut bits = sums.iter().rfold(0_u32, |bits, sum| bits << 1 | u32::from(*sum == least));
     while bits != 0 {
-        renamings.push(bits.trailing_zeros() as u16);
+        renamings.push(RenamingId(bits.trailing_zeros() as u16));
         bits &= bits - 1;
     }
     let total = sums.iter().fold(0_u64, |total, sum| total.wrapping_add(*sum));
-    Fingerprint::new((mix(total) >> 48) as u16, mix(least))
+    Fingerprint::new((mix(total) >> EXTRA_BITS_SHIFT) as u16, mix(least))
 }
 
 /// Returns a hash of the keys of a part that is the same after every renaming, because renaming

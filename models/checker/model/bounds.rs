@@ -104,6 +104,9 @@ pub struct Bound {
 /// An unlimited budget. Its use is not counted, and so not part of the state.
 pub const ANY: u64 = u64::MAX;
 
+/// The greatest number of commands and reads in fast mode, where each has a slot at each server.
+pub(crate) const MAX_FAST_REQUESTS: u64 = 32;
+
 /// The permitted values of a bound.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Domain {
@@ -375,7 +378,7 @@ impl Bounds {
         if changes > 0 && self.requested_changes != Changes::OneVoter && self.servers > 4 {
             return Some("there are too many possible changes of more than four servers");
         }
-        (commands + reads > 32).then_some("there are more than 32 requests")
+        (commands + reads > MAX_FAST_REQUESTS).then_some("there are more than 32 requests")
     }
 
     /// Returns the requested mode if it supports these bounds, and plain mode otherwise.

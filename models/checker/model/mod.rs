@@ -1,14 +1,16 @@
 //! The plain model of a cluster, and what the fast model shares with it.
 //!
-//! Begin with `bounds`, `plain` and `atomic_step`. `assumptions` says what the reductions rely on,
-//! and `symmetry` is the thorough test of one of them. `recoveries` tests liveness. `periods` and
-//! `timed` add the order of timers.
+//! Begin with `plain`, which is the stateright model. `bounds` and `budget_use` make it finite, and
+//! `atomic_step` performs its steps. `assumptions` says what the reductions rely on, and `symmetry`
+//! is the thorough test of one of them. `recoveries` tests liveness. `periods` and `timed` add the
+//! order of timers.
 
 pub(crate) mod additions;
 pub(crate) mod assumptions;
 pub(crate) mod atomic_step;
 mod bounds;
 mod bounds_in_words;
+mod budget_use;
 pub(crate) mod counters;
 pub(crate) mod periods;
 mod plain;
@@ -23,8 +25,10 @@ mod witnesses;
 
 pub use additions::SELECTION_IS_CHECKED;
 pub use assumptions::{Assumption, Contradiction};
+pub(crate) use bounds::MAX_FAST_REQUESTS;
 pub use bounds::{ANY, BOUNDS, Bound, Bounds, Domain, Mode, OutOfDomain};
-pub use plain::{BudgetUse, PlainModel, PlainState};
+pub use budget_use::BudgetUse;
+pub use plain::{PlainModel, PlainState};
 pub use status::{Counts, SearchStatus};
 pub use stopper::{StopReason, Stopper};
 pub use symmetry::SYMMETRY;

@@ -4,7 +4,7 @@
 use crate::hashing::fingerprint;
 use crate::model::atomic_step::PerformedAction;
 use crate::model::periods::Periods;
-use crate::model::plain::Whole;
+use crate::model::plain::ContainsPlain;
 use crate::model::protocol_model::{ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
 use crate::{PlainModel, PlainState, SearchStatus};
@@ -61,7 +61,7 @@ impl Model for TimedModel {
     }
 }
 
-impl Whole for TimedModel {
+impl ContainsPlain for TimedModel {
     fn plain<'a>(&'a self, (state, _): &'a TimedState) -> (&'a PlainModel, &'a PlainState) {
         (&self.plain, state)
     }

@@ -1,11 +1,12 @@
 //! The table of cores, each with its greatest supplies.
 //!
-//! A step reads all of its target. So a core is one block of memory: the numbers of its parts, the
+//! A step reads all of its target. So a core is one block of memory: the ids of its parts, the
 //! messages that have a bit in it, and the supplies with their origins.
 
 use super::index::SupplyIndex;
 use super::queue::Position;
 use super::supplies::Supplies;
+use crate::fast::ids::{GhostId, MessageId, RenamingId, ServerPartId, StateId};
 use crate::fast::part_tables::PartTables;
 use crate::fast::remembered_steps::MAX_MESSAGES;
 use crate::fast::state::{FastState, MAX_SERVERS};
@@ -14,11 +15,14 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Replaces the origin of a supply that has been explored.
-pub(super) const EXPLORED: u32 = u32::MAX;
+pub(super) const EXPLORED: StateId = StateId(u32::MAX);
 
-/// The bytes of a word, and of the number of a part or an origin.
+/// The bytes of a word, and of the id of a part or an origin.
 const WORD: usize = size_of::<u64>();
 const NUMBER: usize = size_of::<u32>();
+
+/// The bytes of a listed message.
+const MESSAGE: usize = size_of::<Listed>();
 
 /// A message that has a bit in a core.
 #[derive(Clone, Copy, Debug)]
@@ -27,14 +31,14 @@ pub(super) struct Listed(u16);
 impl Listed {
     const NEEDS_CRASH: u16 = 1 << 15;
 
-    pub(super) const fn new(message: u16, needs_crash: bool) -> Listed {
+    pub(super) const fn new(message: MessageId, needs_crash: bool) -> Listed {
         const { assert!(MAX_MESSAGES <= Listed::NEEDS_CRASH as usize) };
-        Listed(if needs_crash { message | Listed::NEEDS_CRASH } else { message })
+        Listed(if needs_crash { message.0 | Listed::NEEDS_CRASH } else { message.0 })
     }
 
-    /// Returns the number of the message.
-    pub(super) const fn message(self) -> u16 {
-        self.0 & !Listed::NEEDS_CRASH
+    /// Returns the id of the message.
+    pub(super) const fn message(self) -> MessageId {
+        MessageId(self.0 & !Listed::NEEDS_CRASH)
     }
 
     /// Returns whether the message is dead in the supplies that allow no more crash.
@@ -49,7 +53,7 @@ impl Listed {
 pub(super) struct Core {
     bytes: Vec<u8>,
     /// The renaming from these names to the canonical ones.
-    pub(super) renaming: u16,
+    pub(super) renaming: RenamingId,
     /// The number of messages.
     listed: u16,
     /// The number of words of a supply.
@@ -62,27 +66,34 @@ pub(super) struct Core {
 
 impl Core {
     /// Creates the core of a state, with room for some messages and supplies.
-    pub(super) fn new(state: &FastState, renaming: u16, messages: usize, supplies: usize) -> Core {
+    pub(super) fn new(
+        state: &FastState,
+        renaming: RenamingId,
+        messages: usize,
+        supplies: usize,
+    ) -> Core {
         let start = NUMBER * (1 + state.servers().len());
-        let mut bytes = Vec::with_capacity(start + 2 * messages + (WORD + NUMBER) * supplies);
-        bytes.extend_from_slice(&state.ghost.to_ne_bytes());
-        state.servers().iter().for_each(|server| bytes.extend_from_slice(&server.to_ne_bytes()));
+        let mut bytes = Vec::with_capacity(start + MESSAGE * messages + (WORD + NUMBER) * supplies);
+        bytes.extend_from_slice(&state.ghost.0.to_ne_bytes());
+        state.servers().iter().for_each(|server| bytes.extend_from_slice(&server.0.to_ne_bytes()));
         Core { bytes, renaming, listed: 0, width: 1, start: start as u8, is_queued: false }
     }
 
     /// Returns the core as a state without messages and without a fingerprint.
     pub(super) fn state(&self, parts: &PartTables) -> FastState {
-        let mut numbers = [0; 1 + MAX_SERVERS];
         let (stored, _) = self.bytes[..usize::from(self.start)].as_chunks();
-        for (number, bytes) in numbers.iter_mut().zip(stored) {
-            *number = u32::from_ne_bytes(*bytes);
+        let (ghost, servers) = stored.split_first().expect("a core begins with its ghost state");
+
+        let mut ids = [ServerPartId::PADDING; MAX_SERVERS];
+        for (id, bytes) in ids.iter_mut().zip(servers) {
+            *id = ServerPartId(u32::from_ne_bytes(*bytes));
         }
-        parts.assemble(&numbers[1..stored.len()], numbers[0])
+        parts.assemble(&ids[..servers.len()], GhostId(u32::from_ne_bytes(*ghost)))
     }
 
     /// Returns the number of bytes before the supplies.
     const fn end_of_messages(&self) -> usize {
-        self.start as usize + 2 * self.listed as usize
+        self.start as usize + MESSAGE * self.listed as usize
     }
 
     /// Returns the number of bytes of a supply with its origin.
@@ -90,7 +101,7 @@ impl Core {
         WORD * self.width as usize + NUMBER
     }
 
-    fn stored_messages(&self) -> &[[u8; 2]] {
+    fn stored_messages(&self) -> &[[u8; MESSAGE]] {
         self.bytes[usize::from(self.start)..self.end_of_messages()].as_chunks().0
     }
 
@@ -108,7 +119,8 @@ impl Core {
 
     /// Appends messages to the list.
     pub(super) fn list(&mut self, messages: &[Listed]) {
-        let (end, length, more) = (self.end_of_messages(), self.bytes.len(), 2 * messages.len());
+        let (end, length, more) =
+            (self.end_of_messages(), self.bytes.len(), MESSAGE * messages.len());
         self.reserve(more);
         self.bytes.extend(messages.iter().flat_map(|message| message.0.to_ne_bytes()));
         if end < length {
@@ -133,7 +145,7 @@ impl Core {
 
     /// Adds a supply unless it is covered, and removes those that it covers. Returns their number
     /// if it was added. `images` is the supply under each renaming that leaves the core as it is.
-    pub(super) fn add(&mut self, images: &[u64], origin: u32) -> Option<usize> {
+    pub(super) fn add(&mut self, images: &[u64], origin: StateId) -> Option<usize> {
         match self.width {
             1 => self.add_of_width(1, images, origin),
             2 => self.add_of_width(2, images, origin),
@@ -143,7 +155,7 @@ impl Core {
 
     /// Is inlined, so that the compiler unrolls the loops over the words of common widths.
     #[inline(always)]
-    fn add_of_width(&mut self, width: usize, images: &[u64], origin: u32) -> Option<usize> {
+    fn add_of_width(&mut self, width: usize, images: &[u64], origin: StateId) -> Option<usize> {
         let (first, stride) = (self.end_of_messages(), WORD * width + NUMBER);
         let mut covers_some = false;
         for image in images.chunks_exact(width) {
@@ -176,7 +188,7 @@ impl Core {
     pub(super) fn add_indexed(
         &mut self,
         images: &[u64],
-        origin: u32,
+        origin: StateId,
         index: &mut SupplyIndex,
     ) -> bool {
         let width = usize::from(self.width);
@@ -195,9 +207,9 @@ impl Core {
     }
 
     #[inline(always)]
-    fn push(&mut self, supply: &[u64], origin: u32) {
+    fn push(&mut self, supply: &[u64], origin: StateId) {
         self.reserve(WORD * supply.len() + NUMBER);
-        self.bytes.extend_from_slice(&origin.to_ne_bytes());
+        self.bytes.extend_from_slice(&origin.0.to_ne_bytes());
         supply.iter().for_each(|word| self.bytes.extend_from_slice(&word.to_ne_bytes()));
     }
 
@@ -224,7 +236,8 @@ impl Core {
         new.reset(usize::from(self.width));
         for entry in self.bytes[first..].chunks_exact_mut(stride) {
             let origin = entry.first_chunk_mut().expect("an entry begins with its origin");
-            let origin = u32::from_ne_bytes(std::mem::replace(origin, EXPLORED.to_ne_bytes()));
+            let bytes = std::mem::replace(origin, EXPLORED.0.to_ne_bytes());
+            let origin = StateId(u32::from_ne_bytes(bytes));
             if origin != EXPLORED {
                 new.push(words(entry), origin);
             }

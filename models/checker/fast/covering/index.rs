@@ -14,6 +14,9 @@ pub(super) const MANY_QUERIES: usize = if cfg!(test) { 3 } else { 32 };
 /// The number of supplies in a block.
 const BLOCK: usize = 4 * BITS;
 
+/// The number of bits that a query applies between two tests of whether any supply remains.
+const BITS_PER_TEST: usize = 16;
+
 /// A set of the supplies of one block.
 type Members = [u64; BLOCK / BITS];
 const NONE: Members = [0; _];
@@ -112,7 +115,7 @@ fn select<const HAVE: bool>(
 ) -> Option<Members> {
     let is_empty = |members: Members| members.iter().fold(0, |all, word| all | word) == 0;
     // A test after each bit would be a branch that the CPU cannot predict.
-    for bits in bits.chunks(16) {
+    for bits in bits.chunks(BITS_PER_TEST) {
         for bit in bits {
             for (word, having) in members.iter_mut().zip(having[*bit]) {
                 *word &= if HAVE { having } else { !having };

@@ -50,6 +50,7 @@ mod worker;
 
 pub(crate) use budgets::{MAX_UNITS, units};
 
+use super::ids::StateId;
 use super::model::FastModel;
 use super::state::FastState;
 use crate::StopReason;
@@ -90,7 +91,7 @@ impl Tally {
 enum Halt {
     /// A step from the explored state `origin` violates a property, or leads to a `core` that does.
     Violation {
-        origin: u32,
+        origin: StateId,
         core: Option<Fingerprint>,
     },
     Stopped,

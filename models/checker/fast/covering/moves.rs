@@ -9,6 +9,7 @@ use super::cores::Listed;
 use super::index::SupplyIndex;
 use super::supplies::{BITS, Supplies, bits_in, has, set, width_for};
 use crate::SearchStatus;
+use crate::fast::ids::MessageId;
 use crate::fast::model::{Effect, FastModel};
 use crate::fast::reductions::{Lifetime, RecentLifetimes};
 use crate::fast::remembered_steps::Step;
@@ -111,7 +112,7 @@ impl<'a> Moves<'a> {
         while !self.untried.is_empty() {
             for bit in self.untried.drain(..) {
                 let message = self.messages[bit - self.budgets.units].message();
-                let step = steps.step(state, steps.deliver(u32::from(message)));
+                let step = steps.step(state, steps.deliver(message));
                 step.into_iter().for_each(|step| found.push((step, bit)));
             }
             for (step, bit) in found.drain(..) {
@@ -152,7 +153,7 @@ impl<'a> Moves<'a> {
     }
 
     /// Returns the bit of a message that a stay sends, unless the message is dead.
-    fn offer(&mut self, state: &FastState, message: u16) -> Option<u16> {
+    fn offer(&mut self, state: &FastState, message: MessageId) -> Option<u16> {
         let can_crash = self.budgets.can_crash(&self.offered);
         let known = self.messages.iter().position(|listed| listed.message() == message);
         let index = known.unwrap_or(self.messages.len());

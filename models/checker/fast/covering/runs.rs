@@ -4,7 +4,7 @@
 //! search names the cores on the way, and a second search finds a run within them. Either way the
 //! counterexample is a run of the ordinary model, which is then repeated on whole clusters.
 
-use super::trail::tag;
+use super::trail::{CoreTag, tag};
 use crate::Counts;
 use crate::fast::model::FastModel;
 use crate::fast::state::{FastAction, FastState};
@@ -104,7 +104,7 @@ impl FastModel {
     /// `may_continue` returns `false`.
     pub(super) fn retrace(
         &self,
-        tags: &BTreeSet<u32>,
+        tags: &BTreeSet<CoreTag>,
         last: Option<Fingerprint>,
         may_continue: &mut dyn FnMut() -> bool,
     ) -> Option<ViolatingPath> {

@@ -4,6 +4,8 @@
 //! core numbers its own messages, so one word is usually enough. A supply covers another one of the
 //! same core exactly if it has all of its bits.
 
+use crate::fast::ids::StateId;
+
 /// The bits of a word.
 pub(super) const BITS: usize = u64::BITS as usize;
 
@@ -41,7 +43,7 @@ pub(super) fn width_for(bits: usize) -> usize {
 pub(super) struct Supplies {
     width: usize,
     words: Vec<u64>,
-    pub(super) origins: Vec<u32>,
+    pub(super) origins: Vec<StateId>,
 }
 
 impl Supplies {
@@ -65,12 +67,12 @@ impl Supplies {
     }
 
     /// Returns each supply with its origin.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&[u64], u32)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&[u64], StateId)> {
         self.origins.iter().enumerate().map(|(index, origin)| (self.get(index), *origin))
     }
 
     /// Appends a supply.
-    pub(super) fn push(&mut self, words: impl Iterator<Item = u64>, origin: u32) {
+    pub(super) fn push(&mut self, words: impl Iterator<Item = u64>, origin: StateId) {
         words.for_each(|word| self.words.push(word));
         self.origins.push(origin);
     }

@@ -6,6 +6,7 @@ use super::cores::{Core, Listed};
 use super::index::SupplyIndex;
 use super::supplies::covers;
 use super::{Covering, Outcome};
+use crate::fast::ids::{MessageId, RenamingId, StateId};
 use crate::fast::symmetry::Symmetry;
 use crate::fast::tests::{ignores_crashes, status};
 use crate::fast::{FastModel, Reductions};
@@ -193,13 +194,14 @@ fn a_violation_in_a_state_is_retraced() {
 #[test]
 fn a_core_keeps_the_greatest_supplies_while_it_grows() {
     let state = model(TWO).init_states().remove(0);
-    let (mut core, mut random) = (Core::new(&state, 0, 0, 0), fastrand::Rng::with_seed(1));
+    let (mut core, mut random) =
+        (Core::new(&state, RenamingId::IDENTITY, 0, 0), fastrand::Rng::with_seed(1));
     let mut expected: Vec<Vec<u64>> = Vec::new();
     for width in 1..=4 {
         core.widen(width);
         expected.iter_mut().for_each(|supply| supply.resize(width, 0));
         for _ in 0..200 {
-            let message = core.messages().len() as u16;
+            let message = MessageId(core.messages().len() as u16);
             core.list(&[Listed::new(message, random.bool())]);
             let supply: Vec<u64> =
                 (0..width).map(|_| random.u64(..8) << random.u32(60..62)).collect();
@@ -209,17 +211,17 @@ fn a_core_keeps_the_greatest_supplies_while_it_grows() {
                 expected.retain(|old| !covers(&supply, old));
                 expected.push(supply.clone());
             }
-            assert_eq!(core.add(&supply, 0), is_new.then(|| before + 1 - expected.len()));
+            assert_eq!(core.add(&supply, StateId(0)), is_new.then(|| before + 1 - expected.len()));
             assert_eq!(core.supplies().collect::<Vec<_>>(), expected);
         }
     }
-    assert!(core.messages().map(Listed::message).eq(0..800));
+    assert!(core.messages().map(Listed::message).eq((0..800).map(MessageId)));
 }
 
 #[test]
 fn an_index_keeps_the_same_supplies_as_comparisons_in_pairs() {
     let state = model(TWO).init_states().remove(0);
-    let [mut core, mut expected] = [(); 2].map(|()| Core::new(&state, 0, 0, 0));
+    let [mut core, mut expected] = [(); 2].map(|()| Core::new(&state, RenamingId::IDENTITY, 0, 0));
     let (mut index, mut random) = (SupplyIndex::default(), fastrand::Rng::with_seed(1));
     for (width, renamings) in [(1, 1), (1, 2), (3, 1)] {
         core.widen(width);
@@ -229,8 +231,8 @@ fn an_index_keeps_the_same_supplies_as_comparisons_in_pairs() {
         for _ in 0..500 {
             let word = |index| random.u64(..) << if index % width == 0 { 40 } else { 63 };
             let images: Vec<u64> = (0..width * renamings).map(word).collect();
-            let added = expected.add(&images, 0);
-            assert_eq!(core.add_indexed(&images, 0, &mut index), added.is_some());
+            let added = expected.add(&images, StateId(0));
+            assert_eq!(core.add_indexed(&images, StateId(0), &mut index), added.is_some());
             removed += added.unwrap_or(0);
         }
         assert_eq!(core.end_indexed(&index), removed);

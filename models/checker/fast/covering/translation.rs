@@ -6,6 +6,7 @@
 use super::budgets::Budgets;
 use super::cores::{Core, Listed};
 use super::supplies::{BITS, Supplies, bits_in, set, width_for};
+use crate::fast::ids::{MessageId, RenamingId};
 use crate::fast::model::FastModel;
 use crate::fast::reductions::{Lifetime, RecentLifetimes};
 use crate::fast::remembered_steps::MAX_MESSAGES;
@@ -16,16 +17,16 @@ pub(super) struct Arrival<'a> {
     /// The core, under the names that the servers have in the messages.
     pub(super) state: &'a FastState,
     /// The renamings from these names to the canonical ones.
-    pub(super) renamings: &'a [u16],
+    pub(super) renamings: &'a [RenamingId],
     /// The message of each bit of the supplies.
     pub(super) messages: &'a [Listed],
     pub(super) supplies: &'a Supplies,
     /// The messages that every supply gains.
-    pub(super) sends: &'a [u16],
+    pub(super) sends: &'a [MessageId],
 }
 
 /// Stands for a renamed message that is not known yet.
-const UNKNOWN: u16 = u16::MAX;
+const UNKNOWN: MessageId = MessageId(u16::MAX);
 
 /// Stands for the bit of a dead message.
 const DEAD: u16 = u16::MAX;
@@ -37,7 +38,7 @@ pub(super) struct Translation<'a> {
     budgets: &'a Budgets,
     lifetimes: RecentLifetimes,
     /// The renamed messages, by renaming and message.
-    renamed: Vec<Vec<u16>>,
+    renamed: Vec<Vec<MessageId>>,
     /// The number of arrivals so far, shifted above the bits of an entry of `listed`.
     stamp: u64,
     /// By message, its bit in the target plus `stamp`. So entries of earlier arrivals are smaller.
@@ -94,7 +95,7 @@ impl<'a> Translation<'a> {
         self.stamp += 1 << u16::BITS;
         let (listed, mut some_need_crash) = (&mut self.listed[..MAX_MESSAGES], false);
         for (message, entry) in target.messages().zip(self.stamp + units as u64..) {
-            listed[usize::from(message.message()) % MAX_MESSAGES] = entry;
+            listed[message.message().index() % MAX_MESSAGES] = entry;
             some_need_crash |= message.needs_crash();
         }
         self.new.clear();
@@ -110,7 +111,7 @@ impl<'a> Translation<'a> {
             let bits = &mut bits[place * self.stride..];
             match symmetry.then_undo(*renaming, target.renaming) {
                 // Most arrivals keep their names, and get a loop of their own.
-                0 => self.find_bits(arrival, 0, bits)?,
+                RenamingId::IDENTITY => self.find_bits(arrival, RenamingId::IDENTITY, bits)?,
                 renaming => self.find_bits(arrival, renaming, bits)?,
             }
         }
@@ -142,7 +143,12 @@ impl<'a> Translation<'a> {
 
     /// Finds the bit in the target of each message after a renaming, and drops the dead messages.
     #[inline(always)]
-    fn find_bits(&mut self, arrival: &Arrival<'_>, renaming: u16, bits: &mut [u16]) -> Option<()> {
+    fn find_bits(
+        &mut self,
+        arrival: &Arrival<'_>,
+        renaming: RenamingId,
+        bits: &mut [u16],
+    ) -> Option<()> {
         let units = self.budgets.units;
         for word in 0..self.varying.len() {
             let mut dead = 0;
@@ -163,9 +169,14 @@ impl<'a> Translation<'a> {
 
     /// Returns the bit in the target of a message after a renaming, and lists it unless it is dead.
     #[inline(always)]
-    fn bit_of(&mut self, message: u16, renaming: u16, arrival: &Arrival<'_>) -> Option<u16> {
+    fn bit_of(
+        &mut self,
+        message: MessageId,
+        renaming: RenamingId,
+        arrival: &Arrival<'_>,
+    ) -> Option<u16> {
         let renamed = self.rename(message, renaming)?;
-        let entry = &mut self.listed[usize::from(renamed)];
+        let entry = &mut self.listed[renamed.index()];
         if *entry < self.stamp {
             let FastModel { steps, messages, .. } = self.model;
             let lifetime = self.lifetimes.get(messages, steps, arrival.state, message);
@@ -180,22 +191,22 @@ impl<'a> Translation<'a> {
     }
 
     #[inline(always)]
-    fn rename(&mut self, message: u16, renaming: u16) -> Option<u16> {
-        if renaming == 0 {
+    fn rename(&mut self, message: MessageId, renaming: RenamingId) -> Option<MessageId> {
+        if renaming == RenamingId::IDENTITY {
             return Some(message);
         }
-        match self.renamed[usize::from(renaming)].get(usize::from(message)) {
+        match self.renamed[renaming.index()].get(message.index()) {
             Some(&renamed) if renamed != UNKNOWN => Some(renamed),
             _ => self.learn(message, renaming),
         }
     }
 
     #[cold]
-    fn learn(&mut self, message: u16, renaming: u16) -> Option<u16> {
+    fn learn(&mut self, message: MessageId, renaming: RenamingId) -> Option<MessageId> {
         let renamed = self.model.steps.parts.rename_message(message, renaming)?;
-        let known = &mut self.renamed[usize::from(renaming)];
-        known.resize(known.len().max(usize::from(message) + 1), UNKNOWN);
-        known[usize::from(message)] = renamed;
+        let known = &mut self.renamed[renaming.index()];
+        known.resize(known.len().max(message.index() + 1), UNKNOWN);
+        known[message.index()] = renamed;
         Some(renamed)
     }
 

@@ -15,6 +15,9 @@ use crate::fast::symmetry::Renamings;
 use quorate_search::Fingerprint;
 use stateright::Model;
 
+/// The number of supplies that an arrival adds between two tests of whether the search must end.
+const HALT_TEST_INTERVAL: usize = 256;
+
 /// A thread of a search.
 pub(super) struct Worker<'a> {
     moves: Moves<'a>,
@@ -227,7 +230,7 @@ impl TableWriter<'_> {
                 self.tally.removed += removed as u64;
             }
             // One step can take seconds if its cores have many supplies.
-            if index % 256 == 255 {
+            if index % HALT_TEST_INTERVAL == HALT_TEST_INTERVAL - 1 {
                 search.proceed()?;
             }
         }

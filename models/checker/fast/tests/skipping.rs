@@ -85,8 +85,8 @@ fn answers_at_once_agree_with_the_comparison() {
             let mut actions = Vec::new();
             model.actions(state, &mut actions);
             for action in actions {
-                let Some((number, result)) = steps.result(state, action) else { continue };
-                let next = &Step { action, number, result };
+                let Some((id, result)) = steps.result(state, action) else { continue };
+                let next = &Step { action, id, result };
                 if can_exchange(last, next)
                     && let Some(skips) = skips_at_once(steps, last, next)
                 {

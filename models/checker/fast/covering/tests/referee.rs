@@ -5,6 +5,7 @@
 
 use crate::fast::covering::Covering;
 use crate::fast::covering::supplies::has;
+use crate::fast::ids::{GhostId, MessageId, ServerPartId};
 use crate::fast::parts::{Ghost, Part};
 use crate::fast::{FastAction, FastModel, FastState};
 use crate::model::protocol_model::ProtocolModel;
@@ -51,13 +52,20 @@ type Supply = ([u8; 9], Vec<u64>);
 /// this hash.
 type Nameless = (u64, BTreeSet<Supply>);
 
+/// The id of a part of any kind.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum PartId {
+    Server(ServerPartId),
+    Message(MessageId),
+    Ghost(GhostId),
+}
+
 /// Describes states of one model by hashes, which are the same in every model.
 struct Hasher<'a> {
     model: &'a FastModel,
     names: Vec<Vec<ServerId>>,
-    /// The hashes after each renaming, by kind and number of a part, and for ghost states also by
-    /// the durable terms.
-    known: BTreeMap<(u8, u32, Vec<u64>), Vec<u64>>,
+    /// The hashes after each renaming, by part, and for ghost states also by the durable terms.
+    known: BTreeMap<(PartId, Vec<u64>), Vec<u64>>,
 }
 
 impl<'a> Hasher<'a> {
@@ -66,28 +74,30 @@ impl<'a> Hasher<'a> {
         Hasher { model, names: permutations(&ids), known: BTreeMap::new() }
     }
 
-    fn hashes(&mut self, kind: u8, number: u32, terms: &[u64]) -> Vec<u64> {
+    fn hashes(&mut self, part: PartId, terms: &[u64]) -> Vec<u64> {
         let parts = &self.model.steps.parts;
         let of =
             |part: &dyn Part| self.names.iter().map(|names| part.renamed_hash(names)).collect();
-        let hashes =
-            self.known.entry((kind, number, terms.to_vec())).or_insert_with(|| match kind {
-                0 => of(&parts.server(number).server),
-                1 => of(&parts.message(number).envelope),
-                _ => of(&without_old_votes(parts.ghost(number), terms)),
-            });
+        let hashes = self.known.entry((part, terms.to_vec())).or_insert_with(|| match part {
+            PartId::Server(id) => of(&parts.server(id).server),
+            PartId::Message(id) => of(&parts.message(id).envelope),
+            PartId::Ghost(id) => of(&without_old_votes(parts.ghost(id), terms)),
+        });
         hashes.clone()
     }
 
     /// Describes a state. It leaves out the votes before these terms of the voters.
     fn nameless(&mut self, state: &FastState, terms: &[u64]) -> Nameless {
-        let mut core = self.hashes(2, state.ghost, terms);
+        let mut core = self.hashes(PartId::Ghost(state.ghost), terms);
         for server in state.servers() {
-            let hashes = self.hashes(0, *server, &[]);
+            let hashes = self.hashes(PartId::Server(*server), &[]);
             core.iter_mut().zip(hashes).for_each(|(sum, hash)| *sum = sum.wrapping_add(hash));
         }
-        let messages: Vec<Vec<u64>> =
-            state.messages.iter().map(|message| self.hashes(1, u32::from(*message), &[])).collect();
+        let messages: Vec<Vec<u64>> = state
+            .messages
+            .iter()
+            .map(|message| self.hashes(PartId::Message(*message), &[]))
+            .collect();
         let least = *core.iter().min().expect("one permutation at least");
         let supply = |renaming: usize| {
             let mut hashes: Vec<u64> = messages.iter().map(|hashes| hashes[renaming]).collect();
@@ -126,7 +136,8 @@ fn greatest_of(model: &Arc<FastModel>) -> (BTreeSet<Nameless>, usize) {
     let mut cores: BTreeMap<u64, Vec<BTreeSet<Supply>>> = BTreeMap::new();
     for state in states.iter_mut() {
         model.drop_all_dead(state);
-        let durable = |server: &u32| model.steps.parts.server(*server).summary.durable_term;
+        let durable =
+            |server: &ServerPartId| model.steps.parts.server(*server).summary.durable_term;
         let terms: Vec<u64> = state.servers().iter().map(durable).collect();
         let (core, new) = hasher.nameless(state, &terms);
         let is_covered = |state: &BTreeSet<Supply>, by: &BTreeSet<Supply>| {
