@@ -25,7 +25,8 @@ pub(super) fn name(parts: &PartTables, state: &FastState, action: FastAction) ->
 
 /// Returns the action with a name in a state.
 pub(super) fn action(parts: &PartTables, state: &FastState, name: u32) -> Option<FastAction> {
-    let (kind, number) = (ActionKind::all().nth((name % KINDS) as usize)?, name / KINDS);
+    let kind = ActionKind::all().nth((name % KINDS) as usize)?;
+    let number = name / KINDS;
     if !is_delivery(kind) {
         let servers = u32::from(state.server_count);
         return Some(FastAction {
@@ -34,6 +35,7 @@ pub(super) fn action(parts: &PartTables, state: &FastState, name: u32) -> Option
             argument: number / servers,
         });
     }
+
     let hashes: SmallVec<[u64; 16]> =
         state.messages.iter().map(|message| parts.message_hash(*message)).collect();
     let smaller = |own: &u64| hashes.iter().filter(|other| *other < own).count();

@@ -154,6 +154,7 @@ impl Checks {
                 SymmetryCheck { parameters, before, action, performed, refinement, checked };
             check.run(rename).is_ok()
         };
+
         for performed in &step.performed {
             let PerformedAction { before, action, result, after } = performed;
             if !is_symmetric(before, action, Some((after, result)), refinement.as_ref()) {
@@ -164,6 +165,8 @@ impl Checks {
                 let _ = refine(&mut refinement.abstract_state, &performed.transition(), None);
             }
         }
+
+        // An assertion that fails must fail under all names.
         let (before, action) = step.failed.as_ref()?;
         (!is_symmetric(before, action, None, refinement.as_ref())).then_some(SYMMETRY)
     }

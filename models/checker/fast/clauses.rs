@@ -12,7 +12,7 @@ use quorate_cluster::{Cluster, Server};
 use quorate_specification::properties::{Check, Clause, Facts, PropertyInfo};
 use std::slice;
 
-/// The binary logarithm of the id of remembered verdicts.
+/// The binary logarithm of the number of remembered verdicts.
 const CACHE_BITS: u32 = 18;
 
 /// The data that some clauses read. It begins their key.
@@ -36,16 +36,21 @@ pub(super) struct Clauses {
 
 impl Clauses {
     pub(super) fn new(properties: &[&PropertyInfo]) -> Clauses {
-        let (mut clauses, mut others) = (<[Vec<Clause>; 3]>::default(), Vec::new());
+        let mut clauses = <[Vec<Clause>; 3]>::default();
+        let mut others = Vec::new();
         for property in properties {
-            let sorted = property.clause().and_then(|clause| match clause {
+            let classified = property.clause().and_then(|clause| match clause {
                 Clause::Server(_) => Some((Reads::ServerAndCommitted, clause)),
                 Clause::Facts(_) | Clause::Votes(_) => Some((Reads::ServerAndGhost, clause)),
                 Clause::Replicas(_) => Some((Reads::Replicas, clause)),
                 _ => None,
             });
-            sorted.into_iter().for_each(|(reads, clause)| clauses[reads as usize].push(clause));
-            let rest = property.checks.iter().skip(usize::from(sorted.is_some()));
+            if let Some((reads, clause)) = classified {
+                clauses[reads as usize].push(clause);
+            }
+
+            // A clause is the first check of its property.
+            let rest = property.checks.iter().skip(usize::from(classified.is_some()));
             others.extend(rest.filter(|check| matches!(check, Check::State(_) | Check::Votes(_))));
         }
         Clauses { clauses, others, held: RecentKeys::new(CACHE_BITS) }
@@ -56,6 +61,9 @@ impl Clauses {
         let parts = &steps.parts;
         let key = |reads: Reads, facts: u32| Key::EMPTY.and(reads as u32).and(facts);
         let committed = parts.committed(state.ghost);
+
+        // The ghost state determines the committed entries, so a hit on the outer key stands for
+        // both kinds of clauses.
         let server_passes = |id: &ServerPartId| {
             let passes = |reads| {
                 let Ghost { history, clients, .. } = parts.ghost(state.ghost);
@@ -69,14 +77,17 @@ impl Clauses {
                     && self.remember(key, || passes(Reads::ServerAndCommitted))
             })
         };
+
         let replicas_pass = |cluster: &Cluster| {
-            let (Cluster { servers, history, .. }, facts) = (cluster, cluster.into());
+            let Cluster { servers, history, .. } = cluster;
+            let facts = cluster.into();
             self.all(Reads::Replicas, |clause| {
                 clause.holds(servers, &facts, &history.votes).is_ok()
             })
         };
         let others_pass =
             |cluster: &Cluster| self.others.iter().all(|check| check.state(cluster).is_ok());
+
         let replicas = state.servers().iter().map(|id| parts.server(*id).replica.0);
         let replicas = replicas.fold(key(Reads::Replicas, committed.0), Key::and);
         state.servers().iter().all(server_passes)

@@ -1,6 +1,6 @@
 //! Assembles whole clusters from the parts of a state, for the checks that read them.
 //!
-//! A check reads a cluster, but a state holds numbers. Assembling a cluster for each check costs
+//! A check reads a cluster, but a state holds ids. Assembling a cluster for each check costs
 //! more than the check. Successive states have most parts in common, so the cache keeps the last
 //! cluster and replaces only the parts that differ. It also keeps replaced parts, because the
 //! search soon returns to them. A step borrows two such clusters. If it has several actions, it needs
@@ -43,6 +43,7 @@ impl<T> ReplacedParts<T> {
         if *number == new {
             return;
         }
+
         let needed = new.max(*number) as usize + 1;
         self.indices.resize(self.indices.len().max(needed), 0);
         let mut index = self.indices[new as usize] as usize;
@@ -54,6 +55,8 @@ impl<T> ReplacedParts<T> {
                 None => self.parts.push((new, make())),
             }
         }
+
+        // The replaced part takes the slot of the new one.
         self.indices[*number as usize] = index as u32;
         let (cached_number, cached) = &mut self.parts[index];
         mem::swap(number, cached_number);
@@ -91,6 +94,7 @@ impl CachedCluster {
             let make = || parts.server(new).server.clone();
             self.replaced_servers.replace(server, &mut id.0, new.0, make);
         }
+
         if self.ghost != state.ghost {
             let mut ghost = (mem::take(&mut cluster.history), mem::take(&mut cluster.clients));
             self.replaced_ghosts.replace(&mut ghost, &mut self.ghost.0, state.ghost.0, || {
@@ -110,6 +114,7 @@ fn restore(copy: &mut Cluster, cluster: &Cluster, places: Range<usize>) {
             old.clone_from(new);
         }
     }
+
     let Cluster { servers, network, clients, history } = copy;
     for place in places {
         let Server { state, disk } = &mut servers[place];
@@ -185,7 +190,8 @@ impl ClusterCache {
         place: usize,
         perform: impl FnOnce([Cluster; 2]) -> (T, AtomicStep),
     ) -> T {
-        let (first, second) = (self.take(parts, state), self.take(parts, state));
+        let first = self.take(parts, state);
+        let second = self.take(parts, state);
         let (result, step) = perform([first.cluster, second.cluster]);
         let mut performed = step.performed.into_iter();
         // After a failed assertion, the cache begins anew.
@@ -193,9 +199,12 @@ impl ClusterCache {
             return result;
         };
         self.recycle(performed.flat_map(|done| [done.after, done.before]));
+
+        // Undo the step, so that both clusters match the ids of their parts again.
         before.network.in_flight.clear();
         restore(&mut after, &before, place..place + 1);
         debug_assert!(after == before, "a step changes one server");
+
         let cached = &mut self.own().cached;
         cached.push(CachedCluster { cluster: after, ..second });
         cached.push(CachedCluster { cluster: before, ..first });
@@ -210,7 +219,8 @@ mod tests {
     #[test]
     fn part_is_made_again_only_after_its_slot_was_reused() {
         let mut replaced = ReplacedParts::new(1);
-        let (mut part, mut number) = ("part 1".to_owned(), 1);
+        let mut part = "part 1".to_owned();
+        let mut number = 1;
         let mut made = Vec::new();
         // The cache holds two parts besides the current one, so 7 displaces 1.
         for new in [1, 2, 5, 2, 5, 7, 5, 2, 1] {

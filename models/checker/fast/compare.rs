@@ -51,7 +51,8 @@ struct WholeState<'a> {
 
 impl WholeState<'_> {
     fn nameless(&self) -> NamelessState {
-        let ids: Vec<ServerId> = self.cluster.servers.iter().map(|s| s.state.id).collect();
+        let ids: Vec<ServerId> =
+            self.cluster.servers.iter().map(|server| server.state.id).collect();
         let hash_under = |order: Vec<ServerId>| {
             let names = |server: ServerId| order[server.get() as usize - 1];
             let refinement = self.refinement.map(|refinement| refinement.permute(&names));
@@ -84,6 +85,7 @@ impl FastModel {
             if !fingerprints.insert(state.fingerprint()) {
                 continue;
             }
+
             let cluster = self.steps.parts.cluster(&state);
             let whole = WholeState {
                 cluster: &cluster,
@@ -98,6 +100,7 @@ impl FastModel {
                 }
                 Entry::Vacant(entry) => entry.insert(false),
             };
+
             reached.in_orbits += orbit;
             if fingerprints.len() == 1 {
                 reached.initial_orbit = orbit;
@@ -134,6 +137,7 @@ impl FastModel {
         if extra > 0 {
             return Err(format!("{comparison:?}: the plain model misses {extra} states"));
         }
+
         // Without other reductions, the renamed fast states are exactly the states that the plain
         // model reaches from all renamed initial states.
         let expected = plain * reached.initial_orbit;
@@ -152,6 +156,8 @@ pub fn compare(models: &[FastModel]) -> Result<Vec<Comparison>, String> {
     let Some(first) = models.first() else { return Ok(Vec::new()) };
     let mut all: Vec<ReachedStates> =
         models.iter().map(FastModel::reached_states).collect::<Result<_, _>>()?;
+
+    // The fast models must have each state of the plain model.
     let status = SearchStatus::new(Stopper::default());
     let plain = PlainModel::new(first.steps.bounds, None, status);
     let mut seen: BTreeSet<u128> = BTreeSet::new();
@@ -163,6 +169,8 @@ pub fn compare(models: &[FastModel]) -> Result<Vec<Comparison>, String> {
             pending.extend(plain.next_states(&state));
         }
     }
+
+    // They must have no other state.
     let pairs = models.iter().zip(&all);
     pairs.map(|(model, reached)| model.compare(reached, seen.len())).collect()
 }

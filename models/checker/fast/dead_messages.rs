@@ -51,7 +51,8 @@ pub(super) fn is_dead(
     receiver: &ServerSummary,
     future: Future,
 ) -> bool {
-    let (term, can_crash) = (message.term, future.can_crash);
+    let term = message.term;
+    let can_crash = future.can_crash;
     let lasting_term = if can_crash { receiver.durable_term } else { receiver.term };
     match message.kind {
         // The receiver may yet enter the term.

@@ -80,20 +80,24 @@ impl ProtocolModel for FastModel {
 
     /// Repeats the path on whole clusters, up to the first property that fails.
     fn explain(&self, _: &'static str, path: Path<FastState, FastAction>) -> ViolatingPath {
-        let (parts, checks) = (&self.steps.parts, &self.steps.checks);
-        let (setup, bounds) = (&parts.setup, &self.steps.bounds);
+        let parts = &self.steps.parts;
+        let checks = &self.steps.checks;
+        let setup = &parts.setup;
+        let bounds = &self.steps.bounds;
         let mut cluster = Cluster::new(setup);
         let mut refinement = Ghost::initial(&cluster, checks.refinement).refinement;
         let mut actions = Vec::new();
         if let Err(violation) = checks.custom.check_state(&cluster) {
             return (violation.property, actions);
         }
+
         let mut is_marked = false;
         for (state, action) in path.into_vec() {
             is_marked = state.is_violated;
             let Some(action) = action.map(|action| parts.action(&state, action)) else { break };
             let step = AtomicStep::perform(cluster.clone(), &setup.parameters, bounds, action);
             let AtomicStep { performed, failed } = step.expect("no action needs a dropped message");
+
             for performed in performed {
                 actions.push(performed.action.clone());
                 let transition = performed.transition();
@@ -104,6 +108,7 @@ impl ProtocolModel for FastModel {
                 if let Some(property) = broken {
                     return (property.name, actions);
                 }
+
                 let diverged = refinement.as_mut().and_then(|refinement| {
                     refinement.check(&transition, checks.extra.as_deref()).err()
                 });
@@ -117,6 +122,7 @@ impl ProtocolModel for FastModel {
                 return (ASSERTIONS, actions);
             }
         }
+
         // No check of a step shows the remaining violations.
         if self.steps.scope.contradiction().is_some() {
             return (CONTRADICTED, actions);
@@ -128,6 +134,9 @@ impl ProtocolModel for FastModel {
         if let Some(property) = recovery.and_then(|recovery| recovery.check.violated(&cluster)) {
             return (property, actions);
         }
+
+        // The search tested the recovery without the dead fields. If it fails only in that way, the
+        // fields are not dead.
         cluster.servers.iter_mut().for_each(|server| parts.forget_dead_fields(&mut server.state));
         if recovery.is_some_and(|recovery| recovery.check.violated(&cluster).is_some()) {
             let why = "the recovery of the cluster depends on `recently_heard`";

@@ -29,10 +29,16 @@ const SENDERS: [RoleKind; 3] = [RoleKind::Follower, RoleKind::Candidate, RoleKin
 /// later.
 type Dropped = [u8; 2];
 
+/// Stands for a message that a server keeps with every sender.
+const NEVER_DROPPED: Dropped = [0, 0];
+
 impl FastModel {
     /// Runs the test, and records a failure in the scope of the model.
     pub(super) fn test_dropped_messages(&self) {
-        let (Some(rule), parts) = (self.messages.rule, &self.steps.parts) else { return };
+        let Some(rule) = self.messages.rule else { return };
+        let parts = &self.steps.parts;
+
+        // Each round tests the replies that the previous one has found.
         let mut found: BTreeSet<Envelope> = parts.all_messages().cloned().collect();
         let mut tested = BTreeSet::new();
         while !found.is_empty() {
@@ -48,6 +54,7 @@ impl FastModel {
                     batch.extend(tested.insert(renamed.clone()).then_some(renamed));
                 }
             }
+
             for receiver in (0..parts.setup.servers.into()).map(server_at) {
                 let own = batch.iter().filter(|envelope| envelope.to == receiver);
                 let messages = own.map(|envelope| (envelope, parts.summary_of(envelope))).collect();
@@ -67,7 +74,8 @@ impl FastModel {
         state: &State,
         envelope: &Envelope,
     ) -> Option<Vec<Envelope>> {
-        let (steps, mut effects) = (&self.steps, Effects::default());
+        let steps = &self.steps;
+        let mut effects = Effects::default();
         let input = Input::Receive(envelope.clone());
         let stepped =
             guarded(|| step_core(&steps.parts.setup.parameters, copy, input, &mut effects));
@@ -76,7 +84,9 @@ impl FastModel {
             copy.clone_from(state);
             return None;
         }
-        let (sent, timers) = (mem::take(&mut effects.send), mem::take(&mut effects.timers));
+
+        let sent = mem::take(&mut effects.send);
+        let timers = mem::take(&mut effects.timers);
         let begins_period =
             steps.scope.has_ordered_timers && timers.election && state.role.is_leader();
         let only_replies = effects.is_empty() && sent.iter().all(|reply| reply.to == envelope.from);
@@ -94,17 +104,23 @@ struct Test<'a> {
 }
 
 impl Test<'_> {
+    /// Fails if a remembered step of the receiver revives one of the messages.
     fn run(&mut self) -> Result<(), Contradiction> {
-        let (steps, Some((first, _))) = (&self.model.steps, self.messages.first()) else {
-            return Ok(());
-        };
-        let (receiver, crashes) = (first.to, steps.bounds.crashes);
+        let steps = &self.model.steps;
+        let Some((first, _)) = self.messages.first() else { return Ok(()) };
+        let receiver = first.to;
+        let crashes = steps.bounds.crashes;
+
         let own = |id| (steps.parts.server(id).server.state.id == receiver).then_some(id);
         let dropped: Vec<Option<Vec<Dropped>>> =
             steps.parts.server_ids().map(|id| Some(self.dropped_at(own(id)?))).collect();
+
         for result in steps.all_results().filter(|result| result.before != result.server) {
             let ends = [result.before, result.server].map(|server| &dropped[server.0 as usize]);
             let [Some(before), Some(after)] = ends else { continue };
+
+            // A crash can follow `early`, and none can follow `late`. A run stays early, passes its
+            // last crash, or stays late, where no server restarts.
             let revives = |([early, late], [early_after, late_after]): (&Dropped, &Dropped)| {
                 (crashes > 0 && early & !early_after != 0)
                     || (crashes > 0 && crashes != ANY && early & !late_after != 0)
@@ -119,7 +135,8 @@ impl Test<'_> {
 
     fn contradiction(&self, index: usize) -> Contradiction {
         let (envelope, summary) = &self.messages[index];
-        let (to, message) = (envelope.to, envelope.to_notation());
+        let to = envelope.to;
+        let message = envelope.to_notation();
         let why = format!("{to} ignores `{message}`, but after a later step it may not");
         Contradiction {
             messages: summary.kind.bit(),
@@ -130,9 +147,11 @@ impl Test<'_> {
     /// Returns when the search would drop each message at a server.
     fn dropped_at(&mut self, server: ServerPartId) -> Vec<Dropped> {
         let Test { model, rule, .. } = *self;
-        let (parts, part) = (&model.steps.parts, model.steps.parts.server(server));
+        let parts = &model.steps.parts;
+        let part = model.steps.parts.server(server);
         let futures = [0, model.steps.bounds.crashes].map(|crashes| model.messages.future(crashes));
         let mut copy = part.server.state.clone();
+
         let dropped = |(envelope, summary): &(&Envelope, MessageSummary)| {
             let dead_with = |replies: &[MessageSummary]| {
                 futures.map(|future| {
@@ -146,14 +165,18 @@ impl Test<'_> {
                     SENDERS.iter().fold(0, |bits, role| bits << 1 | u8::from(is_dead(*role)))
                 })
             };
+
+            // The core is stepped only if the rule calls the message dead with some sender.
             let dead = dead_with(&[]);
-            let replies =
-                (dead != [0, 0]).then(|| model.ignored(&mut copy, &part.server.state, envelope));
-            let Some(replies) = replies.flatten() else { return [0, 0] };
+            let replies = (dead != NEVER_DROPPED)
+                .then(|| model.ignored(&mut copy, &part.server.state, envelope));
+            let Some(replies) = replies.flatten() else { return NEVER_DROPPED };
             if replies.is_empty() {
                 return dead;
             }
-            let dead = dead_with(&Vec::from_iter(replies.iter().map(|one| parts.summary_of(one))));
+
+            let summaries = Vec::from_iter(replies.iter().map(|reply| parts.summary_of(reply)));
+            let dead = dead_with(&summaries);
             self.replies.extend(replies);
             dead
         };

@@ -40,6 +40,7 @@ impl<T> Store<T> {
         let (chunk, place) = locate(number);
         let slots = self.chunks[chunk]
             .get_or_init(|| (0..FIRST_CHUNK << chunk).map(|_| OnceLock::new()).collect());
+
         // The lock is held, so no other thread fills this slot.
         assert!(slots[place].set(value).is_ok(), "each number is assigned once");
         *length = number.checked_add(1).expect("fewer than 2^32 distinct parts");

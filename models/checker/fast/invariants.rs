@@ -51,6 +51,7 @@ impl Invariants {
             if self.held.contains(key) {
                 return true;
             }
+
             let holds = steps.with_cluster(state, |cluster: &Cluster| {
                 let formulas = steps.checks.custom.formulas();
                 let mut readers = formulas.filter(|defined| defined.formula().reads() == *reads);

@@ -86,10 +86,10 @@ impl FastModel {
         property: Option<&str>,
         status: SearchStatus,
     ) -> FastModel {
-        let asked = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
+        let selected = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
         let refinement = bounds.compares(property);
         let model =
-            FastModel::with_properties(bounds, reductions, asked.collect(), refinement, status);
+            FastModel::with_properties(bounds, reductions, selected.collect(), refinement, status);
         FastModel { selected: property.map(str::to_owned), ..model }
     }
 
@@ -134,6 +134,7 @@ impl FastModel {
         let Steps { scope, mut checks, status, .. } = self.steps;
         checks.properties.extend(custom.types());
         checks.custom = custom.clone();
+
         let mut reductions =
             custom.reading_messages().map_or(self.reductions, |_| Reductions::NONE);
         reductions.drop_dead_fields &= custom.is_symmetric();
@@ -156,11 +157,13 @@ impl FastModel {
     ) -> FastModel {
         let bounds = scope.bounds;
         assert_eq!(bounds.why_plain(), None, "the fast mode supports these bounds");
+
         // The rules for dead messages rest on durable terms and votes. A server that loses its disk
         // can repeat a term, and then old messages have an effect again.
         reductions.drop_dead_messages &= bounds.wipes == 0;
         let forgets_recently_heard =
             reductions.drop_dead_fields && scope.has_dead_fields && !bounds.leader_timeouts;
+
         let mut parts =
             PartTables::new(bounds.setup(), bounds.requested_changes, forgets_recently_heard);
         parts.reads = invariants::distinct_reads(&checks.custom);
@@ -168,6 +171,7 @@ impl FastModel {
         if !checks.custom.is_symmetric() || scope.symmetry.is_none() {
             parts.symmetry = Symmetry::none(bounds.servers);
         }
+
         FastModel {
             checks_clusters: checks.reads_clusters(),
             states: StateChecks::new(&checks.properties, &parts),
@@ -254,6 +258,7 @@ impl FastModel {
         for server in &mut reduced.servers {
             self.steps.parts.forget_dead_fields(&mut server.state);
         }
+
         if let Some(rule) = self.messages.rule {
             let future = self.messages.future(budget_use.crashes);
             let servers: Vec<ServerSummary> =
@@ -336,11 +341,14 @@ impl FastModel {
         let changes_server = result.server != state.acting(action);
         let budget_use =
             self.budget_use_after(state.budget_use, action.kind, result, changes_server)?;
+
+        // A step that may reach a new goal is never skipped.
         if !IS_REPEATED && result.possible_goals & !steps.status.reached_goals() != 0 {
             steps.search_goals(state, action, id);
         } else if !IS_REPEATED && self.skips(state, &Step { action, id, result }) {
             return None;
         }
+
         let GhostStep { ghost, violated } = match result.reads_ghost {
             true => steps.ghost_step(state, action, id),
             false => GhostStep { ghost: state.ghost, violated: None },
@@ -349,6 +357,7 @@ impl FastModel {
         if self.checks_clusters {
             violated = violated.or_else(|| steps.check_clusters(state, action));
         }
+
         let takes_message = steps.takes_message(action);
         Some(Effect { result, id, ghost, budget_use, violated, takes_message })
     }
@@ -415,12 +424,17 @@ impl Model for FastModel {
         if state.is_violated || !self.steps.status.may_continue() {
             return;
         }
-        let (bounds, parts) = (&self.steps.bounds, &self.steps.parts);
+
+        let bounds = &self.steps.bounds;
+        let parts = &self.steps.parts;
         let budget_use = state.budget_use.unpack();
         for (place, server) in (0_u8..).zip(state.servers()) {
             let part = parts.server(*server);
             let summary = &part.summary;
             let mut add = |kind, argument| actions.push(FastAction { kind, place, argument });
+
+            // Timers. A server that does not lead gets the inputs of a leader only if it does more
+            // than refuse them.
             let is_leader = summary.role == RoleKind::Leader;
             if !is_leader || bounds.leader_timeouts {
                 add(ActionKind::ElectionTimeout, 0);
@@ -430,8 +444,12 @@ impl Model for FastModel {
             if is_asked && budget_use.heartbeats < bounds.heartbeats {
                 add(ActionKind::HeartbeatTimeout, 0);
             }
+
+            // The disk and its faults.
             let counts = bounds.sync.counts(summary.pending_writes);
-            counts.for_each(|count| add(ActionKind::Sync, count as u32));
+            for count in counts {
+                add(ActionKind::Sync, count as u32);
+            }
             if budget_use.crashes < bounds.crashes {
                 let kept = 0..=summary.pending_writes;
                 kept.for_each(|kept| add(ActionKind::Crash, kept as u32));
@@ -442,6 +460,8 @@ impl Model for FastModel {
             if budget_use.wipes < bounds.wipes {
                 add(ActionKind::Wipe, 0);
             }
+
+            // Clients and operators.
             let next_request = (budget_use.commands + budget_use.reads + 1) as u32;
             if is_asked && budget_use.commands < bounds.commands {
                 add(ActionKind::Propose, next_request);
@@ -458,6 +478,8 @@ impl Model for FastModel {
                     .for_each(|successor| add(ActionKind::Transfer, successor));
             }
         }
+
+        // The network. A loss needs no action, because a message need not arrive.
         let can_duplicate =
             budget_use.duplicates < bounds.duplicates && bounds.network != NetworkKind::Facts;
         for message in &state.messages {
@@ -475,6 +497,7 @@ impl Model for FastModel {
         if !effect.changes(last, action) {
             return None;
         }
+
         let mut next = self.successor(last, action, &effect);
         self.steps.parts.complete(&mut next);
         Some(next)

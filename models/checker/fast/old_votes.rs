@@ -42,9 +42,11 @@ impl OldVotes {
 
     /// Tests the actions of a step of the server at a place.
     pub(super) fn watch(&self, performed: &[PerformedAction], place: usize) {
-        let is_late = |PerformedAction { before, after, .. }: &PerformedAction| {
-            let (id, durable) = (before.servers[place].state.id, durable_term(before, place));
-            let (old, new) = (&before.history, &after.history);
+        let touches_old_term = |PerformedAction { before, after, .. }: &PerformedAction| {
+            let id = before.servers[place].state.id;
+            let durable = durable_term(before, place);
+            let old = &before.history;
+            let new = &after.history;
             let mut votes =
                 new.votes.iter().filter(|((term, voter), _)| *term < durable && *voter == id);
             let mut leaders = new.leaders.range(..durable);
@@ -52,7 +54,8 @@ impl OldVotes {
                 || votes.any(|(vote, candidates)| old.votes.get(vote) != Some(candidates))
                 || leaders.any(|(term, leaders)| old.leaders.get(term) != Some(leaders))
         };
-        if performed.iter().any(is_late) {
+
+        if performed.iter().any(touches_old_term) {
             self.are_needed.store(true, Ordering::Relaxed);
         }
     }
@@ -64,7 +67,8 @@ fn durable_term(cluster: &Cluster, place: usize) -> Term {
 
 /// Removes the old votes of the server at a place. Two votes in one term stay for `VoteOnce`.
 pub(super) fn forget(cluster: &mut Cluster, place: usize) {
-    let (id, durable) = (cluster.servers[place].state.id, durable_term(cluster, place));
+    let id = cluster.servers[place].state.id;
+    let durable = durable_term(cluster, place);
     let History { leaders, votes, .. } = &mut cluster.history;
     votes.retain(|&(term, voter): &(Term, ServerId), candidates: &mut ServerSet| {
         let has_led = || leaders.get(&term).is_some_and(|leaders| leaders.contains(id));

@@ -107,6 +107,8 @@ impl StepFilter {
         if let Some(skips) = skips_at_once(steps, last, next) {
             return skips;
         }
+
+        // A pair of steps that ignores the ghost state shares one answer among all ghost states.
         let reads_ghost = last.result.reads_ghost || next.result.reads_ghost;
         let ghost = if reads_ghost { state.last_step.ghost } else { GhostId::INITIAL };
         let is_duplicate = |step: &Step<'_>| u32::from(step.action.kind == ActionKind::Duplicate);
@@ -132,6 +134,7 @@ impl StepFilter {
         let mut before = state.clone();
         before.servers[usize::from(last.action.place)] = last.result.before;
         before.ghost = state.last_step.ghost;
+
         let taken = TwoSteps::from(steps, before.clone(), [last.action, next.action])?;
         let other = TwoSteps::from(steps, before, [next.action, last.action])?;
         Some((self.rule)(&taken, &other))
@@ -142,7 +145,9 @@ impl TwoSteps {
     /// Takes two steps from a state. Returns `None` if one leaves the bounds or violates a
     /// property.
     fn from(steps: &Steps, mut state: FastState, actions: [FastAction; 2]) -> Option<TwoSteps> {
-        let (mut reads_ghost, mut messages, mut rank) = (false, BTreeMap::new(), 0);
+        let mut reads_ghost = false;
+        let mut messages = BTreeMap::new();
+        let mut rank = 0;
         for action in actions {
             let (id, result) = steps.result(&state, action)?;
             let GhostStep { ghost, violated } = match result.reads_ghost {
@@ -152,6 +157,7 @@ impl TwoSteps {
             if result.violated.or(violated).is_some() {
                 return None;
             }
+
             state.ghost = ghost;
             state.servers[usize::from(action.place)] = result.server;
             if steps.takes_message(action) {
@@ -161,6 +167,7 @@ impl TwoSteps {
             reads_ghost |= result.reads_ghost;
             rank = result.rank;
         }
+
         let FastState { servers, ghost, .. } = state;
         Some(TwoSteps { servers, ghost, reads_ghost, messages, rank })
     }
@@ -173,6 +180,7 @@ pub(super) fn can_exchange(last: &Step<'_>, next: &Step<'_>) -> bool {
     if last.action.kind == ActionKind::Duplicate && may_remove_message(last, next) {
         return false;
     }
+
     let message = next.action.message();
     let is_answer = is_delivery(next.action.kind) && last.result.sends.contains(&message);
     let are_requests = both(|kind| matches!(kind, ActionKind::Propose | ActionKind::Read))
@@ -199,6 +207,8 @@ pub(super) fn skips_at_once(steps: &Steps, last: &Step<'_>, next: &Step<'_>) -> 
     if last.result.rank <= next.result.rank {
         return Some(false);
     }
+
+    // If the next step sends the message that the last one took, the other order ends without it.
     let is_sent_again =
         steps.takes_message(last.action) && next.result.sends.contains(&last.action.message());
     (!(last.result.reads_ghost && next.result.reads_ghost)).then_some(!is_sent_again)

@@ -44,6 +44,7 @@ pub(super) fn progress(Server { state, disk }: &Server) -> u64 {
             (LEADER, within_role, probes.sum::<u64>() + others)
         }
     };
+
     let last = state.log.last_position();
     let digits = [
         state.current_term.0,

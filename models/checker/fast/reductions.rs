@@ -143,6 +143,7 @@ impl MessageFilter {
         if !is_last_crash && !result.affects_dead_messages[usize::from(!can_crash)] {
             return;
         }
+
         let place = usize::from(action.place);
         let mut index = 0;
         while index < state.messages.len() {
@@ -178,11 +179,13 @@ impl MessageFilter {
         let Some(rule) = self.rule else { return Lifetime::Alive };
         let summary = &steps.parts.message(message).summary;
         let server = |id| &steps.parts.server(state.servers[place_of(id)]).summary;
-        let (from, to) = (server(summary.from), server(summary.to));
+        let from = server(summary.from);
+        let to = server(summary.to);
         let is_dead = |can_crash| {
             let future = Future { can_crash, every_reply_counts: self.every_reply_counts };
             rule(summary, from, to, future) && self.is_dead(steps, state, message, rule, future)
         };
+
         if self.max_crashes > 0 && is_dead(true) {
             Lifetime::Dead
         } else if self.max_crashes != ANY && is_dead(false) {
@@ -223,6 +226,9 @@ impl MessageFilter {
         let [from, to] = steps.parts.endpoints.of(message).map(server);
         let follows_rule = rule(&steps.parts.message(message).summary, from, to, future);
         let is_dead = follows_rule && is_inert(steps, state, message, rule, future);
+
+        // The key of the cache names only the sender and the receiver, so it cannot hold an answer
+        // that depends on other parts.
         let is_reusable = !follows_rule || depends_on_endpoints(steps, state, message);
         if !is_reusable && !self.has_read_more.load(Ordering::Relaxed) {
             self.has_read_more.store(true, Ordering::Relaxed);
@@ -262,6 +268,7 @@ fn is_inert(
         let is_unchanged = result.server == state.servers[receiver];
         result.violated.is_none() && !result.is_observable && is_unchanged
     };
+
     let Some((_, result)) = steps.delivery(state, message) else { return false };
     changes_nothing(result, message)
         && (!result.reads_ghost || steps.delivery_is_allowed(state, message))

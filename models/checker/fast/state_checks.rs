@@ -64,6 +64,8 @@ impl StateChecks {
                 return true;
             }
         }
+
+        // Only the first caller gets `false`.
         self.is_reported.swap(true, Ordering::Relaxed)
     }
 
@@ -154,17 +156,20 @@ impl RecoveryTests {
         {
             return false;
         }
+
         let finished = with_finished_writes(steps, state);
         let key = Key::of(finished.servers(), GhostId::INITIAL);
         if self.recently_recovered.contains(key) {
             return true;
         }
+
         let server = |id: &ServerPartId| &steps.parts.server(*id).server.state;
         let passes = || self.check.passes(finished.servers().iter().map(server));
         if self.check.tested.recover(servers_fingerprint(steps, &finished), passes) {
             self.recently_recovered.insert(key);
             return true;
         }
+
         // A snapshot may follow a finished write. So only the state itself can show a violation,
         // and the search reaches the finished one later.
         steps.with_cluster(state, |cluster| self.check.violated(cluster)).is_none()

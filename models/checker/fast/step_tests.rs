@@ -15,16 +15,19 @@ impl Steps {
     /// it does not, the model tries these inputs one by one.
     #[cold]
     pub(super) fn refuses_all(&self, state: &State) -> bool {
-        let (setup, choices) = (&self.parts.setup, &self.bounds.choices(&BudgetUse::default()));
+        let setup = &self.parts.setup;
+        let choices = &self.bounds.choices(&BudgetUse::default());
         let refuses = |state: State| {
             let requests = (1..=self.bounds.commands + self.bounds.reads).map(RequestId);
             let mut inputs = leader_inputs(setup, choices, &state, requests);
             remove_refused(&setup.parameters, &state, &mut inputs);
             inputs.is_empty()
         };
+
         let Some(test) = &self.scope.symmetry else { return refuses(state.clone()) };
-        let what = || format!("{} answers requests differently", state.id);
-        test.has_passed(state) || (refuses(state.clone()) && test.commutes(state, &refuses, &what))
+        let describe = || format!("{} answers requests differently", state.id);
+        test.has_passed(state)
+            || (refuses(state.clone()) && test.commutes(state, &refuses, &describe))
     }
 
     /// Returns whether a step is a plain refusal by a server that does not lead.
@@ -39,6 +42,7 @@ impl Steps {
         {
             return false;
         }
+
         let mut actions = vec![action.clone()];
         remove_refused(&self.parts.setup.parameters, state, &mut actions);
         actions.is_empty()
@@ -57,6 +61,7 @@ impl Steps {
         })
     }
 
+    /// Returns whether a step of the core depends neither on dead fields nor on names.
     fn step_passes(&self, case: &(State, Input<Command>), action: &Action) -> bool {
         // A validating run has its own test of symmetry, whose failure is a violation.
         let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
@@ -65,6 +70,7 @@ impl Steps {
                 && test.is_none_or(|test| test.step(&self.parts.setup.parameters, case)))
     }
 
+    /// Returns whether the restart after a crash or a wipe does not depend on names.
     fn restart_passes(&self, server: &Server, action: &Action) -> bool {
         let test = self.scope.symmetry.as_ref().filter(|_| self.checks.rename.is_none());
         let mut after = server.clone();
@@ -72,9 +78,10 @@ impl Steps {
             Action::Crash { keep, .. } => drop(after.disk.crash(*keep)),
             _ => after.disk = Default::default(),
         }
+
         let restart = |mut server: Server| guarded(|| server.restart()).ok().map(|()| server.state);
-        let what = || format!("{} restarts differently", server.state.id);
-        test.is_none_or(|test| test.commutes(&after, &restart, &what))
+        let describe = || format!("{} restarts differently", server.state.id);
+        test.is_none_or(|test| test.commutes(&after, &restart, &describe))
     }
 
     /// Returns whether a step is the same for every value of the field that the model erases. Tests of
@@ -87,6 +94,7 @@ impl Steps {
         if !self.parts.forgets_recently_heard || !state.role.is_leader() {
             return true;
         }
+
         let step = |heard: ServerSet, input: Input<Command>| {
             let mut state = state.clone();
             if let Role::Leader(leader) = &mut state.role {
@@ -99,8 +107,9 @@ impl Steps {
             self.parts.forget_dead_fields(&mut step.state);
             Some(step)
         };
-        let (erased, all) =
-            (erasing(ServerSet::EMPTY), self.parts.setup.ids().collect::<ServerSet>());
+
+        let erased = erasing(ServerSet::EMPTY);
+        let all = self.parts.setup.ids().collect::<ServerSet>();
         let remembers = |step: Stepped| {
             step.state.role.leader().is_some_and(|leader| !leader.recently_heard.is_empty())
         };
@@ -111,6 +120,7 @@ impl Steps {
         } else {
             return true;
         };
+
         self.scope.contradict(Contradiction::new(Assumption::DeadFields, why));
         false
     }

@@ -30,7 +30,7 @@ use rustc_hash::FxBuildHasher;
 use smallvec::SmallVec;
 use std::mem;
 
-/// The binary logarithm of the id of recent searches for goals that are remembered.
+/// The binary logarithm of the number of recent searches for goals that are remembered.
 const GOAL_SEARCH_BITS: u32 = 14;
 
 /// The empty set of goals.
@@ -156,7 +156,8 @@ impl Steps {
         action: FastAction,
         read: impl FnOnce(&mut AtomicStep) -> T,
     ) -> T {
-        let (place, action) = (usize::from(action.place), self.parts.action(state, action));
+        let place = usize::from(action.place);
+        let action = self.parts.action(state, action);
         self.clusters.lend(&self.parts, state, place, |[mut cluster, mut copy]| {
             if let Action::Deliver(envelope) | Action::Duplicate(envelope) = &action {
                 cluster.network.send(envelope.clone());
@@ -347,7 +348,8 @@ impl Steps {
         step: &mut AtomicStep,
     ) -> GhostStep {
         let old = self.parts.ghost(state.ghost);
-        let (mut refinement, mut periods) = (old.refinement.clone(), old.periods.clone());
+        let mut refinement = old.refinement.clone();
+        let mut periods = old.periods.clone();
         let mut violated = self.asymmetry(state, step);
 
         for performed in &step.performed {
@@ -388,7 +390,8 @@ impl Steps {
             return GhostStep { ghost: state.ghost, violated };
         }
 
-        let (history, clients) = (mem::take(history), mem::take(clients));
+        let history = mem::take(history);
+        let clients = mem::take(clients);
         let ghost = self.parts.add_ghost(Ghost { history, clients, refinement, periods });
         GhostStep { ghost, violated }
     }

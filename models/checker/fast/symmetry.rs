@@ -79,6 +79,7 @@ impl Symmetry {
     pub(super) fn by_renamings(servers: u8) -> Symmetry {
         let ids: Vec<ServerId> = (1..=u32::from(servers)).filter_map(ServerId::new).collect();
         let permutations = permutations(&ids);
+
         let count = if servers <= MAX_TABULATED_SERVERS { permutations.len() as u16 } else { 0 };
         let plain = Symmetry { servers: ids.len(), permutations, sorts: false, undone: Vec::new() };
         let undone = (0..count * count)
@@ -125,7 +126,8 @@ impl Symmetry {
         let nameless = nameless_key(state);
         let sums = state.keys.iter().take(self.permutations.len());
         (!self.sorts).then(|| {
-            let (mut total, mut squares) = (0_u64, 0_u64);
+            let mut total = 0_u64;
+            let mut squares = 0_u64;
             for sum in sums {
                 let mixed = mix(sum.wrapping_add(nameless));
                 total = total.wrapping_add(mixed);
@@ -168,7 +170,9 @@ impl Symmetry {
         if applied == undone {
             return RenamingId::IDENTITY;
         }
-        let (mut before, mut images) = ([0; MAX_SERVERS], [0; MAX_SERVERS]);
+
+        let mut before = [0; MAX_SERVERS];
+        let mut images = [0; MAX_SERVERS];
         for (place, name) in (0..).zip(self.names(undone)) {
             before[place_of(*name)] = place;
         }
@@ -193,6 +197,7 @@ impl Symmetry {
                 count => least_renamed(&keys[..count], renamings),
             };
         }
+
         let mut least = [u64::MAX; 2];
         self.for_each_fitting(keys, &parts(), |renaming, sums| {
             if sums < least {
@@ -230,24 +235,29 @@ impl Symmetry {
         let signature = |server: u8| keys[usize::from(server)];
         let mut order: SmallVec<[u8; MAX_SERVERS]> = (0..count as u8).collect();
         order.sort_unstable_by_key(|server| signature(*server));
+
+        // Servers with equal signatures form a tie. `ends` has the end of the tie at each place.
         let mut ends = [count; MAX_SERVERS];
         for place in (0..count.saturating_sub(1)).rev() {
             let is_tied = signature(order[place]) == signature(order[place + 1]);
             ends[place] = if is_tied { ends[place + 1] } else { place + 1 };
         }
+
         let chunk_length = self.permutations.len() / count;
         let mut add = |order: &[u8]| {
             let mut images = [0; MAX_SERVERS];
             for (image, server) in (0..).zip(order) {
                 images[usize::from(*server)] = image;
             }
-            let (chunk, offset) = (usize::from(images[0]), rank(&images[1..count]));
+            let chunk = usize::from(images[0]);
+            let offset = rank(&images[1..count]);
             let hashes = parts.iter().map(|(part, hashes)| hashes.get(*part, chunk, offset, self));
             let sums = hashes.fold([0_u64; 2], |[sum, more], hash| {
                 [sum.wrapping_add(hash), more.wrapping_add(mix(hash))]
             });
             visit(chunk * chunk_length + offset, sums);
         };
+
         // Most states have one fitting permutation.
         if (0..count).all(|place| ends[place] == place + 1) {
             add(&order);
@@ -266,6 +276,7 @@ fn least_renamed(sums: &[u64], renamings: &mut Renamings) -> Fingerprint {
         renamings.push(RenamingId(bits.trailing_zeros() as u16));
         bits &= bits - 1;
     }
+
     let total = sums.iter().fold(0_u64, |total, sum| total.wrapping_add(*sum));
     Fingerprint::new((mix(total) >> EXTRA_BITS_SHIFT) as u16, mix(least))
 }
@@ -298,6 +309,7 @@ impl RenamedHashes {
         if known != 0 {
             return known;
         }
+
         // Two threads may both compute the hash, with the same result. 0 means unknown.
         let names = &symmetry.permutations[chunk * hashes.len() + offset];
         let hash = part.renamed_hash(names).max(1);

@@ -277,7 +277,8 @@ fn both_symmetry_methods_find_the_same_states() {
     assert_eq!(orbits(three, Symmetry::by_sorting(3)), (states, in_orbits));
     assert_eq!(unreduced(three), in_orbits);
     // Entries and snapshots that name servers.
-    let (changes, snapshots) = (1, Snapshots::Immediate);
+    let changes = 1;
+    let snapshots = Snapshots::Immediate;
     let changing = Bounds { servers: 3, max_log: 3, changes, snapshots, ..Bounds::LEAST };
     let (states, in_orbits) = orbits(changing, Symmetry::by_renamings(3));
     assert_eq!(orbits(changing, Symmetry::by_sorting(3)), (states, in_orbits));
@@ -351,7 +352,8 @@ fn renaming_permutes_views() {
 
 /// Checks that the view of each server is that of its new name in the renamed part.
 fn must_permute_views(part: &dyn Part, renamed: &dyn Part, names: &[ServerId]) {
-    let (old, new) = (part.views(3), renamed.views(3));
+    let old = part.views(3);
+    let new = renamed.views(3);
     for (place, name) in names.iter().enumerate() {
         assert_eq!(old[place], new[place_of(*name)]);
     }

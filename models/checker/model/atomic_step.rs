@@ -56,13 +56,15 @@ impl AtomicStep {
         copy: &mut dyn FnMut(&Cluster) -> Cluster,
     ) -> Result<AtomicStep, InvalidAction> {
         let mut performed = Vec::with_capacity(1);
-        let (mut before, mut action) = (cluster, action);
+        let mut before = cluster;
+        let mut action = action;
         loop {
             let mut after = copy(&before);
             let Ok(result) = guarded(|| after.perform(parameters, &action)) else {
                 return Ok(AtomicStep { performed, failed: Some((before, action)) });
             };
             let result = result?;
+
             let due = after.due_action(bounds.sync, bounds.snapshots);
             let due = due.map(|due| (copy(&after), due));
             performed.push(PerformedAction { before, action, result, after });

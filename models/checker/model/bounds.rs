@@ -104,6 +104,9 @@ pub struct Bound {
 /// An unlimited budget. Its use is not counted, and so not part of the state.
 pub const ANY: u64 = u64::MAX;
 
+/// The smallest limited budget that needs plain mode. Fast mode counts each budget in one byte.
+const LEAST_PLAIN_BUDGET: u64 = u8::MAX as u64;
+
 /// The greatest number of commands and reads in fast mode, where each has a slot at each server.
 pub(crate) const MAX_FAST_REQUESTS: u64 = 32;
 
@@ -289,7 +292,8 @@ impl Bound {
                 words.iter().position(|word| *word == text).map(|place| place as u64)
             }
         };
-        let (flag, domain) = (self.flag, self.domain);
+
+        let Bound { flag, domain, .. } = *self;
         let value = value.ok_or_else(|| OutOfDomain { flag, value: text.to_owned(), domain })?;
         (self.set)(bounds, value);
         Ok(())
@@ -340,6 +344,7 @@ impl Bounds {
             careful_changes: false,
             pre_vote: self.pre_vote,
         };
+
         let voters = if self.voters == 0 { self.servers } else { self.voters.min(self.servers) };
         Setup { servers: self.servers, voters, network: self.network, parameters }
     }
@@ -372,7 +377,8 @@ impl Bounds {
         let budgets = [
             elections, crashes, wipes, commands, reads, duplicates, heartbeats, changes, transfers,
         ];
-        if budgets.iter().any(|budget| *budget >= 255 && *budget != ANY) {
+
+        if budgets.iter().any(|budget| *budget >= LEAST_PLAIN_BUDGET && *budget != ANY) {
             return Some("a budget is 255 or greater");
         }
         if changes > 0 && self.requested_changes != Changes::OneVoter && self.servers > 4 {

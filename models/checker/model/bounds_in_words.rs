@@ -43,6 +43,7 @@ impl Bounds {
             SyncGranularity::AnyPrefix => "any number of writes at once",
             SyncGranularity::Immediate => "each write before anything else happens",
         };
+
         vec![
             format!(
                 "{servers}, terms to {}, logs to {}, batches of {}, window {}",
@@ -76,6 +77,7 @@ impl Bounds {
         if self.leader_timeouts {
             sentences.push("The election timers of leaders expire".to_owned());
         }
+
         if self.setup().voters < self.servers {
             sentences.push(format!("At first, {} of the servers vote", self.setup().voters));
         }
@@ -90,6 +92,7 @@ impl Bounds {
         if self.transfers > 0 {
             sentences.push(format!("Leaders hand over {}", count(self.transfers, "time", "times")));
         }
+
         if self.pre_vote {
             sentences.push("Servers ask for pre-votes before an election".to_owned());
         }

@@ -40,6 +40,7 @@ impl TimerEvent {
         // A restart has no step, and starts the timer.
         let has_started =
             transition.result.step.as_ref().is_none_or(|step| step.effects.timers.election);
+
         (has_expired || has_started || leads[0] != leads[1]).then_some(TimerEvent {
             server,
             leads,
@@ -75,6 +76,7 @@ impl Periods {
                 Some(_) | None => {}
             }
         }
+
         if !leads {
             self.0.remove(&server);
         } else if has_started {
@@ -96,15 +98,18 @@ mod tests {
     /// The rule with explicit clocks: a period lasts one unit of time, and a wait longer.
     #[test]
     fn read_is_held_back_only_if_the_period_has_ended_on_every_clock() {
-        let (mut random, mut held_back) = (fastrand::Rng::with_seed(1), 0);
+        let mut random = fastrand::Rng::with_seed(1);
+        let mut held_back = 0;
         for _ in 0..300 {
-            let (mut periods, mut now) = (Periods::default(), 0.0);
+            let mut periods = Periods::default();
+            let mut now = 0.0;
             // For each server: whether it leads, the start of its timer, and whether that is a wait.
             let mut timers = [(false, 0.0, false); 3];
             for _ in 0..40 {
                 let place = random.usize(..3);
                 let (led, started, is_wait) = timers[place];
-                let (has_expired, leads) = (random.bool(), random.u8(..3) == 0);
+                let has_expired = random.bool();
+                let leads = random.u8(..3) == 0;
                 now += 0.01;
                 if has_expired && is_wait {
                     now = f64::max(now, started + 1.01);

@@ -52,6 +52,7 @@ pub(crate) fn notes(model: &impl ProtocolModel) -> Vec<u8> {
     let mut bytes = beginning_of_notes(model.custom());
     let numbers = postcard::to_allocvec(&(model.status().notes(), premises));
     bytes.extend(numbers.expect("numbers can be encoded"));
+
     if let Some(recoveries) = model.recoveries() {
         bytes.reserve_exact(recoveries.count() as usize * Fingerprint::BYTES);
         recoveries.reached().for_each(|servers| bytes.extend_from_slice(&servers.bytes()));
@@ -65,6 +66,7 @@ pub(crate) fn restore_notes(model: &impl ProtocolModel, bytes: &[u8]) -> bool {
     let decoded = numbers.map(postcard::take_from_bytes::<(Notes, Vec<u64>)>);
     let Some(Ok(((notes, premises), rest))) = decoded else { return false };
     let (reached, []) = rest.as_chunks() else { return false };
+
     model.status().add_notes(&notes);
     model.custom().formulas().zip(premises).for_each(|(formula, bits)| formula.note_premises(bits));
     if let Some(recoveries) = model.recoveries() {

@@ -91,13 +91,14 @@ impl RecoveryCheck {
         possibilities: &[Possibility],
         hook: Hook<'_>,
     ) -> Option<RecoveryCheck> {
-        let (setup, symmetry) =
-            (scope.bounds.setup(), scope.symmetry.as_deref().map(SymmetryTest::fork));
+        let setup = scope.bounds.setup();
+        let symmetry = scope.symmetry.as_deref().map(SymmetryTest::fork);
         let cache = |_| {
             Mutex::new(
                 RecoveryCache::new(setup.parameters, CACHED_STATES).testing(symmetry.clone()),
             )
         };
+
         (!possibilities.is_empty() || hook.is_some()).then(|| RecoveryCheck {
             setup,
             symmetry: symmetry.clone(),
@@ -134,6 +135,8 @@ impl RecoveryCheck {
         {
             return Some(CONTRADICTED);
         }
+
+        // The first permutation is the identity.
         let mut orders = permutations(&self.setup.ids().collect::<Vec<ServerId>>());
         orders.truncate(if self.symmetry.is_some() { usize::MAX } else { 1 });
         let renamed = |order: &Vec<ServerId>| {
@@ -142,6 +145,7 @@ impl RecoveryCheck {
         let always_fails = |possibility: &&Possibility| {
             orders.iter().all(|order| possibility.check(&self.setup, &renamed(order)).is_err())
         };
+
         let failed = self.possibilities.iter().find(always_fails);
         failed.map(|failed| failed.name()).or_else(|| self.ends_at(cluster).then_some(CONVERGENCE))
     }

@@ -38,14 +38,16 @@ impl SymmetryCheck<'_> {
     /// # Errors
     /// A renaming after which the step differs, and the difference.
     pub(crate) fn run(&self, rename: Rename) -> Result<(), String> {
-        let ids: Vec<ServerId> = self.before.servers.iter().map(|s| s.state.id).collect();
+        let ids: Vec<ServerId> = self.before.servers.iter().map(|server| server.state.id).collect();
         permutations(&ids).iter().try_for_each(|order| {
             let names = |server: ServerId| order[server.get() as usize - 1];
             self.compare(&names, rename).map_err(|difference| {
                 let join = |servers: &[ServerId]| {
                     servers.iter().map(ServerId::to_string).collect::<Vec<String>>().join(", ")
                 };
-                let (action, old, new) = (self.action, join(&ids), join(order));
+                let action = self.action;
+                let old = join(&ids);
+                let new = join(order);
                 format!("{action}: with {old} renamed to {new}, {difference}")
             })
         })
@@ -57,7 +59,7 @@ impl SymmetryCheck<'_> {
         let action = self.action.permute(names);
         let mut after = before.clone();
         let performed = guarded(|| after.perform(self.parameters, &action));
-        let (result, expected) = match (performed, self.performed) {
+        let (result, (original_after, original_result)) = match (performed, self.performed) {
             (Err(_), None) => return Ok(()),
             (Err(_), Some(_)) | (Ok(_), None) => {
                 return Err("only one of the two steps fails an assertion");
@@ -65,15 +67,17 @@ impl SymmetryCheck<'_> {
             (Ok(Err(_)), Some(_)) => return Err("the action is invalid"),
             (Ok(Ok(result)), Some(expected)) => (result, expected),
         };
-        ensure(after == rename(expected.0, names), "the cluster afterwards differs")?;
-        ensure(has_same_effects(&result, expected.1, names), "the effects differ")?;
+
+        ensure(after == rename(original_after, names), "the cluster afterwards differs")?;
+        ensure(has_same_effects(&result, original_result, names), "the effects differ")?;
+
         let renamed =
             Transition { before: &before, action: &action, result: &result, after: &after };
         let original = Transition {
             before: self.before,
             action: self.action,
-            result: expected.1,
-            after: expected.0,
+            result: original_result,
+            after: original_after,
         };
         let verdicts = |transition: &Transition<'_>| -> Vec<bool> {
             let holds = |property: &&PropertyInfo| {
@@ -82,6 +86,7 @@ impl SymmetryCheck<'_> {
             self.checked.iter().map(holds).collect()
         };
         ensure(verdicts(&renamed) == verdicts(&original), "only one of them has a property")?;
+
         self.refinement.map_or(Ok(()), |refinement| {
             compare_refinements(refinement, &original, &renamed, names)
         })
@@ -107,6 +112,7 @@ fn has_same_effects(
         }
         step.map(|step| (step.server, step.effects))
     };
+
     let mut expected = original.clone();
     if let Some(step) = &mut expected.step {
         step.server = names(step.server);
@@ -126,6 +132,7 @@ fn compare_refinements(
     let mut after_renamed = refinement.permute(names);
     let holds = refine(&mut after_original.abstract_state, original, None).is_ok();
     let renamed_holds = refine(&mut after_renamed.abstract_state, renamed, None).is_ok();
+
     ensure(holds == renamed_holds, "the abstract protocol follows only one of them")?;
     let is_same = !holds || after_original.permute(names) == after_renamed;
     ensure(is_same, "the abstract protocol differs")

@@ -29,6 +29,7 @@ impl TimedModel {
         if matches!(action, Action::Read { server, .. } if !periods.admit_read(server)) {
             return None;
         }
+
         let mut periods = periods.clone();
         let next = self.plain.step(last, action, &mut |transition| {
             if self.is_ordered {
@@ -53,7 +54,9 @@ impl Model for TimedModel {
 
     fn next_state(&self, last: &TimedState, action: Action) -> Option<TimedState> {
         let kind = action.kind();
-        self.step(last, action).inspect(|_| self.status().count_action(kind))
+        let next = self.step(last, action)?;
+        self.status().count_action(kind);
+        Some(next)
     }
 
     fn properties(&self) -> Vec<Property<TimedModel>> {

@@ -48,7 +48,8 @@ pub(super) struct Budgets {
 impl Budgets {
     /// Assigns the bits. The bounds have at most [`MAX_UNITS`].
     pub(super) fn new(bounds: &Bounds) -> Budgets {
-        let (mut fields, mut units) = ([0; ActionKind::COUNT], 0);
+        let mut fields = [0; ActionKind::COUNT];
+        let mut units = 0;
         for (kind, budget) in limited(bounds) {
             fields[kind as usize] = u64::MAX >> (MAX_UNITS - budget) << units;
             units += budget as usize;
@@ -89,7 +90,8 @@ impl Budgets {
         let is_free = kind == ActionKind::ElectionTimeout && !spends;
         let field = if is_free { 0 } else { self.fields[kind as usize] };
         let spends = if spends { field } else { 0 };
-        Price { unit: field & field.wrapping_neg(), spends, word: 0, message: 0, takes: 0 }
+        let lowest_bit = field & field.wrapping_neg();
+        Price { unit: lowest_bit, spends, word: 0, message: 0, takes: 0 }
     }
 
     /// Returns the price of duplicating the message that an action of this price takes, if it takes
@@ -122,7 +124,8 @@ pub(super) struct Price {
 impl Price {
     /// Returns the price of the arrival of the message with this bit.
     pub(super) const fn of_arrival(bit: usize, takes: bool) -> Price {
-        let (word, message) = (bit / BITS, 1 << (bit % BITS));
+        let word = bit / BITS;
+        let message = 1 << (bit % BITS);
         Price { unit: 0, spends: 0, word, message, takes: if takes { message } else { 0 } }
     }
 
@@ -148,6 +151,7 @@ impl Price {
 
     /// Removes from a supply what the action uses.
     pub(super) const fn pay(&self, supply: &mut [u64]) {
+        // The remaining units are the lowest bits of their budget, so a shift removes one.
         supply[0] = supply[0] & !self.spends | (supply[0] & self.spends) >> 1 & self.spends;
         supply[self.word] &= !self.takes;
     }

@@ -119,8 +119,12 @@ impl Core {
 
     /// Appends messages to the list.
     pub(super) fn list(&mut self, messages: &[Listed]) {
-        let (end, length, more) =
-            (self.end_of_messages(), self.bytes.len(), MESSAGE * messages.len());
+        let end = self.end_of_messages();
+        let length = self.bytes.len();
+        let more = MESSAGE * messages.len();
+
+        // The messages lie before the supplies, so the new ones are appended and then rotated
+        // there.
         self.reserve(more);
         self.bytes.extend(messages.iter().flat_map(|message| message.0.to_ne_bytes()));
         if end < length {
@@ -132,7 +136,8 @@ impl Core {
     /// Gives each supply at least this many words.
     pub(super) fn widen(&mut self, width: usize) {
         if width > usize::from(self.width) {
-            let (old, stride) = (self.bytes.split_off(self.end_of_messages()), self.stride());
+            let old = self.bytes.split_off(self.end_of_messages());
+            let stride = self.stride();
             let padding = WORD * (width - usize::from(self.width));
             self.reserve(old.len() / stride * (stride + padding));
             for entry in old.chunks_exact(stride) {
@@ -156,7 +161,8 @@ impl Core {
     /// Is inlined, so that the compiler unrolls the loops over the words of common widths.
     #[inline(always)]
     fn add_of_width(&mut self, width: usize, images: &[u64], origin: StateId) -> Option<usize> {
-        let (first, stride) = (self.end_of_messages(), WORD * width + NUMBER);
+        let first = self.end_of_messages();
+        let stride = WORD * width + NUMBER;
         let mut covers_some = false;
         for image in images.chunks_exact(width) {
             // The newest supplies cover most often.
@@ -168,6 +174,7 @@ impl Core {
                 covers_some |= fewer == 0;
             }
         }
+
         let keeps = |_, entry: &[u8]| {
             images.chunks_exact(width).all(|image| differences(image, entry).1 != 0)
         };
@@ -226,13 +233,15 @@ impl Core {
                 self.bytes.copy_within(start..start + stride, start - removed * stride);
             }
         }
+
         self.bytes.truncate(self.bytes.len() - removed * stride);
         removed
     }
 
     /// Copies the supplies that have not been explored, and marks them as explored.
     pub(super) fn take_new(&mut self, new: &mut Supplies) {
-        let (first, stride) = (self.end_of_messages(), self.stride());
+        let first = self.end_of_messages();
+        let stride = self.stride();
         new.reset(usize::from(self.width));
         for entry in self.bytes[first..].chunks_exact_mut(stride) {
             let origin = entry.first_chunk_mut().expect("an entry begins with its origin");

@@ -58,12 +58,14 @@ impl SupplyIndex {
 
     /// Appends a supply.
     pub(super) fn push(&mut self, supply: impl Iterator<Item = u64>) {
-        let (block, member) = (self.length / BLOCK, self.length % BLOCK);
+        let block = self.length / BLOCK;
+        let member = self.length % BLOCK;
         let bits = BITS * self.used.len();
         if member == 0 {
             self.kept.push(NONE);
             self.having.resize((block + 1) * bits, NONE);
         }
+
         set(&mut self.kept[block], member);
         let having = &mut self.having[block * bits..];
         for (index, word) in supply.enumerate() {

@@ -184,6 +184,7 @@ impl<'a> Covering<'a> {
         watch: &mut dyn FnMut(),
         is_interrupted: &dyn Fn() -> bool,
     ) -> Outcome {
+        // Nothing is sent on this channel. It disconnects when the last worker ends.
         let (running, ended) = mpsc::channel::<()>();
         let trails: Vec<Option<Trail>> = thread::scope(|scope| {
             let _closing = Closing(&self.queue);
@@ -195,6 +196,7 @@ impl<'a> Covering<'a> {
             };
             let senders = std::iter::repeat_n(running, self.threads);
             let threads: Vec<_> = senders.enumerate().map(spawn).collect();
+
             while ended.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
                 watch();
             }
@@ -203,7 +205,9 @@ impl<'a> Covering<'a> {
         let Some(trails) = trails.into_iter().collect::<Option<Vec<Trail>>>() else {
             return Outcome::Panicked;
         };
-        let (model, status) = (self.model, self.model.status());
+
+        let model = self.model;
+        let status = self.model.status();
         match self.halt.get() {
             _ if model.needs_old_votes() => Outcome::NeedsOldVotes,
             Some(&Halt::Violation { origin, core }) => {

@@ -82,11 +82,13 @@ impl<'a> Moves<'a> {
     /// A move needs one unit of a budget, or one message. So each move that the union of the
     /// supplies allows is a step of a reachable state, and its goals count.
     pub(super) fn find(&mut self, state: &mut FastState, supplies: &mut Supplies) {
-        let (model, steps) = (self.model, &self.model.steps);
+        let model = self.model;
+        let steps = &self.model.steps;
         self.leaving.clear();
         self.free.clear();
         self.paid.clear();
         self.sent.clear();
+
         supplies.span(&mut self.offered, &mut self.buffer);
         for (index, word) in self.offered.iter().enumerate() {
             let budgets = if index == 0 { self.budgets.full } else { 0 };
@@ -94,6 +96,7 @@ impl<'a> Moves<'a> {
         }
         state.budget_use = self.budgets.used(&self.offered);
         model.actions(state, &mut self.actions);
+
         // Short loops find the results, so that their cache misses overlap.
         let mut found = std::mem::take(&mut self.found);
         for mut action in self.actions.drain(..) {
@@ -109,6 +112,8 @@ impl<'a> Moves<'a> {
             let price = self.budgets.price(action.kind, effect.budget_use != state.budget_use);
             self.add(state, Move { action, effect, price });
         }
+
+        // A stay can send a message that no supply has, whose arrival is then tried too.
         while !self.untried.is_empty() {
             for bit in self.untried.drain(..) {
                 let message = self.messages[bit - self.budgets.units].message();
@@ -125,10 +130,13 @@ impl<'a> Moves<'a> {
                 self.add(state, Move { action, effect, price });
             }
         }
+
         self.found = found;
         supplies.widen(width_for(self.budgets.units + self.messages.len()));
     }
 
+    /// Counts a move, and records it as leaving or staying. A stay that sends no live message is
+    /// left out, because the supply before it covers its result.
     #[inline(always)]
     fn add(&mut self, state: &FastState, found: Move<'a>) {
         let Move { action, effect, price } = &found;
@@ -136,6 +144,7 @@ impl<'a> Moves<'a> {
             self.budgets.duplicate(price).filter(|price| price.is_met_by(&self.offered));
         self.fired[action.kind as usize] += 1;
         self.fired[ActionKind::Duplicate as usize] += u64::from(duplicate.is_some());
+
         if effect.changes_core(state, *action) {
             self.leaving.push(found);
         } else if !effect.result.sends.is_empty() {
@@ -144,6 +153,7 @@ impl<'a> Moves<'a> {
                 let bit = self.offer(state, *sent);
                 self.sent.extend(bit);
             }
+
             let sends = first..self.sent.len();
             for price in [*price].into_iter().chain(duplicate).filter(|_| !sends.is_empty()) {
                 let stays = if price.is_free() { &mut self.free } else { &mut self.paid };
@@ -167,6 +177,7 @@ impl<'a> Moves<'a> {
         } else if self.messages[index].needs_crash() && !can_crash {
             return None;
         }
+
         let bit = self.budgets.units + index;
         if bit / BITS == self.offered.len() {
             self.offered.push(0);
@@ -191,9 +202,12 @@ impl<'a> Moves<'a> {
         if self.free.is_empty() && self.paid.is_empty() {
             return;
         }
+
         let mut supply = std::mem::take(&mut self.buffer);
         // Only a paid stay that adds a message needs the index, so it is filled on demand.
         known.reset(from.width());
+
+        // The work list is `from` followed by `to`, which grows meanwhile.
         let mut index = 0;
         while index < from.len() + to.len() && status.may_continue() {
             let later = index.checked_sub(from.len());
@@ -202,6 +216,8 @@ impl<'a> Moves<'a> {
             supply.clear();
             supply.extend(list.get(place));
             index += 1;
+
+            // The supplies in `to` are already saturated. One that grows here gets its turn there.
             if later.is_none() && self.saturate(&mut supply) {
                 to.push(supply.iter().copied(), origin);
                 continue;
@@ -209,6 +225,8 @@ impl<'a> Moves<'a> {
             if self.paid.is_empty() {
                 continue;
             }
+
+            // The second half of the buffer holds the supply after each paid stay.
             supply.extend_from_within(..);
             let (before, after) = supply.split_at_mut(from.width());
             for stay in self.paid.iter().filter(|stay| stay.price.is_met_by(before)) {

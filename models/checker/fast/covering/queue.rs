@@ -40,7 +40,8 @@ pub(super) struct Position {
 impl Position {
     /// Returns the position in a sweep of a core whose servers have this progress.
     pub(super) fn new(sweep: u32, servers: impl Iterator<Item = u64>) -> Position {
-        let (most, sum) = servers.fold((0, 0), |(most, sum), one| (one.max(most), sum + one));
+        let (most, sum) =
+            servers.fold((0, 0), |(most, sum), server| (server.max(most), sum + server));
         let progress = most & !LAST_DIGIT;
         Position { row: Row { sweep, progress }, column: sum - progress }
     }
@@ -90,6 +91,8 @@ impl Waiting {
         let mut firsts = self.rows.iter().filter_map(|(row, columns)| {
             columns.first_key_value().map(|(column, _)| Position { row: *row, column: *column })
         });
+
+        // The least column that waits in an earlier row.
         let mut earlier = u64::MAX;
         let is_complete = |first: &Position| {
             let precedes =
@@ -98,6 +101,7 @@ impl Waiting {
             earlier = earlier.min(first.column);
             is_ahead && !self.working.iter().flatten().any(precedes)
         };
+
         let nearby = LOOKAHEAD * self.working.len();
         firsts.clone().take(nearby).find(is_complete).or_else(|| firsts.next())
     }
@@ -109,6 +113,7 @@ impl Waiting {
         let mut column = columns.first_entry()?;
         let count = column.get().len().min(BATCH);
         taken.extend(column.get_mut().drain(..count));
+
         if column.get().is_empty() {
             column.remove();
         }
@@ -128,7 +133,8 @@ pub(super) struct Queue {
 
 impl Queue {
     pub(super) fn new(threads: usize) -> Queue {
-        let (rows, working) = (BTreeMap::new(), vec![None; threads]);
+        let rows = BTreeMap::new();
+        let working = vec![None; threads];
         let waiting = Waiting { rows, working, busy: threads, is_closed: false };
         Queue { waiting: Mutex::new(waiting), changed: Condvar::new() }
     }
@@ -151,6 +157,7 @@ impl Queue {
         }
         waiting.working[thread] = None;
         waiting.busy -= 1;
+
         while !waiting.is_closed {
             if let Some(position) = waiting.take(taken) {
                 waiting.working[thread] = Some(position);
@@ -160,6 +167,8 @@ impl Queue {
                 }
                 return Some(position);
             }
+
+            // The queue is empty, and only a busy thread could add to it.
             if waiting.busy == 0 {
                 break;
             }

@@ -56,20 +56,24 @@ impl FastModel {
         let mut seen = FxHashSet::from_iter([tree.state(0).fingerprint]);
         let mut counts = Counts { distinct: 1, generated: 1 };
         let mut found = None;
+
         // The first successor of each state is checked long before it is explored.
-        let (mut explored, mut checked) = (0, 0);
+        let mut explored = 0;
+        let mut checked = 0;
         while found.is_none() && !self.steps.parts.is_nearly_full() {
             if checked < tree.0.len() {
                 found = (!self.states.hold(&self.steps, tree.state(checked))).then_some(checked);
                 checked += 1;
                 continue;
             }
+
             if explored % REPORT_INTERVAL == 0 {
                 watch(counts);
             }
             if explored == checked || checked >= limit || !self.steps.status.may_continue() {
                 break;
             }
+
             for step in self.successors(tree.state(explored)) {
                 counts.generated += 1;
                 if seen.insert(step.1.fingerprint) {
@@ -79,6 +83,7 @@ impl FastModel {
             }
             explored += 1;
         }
+
         watch(counts);
         self.steps.status.repeat_steps(found.is_some());
         self.explain_actions(&tree.actions_to(found?))
@@ -108,21 +113,26 @@ impl FastModel {
         last: Option<Fingerprint>,
         may_continue: &mut dyn FnMut() -> bool,
     ) -> Option<ViolatingPath> {
-        let (mut tree, mut queue) = (Tree::new(self), VecDeque::from([0]));
+        let mut tree = Tree::new(self);
+        let mut queue = VecDeque::from([0]);
         let mut seen = FxHashSet::default();
         let mut explored: BTreeMap<Fingerprint, Vec<usize>> = BTreeMap::new();
+
         loop {
             let mut index = queue.pop_front().filter(|_| may_continue())?;
-            let (state, core) = (tree.state(index), self.core_of(tree.state(index)));
+            let state = tree.state(index);
+            let core = self.core_of(tree.state(index));
             if state.is_violated || Some(core) == last {
                 return self.explain_actions(&self.prune(tree.actions_to(index))?);
             }
+
             let known = explored.entry(core).or_default();
             if !tags.contains(&tag(core))
                 || known.iter().any(|known| tree.state(*known).covers(state))
             {
                 continue;
             }
+
             // As in the search, a step that only adds messages is taken at once.
             let mut steps = self.live_successors(state);
             while let Some(growing) = steps.iter().position(|(_, next)| {
@@ -131,6 +141,7 @@ impl FastModel {
                 index = tree.add(index, steps.swap_remove(growing));
                 steps = self.live_successors(tree.state(index));
             }
+
             known.push(index);
             steps.retain(|(_, next)| seen.insert(next.fingerprint));
             queue.extend(steps.into_iter().map(|step| tree.add(index, step)));
@@ -168,7 +179,8 @@ impl FastModel {
         let mut run = self.violating_part(actions.into_iter())?;
         loop {
             let shorter = (0..run.len()).rev().find_map(|left_out| {
-                let (before, after) = (&run[..left_out], &run[left_out + 1..]);
+                let before = &run[..left_out];
+                let after = &run[left_out + 1..];
                 self.violating_part(before.iter().chain(after).copied())
             });
             match shorter {
@@ -181,7 +193,8 @@ impl FastModel {
     /// Takes those actions that are possible. Returns them if they end in a violation.
     fn violating_part(&self, actions: impl Iterator<Item = FastAction>) -> Option<Vec<FastAction>> {
         let mut state = self.init_states().remove(0);
-        let (mut taken, mut possible) = (Vec::new(), Vec::new());
+        let mut taken = Vec::new();
+        let mut possible = Vec::new();
         for action in actions {
             possible.clear();
             self.actions(&state, &mut possible);
@@ -191,6 +204,7 @@ impl FastModel {
                 taken.push(action);
             }
         }
+
         (state.is_violated || self.states.fail(&self.steps, &state)).then_some(taken)
     }
 }

@@ -80,6 +80,7 @@ impl Supplies {
     /// Appends the supplies of a list of the same width after a change, if `change` returns `true`.
     #[inline(always)]
     pub(super) fn extend_from(&mut self, other: &Supplies, change: impl Fn(&mut [u64]) -> bool) {
+        // The common width fits into a register.
         if self.width == 1 {
             for (&word, &origin) in other.words.iter().zip(&other.origins) {
                 let mut supply = [word];
@@ -89,6 +90,7 @@ impl Supplies {
             }
             return;
         }
+
         for (supply, origin) in other.iter() {
             let length = self.len();
             self.push(supply.iter().copied(), origin);
@@ -101,7 +103,8 @@ impl Supplies {
 
     /// Keeps the supplies for which `keeps` returns `true`. It gets each one with its index.
     pub(super) fn retain(&mut self, mut keeps: impl FnMut(usize, &[u64]) -> bool) {
-        let (width, mut length) = (self.width, 0);
+        let width = self.width;
+        let mut length = 0;
         for index in 0..self.len() {
             if keeps(index, self.get(index)) {
                 for word in 0..width {
@@ -120,7 +123,8 @@ impl Supplies {
         if width > self.width {
             let padding = || std::iter::repeat_n(0, width - self.width);
             let widened = self.iter().flat_map(|(old, _)| old.iter().copied().chain(padding()));
-            (self.words, self.width) = (widened.collect(), width);
+            self.words = widened.collect();
+            self.width = width;
         }
     }
 
@@ -131,12 +135,12 @@ impl Supplies {
         all.clear();
         let add = |(some, all): (u64, u64), word: &u64| (some | word, all & word);
         for first in 0..self.width {
-            let span = match self.width {
+            let (in_some, in_all) = match self.width {
                 1 => self.words.iter().fold((0, u64::MAX), add),
                 width => self.words.iter().skip(first).step_by(width).fold((0, u64::MAX), add),
             };
-            some.push(span.0);
-            all.push(span.1);
+            some.push(in_some);
+            all.push(in_all);
         }
     }
 }

@@ -194,8 +194,8 @@ fn a_violation_in_a_state_is_retraced() {
 #[test]
 fn a_core_keeps_the_greatest_supplies_while_it_grows() {
     let state = model(TWO).init_states().remove(0);
-    let (mut core, mut random) =
-        (Core::new(&state, RenamingId::IDENTITY, 0, 0), fastrand::Rng::with_seed(1));
+    let mut core = Core::new(&state, RenamingId::IDENTITY, 0, 0);
+    let mut random = fastrand::Rng::with_seed(1);
     let mut expected: Vec<Vec<u64>> = Vec::new();
     for width in 1..=4 {
         core.widen(width);
@@ -205,8 +205,8 @@ fn a_core_keeps_the_greatest_supplies_while_it_grows() {
             core.list(&[Listed::new(message, random.bool())]);
             let supply: Vec<u64> =
                 (0..width).map(|_| random.u64(..8) << random.u32(60..62)).collect();
-            let (is_new, before) =
-                (!expected.iter().any(|old| covers(old, &supply)), expected.len());
+            let is_new = !expected.iter().any(|old| covers(old, &supply));
+            let before = expected.len();
             if is_new {
                 expected.retain(|old| !covers(&supply, old));
                 expected.push(supply.clone());
@@ -222,7 +222,8 @@ fn a_core_keeps_the_greatest_supplies_while_it_grows() {
 fn an_index_keeps_the_same_supplies_as_comparisons_in_pairs() {
     let state = model(TWO).init_states().remove(0);
     let [mut core, mut expected] = [(); 2].map(|()| Core::new(&state, RenamingId::IDENTITY, 0, 0));
-    let (mut index, mut random) = (SupplyIndex::default(), fastrand::Rng::with_seed(1));
+    let mut index = SupplyIndex::default();
+    let mut random = fastrand::Rng::with_seed(1);
     for (width, renamings) in [(1, 1), (1, 2), (3, 1)] {
         core.widen(width);
         expected.widen(width);

@@ -54,8 +54,8 @@ impl Trail {
 pub(super) fn cores_before(trails: &[Trail], mut state: StateId) -> BTreeSet<CoreTag> {
     let mut tags = BTreeSet::new();
     while state != START {
-        let (trail, index) =
-            (&trails[state.0 as usize % trails.len()], state.0 as usize / trails.len());
+        let trail = &trails[state.0 as usize % trails.len()];
+        let index = state.0 as usize / trails.len();
         let visits = trail.visits.partition_point(|(first, _)| *first as usize <= index);
         tags.insert(trail.visits[visits - 1].1);
         state = trail.origins[index];

@@ -91,19 +91,28 @@ impl<'a> Translation<'a> {
     /// Prepares the translation of an arrival, and lists its live messages in the target. Fails if
     /// the model has no room for a renamed message.
     pub(super) fn prepare(&mut self, arrival: &Arrival<'_>, target: &mut Core) -> Option<()> {
-        let (symmetry, units) = (&self.model.steps.parts.symmetry, self.budgets.units);
+        let symmetry = &self.model.steps.parts.symmetry;
+        let units = self.budgets.units;
+
+        // Index the messages that the target lists. A new stamp outdates all earlier entries.
         self.stamp += 1 << u16::BITS;
-        let (listed, mut some_need_crash) = (&mut self.listed[..MAX_MESSAGES], false);
+        let listed = &mut self.listed[..MAX_MESSAGES];
+        let mut some_need_crash = false;
         for (message, entry) in target.messages().zip(self.stamp + units as u64..) {
             listed[message.message().index() % MAX_MESSAGES] = entry;
             some_need_crash |= message.needs_crash();
         }
         self.new.clear();
         self.next_bit = units + target.messages().len();
+
+        // Until the end of this function, `varying` also has the messages that all supplies have.
         arrival.supplies.span(&mut self.varying, &mut self.common);
         self.can_crash = self.budgets.can_crash(&self.varying);
         self.varying[0] &= !self.budgets.full;
-        let (count, first_sent) = (arrival.renamings.len(), units + arrival.messages.len());
+
+        // Find the bit in the target of each message, under each renaming.
+        let count = arrival.renamings.len();
+        let first_sent = units + arrival.messages.len();
         self.stride = first_sent + arrival.sends.len();
         let mut bits = std::mem::take(&mut self.bits);
         bits.resize(bits.len().max(count * self.stride), 0);
@@ -116,18 +125,23 @@ impl<'a> Translation<'a> {
             }
         }
         self.bits = bits;
+
         self.width = width_for(self.next_bit);
         if !self.new.is_empty() {
             target.list(&self.new);
             target.widen(self.width);
             some_need_crash |= self.can_crash;
         }
+
+        // This mask matters only if some supply has spent its last crash.
         zero(&mut self.needing_crash, self.width);
         if some_need_crash && !self.budgets.can_crash(&self.common) {
             for (bit, listed) in (units..).zip(target.messages()) {
                 self.needing_crash[bit / BITS] |= u64::from(listed.needs_crash()) << (bit % BITS);
             }
         }
+
+        // Translate once what all supplies share, so that `images` handles only the rest.
         zero(&mut self.fixed, count * self.width);
         self.images.resize(count * self.width, 0);
         for place in 0..count {
@@ -161,6 +175,7 @@ impl<'a> Translation<'a> {
             }
             self.varying[word] &= !dead;
         }
+
         for (bit, sent) in bits[units + arrival.messages.len()..].iter_mut().zip(arrival.sends) {
             *bit = self.bit_of(*sent, renaming, arrival)?;
         }
@@ -222,6 +237,7 @@ impl<'a> Translation<'a> {
             *image = budgets | messages & !(dying & self.needing_crash[0]);
             return &self.images;
         }
+
         for (place, image) in self.images.chunks_mut(self.width).enumerate() {
             translate(supply, &self.varying, &self.bits[place * self.stride..], image);
             let masks = self.fixed[place * self.width..].iter().zip(&self.needing_crash);
@@ -245,7 +261,8 @@ fn translate(supply: &[u64], mask: &[u64], bits: &[u16], image: &mut [u64]) {
         [low, high] => {
             let all =
                 words.fold(0_u128, |all, word| new(word).fold(all, |all, bit| all | 1 << bit));
-            (*low, *high) = (all as u64, (all >> BITS) as u64);
+            *low = all as u64;
+            *high = (all >> BITS) as u64;
         }
         _ => {
             image.fill(0);

@@ -54,14 +54,20 @@ struct TableWriter<'a> {
 
 impl<'a> Worker<'a> {
     pub(super) fn new(search: &'a Covering<'a>, thread: usize) -> Worker<'a> {
-        let translation = Translation::new(search.model, &search.budgets);
-        let (index, added, reached, tally) = Default::default();
+        let table = TableWriter {
+            search,
+            translation: Translation::new(search.model, &search.budgets),
+            index: SupplyIndex::default(),
+            added: Vec::new(),
+            reached: Vec::new(),
+            tally: Tally::default(),
+        };
         Worker {
             moves: Moves::new(search.model, &search.budgets),
             batch: Supplies::default(),
             successors: Supplies::default(),
             targets: Vec::new(),
-            table: TableWriter { search, translation, index, added, reached, tally },
+            table,
             trail: Trail::new(thread, search.threads),
         }
     }
@@ -76,19 +82,24 @@ impl<'a> Worker<'a> {
         result
     }
 
+    /// Adds the initial core, with full budgets and no messages.
     fn start(&mut self) -> Result<(), Halt> {
         let Covering { model, budgets, .. } = self.table.search;
         let mut state = model.init_states().remove(0);
         let renamings = model.steps.parts.complete_core(&mut state);
         self.successors.reset(1);
         self.successors.push([budgets.full].into_iter(), START);
-        let (state, supplies) = (&state, &self.successors);
+
+        let state = &state;
+        let supplies = &self.successors;
         let arrival = Arrival { state, renamings: &renamings, messages: &[], supplies, sends: &[] };
         self.table.add(&arrival, Position::new(0, model.steps.parts.progress(state)), false)
     }
 
+    /// Visits the cores that the queue hands out, until it has no more.
     fn work(&mut self, thread: usize) -> Result<(), Halt> {
-        let (search, mut taken) = (self.table.search, Vec::new());
+        let search = self.table.search;
+        let mut taken = Vec::new();
         while let Some(position) =
             search.queue.exchange(thread, &mut self.table.reached, &mut taken)
         {
@@ -103,6 +114,8 @@ impl<'a> Worker<'a> {
     fn visit(&mut self, key: Fingerprint, position: Position) -> Result<(), Halt> {
         let search = self.table.search;
         search.proceed()?;
+
+        // The visit works on a copy, so that other threads can add to the core meanwhile.
         let mut state = {
             let mut shard = search.cores.lock(position);
             let core = shard.cores.get_mut(&key).expect("a queued core is in the table");
@@ -115,8 +128,12 @@ impl<'a> Worker<'a> {
         if self.batch.len() == 0 {
             return Ok(());
         }
+
         self.moves.find(&mut state, &mut self.batch);
         self.stay(&mut state, position)?;
+
+        // From here on, each supply of the batch has its own id, which its successors get as
+        // origin.
         self.trail.record(key, &mut self.batch.origins).ok_or(Halt::TooLarge)?;
         self.table.tally.explored += self.batch.len() as u64;
         self.find_targets(&state, position);
@@ -129,10 +146,14 @@ impl<'a> Worker<'a> {
         self.moves.stay(&self.batch, &mut self.successors, &mut self.table.index, &steps.status);
         if self.successors.len() > 0 {
             let renamings = &steps.parts.complete_core(state);
-            let (messages, supplies) = (&self.moves.messages[..], &self.successors);
+            let messages = &self.moves.messages[..];
+            let supplies = &self.successors;
             let arrival = Arrival { state, renamings, messages, supplies, sends: &[] };
             self.table.add(&arrival, position, true)?;
-            let (TableWriter { index, added, .. }, batch) = (&mut self.table, &mut self.batch);
+
+            // Each supply that the core has accepted replaces those of the batch that it covers.
+            let TableWriter { index, added, .. } = &mut self.table;
+            let batch = &mut self.batch;
             let is_indexed = added.len() >= MANY_QUERIES;
             if is_indexed {
                 index.load(batch);
@@ -157,9 +178,11 @@ impl<'a> Worker<'a> {
 
     /// Computes the core to which each move leads.
     fn find_targets(&mut self, state: &FastState, from: Position) {
-        let (model, parts) = (self.table.search.model, &self.table.search.model.steps.parts);
+        let model = self.table.search.model;
+        let parts = &self.table.search.model.steps.parts;
         let mut servers = [0; MAX_SERVERS];
-        servers.iter_mut().zip(parts.progress(state)).for_each(|(slot, one)| *slot = one);
+        servers.iter_mut().zip(parts.progress(state)).for_each(|(slot, progress)| *slot = progress);
+
         while self.targets.len() < self.moves.leaving.len() {
             self.targets.push(Target {
                 state: state.clone(),
@@ -167,15 +190,18 @@ impl<'a> Worker<'a> {
                 position: from,
             });
         }
+
         let targets = &mut self.targets[..self.moves.leaving.len()];
         for (to, Move { action, effect, .. }) in targets.iter_mut().zip(&self.moves.leaving) {
-            (to.state.servers, to.state.ghost, to.state.keys) =
-                (state.servers, state.ghost, state.keys);
+            to.state.servers = state.servers;
+            to.state.ghost = state.ghost;
+            to.state.keys = state.keys;
             to.state.budget_use = state.budget_use;
             model.replace_core(&mut to.state, *action, effect);
             let after = parts.server(effect.result.server).progress;
             to.position = from.after_step(&servers, usize::from(action.place), after);
         }
+
         for to in targets {
             to.renamings = parts.complete_core(&mut to.state);
         }
@@ -190,11 +216,14 @@ impl<'a> Worker<'a> {
         if let Some(price) = self.table.search.budgets.duplicate(price) {
             price.pay_all(&self.batch, &mut self.successors);
         }
+
         let Some(&origin) = self.successors.origins.first() else { return Ok(()) };
         if effect.violated.is_some() {
             return Err(Halt::Violation { origin, core: None });
         }
-        let (messages, supplies) = (&self.moves.messages[..], &self.successors);
+
+        let messages = &self.moves.messages[..];
+        let supplies = &self.successors;
         let arrival = Arrival { state, renamings, messages, supplies, sends: &effect.result.sends };
         self.table.add(&arrival, *position, false)
     }
@@ -204,7 +233,8 @@ impl TableWriter<'_> {
     /// Adds the supplies of an arrival that its core does not cover, and checks the core if it is
     /// new. If `are_explored`, the current visit explores them.
     fn add(&mut self, arrival: &Arrival<'_>, at: Position, are_explored: bool) -> Result<(), Halt> {
-        let (search, Arrival { state, supplies, .. }) = (self.search, arrival);
+        let search = self.search;
+        let Arrival { state, supplies, .. } = arrival;
         let mut shard = search.cores.lock(at);
         let mut is_new = false;
         let core = shard.cores.entry(state.fingerprint).or_insert_with(|| {
@@ -213,6 +243,7 @@ impl TableWriter<'_> {
             Core::new(state, arrival.renamings[0], messages, supplies.len())
         });
         self.translation.prepare(arrival, core).ok_or(Halt::TooLarge)?;
+
         self.added.clear();
         let is_indexed = supplies.len() >= MANY_QUERIES;
         if is_indexed {
@@ -237,16 +268,22 @@ impl TableWriter<'_> {
         if is_indexed && !self.added.is_empty() {
             self.tally.removed += core.end_indexed(&self.index) as u64;
         }
+
         if !are_explored && !self.added.is_empty() && !core.is_queued {
             core.is_queued = true;
             self.reached.push((at, state.fingerprint));
         }
+
+        // Cores with the same servers have the same shard, so it knows whether their set is new.
         let servers = is_new.then(|| servers_fingerprint(&search.model.steps, state));
         let new_servers = servers.filter(|servers| shard.server_sets.insert(*servers));
         drop(shard);
+
         self.tally.generated += supplies.len() as u64;
         self.tally.added += self.added.len() as u64;
         self.tally.cores += u64::from(is_new);
+
+        // The checks can take long, so they run without the lock.
         if is_new && !search.holds(state, new_servers)? {
             let core = Some(state.fingerprint);
             return Err(Halt::Violation { origin: supplies.origins[0], core });

@@ -91,7 +91,8 @@ fn search_begins_again_without_a_contradicted_assumption() {
 #[test]
 fn search_on_disk_has_no_verdict_after_a_contradiction() {
     let folder = std::env::temp_dir().join(format!("quorate-contradicted-{}", std::process::id()));
-    let (subject, checkpoint_interval) = (String::new(), Duration::from_secs(600));
+    let subject = String::new();
+    let checkpoint_interval = Duration::from_secs(600);
     let storage = Storage { folder: folder.clone(), subject, memory: 1 << 24, checkpoint_interval };
     let result = contradicted(ModelCheck::new(Bounds::LEAST).on_disk(storage, Workers::threads(1)));
     let _ = std::fs::remove_dir_all(folder);
@@ -117,7 +118,8 @@ fn ordered_timers_lead_to_the_same_states_in_both_modes() {
     });
     let plain = TimedModel { plain: PlainModel::new(bounds, None, status()), is_ordered: true };
     // An earlier read reaches the same states, so their number does not show a missing guard.
-    let (mut pending, mut seen) = (plain.init_states(), BTreeSet::new());
+    let mut pending = plain.init_states();
+    let mut seen = BTreeSet::new();
     while let Some(state) = pending.pop() {
         if seen.insert(fingerprint(&state)) {
             for (action, next) in plain.next_steps(&state) {

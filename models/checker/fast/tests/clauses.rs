@@ -23,13 +23,16 @@ fn random_states(model: &FastModel, random: &mut fastrand::Rng) -> Vec<FastState
 fn clauses_agree_with_their_properties_when_one_part_of_a_state_is_exchanged() {
     let bounds = Bounds { max_term: 2, max_log: 3, elections: 2, commands: 2, ..Bounds::LEAST };
     let bounds = Bounds { servers: 2, snapshots: Snapshots::AnyTime, ..bounds };
-    let (model, mut random) = (model(bounds, Reductions::ALL), fastrand::Rng::with_seed(1));
-    let (steps, states) = (&model.steps, random_states(&model, &mut random));
+    let model = model(bounds, Reductions::ALL);
+    let mut random = fastrand::Rng::with_seed(1);
+    let steps = &model.steps;
+    let states = random_states(&model, &mut random);
     let each: Vec<_> = PROPERTIES.iter().map(|one| (one, Clauses::new(&[one]))).collect();
     let mut violated = BTreeSet::new();
     for state in states.iter().cycle().take(4_000) {
         // The state passes first. A key that lacks the exchanged part then lets the mixture pass.
-        let (mut mixed, other) = (state.clone(), &states[random.usize(..states.len())]);
+        let mut mixed = state.clone();
+        let other = &states[random.usize(..states.len())];
         match random.usize(..3) {
             2 => mixed.ghost = other.ghost,
             place => mixed.servers[place] = other.servers[place],

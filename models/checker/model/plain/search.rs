@@ -63,7 +63,8 @@ impl ProtocolModel for PlainModel {
     }
 
     fn unfold(&self, state: &PlainState, action: &Action) -> Vec<PerformedAction> {
-        let (cluster, parameters) = (state.cluster.clone(), &self.setup.parameters);
+        let cluster = state.cluster.clone();
+        let parameters = &self.setup.parameters;
         let step = AtomicStep::perform(cluster, parameters, &self.bounds, action.clone());
         step.expect("the action is enabled").performed
     }

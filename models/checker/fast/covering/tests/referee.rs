@@ -156,7 +156,8 @@ fn greatest_of(model: &Arc<FastModel>) -> (BTreeSet<Nameless>, usize) {
 
 /// Returns the states that a search has stored.
 fn stored_by(search: &Covering<'_>) -> Vec<Nameless> {
-    let (mut stored, mut hasher) = (Vec::new(), Hasher::new(search.model));
+    let mut stored = Vec::new();
+    let mut hasher = Hasher::new(search.model);
     search.cores.for_each(|core| {
         for supply in core.supplies() {
             let mut state = core.state(&search.model.steps.parts);
@@ -177,7 +178,8 @@ fn stored_by(search: &Covering<'_>) -> Vec<Nameless> {
 /// The first difference.
 pub(super) fn compare(search: &Covering<'_>, model: FastModel) -> Result<usize, String> {
     let model = Arc::new(model);
-    let ((expected, all), stored) = (greatest_of(&model), stored_by(search));
+    let (expected, all) = greatest_of(&model);
+    let stored = stored_by(search);
     let cores: BTreeSet<u64> = expected.iter().map(|(core, _)| *core).collect();
     let sets = model.recoveries().map(|tested| tested.count());
     let tally = search.tally();
