@@ -181,7 +181,7 @@ fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
                     tally_of(&part, time.map(|time| times.push((time, patch.name.as_str()))))
                 }));
             } else if folder == VARIANTS && edits::is_safe(patch) {
-                let judged = || runner.judge(Some(patch), |judge| judge.finds_nothing());
+                let judged = || runner.judge(Some(patch), |judge| judge.finds_nothing(unit));
                 tally.add(passed.or_run(&part, || tally_of(&part, judged())));
             }
         }

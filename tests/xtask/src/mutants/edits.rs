@@ -17,14 +17,15 @@ pub(super) const SAMPLE: &str = "read_at_once_with_one_voter";
 /// The search whose time is the unit.
 const UNIT: &str = "check standard --search covering --threads 1";
 
-/// The command under test. Its budget only guards against a hang. The number of rounds follows.
-const JUDGE: &str = "ci --property end-to-end --threads 1 --budget 1h --rounds";
+/// The command under test. Its limits follow.
+const JUDGE: &str = "ci --property end-to-end --threads 1";
 
 /// The rounds within which each harmful edit must be refuted. The guide promises this number.
 const HARMFUL_ROUNDS: u32 = 7;
 
-/// The rounds that a safe variant must pass.
-const SAFE_ROUNDS: u32 = 6;
+/// The budget for a safe variant, in units. Rounds could take hours if each duplicate of a message
+/// leads to a new state, as with `follower_reads`.
+const SAFE_UNITS: u32 = 15;
 
 /// The time in units above which the summary names a refutation.
 const SLOW_UNITS: f64 = 10.0;
@@ -61,7 +62,7 @@ impl Judge<'_> {
     /// Requires a violation that the printed command repeats. Returns the time to the verdict.
     pub(super) fn refutes(&self) -> Result<Duration, String> {
         let begun = Instant::now();
-        let report = self.run(&format!("{JUDGE} {HARMFUL_ROUNDS}"), 1)?;
+        let report = self.run(&format!("{JUDGE} --budget 1h --rounds {HARMFUL_ROUNDS}"), 1)?;
         let time = begun.elapsed();
 
         let again = report.lines().find_map(|line| line.strip_prefix("  next       quorate "));
@@ -79,9 +80,9 @@ impl Judge<'_> {
         Ok(())
     }
 
-    /// Requires that some rounds pass.
-    pub(super) fn finds_nothing(&self) -> Result<(), String> {
-        self.run(&format!("{JUDGE} {SAFE_ROUNDS}"), 0).map(drop)
+    /// Requires that the budget ends without a violation.
+    pub(super) fn finds_nothing(&self, unit: Duration) -> Result<(), String> {
+        self.run(&format!("{JUDGE} --budget {}ms", (unit * SAFE_UNITS).as_millis()), 2).map(drop)
     }
 
     /// Requires that the checks which do not know the example of a new message are incomplete, and
