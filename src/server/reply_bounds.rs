@@ -6,20 +6,35 @@
 //! Sessions also keep the replies to carried reads, or a retry would see the writes behind them.
 //! **Such a read enters the log only while all kept replies, with its own, stay within a quarter of
 //! their limits.** Otherwise, the leader cuts its batch, and the client's server asks outside the log.
+//! A leader with a memory limit adds that quarter to the limit in the log. So the other replies have
+//! their whole share, however long the carried ones stay.
 
+use crate::error_texts::MAX_CLIENT_REPLY;
 use crate::state_machine::{LogCommand, Machine};
 use quorate_core::Index;
 use quorate_kv::{Command, Reply};
+use quorate_peers::encoding::MAX_REPLY;
 use quorate_peers::forwarding::{RequestId, SessionCommand};
-use quorate_runtime::{Leadership, StateMachine};
+use quorate_runtime::{Leadership, StateMachine, versions};
 use std::mem;
 
-/// The divisor of those limits. The rest of the smallest one still holds the largest reply.
+/// The divisor of those limits.
 const PART_FOR_READS: u64 = 4;
 /// An upper bound on the memory of a kept reply besides its values, in bytes.
 const KEPT_REPLY: u64 = 256;
-/// A bound beyond the allowance of any batch that carries reads.
-const NEVER_FITS: u64 = u64::MAX;
+/// A bound beyond the allowance of any batch that carries reads. No cut reports a larger need.
+pub(crate) const NEVER_FITS: u64 = MAX_REPLY as u64;
+
+// The need of any other cut is smaller, although it has a margin of an eighth.
+const _: () = assert!(MAX_CLIENT_REPLY + MAX_CLIENT_REPLY / 8 < MAX_REPLY);
+
+/// Returns the limit of kept replies that a leader gives to the sessions, in bytes.
+pub(crate) fn logged_limit(leadership: &Leadership) -> Option<u64> {
+    let share = leadership.budget.kept_replies;
+    let carries_reads = leadership.version >= versions::CARRIED_READS;
+    let for_reads = if carries_reads { share / PART_FOR_READS } else { 0 };
+    leadership.budget.is_limited().then(|| share.saturating_add(for_reads))
+}
 
 /// What some entries leave behind. Sizes are in bytes.
 #[derive(Clone, Copy, Default)]
@@ -41,7 +56,7 @@ pub(crate) struct ReplyBounds {
     newer: Entries,
     /// Whether the entries of earlier leaders, whose sizes are unknown, are applied.
     is_current: bool,
-    /// This leader's limit of kept replies, which the sessions may not have yet.
+    /// This leader's share for kept replies, without the room for carried reads.
     reply_limit: u64,
 }
 

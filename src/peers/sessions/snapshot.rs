@@ -87,7 +87,10 @@ pub(super) fn write<R: Serialize>(
 ) -> io::Result<()> {
     let table = match (table.secret, table.reply_limit) {
         (secret, Some(limit)) => {
-            postcard::to_allocvec(&(table, secret.unwrap_or(NO_SECRET), limit))
+            // The memory budget has no room for a buffer that grows by doubling.
+            let content = (table, secret.unwrap_or(NO_SECRET), limit);
+            let size = size_of_encoding(&content).unwrap_or(0);
+            postcard::to_extend(&content, Vec::with_capacity(size))
         }
         (Some(secret), None) => postcard::to_allocvec(&(table, secret)),
         (None, None) => postcard::to_allocvec(table),

@@ -12,7 +12,9 @@
 //! | | `push` without a batch: it runs alone | `Running` | `Run` |
 //! | | `collect_deferred` | `Collecting` | |
 //! | | `start` | `Running` | the batch |
+//! | | `start`: it is mixed, and has no room | `Running` | its first writes; the rest is deferred |
 //! | `Running` | `on_results` | `Replying` | |
+//! | | `on_results`: a mixed batch has found no room | `Replying`, or *next* | the rest is deferred |
 //! | | `on_answered`, `refuse_rest` | *next* | |
 //! | `Running`, `Replying` | `on_cut` at a large reply | | the rest is deferred |
 //! | | `on_cut_in_doubt` without room | | the reads of the rest are cancelled |
@@ -31,11 +33,12 @@ mod carried;
 mod tests;
 
 use crate::clients::batch::{Batch, BatchBuilder, Outcome, ParsedCommand, StoreRequests, Write};
+use crate::reply_bounds::NEVER_FITS;
 use carried::Carried;
 use quorate_kv::resp::{Protocol, Value};
 use quorate_kv::scripts::ScriptCommand;
 use quorate_kv::{ClientRequest, MemberCommand, Parsed, Query, Task};
-use quorate_peers::forwarding::{RequestId, Requests, SessionCommand, USUAL_ALLOWANCE};
+use quorate_peers::forwarding::{RequestId, Requests, SessionCommand};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 use std::{mem, vec};
@@ -62,6 +65,8 @@ pub(super) struct Pipeline {
     protocol: Protocol,
     has_failed: bool,
     may_carry_reads: bool,
+    /// Whether the last batch has started with reads, or with local replies between its writes.
+    is_mixed: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -207,7 +212,7 @@ impl Pipeline {
     /// further commands may join it. If not, the connection must start it.
     pub(super) fn collect_deferred(&mut self) -> bool {
         debug_assert_eq!(self.state(), State::Collecting);
-        self.carried.take_run(&mut self.batch);
+        self.carried.take_run(&mut self.batch, self.written);
         !self.carried.has_deferred() && !self.batch.has_writes()
     }
 
@@ -216,9 +221,20 @@ impl Pipeline {
         self.held.take()
     }
 
-    /// Ends the batch, and returns it unless it is empty.
-    pub(super) fn start(&mut self) -> Option<Batch> {
+    /// Ends the batch, and returns it unless it is empty. A mixed one runs unmixed, unless
+    /// `admit_mixed` accepts the number of its requests.
+    pub(super) fn start(&mut self, admit_mixed: impl FnOnce(usize) -> bool) -> Option<Batch> {
         self.carried.end_batch(&mut self.batch, self.written);
+        self.is_mixed = self.carried.mixes(&self.batch, self.written);
+        if self.is_mixed
+            && !admit_mixed(self.batch.len())
+            && let Some(Batch::Store(Requests::Writes(writes))) = self.batch.take()
+        {
+            self.carried.take_back(&writes, self.written);
+            self.carried.take_run(&mut self.batch, self.written);
+            self.is_mixed = false;
+        }
+
         self.unanswered = self.batch.len();
         self.batch.take()
     }
@@ -229,8 +245,9 @@ impl Pipeline {
         self.unanswered -= results.len();
 
         if let Requests::Writes(writes) = requests {
-            if self.unanswered == 0
-                && let Some(position) = self.carried.refused_read(&results, self.written)
+            if self.is_mixed
+                && self.unanswered == 0
+                && let Some(position) = self.carried.refused_rest(&results, self.written)
             {
                 self.carried.take_back(&writes[position..], self.written + position as u64);
                 results.truncate(position);
@@ -255,7 +272,7 @@ impl Pipeline {
     /// Notes the same for a rest that is in doubt, which must stay together under its numbers. If
     /// the leader has no room for its reads, they fail, so that its writes can still be decided.
     pub(super) fn on_cut_in_doubt(&self, need: u64, rest: &mut [Write]) {
-        if need > USUAL_ALLOWANCE {
+        if need >= NEVER_FITS {
             self.carried.cancel_reads(rest, self.first_unanswered());
         }
     }
@@ -266,7 +283,7 @@ impl Pipeline {
             return asked;
         }
         let (mut least, wanted) = asked.into_inner();
-        if least > USUAL_ALLOWANCE && self.carried.is_read(self.first_unanswered()) {
+        if least >= NEVER_FITS && self.carried.is_read(self.first_unanswered()) {
             // That read is cancelled.
             least = 0;
         }

@@ -3,6 +3,7 @@
 use crate::clients::admission::Admission;
 use crate::clients::budget::ClientBudget;
 use crate::clients::inbox::NewConnection;
+use crate::clients::mixed_batches::MixedBatches;
 use crate::clients::replies::{ErrorCounts, ReplyWriter};
 use crate::clients::settings::ClientSettings;
 use crate::cluster_clock::ClusterClock;
@@ -71,6 +72,7 @@ pub(crate) struct ClientRegistry {
     open: Mutex<Open>,
     pub(crate) counters: Counters,
     pub(crate) budget: Arc<ClientBudget>,
+    pub(super) mixed_batches: MixedBatches,
     pub(crate) findings: Arc<Findings>,
     pub(crate) next_start: Arc<NextStart>,
     pub(crate) store_gauges: StoreGauges,
@@ -97,6 +99,7 @@ impl ClientRegistry {
             started: now,
             open: Mutex::new(Open { last_id: 0, admission, states: BTreeMap::new() }),
             counters: Counters::default(),
+            mixed_batches: MixedBatches::default(),
             findings: Arc::default(),
             next_start: Arc::default(),
             store_gauges: StoreGauges::default(),

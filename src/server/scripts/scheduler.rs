@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the group commits, or has written nothing | All get their replies. |
 //! | a key has changed | They run again, in parts, for up to half the request timeout. |
-//! | the store refuses the read or the commit | Each runs alone, so only the culprit gets the error. |
+//! | the store refuses the read or the commit, or the log is full | Each runs alone, so only the culprit gets the error. |
 //! | the commit fails, or is in doubt | Those that wrote get that error, and the others `TRYAGAIN`. |
 //!
 //! No call gets its reply before the commit, even if it has only read or has failed. It may have
@@ -159,6 +159,9 @@ impl Scheduler {
                 group.members.into_iter().for_each(|member| fail_read(member.job, &error));
             }
             (Stage::Committing, Ok(replies)) => self.on_commit(group, &replies[0], moment.now),
+            (Stage::Committing, Err(RouteError::OutOfSpace(_))) if group.was_shared => {
+                self.queue.repeat_singly(group.members);
+            }
             (Stage::Committing, Err(error)) => {
                 group.members.into_iter().for_each(|member| fail_commit(member, &error));
             }

@@ -216,3 +216,35 @@ fn a_get_between_scripts_does_not_end_their_batch() {
     }
     assert!(setup.entries() - before < 50, "{}", setup.entries() - before);
 }
+
+#[test]
+fn carried_replies_that_stay_leave_once_its_whole_share() {
+    let budget = Budget { kept_replies: 40_000, ..Budget::of(1 << 30, None) };
+    let mut setup = Setup::start(3, carrying, budget);
+    let mut other = setup.cluster.connect(setup.leader);
+    let [Value::Integer(first), Value::Integer(second)] = pipeline(&mut other, ["SESSION"; 2])
+    else {
+        panic!("no sessions");
+    };
+    other.ask(&format!("SET large {}", "v".repeat(37_000)));
+    let once = format!("ONCE {first} 1 0 INCR once");
+    assert_eq!(other.ask(&once), Value::Integer(1));
+
+    // The follower never acknowledges these replies, because it writes nothing more.
+    assert_eq!(setup.read_between_writes(6000, 1), 3);
+    other.ask(&format!("ONCE {second} 1 0 GETSET large 1"));
+    assert_eq!(other.ask(&once), Value::Integer(1));
+}
+
+#[test]
+fn a_mixed_batch_that_overflows_the_mailbox_runs_unmixed() {
+    let narrow = |config: &mut Config| {
+        carrying(config);
+        config.limits.client_mailbox = 12;
+    };
+    let mut setup = Setup::start(1, narrow, Budget::UNLIMITED);
+    setup.read_between_writes(10, 20);
+    for (count, [_, _, executed]) in (21..).zip(setup.repeat(["MULTI", "INCR n", "EXEC"], 20)) {
+        assert_eq!(executed, Value::Array(vec![Value::Integer(count)]));
+    }
+}

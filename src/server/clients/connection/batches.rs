@@ -12,7 +12,11 @@ use quorate_peers::socket::Stream;
 impl<S: Stream> Connection<S> {
     /// Starts the batch that the pipeline has collected. Returns `false` if there is none.
     pub(super) fn start_batch(&mut self, context: &mut LoopContext) -> bool {
-        match self.pipeline.start() {
+        let admit_mixed = |requests| {
+            self.mixed_room = context.registry.mixed_batches.admit(requests);
+            self.mixed_room.is_some()
+        };
+        match self.pipeline.start(admit_mixed) {
             None => return false,
             Some(Batch::Scripts(commands)) => self.start_scripts(commands, context),
             Some(Batch::Store(requests)) => {
@@ -73,7 +77,7 @@ impl<S: Stream> Connection<S> {
                 self.pipeline.on_results(results, pending.requests());
                 match need {
                     Some(need) => self.on_cut(need, context),
-                    None => self.running = Running::Nothing,
+                    None => self.end_batch(),
                 }
 
                 self.memory.on_results(self.pipeline.results(), self.pipeline.keeps_requests());
@@ -91,8 +95,13 @@ impl<S: Stream> Connection<S> {
             self.pipeline.on_cut_in_doubt(need, rest);
         } else if self.pipeline.on_cut(need, pending.requests()) {
             pending.cancel(&mut context.router);
-            self.running = Running::Nothing;
+            self.end_batch();
         }
+    }
+
+    fn end_batch(&mut self) {
+        self.running = Running::Nothing;
+        self.mixed_room = None;
     }
 
     /// Sends the rest of the batch that pauses. Returns `false` while it waits for the memory for

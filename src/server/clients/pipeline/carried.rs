@@ -104,16 +104,15 @@ impl Carried {
         }
     }
 
-    /// Returns the position of the first error, if it is that of a read, and nothing from there on
-    /// has had an effect. A full log, for example, is no reason to refuse that read.
-    pub(super) fn refused_read(&self, results: &[Outcome], first: u64) -> Option<usize> {
-        if !self.has_reads() {
-            return None;
-        }
+    /// Returns the position of the first error of a mixed batch, if nothing from there on has had an
+    /// effect, and may succeed unmixed. A read needs no log, and fewer writes need less room.
+    pub(super) fn refused_rest(&self, results: &[Outcome], first: u64) -> Option<usize> {
         let position = results.iter().position(Result::is_err)?;
         let is_refusal = |result: &Outcome| matches!(result, Err(error) if error.effect() == RequestEffect::None);
-        let is_read = self.is_read(first + position as u64);
-        (is_read && results[position..].iter().all(is_refusal)).then_some(position)
+        let lacks_room =
+            matches!(results[position], Err(RouteError::Busy | RouteError::OutOfSpace(_)));
+        let may_succeed = lacks_room || self.is_read(first + position as u64);
+        (may_succeed && results[position..].iter().all(is_refusal)).then_some(position)
     }
 
     /// Defers the rest of a batch, from the place `first` on. No copy of it may have an effect.
@@ -137,8 +136,9 @@ impl Carried {
         }
     }
 
-    /// Moves the first deferred requests into an empty batch: only reads, or only writes.
-    pub(super) fn take_run(&mut self, batch: &mut BatchBuilder) {
+    /// Moves the first deferred requests into an empty batch, which begins at the place `first`: only
+    /// reads, or only the writes before the next local reply.
+    pub(super) fn take_run(&mut self, batch: &mut BatchBuilder, first: u64) {
         let is_read = |request: &Deferred| matches!(request, Deferred::Read(_));
         let are_reads = self.deferred.front().is_some_and(is_read);
         while let Some(request) = self.deferred.pop_front_if(|next| is_read(next) == are_reads) {
@@ -146,6 +146,9 @@ impl Carried {
                 Deferred::Read(query) => batch.add_read(query),
                 // The writes have fitted into one batch before, and no other joins them.
                 Deferred::Write(write) => batch.add_write(write, 0),
+            }
+            if !are_reads && self.has_reply(first + batch.len() as u64) {
+                break;
             }
         }
     }
@@ -158,6 +161,12 @@ impl Carried {
     /// Takes the next local reply at this place.
     pub(super) fn take_reply(&mut self, place: u64) -> Option<Value> {
         self.replies.pop_front_if(|reply| reply.0 == place).map(|(_, reply)| reply)
+    }
+
+    /// Returns whether a batch, which begins at the place `first`, is mixed.
+    pub(super) fn mixes(&self, batch: &BatchBuilder, first: u64) -> bool {
+        let is_inside = |reply: &(u64, Value)| reply.0 < first + batch.len() as u64;
+        self.has_reads() || self.replies.front().is_some_and(is_inside) && batch.has_writes()
     }
 
     pub(super) fn has_reply(&self, place: u64) -> bool {

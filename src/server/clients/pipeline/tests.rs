@@ -6,6 +6,7 @@
 use super::{CARRIED_BYTES, Effect, LARGE_REPLY, Output, Pipeline, State};
 use crate::clients::batch::{Batch, Outcome, ParsedCommand, StoreRequests};
 use crate::clients::replies::{ErrorCounts, ReplyWriter};
+use crate::reply_bounds::NEVER_FITS;
 use fastrand::Rng;
 use quorate_kv::resp::{self, Protocol, Value};
 use quorate_kv::scripts::ScriptCommand;
@@ -84,7 +85,7 @@ struct World {
     pipeline: Pipeline,
     store: Store,
     random: Rng,
-    /// Without faults, batches are still cut.
+    /// Without faults, batches are still cut, and mixed ones can lack room.
     has_faults: bool,
     /// The number of increments that took effect although their replies were lost.
     lost: i64,
@@ -148,23 +149,37 @@ impl World {
     }
 
     fn run_batch(&mut self) -> bool {
-        match self.pipeline.start() {
+        let mut is_admitted = false;
+        let admit_mixed = |_| {
+            is_admitted = self.random.u8(..4) > 0;
+            is_admitted
+        };
+        match self.pipeline.start(admit_mixed) {
             None => return false,
-            Some(Batch::Store(requests)) => self.run_requests(requests),
+            Some(Batch::Store(requests)) => {
+                assert!(is_admitted || carried_reads(&requests) == 0);
+                self.run_requests(requests, is_admitted);
+            }
             Some(Batch::Scripts(scripts)) => self.run_scripts(&scripts),
         }
         true
     }
 
     /// Executes a batch in attempts. Each but the last is cut.
-    fn run_requests(&mut self, mut rest: StoreRequests) {
+    fn run_requests(&mut self, mut rest: StoreRequests, is_mixed: bool) {
         while !rest.is_empty() {
             let requests = rest.clone();
             let count =
                 if self.random.bool() { rest.len() } else { self.random.usize(..rest.len()) };
             let mut results = self.execute(&mut rest, count);
-            if self.meets_fault() {
-                let error = self.fail(&rest);
+            let error = if self.meets_fault() {
+                Some(self.fail(&rest))
+            } else if is_mixed && self.random.u8(..4) == 0 {
+                self.random.choice([RouteError::Busy, RouteError::OutOfSpace(0)])
+            } else {
+                None
+            };
+            if let Some(error) = error {
                 results.extend(vec![Err(error); rest.len()]);
                 rest = Requests::Reads(Vec::new());
             }
@@ -178,8 +193,10 @@ impl World {
 
     /// Reports a cut at a small reply, at a large one, or for lack of room in the sessions.
     fn cut(&mut self, rest: &mut StoreRequests, requests: &StoreRequests) {
-        let need = [1, LARGE_REPLY + 1, USUAL_ALLOWANCE + 1][self.random.usize(..3)];
-        let is_in_doubt = self.meets_fault();
+        let need =
+            [1, LARGE_REPLY + 1, USUAL_ALLOWANCE / 8 * 9, NEVER_FITS][self.random.usize(..4)];
+        // Doubt alone must fail no read.
+        let is_in_doubt = if need == NEVER_FITS { self.meets_fault() } else { self.random.bool() };
         if is_in_doubt && let Requests::Writes(writes) = rest {
             self.pipeline.on_cut_in_doubt(need, writes);
         } else if self.pipeline.on_cut(need, requests) {
@@ -188,7 +205,7 @@ impl World {
 
         if carried_reads(rest) > 0 {
             let allowances = self.pipeline.limit_allowances(need..=2 * USUAL_ALLOWANCE);
-            assert_eq!(allowances, need..=CARRIED_BYTES);
+            assert_eq!(allowances, need..=CARRIED_BYTES.max(need));
         }
     }
 
@@ -364,7 +381,7 @@ fn a_batch_carries_reads_only_where_that_pays() {
         (&[(Script, 1), (StaleGet, 1)], 1),
     ] {
         let mut pipeline = collect(runs);
-        pipeline.start();
+        pipeline.start(|_| true);
         assert_eq!(pipeline.unanswered, requests, "{runs:?}");
     }
 }
@@ -372,11 +389,22 @@ fn a_batch_carries_reads_only_where_that_pays() {
 #[test]
 fn a_read_that_finds_the_log_full_is_asked_outside_it() {
     let mut pipeline = collect(&[(Kind::Write, 1), (Kind::Get, 1), (Kind::Write, 1)]);
-    let Some(Batch::Store(requests)) = pipeline.start() else { panic!("no batch") };
+    let Some(Batch::Store(requests)) = pipeline.start(|_| true) else { panic!("no batch") };
     let full = Err(RouteError::OutOfSpace(0));
     pipeline.on_results(vec![Ok(SessionReply::Reply(Reply::Done)), full.clone(), full], &requests);
 
     assert_eq!(std::iter::from_fn(|| pipeline.next_reply()).count(), 1);
     assert!(!pipeline.collect_deferred());
-    assert_eq!(pipeline.start(), Some(Batch::Store(Requests::Reads(vec![get()]))));
+    assert_eq!(pipeline.start(|_| true), Some(Batch::Store(Requests::Reads(vec![get()]))));
+}
+
+#[test]
+fn only_a_mixed_batch_needs_room() {
+    use Kind::*;
+    for between in [Get, Echo] {
+        let mut pipeline = collect(&[(Write, 2), (between, 1), (Write, 3)]);
+        pipeline.start(|_| false);
+        assert_eq!(pipeline.unanswered, 2, "{between:?}");
+    }
+    collect(&[(Write, 2), (Echo, 1)]).start(|_| panic!("it is not mixed"));
 }

@@ -88,3 +88,14 @@ fn a_get_works_while_scripts_are_turned_off() {
     assert!(has_prefix(&replies[0], "ERR scripts are turned off"), "{replies:?}");
     assert_eq!(replies[1], Value::bulk("7"));
 }
+
+#[test]
+fn a_full_log_fails_only_the_call_that_writes() {
+    let mut server = Server::new();
+    server.ask(&["SET", "n", "7"]);
+    server.mishaps = vec![Mishap::OutOfSpace; 2].into();
+    let read = eval("return redis.call('GET', KEYS[1])", "n");
+    let [replies] = server.run([vec![read, get("n"), eval(INCREMENT, "n")]]);
+    assert_eq!(replies[..2], [Value::bulk("7"), Value::bulk("7")]);
+    assert!(has_prefix(&replies[2], "OOM "), "{replies:?}");
+}

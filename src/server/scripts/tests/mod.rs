@@ -57,6 +57,8 @@ enum Mishap {
     Intruder(&'static [&'static str]),
     /// The leader replaces it by the refusal of its quota.
     OutOfMemory,
+    /// The log is full.
+    OutOfSpace,
     /// It commits, but its reply is lost.
     InDoubt,
 }
@@ -213,6 +215,7 @@ impl Server {
             None => {}
             Some(Mishap::Intruder(words)) => drop(self.ask(words)),
             Some(Mishap::OutOfMemory) => command = Command::out_of_memory(),
+            Some(Mishap::OutOfSpace) => return Err(RouteError::OutOfSpace(1)),
             Some(Mishap::InDoubt) => {
                 self.store.apply(&command);
                 return Err(RouteError::InDoubt);
