@@ -52,9 +52,10 @@ pub(super) fn of_writes<C, R>(
     let Some(first_open) = results.iter().position(|result| !is_settled(result)) else {
         return Verdict::Final;
     };
-    // A later write that was not cut has failed for another reason, and may be in doubt.
+    // A later write with any other result may be in doubt. A busy one must not hide the cut,
+    // because the same attempt would be cut again.
     let open = &mut results[first_open..];
-    if open.iter().all(is_cut) {
+    if is_cut(&open[0]) && open.iter().all(|result| is_cut(result) || is_busy(result)) {
         return Verdict::Cut { replies: first_open, need: allowance::for_rest(open) };
     }
 
@@ -145,4 +146,16 @@ fn is_busy<R>(result: &Outcome<R>) -> bool {
 
 fn is_forgotten<R>(result: &Outcome<R>) -> bool {
     matches!(result, Ok(SessionReply::UnknownSession | SessionReply::Outdated))
+}
+
+#[test]
+fn a_cut_pauses_the_batch_unless_a_later_write_may_have_an_effect() {
+    let is_paused = |last| {
+        let mut results = [Ok(SessionReply::Reply(())), Err(RouteError::Cut { needs: 9 }), last];
+        let writes = [(); 3].map(SessionCommand::Always);
+        matches!(of_writes(&writes, &mut results, false), Verdict::Cut { replies: 1, .. })
+    };
+    assert!(is_paused(Err(RouteError::Busy)));
+    assert!(!is_paused(Err(RouteError::InDoubt)));
+    assert!(!is_paused(Ok(SessionReply::Reply(()))));
 }
