@@ -52,7 +52,8 @@ static PRELUDE: LazyLock<Result<Bytecode, String>> = LazyLock::new(Bytecode::of_
 /// Returns the SHA-1 of some bytes in lower case.
 pub(super) fn sha1_hex(bytes: &[u8]) -> String {
     let sum = digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes);
-    sum.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    let digits = sum.as_ref().iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
+    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }
 
 /// The Lua of one server. It starts with the first call.
