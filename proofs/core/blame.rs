@@ -1,7 +1,7 @@
 //! Relates a failed proof to the edit of the core that has caused it.
 
-use quorate_core_proof::executor::Program;
-use quorate_core_proof::executor::program::split;
+use quorate_core_proof::executor::program::MAX_SOURCE_BYTES;
+use quorate_core_proof::executor::{ItemPath, Program};
 use quorate_core_proof::proof::Outcome;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,44 +9,45 @@ use std::process::{Command, Stdio};
 
 /// Checks that each function with a contract or a loop invariant exists.
 pub(crate) fn check_names(program: &Program, harness: &[PathBuf]) -> Result<(), String> {
-    let names = program.replacements.values().map(|(name, _)| name).chain(program.loops.keys());
-    let missing = names.filter(|name| {
-        let key = split(name);
-        let exists = program.core.contains_key(&key) || program.harness.contains_key(&key);
-        !exists && !matches!(key.1, "open" | "seal")
-    });
-    let Some(name) = missing.min() else { return Ok(()) };
-    // A step names its functions by the variants of an enum, or by strings.
-    let short = split(name).1;
-    let forms = [format!("\"{name}\""), format!("\"{short}\""), format!("    {short},")];
-    let mut places = Vec::new();
-    for file in harness {
-        let text = quorate_text::read(file, 1 << 20).unwrap_or_default();
-        let lines =
-            text.lines().zip(1..).filter(|(line, _)| forms.iter().any(|x| line.contains(x)));
-        places.extend(lines.map(|(_, line)| format!("{}:{line}", file.display())));
-    }
-    let places = places.join(", ");
+    let is_missing = |name: &&'static str| {
+        let path = ItemPath::parse(name);
+        let exists = program.core.contains_key(&path) || program.harness.contains_key(&path);
+        // The conversions of a model replace no function.
+        !exists && !matches!(path.name, "open" | "seal")
+    };
+    let replaced = program.replacements.values().map(|replacement| replacement.name);
+    let names = replaced.chain(program.loops.keys().copied());
+    let Some(name) = names.filter(is_missing).min() else { return Ok(()) };
+
+    let places = mentions(name, harness).join(", ");
     Err(format!(
         "the core has no function `{name}`. If you have renamed it, rename it in {places} too."
     ))
 }
 
+/// Returns the lines of the harness that name a function: in a string, or as a variant of an enum.
+fn mentions(name: &'static str, harness: &[PathBuf]) -> Vec<String> {
+    let short = ItemPath::parse(name).name;
+    let forms = [format!("\"{name}\""), format!("\"{short}\""), format!("    {short},")];
+
+    let mut places = Vec::new();
+    for file in harness {
+        let text = quorate_text::read(file, MAX_SOURCE_BYTES).unwrap_or_default();
+        for (number, line) in (1..).zip(text.lines()) {
+            if forms.iter().any(|form| line.contains(form)) {
+                places.push(format!("{}:{number}", file.display()));
+            }
+        }
+    }
+    places
+}
+
 /// Adds to each failure the uncommitted edits in the functions on its path.
 pub(crate) fn with_edits(mut outcome: Outcome, program: &Program, core: &Path) -> Outcome {
     for failure in &mut outcome.failures {
-        let ran = program.core.values().filter(|function| failure.executed.contains(function.name));
-        let mut edits = Vec::new();
-        for file in ran.map(|function| function.at.file).collect::<BTreeSet<_>>() {
-            for line in edited_lines(core, file).unwrap_or_default() {
-                let above =
-                    program.core.values().filter(|x| x.at.file == file && x.at.line <= line);
-                let name = above.max_by_key(|function| function.at).map_or("", |x| x.name);
-                edits
-                    .extend(failure.executed.get(name).map(|_| format!("{file}:{line} in {name}")));
-            }
-        }
+        let edits = edits_in(&failure.executed, program, core);
         if !edits.is_empty() {
+            // The row follows the heading of the report.
             let row = format!("\n    edited on this path: {}\n", edits.join(", "));
             failure.report = failure.report.replacen('\n', &row, 1);
         }
@@ -54,8 +55,33 @@ pub(crate) fn with_edits(mut outcome: Outcome, program: &Program, core: &Path) -
     outcome
 }
 
+/// Describes the uncommitted edits in some functions of the core.
+fn edits_in(executed: &BTreeSet<&str>, program: &Program, core: &Path) -> Vec<String> {
+    let functions = program.core.values().filter(|function| executed.contains(function.name));
+    let files: BTreeSet<&str> = functions.map(|function| function.at.file).collect();
+
+    let mut edits = Vec::new();
+    for file in files {
+        for line in edited_lines(core, file).unwrap_or_default() {
+            if let Some(name) = item_around(program, file, line)
+                && executed.contains(name)
+            {
+                edits.push(format!("{file}:{line} in {name}"));
+            }
+        }
+    }
+    edits
+}
+
+/// Returns the last function or constant that begins at or before a line.
+fn item_around(program: &Program, file: &str, line: usize) -> Option<&'static str> {
+    let above = program.core.values().filter(|item| item.at.file == file && item.at.line <= line);
+    above.max_by_key(|item| item.at).map(|item| item.name)
+}
+
 /// Returns the first line of each difference from the last commit. Without git, there are none.
 fn edited_lines(core: &Path, file: &str) -> Option<Vec<usize>> {
+    // The folder may be a copy outside of the repository, so the old text comes through a pipe.
     let mut show = Command::new("git");
     show.args(["show", &format!("HEAD:./src/core/{file}")]);
     let mut show = show.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().ok()?;
@@ -64,7 +90,13 @@ fn edited_lines(core: &Path, file: &str) -> Option<Vec<usize>> {
         .arg(core.join(file))
         .stdin(show.stdout.take()?)
         .output();
-    let diff = String::from_utf8(show.wait().ok()?.success().then_some(diff)?.ok()?.stdout).ok()?;
+    let status = show.wait().ok()?;
+    if !status.success() {
+        return None;
+    }
+
+    // A hunk begins with `@@ -old,count +new,count @@`, where the counts are optional.
+    let diff = String::from_utf8(diff.ok()?.stdout).ok()?;
     let hunks = diff.lines().filter_map(|line| line.strip_prefix("@@ ")?.split_once('+'));
     hunks.map(|(_, new)| new.split([',', ' ']).next()?.parse().ok()).collect()
 }

@@ -5,7 +5,7 @@ mod edits;
 mod mutations;
 
 use clap::Parser;
-use quorate_core_proof::executor::{Program, Settings, Solver, Step};
+use quorate_core_proof::executor::{ItemKind, Program, Settings, Solver, Step};
 use quorate_core_proof::proof::{Options, Outcome, harness_files, prove};
 use quorate_core_proof::scope;
 use std::collections::{BTreeMap, BTreeSet};
@@ -191,7 +191,7 @@ fn print_step(step: &Step, outcome: &Outcome) {
 
 fn print_coverage(program: &Program, outcomes: &[Outcome]) {
     let functions: BTreeSet<&str> =
-        program.core.values().filter(|x| x.keyword == "fn").map(|x| x.name).collect();
+        program.core.values().filter(|x| x.kind == ItemKind::Function).map(|x| x.name).collect();
     let executed: BTreeSet<&str> = outcomes
         .iter()
         .flat_map(|x| &x.executed)

@@ -1,6 +1,8 @@
 //! Runs steps of the induction, and asks the solver about each of their goals.
 
-use crate::executor::{Answer, At, Goal, Path, Program, Script, Settings, Solver, Step, explore};
+use crate::executor::{
+    Answer, At, Goal, Path, Program, Ranges, Script, Settings, Solver, Step, explore,
+};
 use crate::prover::Prover;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -120,9 +122,9 @@ impl Outcome {
         let mut formulas = vec![!goal.formula];
         formulas.extend(goal.attempts.last().into_iter().flatten().rev());
         // The values that the goal and the last decisions mention come first.
-        let leaves = Script::new(&formulas, false).leaves;
+        let leaves = Script::new(&formulas, Ranges::All).leaves;
         formulas.reverse();
-        let script = Script::new(&formulas, false);
+        let script = Script::new(&formulas, Ranges::All);
         if let Some(folder) = &options.keep {
             let file = folder.join(format!("{}.{}.{}.smt2", step.name, self.paths, self.goals));
             let text = format!("; {}\n(push)\n{}(check-sat)\n", goal.name, script.text);
@@ -163,8 +165,11 @@ fn locations(path: &Path, goal: &Goal) -> String {
         }
     };
     let calls = goal.callers.iter().chain([&goal.at]).rev().map(|at| (at, ""));
-    let changes = path.changes.iter().map(|(at, part)| (at, &part[..]));
-    let decisions = path.decisions.iter().map(|(at, side)| (at, if *side { "yes" } else { "no" }));
+    let changes = path.changes.iter().map(|change| (&change.at, &change.part[..]));
+    let decisions = path
+        .decisions
+        .iter()
+        .map(|decision| (&decision.at, if decision.side { "yes" } else { "no" }));
     row("checked at", ", called from ", calls.collect())
         + &row("changes", ", ", changes.collect())
         + &row("decisions", ", ", decisions.collect())

@@ -1,94 +1,196 @@
-//! Paths: their decisions, hypotheses and goals, and the merging of paths into one value.
+//! Paths: their decisions, hypotheses and goals.
 //!
-//! Each path runs from the start. A trail holds the decisions that it repeats.
+//! The executor never copies its state at a branch. It takes one side, and notes a *trail* for the
+//! other: the list of sides that lead there. A later path runs from the start, and replays this
+//! trail. Evaluation is deterministic, so it arrives at the same branch in the same state.
+//!
+//! A side is dropped only if it contradicts the hypotheses. So the paths cover each real run.
 
 use super::program::Program;
 use super::refusal::{Refusal, Remedy};
-use super::solver::{Answer, Script, Solver};
-use super::syntax::{At, Function, Kind};
+use super::script::{Ranges, Script};
+use super::solver::{Answer, Solver};
+use super::syntax::{At, Function};
 use super::term::{FALSE, Name, TRUE, Term, and, forall, scope};
-use super::value::{Part, Place, Run, Stop, Value, Variable, now, refuse};
+use super::value::{Binding, Moment, Run, Stop, Value, Variable, refuse};
 use rustc_hash::FxHashMap;
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem;
 use std::rc::Rc;
+use std::sync::LazyLock;
+
+/// The tag of the hypotheses that most goals see.
+pub(super) const FACTS: Name = "facts";
 
 /// A formula that must follow from one of several lists of hypotheses.
 #[derive(Debug)]
 pub struct Goal {
+    /// What a report calls the goal.
     pub name: String,
-    /// The line of the core that is running, if any, and those of the calls that lead to it.
+    /// The line of the core that is running, if any.
     pub at: At,
+    /// The lines of the calls that lead there.
     pub callers: Vec<At>,
+    /// The claim.
     pub formula: Term,
+    /// The lists of hypotheses. Each has some of those that the path had when the goal arose.
     pub attempts: Vec<Vec<Term>>,
 }
 
+/// A hypothesis of a path.
+#[derive(Debug)]
+pub struct Fact {
+    /// The names by which a goal selects it.
+    pub tags: Vec<Name>,
+    /// What holds on the path.
+    pub formula: Term,
+}
+
+/// The side that a path takes at a symbolic condition.
+#[derive(Debug)]
+pub struct Decision {
+    /// The line of the core that is running, if any.
+    pub at: At,
+    /// The value of the condition.
+    pub side: bool,
+}
+
+/// A store of the core to a static of the harness, for the report of a failure.
+#[derive(Debug)]
+pub struct Change {
+    /// The line of the core.
+    pub at: At,
+    /// The part of the static.
+    pub part: String,
+}
+
+/// The record of one path.
 #[derive(Default, Debug)]
 pub struct Path {
     /// It is `None` if the path ends early, for example after one round of a loop.
     pub result: Option<Value>,
-    /// The hypotheses with their tags. Those with the tag `facts` are visible to most goals.
-    pub facts: Vec<(Vec<Name>, Term)>,
+    /// The hypotheses, oldest first.
+    pub facts: Vec<Fact>,
     /// The goals that no earlier path had.
     pub goals: Vec<Goal>,
-    pub decisions: Vec<(At, bool)>,
-    /// The lines of the core that changed a part of a static, with that part.
-    pub changes: Vec<(At, String)>,
-    /// The statements of the core that ran, with their conditions. This needs `Machine::trace`.
+    /// The decisions outside of merged computations.
+    pub decisions: Vec<Decision>,
+    /// What the core has changed.
+    pub changes: Vec<Change>,
+    /// The statements of the core that ran, with their conditions. This needs [`Machine::trace`].
     pub reached: BTreeMap<At, Vec<Term>>,
+    /// The functions whose source ran. This needs [`Machine::trace`].
     pub executed: BTreeSet<Name>,
+    /// The functions whose replacement ran.
     pub replaced: BTreeSet<Name>,
-    pub forms: Vec<mem::Discriminant<Kind>>,
 }
 
-/// What a computation may do to the variables that are older than it.
-pub enum Rule {
-    Pure,
-    /// It changes only these parts. A `*` stands for each element of a list.
-    Only(Vec<(Rc<Variable>, String)>),
-    /// Its changes are undone after each path. These are the old values.
-    Undo(Vec<(Rc<Variable>, Value)>),
-}
-
-/// The decisions of the current path, and the trails of the paths that are left.
+/// The state of a depth-first search over the sides of branches.
 #[derive(Default)]
-struct Choices {
+pub(super) struct Choices {
+    /// The sides of the current path.
     trail: Vec<bool>,
+    /// The number of those that it has taken so far.
     position: usize,
-    others: Vec<Vec<bool>>,
+    /// The trails of the paths that are left.
+    postponed: Vec<Vec<bool>>,
 }
 
-type Variables = Vec<(Name, Rc<Variable>)>;
+impl Choices {
+    /// Returns the choices at the start of the next path, if one is left.
+    pub(super) fn next_path(mut self) -> Option<Choices> {
+        let trail = self.postponed.pop()?;
+        Some(Choices { trail, position: 0, postponed: self.postponed })
+    }
+
+    /// Takes the side `true` of a new branch, and leaves `false` to a later path.
+    fn fork(&mut self) {
+        self.postponed.push([&self.trail[..], &[false]].concat());
+        self.trail.push(true);
+    }
+}
+
+/// What a computation may do to the variables that are older than it. `stores` enforces this.
+pub(super) enum Rule {
+    /// It changes none.
+    Pure,
+    /// It changes only these parts.
+    Only(Vec<AllowedPart>),
+    /// It may change any. This collects their old values, so that the changes can be undone.
+    Undo(Vec<Saved>),
+}
+
+/// A rule with the start of its computation.
+pub(super) struct ActiveRule {
+    pub since: Moment,
+    pub rule: Rule,
+}
+
+/// A part of a variable that may change.
+pub(super) struct AllowedPart {
+    pub variable: Rc<Variable>,
+    /// A path such as `role.Leader.0.progress.*.`, where `*` stands for each element of a list.
+    pub prefix: String,
+}
+
+/// A value that a variable has had.
+pub(super) struct Saved {
+    pub variable: Rc<Variable>,
+    pub value: Value,
+}
+
+/// A call of `read`, which switches replacements off, or of `unread`, which switches them on.
+pub(super) struct Switch {
+    /// A name, or a prefix with a `*`.
+    pub pattern: Name,
+    pub is_read: bool,
+}
+
+/// The function and the variables around a loop, which its invariant can read.
+pub(super) struct LoopScope {
+    pub function: &'static Function,
+    pub variables: Vec<Binding>,
+}
 
 /// The state of one path.
 pub struct Machine<'a> {
-    pub program: &'static Program,
-    pub path: Path,
+    pub(super) program: &'static Program,
+    solver: &'a mut Solver,
+    /// Whether the path records the statements and functions that run.
     pub trace: bool,
-    pub(super) solver: &'a mut Solver,
-    choices: Choices,
-    /// The number of decisions whose goals an earlier path had.
-    repeated: usize,
-    /// The decisions inside of merged computations.
-    pub(super) local: Vec<Term>,
+
+    pub(super) path: Path,
+    /// The first position of each hypothesis in `path.facts`.
+    pub(super) fact_positions: FxHashMap<Term, usize>,
+    /// The choices of the innermost merged computation, or else those of the step.
+    pub(super) choices: Choices,
+    /// The length of the trail with which the path began.
+    replayed_decisions: usize,
+    /// The number of fresh values, which makes their names unique.
+    pub(super) fresh_values: usize,
+
+    /// The sides taken inside of the active merged computations.
+    pub(super) merge_conditions: Vec<Term>,
     /// The number of hypotheses before the outermost merged computation, if there is one.
-    pub(super) merging: Option<usize>,
-    rules: Vec<(u64, Rule)>,
-    /// The first position of each hypothesis.
-    positions: FxHashMap<Term, usize>,
-    /// The number of fresh values.
-    pub(super) count: usize,
-    /// The variables of all active functions. Those of the current one begin at `frame`.
-    pub(super) variables: Variables,
+    pub(super) facts_before_merge: Option<usize>,
+    /// The limits on stores, outermost first.
+    pub(super) rules: Vec<ActiveRule>,
+
+    /// The variables of all active functions, oldest first.
+    pub(super) variables: Vec<Binding>,
+    /// Where those of the current function begin.
     pub(super) frame: usize,
-    pub(super) function: Option<&'static Function>,
-    pub(super) statics: Variables,
-    /// The function and the variables around the loop that begins.
-    pub(super) locals: Option<(&'static Function, Variables)>,
-    /// The replacements that `read` has switched off, or `unread` on. The last one counts.
-    pub(super) switches: Vec<(Name, bool)>,
+    /// The function whose code runs. For a closure, it is the one in which that is written.
+    pub(super) function: &'static Function,
+    /// The statics that the path has used.
+    pub(super) statics: Vec<Binding>,
+    /// The surroundings of the latest loop with an invariant.
+    pub(super) loop_scope: Option<LoopScope>,
+    /// The last one that covers a name counts.
+    pub(super) switches: Vec<Switch>,
+
+    /// The line that runs.
     pub(super) at: At,
+    /// The line of the core that runs, or that has called the harness.
     pub(super) at_in_core: At,
     /// The value of `at_in_core` at each active call.
     pub(super) callers: Vec<At>,
@@ -101,287 +203,206 @@ pub fn explore(
     run: &dyn Fn(&mut Machine<'_>) -> Run<Value>,
     visit: &mut dyn FnMut(Path, &mut Solver) -> bool,
 ) -> Result<(), String> {
-    let mut trails = vec![Vec::new()];
-    while let Some(trail) = trails.pop() {
-        let (path, local, rules, positions, variables, statics, locals, switches) =
-            Default::default();
-        let (repeated, at) = (trail.len(), At::default());
-        let choices = Choices { trail, position: 0, others: trails };
-        let mut m = Machine {
-            program,
-            path,
-            trace: false,
-            solver,
-            choices,
-            repeated,
-            local,
-            merging: None,
-            rules,
-            positions,
-            count: 0,
-            variables,
-            frame: 0,
-            function: None,
-            statics,
-            locals,
-            switches,
-            at,
-            at_in_core: at,
-            callers: Vec::new(),
-        };
-        let why = match run(&mut m) {
-            Ok(value) => m.path.result.replace(value).and(None),
-            Err(Stop::End) => None,
-            Err(Stop::Refused(why)) => Some(*why),
-            Err(other) => Some(Refusal::new(None, format!("{other:?}"), Remedy::CONTROL)),
-        };
-        match why {
-            Some(why) => return Err(m.locate(why).into()),
-            None => trails = m.choices.others,
+    let mut next = Some(Choices::default());
+    while let Some(choices) = next {
+        let mut machine = Machine::new(program, solver, choices);
+        match run(&mut machine) {
+            Ok(value) => machine.path.result = Some(value),
+            Err(Stop::End) => {}
+            Err(Stop::Refused(refusal)) => return Err(machine.locate(*refusal).into()),
+            Err(other) => {
+                let refusal = Refusal::new(None, format!("{other:?}"), Remedy::CONTROL);
+                return Err(machine.locate(refusal).into());
+            }
         }
-        if !visit(m.path, solver) {
+
+        next = machine.choices.next_path();
+        if !visit(machine.path, solver) {
             break;
         }
     }
     Ok(())
 }
 
-impl Machine<'_> {
+impl<'a> Machine<'a> {
+    /// Returns the state at the start of a path.
+    fn new(program: &'static Program, solver: &'a mut Solver, choices: Choices) -> Machine<'a> {
+        /// The caller of a step. It counts as a private function of the harness.
+        static OUTSIDE: LazyLock<Function> = LazyLock::new(Function::default);
+
+        Machine {
+            program,
+            solver,
+            trace: false,
+            path: Path::default(),
+            fact_positions: FxHashMap::default(),
+            replayed_decisions: choices.trail.len(),
+            choices,
+            fresh_values: 0,
+            merge_conditions: Vec::new(),
+            facts_before_merge: None,
+            rules: Vec::new(),
+            variables: Vec::new(),
+            frame: 0,
+            function: &OUTSIDE,
+            statics: Vec::new(),
+            loop_scope: None,
+            switches: Vec::new(),
+            at: At::default(),
+            at_in_core: At::default(),
+            callers: Vec::new(),
+        }
+    }
+
     /// Gives a refusal without a cause the line of the core that runs, or else that of the harness.
     fn locate(&self, mut refusal: Refusal) -> Refusal {
-        let at = if self.at_in_core == At::default() { self.at } else { self.at_in_core };
-        if refusal.at.is_none() && at.file != self.at.file {
-            refusal.what += &format!(" (in {})", self.at);
+        if refusal.at.is_none() {
+            let at = if self.at_in_core == At::default() { self.at } else { self.at_in_core };
+            if at.file != self.at.file {
+                refusal.what += &format!(" (in {})", self.at);
+            }
+            refusal.at = Some(at);
         }
-        refusal.at.get_or_insert(at);
         refusal
     }
 
-    /// Returns the claim that a formula holds here, for all values of the open variables.
-    fn closed(&self, formula: Term) -> Term {
-        forall(&scope(), and(self.local.iter().copied()).implies(formula))
+    /// Returns whether the code is that of the core, or a library function that the core can call.
+    pub(super) fn is_for_core(&self) -> bool {
+        self.function.is_core || self.function.public
     }
 
+    /// Returns whether the code runs inside of a merged computation.
+    pub(super) fn is_merging(&self) -> bool {
+        self.facts_before_merge.is_some()
+    }
+
+    /// Returns the claim that a formula holds whenever a run gets here: under the conditions of the
+    /// merged computations, and for all values of the variables of open quantifiers and lists.
+    fn closed(&self, formula: Term) -> Term {
+        let is_here = and(self.merge_conditions.iter().copied());
+        forall(&scope(), is_here.implies(formula))
+    }
+
+    /// Adds the hypothesis that a formula holds here.
     pub fn know(&mut self, tags: Vec<Name>, formula: Term) {
         if formula != TRUE {
-            let fact = self.closed(formula);
-            self.positions.entry(fact).or_insert(self.path.facts.len());
-            self.path.facts.push((tags, fact));
+            let formula = self.closed(formula);
+            self.fact_positions.entry(formula).or_insert(self.path.facts.len());
+            self.path.facts.push(Fact { tags, formula });
         }
     }
 
     /// Returns the hypotheses with one of these tags. `tag:ground` omits those with quantifiers.
     fn select(&self, tags: &str) -> Vec<Term> {
-        let wanted: Vec<_> = tags
-            .split(',')
-            .map(|tag| (tag.trim().trim_end_matches(":ground"), tag.ends_with(":ground")))
-            .collect();
-        let is_wanted = |(tags, fact): &&(Vec<Name>, Term)| {
-            wanted.iter().any(|(tag, ground)| tags.contains(tag) && (!ground || fact.height() == 0))
+        let mut always = Vec::new();
+        let mut if_ground = Vec::new();
+        for tag in tags.split(',') {
+            let wanted = if tag.ends_with(":ground") { &mut if_ground } else { &mut always };
+            wanted.push(tag.trim().trim_end_matches(":ground"));
+        }
+
+        let is_wanted = |fact: &&Fact| {
+            let has_one_of = |wanted: &[&str]| wanted.iter().any(|tag| fact.tags.contains(tag));
+            has_one_of(&always) || has_one_of(&if_ground) && fact.formula.is_ground()
         };
-        self.path.facts.iter().filter(is_wanted).map(|(_, fact)| *fact).collect()
+        self.path.facts.iter().filter(is_wanted).map(|fact| fact.formula).collect()
     }
 
-    pub fn goal(&mut self, name: &str, formula: Term, attempts: &[Name]) {
+    /// Adds the goal that a formula holds here. Each attempt lists the tags of its hypotheses.
+    pub(super) fn goal(&mut self, name: &str, formula: Term, attempts: &[Name]) {
         let formula = self.closed(formula);
-        let is_new = self.path.decisions.len() >= self.repeated;
-        if is_new && formula != TRUE && !self.positions.contains_key(&formula) {
-            let attempts = attempts.iter().map(|tags| self.select(tags)).collect();
-            self.path.goals.push(Goal {
-                name: name.into(),
-                at: self.at_in_core,
-                callers: self.callers.clone(),
-                formula,
-                attempts,
-            });
+
+        // Until the trail ends, an earlier path had the same goal with the same hypotheses.
+        let is_new = self.path.decisions.len() >= self.replayed_decisions;
+        let is_trivial = formula == TRUE || self.fact_positions.contains_key(&formula);
+        if !is_new || is_trivial {
+            return;
         }
+
+        let attempts = attempts.iter().map(|tags| self.select(tags)).collect();
+        self.path.goals.push(Goal {
+            name: name.into(),
+            at: self.at_in_core,
+            callers: self.callers.clone(),
+            formula,
+            attempts,
+        });
+    }
+
+    /// Adds the goal that no real run gets here.
+    pub(super) fn require_unreachable(&mut self, name: &str) {
+        self.goal(name, FALSE, &[FACTS]);
     }
 
     /// Returns false only if the formula contradicts the hypotheses without quantifiers.
     pub(super) fn is_possible(&mut self, formula: Term) -> Run<bool> {
-        let formulas = [self.select("facts:ground"), self.local.clone(), vec![formula]].concat();
-        let answer = self.solver.decide(&Script::new(&formulas, true), 0);
-        Ok(answer.or_else(|why| refuse(why, Remedy::SOLVER))? != Answer::Unsat)
+        let mut formulas = self.select("facts:ground");
+        formulas.extend(&self.merge_conditions);
+        formulas.push(formula);
+
+        match self.solver.decide(&Script::new(&formulas, Ranges::Ground), 0) {
+            Ok(Answer::Unsat) => Ok(false),
+            Ok(Answer::Sat | Answer::Unknown) => Ok(true),
+            Err(why) => refuse(why, Remedy::SOLVER),
+        }
     }
 
     /// Returns the value of a condition that is constant, or literally a hypothesis. Hypotheses
-    /// from inside of a merged computation do not count, because its paths must repeat each other.
+    /// from inside of a merged computation do not count: its later paths would see those of its
+    /// earlier ones, skip a branch, and misread their trails.
     pub(super) fn known(&self, condition: Term) -> Option<bool> {
         if let Term::Bool(value) = condition {
             return Some(value);
         }
-        let end = self.merging.unwrap_or(usize::MAX);
+
+        let end = self.facts_before_merge.unwrap_or(usize::MAX);
         let holds = |fact| {
-            self.positions.get(&fact).is_some_and(|at| *at < end) || self.local.contains(&fact)
+            self.fact_positions.get(&fact).is_some_and(|position| *position < end)
+                || self.merge_conditions.contains(&fact)
         };
-        if holds(condition) { Some(true) } else { holds(!condition).then_some(false) }
+        if holds(condition) {
+            Some(true)
+        } else if holds(!condition) {
+            Some(false)
+        } else {
+            None
+        }
     }
 
     /// Decides a condition for this path, and leaves the other side to another path.
-    pub fn branch(&mut self, condition: Term) -> Run<bool> {
+    pub(super) fn branch(&mut self, condition: Term) -> Run<bool> {
         if let Some(value) = self.known(condition) {
             return Ok(value);
         }
+
         if self.choices.position == self.choices.trail.len() {
-            let side = self.merging.is_some() || self.is_possible(condition)?;
-            if side && (self.merging.is_some() || self.is_possible(!condition)?) {
-                self.choices.others.push([&self.choices.trail[..], &[false]].concat());
-            }
-            self.choices.trail.push(side);
+            self.extend_trail(condition)?;
         }
         let side = self.choices.trail[self.choices.position];
-        let fact = if side { condition } else { !condition };
         self.choices.position += 1;
-        if self.merging.is_some() {
-            self.local.push(fact);
+
+        let fact = if side { condition } else { !condition };
+        if self.is_merging() {
+            self.merge_conditions.push(fact);
         } else {
-            self.know(vec!["facts"], fact);
-            self.path.decisions.push((self.at_in_core, side));
+            self.know(vec![FACTS], fact);
+            self.path.decisions.push(Decision { at: self.at_in_core, side });
         }
         Ok(side)
     }
 
-    pub(super) fn under<T>(&mut self, rule: Rule, run: impl FnOnce(&mut Self) -> T) -> (T, Rule) {
-        self.rules.push((now(), rule));
-        (run(self), self.rules.pop().map_or(Rule::Pure, |(_, rule)| rule))
-    }
-
-    /// Takes all paths of a computation, and merges their results. With `may_store`, it also merges
-    /// their changes.
-    pub(super) fn merged(
-        &mut self,
-        may_store: bool,
-        run: &mut dyn FnMut(&mut Self) -> Run<Value>,
-    ) -> Run<Value> {
-        let outer = (mem::take(&mut self.choices), self.merging);
-        let (depth, first, size) = (self.local.len(), self.count, self.variables.len());
-        let (mut paths, mut count) = (Vec::new(), first);
-        self.merging.get_or_insert(self.path.facts.len());
-        let (last, changes) = loop {
-            // The paths exclude each other, so they can share the names of fresh values.
-            self.count = first;
-            let (result, rule) =
-                self.under(if may_store { Rule::Undo(Vec::new()) } else { Rule::Pure }, &mut *run);
-            let mut changes = if let Rule::Undo(changes) = rule { changes } else { Vec::new() };
-            changes
-                .iter_mut()
-                .for_each(|(variable, value)| mem::swap(value, &mut variable.value.borrow_mut()));
-            let condition = and(self.local.drain(depth..));
-            self.variables.truncate(size);
-            count = count.max(self.count);
-            match (result, self.choices.others.pop()) {
-                (Ok(value), Some(trail)) => {
-                    paths.push((condition, value, changes));
-                    (self.choices.trail, self.choices.position) = (trail, 0);
-                }
-                (result, _) => break (result, (condition, changes)),
-            }
-        };
-        (self.choices, self.merging, self.count) = (outer.0, outer.1, count);
-        let last = last.map_err(|stop| match stop {
-            Stop::Refused(_) | Stop::Impure(_) => stop,
-            _ => Stop::Impure("a jump"),
-        })?;
-        let result = paths
-            .iter()
-            .try_rfold(last, |rest, (condition, value, _)| value.merge(*condition, &rest))?;
-        for (condition, changes) in
-            paths.into_iter().map(|(c, _, changes)| (c, changes)).chain([changes])
-        {
-            for (variable, new) in changes {
-                let merged = new.merge(condition, &variable.value.borrow());
-                variable.value.replace(
-                    merged.or_else(|_| refuse("changes that cannot be merged", Remedy::DECLARE))?,
-                );
-            }
-        }
-        Ok(result)
-    }
-
-    /// Merges the paths of a computation if that is possible, and else runs it again with split paths.
-    pub(super) fn merged_or_split(
-        &mut self,
-        may_store: bool,
-        run: &mut dyn FnMut(&mut Self) -> Run<Value>,
-    ) -> Run<Value> {
-        let (facts, goals, count) = (self.path.facts.len(), self.path.goals.len(), self.count);
-        let result = self.merged(may_store, run);
-        let Err(Stop::Impure(_)) = result else { return result };
-        self.path.facts.truncate(facts);
-        self.positions.retain(|_, at| *at < facts);
-        self.path.goals.truncate(goals);
-        self.count = count;
-        run(self)
-    }
-
-    /// Evaluates a computation that has no effects, under a condition.
-    pub(super) fn pure(
-        &mut self,
-        condition: Term,
-        run: &mut dyn FnMut(&mut Self) -> Run<Value>,
-    ) -> Run<Value> {
-        self.local.push(condition);
-        let result = self.merged(false, run);
-        self.local.pop();
-        let Err(Stop::Impure(why)) = result else { return result };
-        refuse(format!("{why} in an iterator, a formula or a list"), Remedy::LOOP)
-    }
-
-    /// Checks that the part `rest` of a place may be changed.
-    pub(super) fn prepare_store(&mut self, place: &Place, rest: &str) -> Run<()> {
-        let (variable, mut forbidden) = (&place.variable, None);
-        for (_, rule) in self.rules.iter_mut().filter(|(since, _)| variable.created < *since) {
-            match rule {
-                Rule::Pure => return Err(Stop::Impure("a change")),
-                Rule::Undo(old) if old.iter().any(|(other, _)| other == variable) => {}
-                Rule::Undo(old) => old.push((variable.clone(), variable.value.borrow().clone())),
-                Rule::Only(parts) => {
-                    let path = describe(&place.path, rest);
-                    if !parts
-                        .iter()
-                        .any(|(other, part)| other == variable && path.starts_with(part))
-                    {
-                        forbidden =
-                            Some(format!("`{}` does not change here", path.trim_end_matches('.')));
-                    }
-                }
-            }
-        }
-        forbidden.inspect(|name| self.goal(name, FALSE, &["facts"]));
-        variable.written.set(now());
-        if variable.is_read_only {
-            refuse("a `move` closure changes its copy", Remedy::CLOSURE)
+    /// Chooses the side of a branch that no earlier path has reached.
+    fn extend_trail(&mut self, condition: Term) -> Run<()> {
+        if self.is_merging() {
+            // An impossible side only adds a case that never applies, so it needs no query.
+            self.choices.fork();
+        } else if !self.is_possible(condition)? {
+            self.choices.trail.push(false);
+        } else if !self.is_possible(!condition)? {
+            self.choices.trail.push(true);
         } else {
-            Ok(())
+            self.choices.fork();
         }
+        Ok(())
     }
-
-    pub(super) fn store(&mut self, place: &Place, new: &Value) -> Run<Value> {
-        self.prepare_store(place, "")?;
-        if self.is_for_core() {
-            let old = place.get()?;
-            if self.overwrites_reference(place, &old) || !old.yields_to(new) {
-                return refuse(
-                    "an assignment that replaces a reference, or a list of effects",
-                    Remedy::BORROW,
-                );
-            } else if matches!(old, Value::Pending(..)) && new.type_name() == "Option" {
-                return refuse("an `Option` that may be boxed", Remedy::DECLARE);
-            } else if place.variable.created == 0 {
-                self.path.changes.push((self.at_in_core, describe(&place.path, "")));
-            }
-        }
-        let whole = place.variable.value.borrow().updated(&place.path, TRUE, new)?;
-        place.variable.value.replace(whole);
-        Ok(Value::unit())
-    }
-}
-
-/// Returns a path and its continuation in the form `role.Leader.0.progress.*.`.
-pub(super) fn describe(path: &[Part], rest: &str) -> String {
-    let words = path.iter().flat_map(|part| match part {
-        Part::Field(field) => [field.variant, field.name],
-        Part::Element(_) => ["", "*"],
-    });
-    words.chain([rest]).filter(|word| !word.is_empty()).flat_map(|word| [word, "."]).collect()
 }

@@ -3,11 +3,11 @@
 //! The executor finds an item by its name alone, and the core, the harness and the executor share
 //! one namespace. So the core may declare no item and no generic parameter whose name the other two
 //! define, and no method with the name of a trait's. Other methods, variants and fields belong to
-//! their type, and variables to their function. `program` and `survey` refuse all other ways to
+//! their type, and variables to their function. `items` and `survey` refuse all other ways to
 //! introduce a name.
 
-use super::lower::{Lowering, lists, name};
-use super::parameter::Parameter;
+use super::lower::{Lowering, SourceFile, lists, name};
+use super::parameter::ConstParameter;
 use super::refusal::{Refusal, Remedy};
 use super::term::Name;
 use std::collections::BTreeSet;
@@ -48,9 +48,11 @@ struct Declared<'a> {
 }
 
 impl<'a> Declared<'a> {
-    fn of(files: &'a [(Name, syn::File)]) -> Declared<'a> {
+    fn of(files: &'a [SourceFile]) -> Declared<'a> {
         let mut declared = Declared::default();
-        files.iter().for_each(|(_, file)| declared.visit_file(file));
+        for file in files {
+            declared.visit_file(&file.syntax);
+        }
         declared
     }
 }
@@ -66,11 +68,13 @@ impl<'a> Visit<'a> for Declared<'a> {
             Item::Fn(function) => self.items.push(&function.sig.ident),
             Item::Impl(block) if let syn::Type::Path(ty) = &*block.self_ty => {
                 self.owners.extend(ty.path.segments.last().map(|last| &last.ident));
-                let inherent = block.items.iter().filter(|_| block.trait_.is_none());
-                self.methods.extend(inherent.filter_map(|item| match item {
-                    syn::ImplItem::Fn(method) => Some(&method.sig.ident),
-                    _ => None,
-                }));
+                for item in &block.items {
+                    if let syn::ImplItem::Fn(method) = item
+                        && block.trait_.is_none()
+                    {
+                        self.methods.push(&method.sig.ident);
+                    }
+                }
             }
             _ => {}
         }
@@ -84,26 +88,36 @@ impl<'a> Visit<'a> for Declared<'a> {
 }
 
 /// Returns a refusal for each declaration of the core that breaks the rule.
-pub(super) fn check(core: &[(Name, syn::File)], harness: &[(Name, syn::File)]) -> Vec<Refusal> {
-    let names = |list: &[&Ident]| list.iter().map(|x| name(x)).collect::<BTreeSet<Name>>();
-    let (theirs, items) = (Declared::of(harness), names(&Declared::of(core).items));
-    let mut taken = names(&[theirs.items, theirs.owners].concat());
+pub(super) fn check(core: &[SourceFile], harness: &[SourceFile]) -> Vec<Refusal> {
+    let names = |list: &[&Ident]| list.iter().copied().map(name).collect::<BTreeSet<Name>>();
+    let core_items = names(&Declared::of(core).items);
+    let of_harness = Declared::of(harness);
+    let mut taken = names(&[of_harness.items, of_harness.owners].concat());
     taken.extend(RESERVED.split(' ').chain(BUILTINS.split(' ')));
-    let mut generic = names(&theirs.parameters);
-    generic.insert(COMMAND);
-    let (fixed, mut refusals) = (Parameter::all(harness), Vec::new());
-    for entry @ (file, syntax) in core {
-        let (mut ours, lowering) = (Declared::of(std::slice::from_ref(entry)), Lowering::of(file));
-        ours.items.retain(|x| taken.contains(name(x)) || generic.contains(name(x)));
-        ours.parameters.retain(|x| taken.contains(name(x)) || items.contains(name(x)));
-        ours.methods.retain(|x| lists(TRAIT_METHODS, name(x)));
-        for parameter in &fixed {
-            ours.parameters.retain(|x| !parameter.is_declared_by(x, syntax));
-            refusals.extend(parameter.other_values(syntax, &lowering));
+    let mut harness_generics = names(&of_harness.parameters);
+    harness_generics.insert(COMMAND);
+    let const_parameters = ConstParameter::all(harness);
+
+    let mut refusals = Vec::new();
+    for file in core {
+        // The executor would take a generic parameter for the item with its name.
+        let Declared { mut items, mut parameters, mut methods, .. } =
+            Declared::of(std::slice::from_ref(file));
+        items.retain(|item| taken.contains(name(item)) || harness_generics.contains(name(item)));
+        parameters
+            .retain(|generic| taken.contains(name(generic)) || core_items.contains(name(generic)));
+        methods.retain(|method| lists(TRAIT_METHODS, name(method)));
+
+        // For these parameters, that is intended.
+        let lowering = Lowering::of(file.name);
+        for fixed in &const_parameters {
+            parameters.retain(|generic| !fixed.is_declared_by(generic, &file.syntax));
+            refusals.extend(fixed.other_values(&file.syntax, &lowering));
         }
-        let refuse = |x| lowering.refusal(x, "this name is taken", Remedy::NAME);
-        refusals
-            .extend([ours.items, ours.parameters, ours.methods].concat().into_iter().map(refuse));
+
+        for identifier in [items, parameters, methods].concat() {
+            refusals.push(lowering.refusal(identifier, "this name is taken", Remedy::NAME));
+        }
     }
     refusals
 }

@@ -8,9 +8,10 @@
 use super::lower::lists;
 use super::machine::Machine;
 use super::refusal::Remedy;
-use super::syntax::{Code, Key, Kind, Pattern, Type};
-use super::value::{Part, Place, Run, Value, refuse};
+use super::syntax::{Code, ItemKind, ItemPath, Kind, Parameter, Pattern, Type};
+use super::value::{Binding, Part, Place, Run, Value, refuse};
 
+/// The types whose first argument declares the type of their elements.
 const LISTS: &str = "Vec VecDeque [;]";
 
 impl Machine<'_> {
@@ -27,15 +28,16 @@ impl Machine<'_> {
 
     /// Returns whether a field or element of this type may be a `&`, or have one outside of a list.
     fn may_share(&self, ty: &Type) -> bool {
-        !ty.name.is_empty() && !lists(LISTS, ty.name) && !self.is_unshared(ty)
+        !ty.is_inferred() && !lists(LISTS, ty.name) && !self.is_unshared(ty)
     }
 
     /// Returns the type of the innermost declared field or element that contains a place.
     fn declared(&self, place: &Place) -> Option<&'static Type> {
+        // The field of an `Option` or `Result` has a type parameter, so the outer type tells more.
         let is_wrapper =
-            |field| ["Option", "Result"].iter().any(|x| self.program.shapes[x].has(field));
+            |field| ["Option", "Result"].iter().any(|ty| self.program.shapes[ty].has(field));
         place.path.iter().fold(None, |outer, part| match (*part, outer) {
-            (Part::Field(field), _) if !field.ty.name.is_empty() && !is_wrapper(field) => {
+            (Part::Field(field), _) if !field.ty.is_inferred() && !is_wrapper(field) => {
                 Some(&field.ty)
             }
             (Part::Element(_), Some(list)) if lists(LISTS, list.name) => list.arguments.first(),
@@ -45,7 +47,8 @@ impl Machine<'_> {
 
     /// Records the type of the variable that a pattern has just bound.
     pub(super) fn declare(&self, pattern: &Pattern, ty: &Type) {
-        if let (Pattern::Bind(_), Some((_, variable))) = (pattern, self.variables.last())
+        if let Pattern::Bind(_) = pattern
+            && let Some(Binding { variable, .. }) = self.variables.last()
             && variable.may_share.get()
         {
             variable.may_share.set(!self.is_unshared(ty));
@@ -54,11 +57,13 @@ impl Machine<'_> {
 
     /// Does the same for a `let`. An array of one constant needs no declared type.
     pub(super) fn declare_like(&self, pattern: &Pattern, value: Code) {
-        let Kind::Typed(value, ty) = &value.1 else { return };
+        let Kind::Typed { value, ty } = &value.kind else { return };
         self.declare(pattern, ty);
-        if let Kind::Library("repeated", parts) = &value.1
-            && let Kind::Path(key, _) = &parts[0].1
-            && let Some(constant) = self.program.core.get(key).filter(|x| x.keyword == "const")
+
+        if let Kind::Library { name: "repeated", arguments } = &value.kind
+            && let Kind::Path { path, .. } = &arguments[0].kind
+            && let Some(constant) = self.program.core.get(path)
+            && constant.kind == ItemKind::Const
         {
             self.declare(pattern, &constant.result);
         }
@@ -77,9 +82,11 @@ impl Machine<'_> {
     pub(super) fn receive(&self, argument: Value, ty: &Type) -> Run<Value> {
         match argument {
             // The library passes on only parts of a `&mut` parameter, which `lend` checks.
-            _ if ty.name == "&mut" && !self.current().is_core => Ok(argument),
+            _ if ty.name == "&mut" && !self.function.is_core => Ok(argument),
             Value::Ref(place) if ty.name == "&mut" && self.is_unshared(ty) => {
-                place.variable.may_share.update(|may| may && !place.path.is_empty());
+                if place.path.is_empty() {
+                    place.variable.may_share.set(false);
+                }
                 Ok(Value::Ref(place))
             }
             Value::Ref(place) => self.lend(place),
@@ -87,29 +94,31 @@ impl Machine<'_> {
         }
     }
 
-    /// Returns whether a store to a place with the value `old` may overwrite a reference in a field.
+    /// Returns whether a store over the value `old` may replace a reference in a field.
     pub(super) fn overwrites_reference(&self, place: &Place, old: &Value) -> bool {
         let is_variable = place.path.is_empty() && matches!(old, Value::Ref(_));
         !is_variable && self.has_reference(old, self.declared(place))
     }
 
-    /// A closure captures a list or an enum as a whole, so their contents do not count.
+    /// Returns whether a value may be a reference, or have one in a field. A closure captures a
+    /// list or an enum as a whole, so their contents do not count.
     fn has_reference(&self, value: &Value, ty: Option<&Type>) -> bool {
         match value {
             _ if ty.is_some_and(|ty| self.may_share(ty)) => true,
-            Value::Data(shape, _, parts) if shape.variants.len() == 1 => {
-                shape.fields.iter().any(|x| self.has_reference(&parts[x.index], Some(&x.ty)))
+            Value::Data { shape, fields, .. } if shape.variants.len() == 1 => {
+                let mut declared = shape.fields.iter();
+                declared.any(|field| self.has_reference(&fields[field.index], Some(&field.ty)))
             }
             _ => matches!(value, Value::Ref(_)),
         }
     }
 
     /// Checks a call of a replaced function. Its contract covers only the `&mut`s that it declares.
-    pub(super) fn check_replaced(&self, key: Key, arguments: &[Value]) -> Run<()> {
-        let Some(original) = self.program.core.get(&key) else { return Ok(()) };
-        for ((_, ty), argument) in original.parameters.iter().zip(arguments) {
+    pub(super) fn check_replaced(&self, path: ItemPath, arguments: &[Value]) -> Run<()> {
+        let Some(original) = self.program.core.get(&path) else { return Ok(()) };
+        for (Parameter { ty, .. }, argument) in original.parameters.iter().zip(arguments) {
             let only_reads =
-                ty.name == "impl" && matches!(&ty.arguments[..], [x] if x.name == "Fn");
+                ty.name == "impl" && matches!(&ty.arguments[..], [bound] if bound.name == "Fn");
             if !only_reads && !lists("& &mut", ty.name) && argument.borrows() {
                 let name = original.name;
                 return refuse(

@@ -9,8 +9,11 @@ use std::fmt;
 /// A position in a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct At {
+    /// The path from the folder of the core, or one that begins with `harness/`.
     pub file: Name,
+    /// The line, from 1.
     pub line: usize,
+    /// The column, from 0.
     pub column: usize,
 }
 
@@ -30,7 +33,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    pub fn new(at: Option<At>, what: impl Into<String>, remedy: Remedy) -> Refusal {
+    pub(super) fn new(at: Option<At>, what: impl Into<String>, remedy: Remedy) -> Refusal {
         Refusal { at, what: what.into(), remedy }
     }
 }
@@ -54,7 +57,8 @@ pub struct Remedy(Name);
 macro_rules! remedies {
     ($($name:ident $text:literal)*) => {
         impl Remedy {
-            $(pub const $name: Remedy = Remedy($text);)*
+            $(pub(super) const $name: Remedy = Remedy($text);)*
+            /// The texts of all fixed remedies.
             pub const ALL: &[&str] = &[$($text),*];
         }
     };

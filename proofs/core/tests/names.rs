@@ -82,7 +82,7 @@ fn count_read(template: &str, names: &[String], harness: &[(String, String)]) ->
     for (k, line) in lines {
         let run = |m: &mut Machine<'_>| m.call(intern(&format!("probe{k}")), Vec::new());
         _ = explore(program, &mut solver(false), &run, &mut |path, _| {
-            let is_seven = matches!(path.result, Some(Value::Scalar(Term::Int(7), _)));
+            let is_seven = matches!(path.result, Some(Value::Scalar { term: Term::Int(7), .. }));
             assert!(is_seven, "{line}\nreturns {:?}", path.result);
             count += 1;
             true
@@ -106,7 +106,9 @@ fn no_name_of_the_proof_captures_one_of_the_core() {
     }
     // A contract replaces an item of the core on purpose.
     let base = load(&mut BTreeMap::new(), &harness);
-    let is_replaced = |x: &str| base.replacements.keys().any(|key| key.0 == x || *key == ("", x));
+    let is_replaced = |x: &str| {
+        base.replacements.iter().any(|(path, replaced)| path.owner == x || replaced.name == x)
+    };
     let is_name = |x: &str| syn::parse_str::<syn::Ident>(x).is_ok_and(|name| name == x);
     let is_new = |x: &str| !BASE.split([' ', ':', '(']).any(|word| word == x);
     let names = words.all.into_iter().filter(|x| is_name(x) && is_new(x) && !is_replaced(x));

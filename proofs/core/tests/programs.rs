@@ -1,7 +1,7 @@
 //! Compares the executor with rustc on `samples`, and checks that these cover its closed lists.
 
 use crate::executor::term::or;
-use crate::executor::{Machine, Path, Place, Program, Type, Value};
+use crate::executor::{ItemPath, Machine, Path, Place, Program, Type, Value};
 use crate::samples::{self, Figure, Pair, Sample};
 use crate::sources::{source, with_harness};
 use crate::values::{compare, equals, read, solver};
@@ -59,7 +59,7 @@ fn run(program: &'static Program, name: &'static str, f: Compiled, seeds: &[u64]
     let case = |seed: &u64| {
         let mut sample = sample(*seed);
         let input = read(program, &ty, &sample);
-        let result = read(program, &program.core[&("", name)].result, &f(&mut sample));
+        let result = read(program, &program.core[&ItemPath::free(name)].result, &f(&mut sample));
         (input, Value::tuple(vec![result, read(program, &ty, &sample)]))
     };
     let cases: Vec<(Value, Value)> = seeds.iter().map(case).collect();

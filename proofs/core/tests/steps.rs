@@ -3,7 +3,8 @@
 //! The executor also reads the functions that the proof replaces, except for `LogParts` and those
 //! in the files of `harness` that a test names.
 
-use crate::executor::{Machine, Place, Program, Term, Type, Value};
+use crate::executor::syntax::Parameter;
+use crate::executor::{ItemPath, Machine, Place, Program, Term, Value};
 use crate::sources::{source, with_harness};
 use crate::values::{compare, pinned, read, solver};
 use quorate_cluster::{Action, Cluster, Command};
@@ -114,9 +115,9 @@ fn run_cluster(seed: usize, mut visit: impl FnMut(Call<'_>)) {
 
 /// Compares the next state and the effects of one call.
 fn check(program: &'static Program, call: &Call<'_>, is_symbolic: bool) {
-    let function = program.core[&call.function.split_once("::").unwrap_or(("", call.function))];
+    let function = program.core[&ItemPath::parse(call.function)];
     let mut pins: Vec<Term> = Vec::new();
-    let argument = |((_, ty), argument): (&(_, Type), &&dyn Debug)| {
+    let argument = |(Parameter { ty, .. }, argument): (&Parameter, &&dyn Debug)| {
         let ty = if ty.name == "&" { &ty.arguments[0] } else { ty };
         if is_symbolic {
             pinned(program, ty, argument, &mut pins)

@@ -7,7 +7,7 @@
 
 use crate::executor::term::{Operator, intern, node, or};
 use crate::executor::{
-    Answer, At, Machine, Path, Program, Script, Settings, Solver, Term, explore,
+    Answer, At, Machine, Path, Program, Ranges, Script, Settings, Solver, Term, explore,
 };
 use crate::proof::harness_files;
 use crate::sources::{path, rows, source};
@@ -24,9 +24,10 @@ enum Model {
     Missing,
 }
 
-fn ask(solver: &mut Solver, formulas: &[Term], is_ground: bool) -> Answer {
-    let formulas = formulas.iter().copied().filter(|formula| !is_ground || formula.height() == 0);
-    let mut script = Script::new(&formulas.collect::<Vec<_>>(), is_ground);
+fn ask(solver: &mut Solver, formulas: &[Term], ranges: Ranges) -> Answer {
+    let formulas =
+        formulas.iter().copied().filter(|formula| ranges == Ranges::All || formula.is_ground());
+    let mut script = Script::new(&formulas.collect::<Vec<_>>(), ranges);
     // The last command makes the query trivial that `Solver::ask` appends.
     script.text += &format!("(set-option :rlimit {STEPS})(check-sat)");
     script.text += "(set-option :rlimit 0)(assert false)";
@@ -35,8 +36,8 @@ fn ask(solver: &mut Solver, formulas: &[Term], is_ground: bool) -> Answer {
 
 /// Returns `None` if the formulas contradict each other.
 fn check(solver: &mut Solver, formulas: &[Term]) -> Option<Model> {
-    let ground = ask(solver, formulas, true);
-    match if ground == Answer::Sat { ask(solver, formulas, false) } else { ground } {
+    let ground = ask(solver, formulas, Ranges::Ground);
+    match if ground == Answer::Sat { ask(solver, formulas, Ranges::All) } else { ground } {
         Answer::Unsat => None,
         Answer::Sat => Some(Model::OfAll),
         Answer::Unknown if ground == Answer::Sat => Some(Model::WithoutQuantifiers),
@@ -62,13 +63,14 @@ fn visit(solver: &mut Solver, path: &Path, reached: &mut BTreeMap<At, Model>) {
     let element = |k| node(Operator::Symbol(intern(&format!("element{k}")), None), vec![], "Int");
     let variable = |k| node(Operator::Variable(k), vec![], "Int");
     let mut table = (0..8).map(|k| (variable(k), element(k))).collect();
-    let visible = path.facts.iter().filter(|(tags, _)| tags.contains(&"facts"));
-    let facts: Vec<Term> = visible.map(|(_, fact)| *fact).collect();
+    let visible = path.facts.iter().filter(|fact| fact.tags.contains(&"facts"));
+    let facts: Vec<Term> = visible.map(|fact| fact.formula).collect();
     let mut open = Vec::new();
     for (at, ways) in path.reached.iter().filter(|(at, _)| !reached.contains_key(at)) {
         let condition = or(ways.clone()).substitute(&mut table);
         let formulas = [&facts[..], &[condition]].concat();
-        if condition == Term::Bool(true) || ask(solver, &formulas, true) != Answer::Unsat {
+        if condition == Term::Bool(true) || ask(solver, &formulas, Ranges::Ground) != Answer::Unsat
+        {
             open.push((*at, condition));
         }
     }
@@ -90,7 +92,7 @@ fn check_all_steps() {
             m.run(step)
         };
         let explored = explore(program, &mut solver, &run, &mut |path, solver| {
-            let all: Vec<Term> = path.facts.iter().map(|(_, fact)| *fact).collect();
+            let all: Vec<Term> = path.facts.iter().map(|fact| fact.formula).collect();
             is_consistent = is_consistent || check(solver, &all).is_some();
             visit(solver, &path, &mut reached);
             executed.extend(path.executed);

@@ -73,13 +73,17 @@ impl<'a> Reader<'a> {
 
     fn value(&mut self, ty: &Type) -> Value {
         let program = self.program;
-        let wrap = |name: &str, inner| Value::Data(program.shapes[name], ZERO, [inner].into());
+        let wrap = |name: &str, inner| Value::Data {
+            shape: program.shapes[name],
+            tag: ZERO,
+            fields: [inner].into(),
+        };
         match (ty.name, &ty.arguments[..]) {
             ("u64" | "usize", _) => {
                 let number = self.number();
                 self.pin(number).into()
             }
-            ("NonZeroU32" | "u16" | "C", _) => Value::Scalar(self.number(), false),
+            ("NonZeroU32" | "u16" | "C", _) => Value::narrow(self.number()),
             ("bool", _) => {
                 let truth = Term::Bool(self.word() == "true");
                 self.pin(truth).into()
@@ -97,7 +101,7 @@ impl<'a> Reader<'a> {
                 let slots: Vec<i128> = [0; 8].into_iter().chain(ids).collect();
                 let slots = slots[slots.len() - 8..].iter();
                 self.text = rest;
-                let slots = slots.map(|id| Value::Scalar(Term::Int(*id), false));
+                let slots = slots.map(|id| Value::narrow(Term::Int(*id)));
                 wrap("ServerSet", Value::items(slots.collect()))
             }
             (name, arguments) => {
@@ -112,7 +116,7 @@ impl<'a> Reader<'a> {
                     let ty = if name == "Option" { &arguments[0] } else { &field.ty };
                     fields[field.index] = self.value(ty);
                 }
-                Value::Data(shape, Term::Int(variant as i128), fields.into())
+                Value::Data { shape, tag: variant.into(), fields: fields.into() }
             }
         }
     }
@@ -122,15 +126,18 @@ impl<'a> Reader<'a> {
 pub(crate) fn equals(value: &Value, constant: &Value) -> Term {
     match (value, constant) {
         (_, Value::Absent) => TRUE,
-        (Value::Scalar(a, _), Value::Scalar(b, _)) => a.equals(*b),
-        (Value::Data(shape, a, ours), Value::Data(same, b, theirs)) if shape == same => {
+        (Value::Scalar { term: a, .. }, Value::Scalar { term: b, .. }) => a.equals(*b),
+        (
+            Value::Data { shape, tag: a, fields: ours },
+            Value::Data { shape: same, tag: b, fields: theirs },
+        ) if shape == same => {
             // The model of `LogParts` returns anything for `replaced`, which the caller only frees.
             let fields = shape.fields.iter().filter(|field| field.name != "replaced");
             let fields = fields.map(|field| equals(&ours[field.index], &theirs[field.index]));
             and(fields.chain([a.equals(*b)]))
         }
         (Value::Items(_) | Value::List(_), Value::Items(items)) => {
-            let len = value.extent().unwrap().0.equals(Term::Int(items.len() as i128));
+            let len = value.length().unwrap().equals(Term::Int(items.len() as i128));
             let at = |k: i128| value.at(Term::Int(k)).unwrap();
             and((0..).zip(items.iter()).map(|(k, item)| equals(&at(k), item)).chain([len]))
         }
@@ -162,8 +169,8 @@ pub(crate) fn compare(
         if let Some(goal) = path.goals.iter().find(|x| x.check(solver) != Ok(Answer::Unsat)) {
             return Err(format!("{}: the goal \"{}\" fails", goal.at, goal.name));
         }
-        let Some(Value::Data(_, _, result)) = &path.result else { continue };
-        let facts: Vec<Term> = path.facts.iter().map(|(_, fact)| *fact).collect();
+        let Some(Value::Data { fields: result, .. }) = &path.result else { continue };
+        let facts: Vec<Term> = path.facts.iter().map(|fact| fact.formula).collect();
         let mut is_refuted = |formula: Term| match formula {
             Term::Bool(holds) if facts.is_empty() => !holds,
             _ => solver.check(&[&facts[..], &[formula]].concat(), 0).unwrap() == Answer::Unsat,

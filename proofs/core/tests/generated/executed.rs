@@ -1,6 +1,6 @@
 //! Runs one program in the executor, and compares its outputs with those of the compiled program.
 
-use crate::executor::term::{Name, Operator, TRUE, and, node, or};
+use crate::executor::term::{Name, Operator, Range, TRUE, and, node, or};
 use crate::executor::{Answer, Machine, Path, Place, Program, Solver, Term, Type, Value, explore};
 use crate::values::{equals, read};
 
@@ -41,7 +41,8 @@ pub(super) fn judge(
     z3: &mut Solver,
 ) -> Verdict {
     let last = cases.len() - 1;
-    let symbol = node(Operator::Symbol("case", Some((0, last as i128))), vec![], "Int");
+    let symbol =
+        node(Operator::Symbol("case", Some(Range::between(0, last as u64))), vec![], "Int");
     let is_case = |k| if last == 0 { TRUE } else { symbol.equals(Term::Int(k as i128)) };
     let run = |m: &mut Machine<'_>| {
         let add = |others, k: usize| cases[k].input.merge(is_case(k), &others);
@@ -74,7 +75,7 @@ pub(super) fn judge(
     let has_path = |k: usize, is_wrong: bool| {
         let returns = |path: &Path| {
             let is_equal = equals(path.result.as_ref()?, cases[k].output.as_ref()?);
-            let facts = path.facts.iter().map(|(_, fact)| *fact);
+            let facts = path.facts.iter().map(|fact| fact.formula);
             Some(and(facts.chain(is_wrong.then_some(!is_equal))))
         };
         and([is_case(k), or(paths.iter().filter_map(returns))])
