@@ -172,6 +172,8 @@ pub struct Machine<'a> {
     pub(super) merge_conditions: Vec<Term>,
     /// The number of hypotheses before the outermost merged computation, if there is one.
     pub(super) facts_before_merge: Option<usize>,
+    /// The hypotheses of each query in that computation, from its first query on.
+    pub(super) pinned_facts: Option<Vec<Term>>,
     /// The limits on stores, outermost first.
     pub(super) rules: Vec<ActiveRule>,
 
@@ -241,6 +243,7 @@ impl<'a> Machine<'a> {
             fresh_values: 0,
             merge_conditions: Vec::new(),
             facts_before_merge: None,
+            pinned_facts: None,
             rules: Vec::new(),
             variables: Vec::new(),
             frame: 0,
@@ -292,22 +295,6 @@ impl<'a> Machine<'a> {
         }
     }
 
-    /// Returns the hypotheses with one of these tags. `tag:ground` omits those with quantifiers.
-    fn select(&self, tags: &str) -> Vec<Term> {
-        let mut always = Vec::new();
-        let mut if_ground = Vec::new();
-        for tag in tags.split(',') {
-            let wanted = if tag.ends_with(":ground") { &mut if_ground } else { &mut always };
-            wanted.push(tag.trim().trim_end_matches(":ground"));
-        }
-
-        let is_wanted = |fact: &&Fact| {
-            let has_one_of = |wanted: &[&str]| wanted.iter().any(|tag| fact.tags.contains(tag));
-            has_one_of(&always) || has_one_of(&if_ground) && fact.formula.is_ground()
-        };
-        self.path.facts.iter().filter(is_wanted).map(|fact| fact.formula).collect()
-    }
-
     /// Adds the goal that a formula holds here. Each attempt lists the tags of its hypotheses.
     pub(super) fn goal(&mut self, name: &str, formula: Term, attempts: &[Name]) {
         let formula = self.closed(formula);
@@ -319,7 +306,7 @@ impl<'a> Machine<'a> {
             return;
         }
 
-        let attempts = attempts.iter().map(|tags| self.select(tags)).collect();
+        let attempts = attempts.iter().map(|tags| select(&self.path.facts, tags)).collect();
         self.path.goals.push(Goal {
             name: name.into(),
             at: self.at_in_core,
@@ -334,9 +321,24 @@ impl<'a> Machine<'a> {
         self.goal(name, FALSE, &[FACTS]);
     }
 
+    /// Returns the hypotheses on which evaluation may depend. Those from inside of a merged
+    /// computation do not count: its later paths would see those of its earlier ones, arrive at
+    /// other branches, and misread their trails.
+    fn stable_facts(&self) -> &[Fact] {
+        &self.path.facts[..self.facts_before_merge.unwrap_or(self.path.facts.len())]
+    }
+
     /// Returns false only if the formula contradicts the hypotheses without quantifiers.
     pub(super) fn is_possible(&mut self, formula: Term) -> Run<bool> {
-        let mut formulas = self.select("facts:ground");
+        let mut formulas = match &self.pinned_facts {
+            Some(facts) => facts.clone(),
+            None => select(self.stable_facts(), "facts:ground"),
+        };
+        if self.is_merging() {
+            // A `reveal` on one of its paths must not change the answers on the next.
+            self.pinned_facts = Some(formulas.clone());
+        }
+
         formulas.extend(&self.merge_conditions);
         formulas.push(formula);
 
@@ -347,15 +349,13 @@ impl<'a> Machine<'a> {
         }
     }
 
-    /// Returns the value of a condition that is constant, or literally a hypothesis. Hypotheses
-    /// from inside of a merged computation do not count: its later paths would see those of its
-    /// earlier ones, skip a branch, and misread their trails.
+    /// Returns the value of a condition that is constant, or literally a hypothesis.
     pub(super) fn known(&self, condition: Term) -> Option<bool> {
         if let Term::Bool(value) = condition {
             return Some(value);
         }
 
-        let end = self.facts_before_merge.unwrap_or(usize::MAX);
+        let end = self.stable_facts().len();
         let holds = |fact| {
             self.fact_positions.get(&fact).is_some_and(|position| *position < end)
                 || self.merge_conditions.contains(&fact)
@@ -405,4 +405,20 @@ impl<'a> Machine<'a> {
         }
         Ok(())
     }
+}
+
+/// Returns the hypotheses with one of these tags. `tag:ground` omits those with quantifiers.
+fn select(facts: &[Fact], tags: &str) -> Vec<Term> {
+    let mut always = Vec::new();
+    let mut if_ground = Vec::new();
+    for tag in tags.split(',') {
+        let wanted = if tag.ends_with(":ground") { &mut if_ground } else { &mut always };
+        wanted.push(tag.trim().trim_end_matches(":ground"));
+    }
+
+    let is_wanted = |fact: &&Fact| {
+        let has_one_of = |wanted: &[&str]| wanted.iter().any(|tag| fact.tags.contains(tag));
+        has_one_of(&always) || has_one_of(&if_ground) && fact.formula.is_ground()
+    };
+    facts.iter().filter(is_wanted).map(|fact| fact.formula).collect()
 }

@@ -89,6 +89,9 @@ impl Machine<'_> {
         let cases = self.run_cases(stores, run);
         self.choices = outer_choices;
         self.facts_before_merge = outer_merge;
+        if !self.is_merging() {
+            self.pinned_facts = None;
+        }
 
         // The results come first, because the caller can still split if they do not merge.
         let cases = cases?;

@@ -82,6 +82,29 @@ fn count_is_k() -> Loop {
     Loop { changes: |_| [forget(pair, "x", any::<Pair>())], holds: |k| pair.x == k }
 }
 
+/// Each path of a merged call must get the same answer from `entails`. Otherwise one would assume
+/// `a` and the other `!b`, and neither would cover `!a && b`.
+fn ask_and_learn(name: _, fact: bool, learn: _) {
+    let a = any::<bool>();
+    let b = any::<bool>();
+    let condition = if entails(fact) { b } else { a };
+    learn();
+    if condition { goal(name, a || !b) } else { goal(name, a || !b) }
+}
+
+#[step]
+fn assuming_in_a_merged_call() {
+    let fact = any::<bool>();
+    ask_and_learn("not lost after an assumption", fact, || assume(fact));
+}
+
+#[step]
+fn revealing_in_a_merged_call() {
+    let fact = any::<bool>();
+    know("hidden", fact);
+    ask_and_learn("not lost after a reveal", fact, || reveal("hidden"));
+}
+
 #[step]
 fn endless() {
     for _ in any::<Vec<u64>>() {} // Fails: a loop without an invariant ends within 16 rounds
