@@ -168,7 +168,7 @@ pub struct Machine<'a> {
     /// The number of fresh values, which makes their names unique.
     pub(super) fresh_values: usize,
 
-    /// The sides taken inside of the active merged computations.
+    /// The sides taken inside of the active merged computations, and the conditions of `pure`.
     pub(super) merge_conditions: Vec<Term>,
     /// The number of hypotheses before the outermost merged computation, if there is one.
     pub(super) facts_before_merge: Option<usize>,

@@ -32,7 +32,7 @@
 //! For path 2, z3 gets the hypothesis and the negated goal. It answers `unsat`: no numbers take
 //! this path and violate the goal. Each real run takes one of the paths, so the goal always holds.
 //!
-//! The paths of a function that changes nothing are *merged* instead. If its body is
+//! The paths of a function that changes nothing are usually *merged* instead. If its body is
 //! `if t <= c { c } else { t }`, the caller stays on one path, with the value `ite(t <= c, c, t)`.
 //!
 //! # The order of an audit

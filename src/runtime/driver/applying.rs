@@ -1,6 +1,6 @@
 //! Lets the state machine apply committed entries, and then answer reads.
 //!
-//! Both have a time limit in each batch. The remaining work is the backlog.
+//! Both have a time limit in each call of `perform`. The remaining work is the backlog.
 
 use super::Driver;
 use crate::clock::Clock;
@@ -59,7 +59,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         match leadership {
             _ if replies.is_empty() => return,
             Some(leadership) => proposals.proposer.begin(&leadership),
-            // This server has just stepped down, and could commit no barrier.
+            // This server does not lead, so it could commit no barrier.
             None => {
                 for reply in replies.iter_mut() {
                     if let Outcome::Readable(_) = reply.outcome {

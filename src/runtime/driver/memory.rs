@@ -7,6 +7,7 @@
 //! - When only a quarter is free, the core drops the entries that it keeps for slow followers.
 //! - A leader whose share is full keeps new writes waiting, and refuses them after half a request
 //!   timeout. That is early enough for their clients to learn that the writes had no effect.
+//!   Without a proposer, only the core limits the writes.
 //! - A follower whose share is full accepts no further commands, provided that a snapshot of the
 //!   entries that are already committed can make room.
 

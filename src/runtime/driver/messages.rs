@@ -12,7 +12,7 @@ use quorate_core::{Envelope, Input, Message};
 
 impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T, K> {
     /// Steps the core with messages from peers. Peers control how many writes their messages cause,
-    /// so the driver applies backpressure: it drops messages while the disk lags.
+    /// so a server that does not lead drops messages while its disk lags.
     ///
     /// The membership may have changed since the sender connected. So the driver checks the
     /// identity of the sender before each step.

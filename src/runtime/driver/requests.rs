@@ -31,7 +31,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         self.step_requests();
     }
 
-    /// Accepts requests. Nothing here can panic while a request is neither in the inbox nor pending.
+    /// Accepts requests. Nothing here may panic while a request is neither in the inbox nor pending.
     fn accept(&mut self, requests: &mut Vec<Request<M>>) {
         if requests.is_empty() {
             return;
