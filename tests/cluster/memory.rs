@@ -29,11 +29,13 @@ pub(crate) fn large_replies_arrive(cluster: &Cluster, index: usize) {
     }
 }
 
-/// Returns whether the log of a stopped server limits the replies that sessions keep.
-pub(crate) fn limits_replies(cluster: &Cluster, index: usize) -> bool {
+/// Returns the last limit of kept replies in the log of a stopped server, in bytes.
+pub(crate) fn reply_limit(cluster: &Cluster, index: usize) -> Option<u64> {
     let (code, entries, _) = run(&["log", &cluster.data(index).to_string_lossy()]);
     assert_eq!(code, Some(0));
-    entries.contains("limit of kept replies: 6291456 bytes")
+    let (_, rest) = entries.rsplit_once("limit of kept replies: ")?;
+    let (bytes, _) = rest.split_once(" bytes").expect("a unit");
+    Some(bytes.parse().expect("a number"))
 }
 
 /// Writes 500 kB. Returns `false` if the store is full.
@@ -118,12 +120,13 @@ fn the_limit_of_kept_replies_waits_for_the_version() {
     for options in [&["--init", "--hold-version"][..], &[]] {
         (0..3).for_each(|server| cluster.start_server(server, options));
         let version = |server| status(&cluster, server)["cluster"]["version"].as_u64();
-        let has_risen = || (0..3).all(|server| version(server) >= Some(4));
+        let has_risen = || (0..3).all(|server| version(server) >= Some(5));
         cluster.leader();
         wait_until("the version is final", || !options.is_empty() || has_risen());
         (0..3).for_each(|server| large_replies_arrive(&cluster, server));
         (0..3).for_each(|server| cluster.stop(server));
-        assert_eq!(limits_replies(&cluster, 0), options.is_empty());
+        // The share has 6 MiB, and carried reads get a quarter more.
+        assert_eq!(reply_limit(&cluster, 0), options.is_empty().then_some((6 << 20) / 4 * 5));
         assert!(!cluster.lines(0).contains("limit is too low"));
     }
 }

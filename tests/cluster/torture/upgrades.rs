@@ -10,7 +10,7 @@ use crate::addresses::{commands_check_who_answers, set};
 use crate::backups::assert_equal_data;
 use crate::harness::{HARNESS, LONG_REQUESTS};
 use crate::membership::complete;
-use crate::memory::{large_replies_arrive, limited, limits_replies};
+use crate::memory::{large_replies_arrive, limited, reply_limit};
 use crate::observe::status;
 use crate::readiness::wait_for_check;
 use quorate_kv::resp::Value;
@@ -47,7 +47,7 @@ fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
     }
     let is_limiting = version(&cluster, 1) >= 4;
     cluster.stop(1);
-    assert_eq!(limits_replies(&cluster, 1), is_limiting);
+    assert_eq!(reply_limit(&cluster, 1), is_limiting.then_some(6 << 20));
 }
 
 /// Upgrades and downgrades a cluster that the previous release holds at version 1.
