@@ -65,8 +65,8 @@ fn highest_common_version_is_used() {
     let later = [hello.payload(versions(1, 2)), b"more".to_vec()].concat();
     let found = Hello::decode(&later).map(|hello| (hello.from.id(), hello.from.version));
     assert_eq!(found, Ok((server(1), 2)));
-    let error = Hello::decode(&hello.payload(versions(5, 6))).expect_err("nothing in common");
-    assert!(error.to_string().contains("protocol version 5 to 6 there, 1 to 4 here"), "{error}");
+    let error = Hello::decode(&hello.payload(versions(6, 7))).expect_err("nothing in common");
+    assert!(error.to_string().contains("protocol version 6 to 7 there, 1 to 5 here"), "{error}");
 }
 
 #[test]
@@ -142,8 +142,8 @@ fn dialer_refuses_another_server() {
         (payload(identity(3), ours), "n2 is expected at this address"),
         (payload(other, ours), "cluster \"invoices\" there"),
         (
-            payload(identity(2), Versions { oldest: 5, newest: 5 }),
-            "protocol version 5 there, 1 to 4 here",
+            payload(identity(2), Versions { oldest: 6, newest: 6 }),
+            "protocol version 6 there, 1 to 5 here",
         ),
         (vec![0; 3], "the hello is damaged"),
     ];
