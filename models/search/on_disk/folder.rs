@@ -213,7 +213,7 @@ impl Folder {
         let (prepared, mut committed) = (read(PREPARED)?, read(COMMITTED)?);
         let id = |saved: &Option<Saved>| saved.as_ref().map(|saved| saved.id);
         let all = group.gather(&[id(&prepared), id(&committed)])?;
-        let is_complete = |id: &u64| all.iter().all(|ids| ids.contains(&Some(*id)));
+        let is_complete = |id: &u64| was_prepared_by_all(*id, &all);
         let latest: Vec<Option<u64>> =
             all.iter().map(|[prepared, last]| prepared.filter(is_complete).or(*last)).collect();
         if latest.iter().flatten().next() != latest[group.index].as_ref() {
@@ -234,4 +234,21 @@ impl Folder {
         }
         Ok(committed)
     }
+}
+
+/// Returns whether all workers have prepared a checkpoint, given the ids of each one's `prepared` and
+/// `committed`. One commit proves that, even if another worker has lost its folder since.
+fn was_prepared_by_all(id: u64, workers: &[[Option<u64>; 2]]) -> bool {
+    workers.iter().all(|[prepared, _]| *prepared == Some(id))
+        || workers.iter().any(|[_, committed]| *committed == Some(id))
+}
+
+#[test]
+fn a_lost_folder_does_not_undo_a_partly_committed_checkpoint() {
+    let prepared = [Some(2), Some(1)];
+    let committed = [None, Some(2)];
+    let lost = [None, None];
+    assert!(was_prepared_by_all(2, &[prepared, prepared]));
+    assert!(was_prepared_by_all(2, &[prepared, committed, lost]));
+    assert!(!was_prepared_by_all(2, &[prepared, [None, Some(1)]]));
 }
