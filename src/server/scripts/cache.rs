@@ -17,6 +17,8 @@ pub(super) struct Cache {
     uses: BTreeMap<u64, String>,
     last_use: u64,
     bytes: usize,
+    /// The last text, with its SHA-1. `EVAL` repeats its text, and comparing is faster than hashing.
+    last_text: Option<(Vec<u8>, String)>,
 }
 
 impl Cache {
@@ -35,7 +37,7 @@ impl Cache {
     /// # Errors
     /// The reply for the client, with the message of the compiler.
     pub(super) fn load(&mut self, text: &[u8]) -> Result<String, String> {
-        let sha1 = sha1_hex(text);
+        let sha1 = self.sha1_of(text);
         if self.get(&sha1).is_some() {
             return Ok(sha1);
         }
@@ -52,6 +54,17 @@ impl Cache {
         self.uses.insert(self.last_use, sha1.clone());
         self.scripts.insert(sha1.clone(), (script, self.last_use));
         Ok(sha1)
+    }
+
+    fn sha1_of(&mut self, text: &[u8]) -> String {
+        if let Some((last, sha1)) = &self.last_text
+            && last == text
+        {
+            return sha1.clone();
+        }
+        let sha1 = sha1_hex(text);
+        self.last_text = Some((text.to_vec(), sha1.clone()));
+        sha1
     }
 }
 

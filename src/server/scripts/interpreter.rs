@@ -2,7 +2,7 @@
 
 use super::cache::Cache;
 use super::engine::Engine;
-use super::meter::{MAX_INSTRUCTIONS, MAX_MEMORY, MAX_TIME, Meter, Stop, Stopwatch};
+use super::meter::{CpuClock, MAX_INSTRUCTIONS, MAX_MEMORY, MAX_TIME, Meter, Stop, Stopwatch};
 use quorate_kv::resp::Value;
 use quorate_kv::scripts::{ScriptCall, ScriptCommand, ScriptSource, Workspace, Written};
 
@@ -27,19 +27,19 @@ pub(super) enum Execution {
 /// The compiled scripts of a server, its Lua, and its settings for them.
 pub(super) struct Interpreter {
     is_enabled: bool,
-    /// Whether CPU time counts. In a simulation, it would make runs differ.
-    counts_time: bool,
+    clock: CpuClock,
     cache: Cache,
     engine: Engine,
 }
 
 impl Interpreter {
     pub(super) fn new(is_enabled: bool, counts_time: bool) -> Interpreter {
-        Interpreter { is_enabled, counts_time, cache: Cache::default(), engine: Engine::default() }
+        let clock = CpuClock::new(counts_time);
+        Interpreter { is_enabled, clock, cache: Cache::default(), engine: Engine::default() }
     }
 
-    pub(super) fn stopwatch(&self) -> Stopwatch {
-        Stopwatch::start(self.counts_time)
+    pub(super) fn stopwatch(&mut self) -> Stopwatch {
+        self.clock.start()
     }
 
     /// Executes a command whose output may have `room` bytes.

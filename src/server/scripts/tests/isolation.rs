@@ -4,7 +4,7 @@ use super::commands::draw;
 use super::{NOW, Server, eval, eval_on, get};
 use crate::scripts::bytecode::Bytecode;
 use crate::scripts::engine::Engine;
-use crate::scripts::meter::{Meter, Stopwatch, USUAL_OUTPUT};
+use crate::scripts::meter::{CpuClock, Meter, USUAL_OUTPUT};
 use quorate_kv::Stamp;
 use quorate_kv::resp::Value;
 use quorate_kv::scripts::{ScriptCommand, Workspace};
@@ -138,7 +138,7 @@ fn only_a_small_state_is_kept_and_only_after_an_orderly_end() {
     ] {
         let ScriptCommand::Call(call) = eval_on(script, &[]) else { panic!("a call") };
         let code = Bytecode::of_script(script.as_bytes()).expect("valid");
-        let meter = Meter::new(Stopwatch::start(false), USUAL_OUTPUT);
+        let meter = Meter::new(CpuClock::new(false).start(), USUAL_OUTPUT);
         let (result, _) = engine.run(&code, &call, &mut workspace, meter);
         assert_eq!(engine.kept_memory().is_some(), is_kept, "{script}: {result:?}");
     }
