@@ -1,5 +1,6 @@
 # Three servers on one machine, without TLS or a login: only this machine reaches their ports.
 # src/guide/run_as_a_service.md shows how to start, back up, repair and restore them.
+# The variables come from the file .env. Keep that file: it says which volumes hold the data.
 
 x-server: &server
   build: .
@@ -23,7 +24,7 @@ services:
       --cluster=orders --data=/data/log --init-if-empty --insecure
       --peer=1=server1:7379 --peer=2=server2:7379 --peer=3=server3:7379
       --peer-listen=0.0.0.0:7379 --client-listen=0.0.0.0:6379 --http-listen=0.0.0.0:8080
-    ports: ["127.0.0.1:6379:6379", "127.0.0.1:8080:8080"]
+    ports: ["127.0.0.1:${PORT_PREFIX:-}6379:6379", "127.0.0.1:${PORT_PREFIX:-}8080:8080"]
     volumes: ["data1:/data"]
 
   server2:
@@ -33,7 +34,7 @@ services:
       --cluster=orders --data=/data/log --init-if-empty --insecure
       --peer=1=server1:7379 --peer=2=server2:7379 --peer=3=server3:7379
       --peer-listen=0.0.0.0:7379 --client-listen=0.0.0.0:6379 --http-listen=0.0.0.0:8080
-    ports: ["127.0.0.1:6380:6379", "127.0.0.1:8081:8080"]
+    ports: ["127.0.0.1:${PORT_PREFIX:-}6380:6379", "127.0.0.1:${PORT_PREFIX:-}8081:8080"]
     volumes: ["data2:/data"]
 
   server3:
@@ -43,10 +44,12 @@ services:
       --cluster=orders --data=/data/log --init-if-empty --insecure
       --peer=1=server1:7379 --peer=2=server2:7379 --peer=3=server3:7379
       --peer-listen=0.0.0.0:7379 --client-listen=0.0.0.0:6379 --http-listen=0.0.0.0:8080
-    ports: ["127.0.0.1:6381:6379", "127.0.0.1:8082:8080"]
+    ports: ["127.0.0.1:${PORT_PREFIX:-}6381:6379", "127.0.0.1:${PORT_PREFIX:-}8082:8080"]
     volumes: ["data3:/data"]
 
+# All projects on a machine share these names, so `down --volumes` in another clone can delete them.
+# The defaults must never change, or an upgrade would bootstrap an empty cluster.
 volumes:
-  data1: { name: quorate-data1 }
-  data2: { name: quorate-data2 }
-  data3: { name: quorate-data3 }
+  data1: { name: "${VOLUME_PREFIX:-quorate}-data1" }
+  data2: { name: "${VOLUME_PREFIX:-quorate}-data2" }
+  data3: { name: "${VOLUME_PREFIX:-quorate}-data3" }

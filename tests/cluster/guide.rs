@@ -1,6 +1,8 @@
-//! Runs the page of the guide about membership changes, with ports on this machine.
+//! Runs the page of the guide about membership changes, with ports on this machine. Also checks the
+//! replication window that the guide states, on which those changes depend.
 
 use crate::harness::{HARNESS, run};
+use quorate_core::Parameters;
 use quorate_support::{Cluster, Ports, Process, info, wait_until};
 use std::path::Path;
 
@@ -89,4 +91,16 @@ fn commands_of_the_guide_change_the_membership() {
         assert_eq!(lines.collect::<Vec<_>>(), expected.collect::<Vec<_>>(), "{words:?}");
     }
     assert!(examples.len() >= 7, "only {} commands were found", examples.len());
+}
+
+#[test]
+fn the_guide_states_the_replication_window() {
+    let page = include_str!("../../src/guide/run_a_cluster.md").replace(',', "").replace('\n', " ");
+    let Parameters { batch, window, .. } = Parameters::default();
+    for claim in [
+        format!("at most {} entries per round trip", window * batch),
+        format!("{window} messages of {batch} entries"),
+    ] {
+        assert!(page.contains(&claim), "{claim}");
+    }
 }

@@ -4,6 +4,7 @@
 //! needs to be root. They disappear with the test.
 
 mod compose;
+mod docker;
 mod late_names;
 mod stateful_set;
 
@@ -20,15 +21,14 @@ use std::time::Instant;
 /// Copies files to the folder of a machine, as `scp -r FOLDER HOST:NAME` does.
 const SCP: &str = "#!/bin/sh\ncp -r \"$2\" \"$MACHINES/${3%%:*}/${3##*:}\"\n";
 
-/// The commands of the page, each with the machine of its prompt.
-fn commands(page: &str) -> Vec<(String, String)> {
-    let blocks = page.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
-    let lines = blocks.map(|block| block.replace("\\\n", "")).collect::<String>();
-    let command = |line: &str| {
-        let (machine, command) = line.split_once("$ ").expect("a prompt");
-        (machine.to_owned(), command.to_owned())
-    };
-    lines.lines().map(command).collect()
+const PAGE: &str = include_str!("../../src/guide/run_a_cluster.md");
+
+/// Returns the `sh` blocks in a section of the page, with one command on each line.
+fn blocks(heading: &str) -> Vec<String> {
+    let (_, rest) = PAGE.split_once(&format!("# {heading}\n")).expect("the heading");
+    let (section, _) = rest.split_once("\n#").expect("another heading");
+    let blocks = section.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+    blocks.map(|block| block.replace("\\\n", "")).collect()
 }
 
 fn run(line: &str) {
@@ -55,6 +55,7 @@ struct Machines {
     path: OsString,
     /// The exported variables of the user.
     exported: BTreeMap<String, String>,
+    servers: Vec<Process>,
 }
 
 impl Machines {
@@ -70,7 +71,7 @@ impl Machines {
         let known = std::env::var_os("PATH").unwrap_or_default();
         let folders = [bin, quorate.to_owned()].into_iter().chain(std::env::split_paths(&known));
         let path = std::env::join_paths(folders).expect("no colons");
-        Machines { folder, path, exported: BTreeMap::new() }
+        Machines { folder, path, exported: BTreeMap::new(), servers: Vec::new() }
     }
 
     /// Returns a command that runs on a machine.
@@ -87,8 +88,34 @@ impl Machines {
             None => self.folder.join("you"),
         };
         command.args(["-c", &format!("exec {line}")]).current_dir(folder);
-        command.env("PATH", &self.path).env("MACHINES", &self.folder).envs(&self.exported);
+        command.env("PATH", &self.path).env("MACHINES", &self.folder);
+        if machine == "you" {
+            command.envs(&self.exported);
+        }
         command
+    }
+
+    /// Runs each command on the machine of its prompt. Returns the user's last output.
+    fn follow(&mut self, commands: &str) -> String {
+        let mut output = String::new();
+        for line in commands.lines() {
+            let (machine, line) = line.split_once("$ ").expect("a prompt");
+            if let Some(assignment) = line.strip_prefix("export ") {
+                let (name, value) = assignment.split_once('=').expect("a value");
+                self.exported.insert(name.into(), value.into());
+            } else if machine == "you" {
+                output = self.run(line);
+            } else if line.starts_with("quorate serve ") {
+                let mut server = self.command(machine, line);
+                let log = fs::File::create(self.folder.join(format!("{machine}.log")));
+                server.stdin(Stdio::null()).stderr(log.expect("a file"));
+                self.servers.push(Process(server.spawn().expect("started")));
+            } else {
+                let result = self.command(machine, line).output().expect("started");
+                assert!(result.status.success(), "{line}: {result:?}");
+            }
+        }
+        output
     }
 
     /// Runs a command of the user until it succeeds, because the servers need a moment to start.
@@ -110,25 +137,10 @@ impl Machines {
 #[ignore = "needs a network of its own"]
 fn ten_commands_start_a_protected_cluster() {
     build_network();
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/guide/run_a_cluster.md");
-    let commands = commands(&fs::read_to_string(page).expect("the page"));
-    assert_eq!(commands.len(), 10, "{commands:#?}");
-    let (mut machines, mut servers, mut output) = (Machines::new(), Vec::new(), String::new());
-    for (machine, line) in &commands {
-        if let Some((name, value)) =
-            line.strip_prefix("export ").and_then(|rest| rest.split_once('='))
-        {
-            machines.exported.insert(name.into(), value.into());
-        } else if machine == "you" {
-            output = machines.run(line);
-        } else {
-            let mut server = machines.command(machine, line);
-            let log = fs::File::create(machines.folder.join(format!("{machine}.log")));
-            server.stdin(Stdio::null()).stderr(log.expect("a file"));
-            servers.push(Process(server.spawn().expect("started")));
-        }
-    }
-    assert_eq!(output, "OK\n");
+    let commands = blocks("On three machines").concat();
+    assert_eq!(commands.lines().count(), 10, "{commands}");
+    let mut machines = Machines::new();
+    assert_eq!(machines.follow(&commands), "OK\n");
     let table = machines.run("quorate status --all 10.0.0.3:6379");
     let rows: Vec<&str> = table.lines().filter(|line| line.ends_with("voter")).collect();
     assert_eq!(rows.len(), 3, "{table}");
@@ -137,8 +149,31 @@ fn ten_commands_start_a_protected_cluster() {
         "curl --noproxy '*' --fail --cacert certs/operator/ca.crt {password} https://10.0.0.1:8080"
     );
     assert!(machines.run(&format!("{curl}/metrics")).contains("quorate_commit_index"));
+    a_restored_cluster_serves_the_old_clients(&mut machines);
     machines.exported.clear();
     unauthenticated_clients_are_refused(&machines);
+}
+
+/// Replaces the cluster by one that is restored from its backup.
+fn a_restored_cluster_serves_the_old_clients(machines: &mut Machines) {
+    machines.run("quorate backup 10.0.0.1:6379 orders.backup");
+    machines.servers.clear();
+
+    let [certificates, first] = &blocks("Restore a backup")[..] else { panic!("two blocks") };
+    machines.follow(certificates);
+    for n in 1..=3 {
+        let commands = first
+            .replace("n1", &format!("n{n}"))
+            .replace("--id 1", &format!("--id {n}"))
+            .replace("10.0.0.1", &format!("10.0.0.{n}"))
+            .replace(&format!("--peer {n}=10.0.0.{n}"), "--peer 1=10.0.0.1");
+        machines.follow(&commands);
+    }
+
+    machines.run("quorate status --check 10.0.0.1:6379");
+    let client = "redis-cli -e -h 10.0.0.2 --tls --cacert certs/operator/ca.crt";
+    let login = "--user operator --pass $(cat certs/operator/password)";
+    assert_eq!(machines.run(&format!("{client} {login} GET greeting")), "hello\n");
 }
 
 /// Tries the ports of the first server from another machine, without credentials.

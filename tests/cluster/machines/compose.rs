@@ -1,199 +1,173 @@
-//! Runs `compose.yaml` and the commands of the guide for it, without a Docker engine.
+//! Follows the guide's recipes for `compose.yaml`, also with the mistakes of an operator.
 //!
-//! Compose itself validates the file. Each service is a network namespace, and its volume is a
-//! directory. No image is built, so the servers have neither its user nor a memory limit.
+//! **No recipe loses data, even if it is repeated or a setting is missing.** Each cluster holds
+//! another greeting, so a read shows which volumes are in use. Compose itself validates the file,
+//! and confirms how the stand-in for Docker reads `.env`.
 
-use super::run;
-use super::stateful_set::WITH_HOSTS;
+use super::docker::{Docker, Project, SERVICES};
 use crate::harness::HARNESS;
 use crate::systemd::block;
-use quorate_support::shell::quoted;
-use quorate_support::{Process, wait_for};
-use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-const COMPOSE: &str = include_str!("../../../compose.yaml");
-const SERVICES: [&str; 3] = ["server1", "server2", "server3"];
-
-/// The network of the container that `docker compose run` creates.
-const ONE_OFF: &str = "one-off";
-
-/// The running services, with their volumes and the file `.env` in one directory.
-struct Project {
-    directory: PathBuf,
-    running: BTreeMap<&'static str, Process>,
+/// An operator whose shell is in the clone of production.
+struct Operator {
+    docker: Docker,
+    clone: PathBuf,
 }
 
-/// Returns the text between two others.
-fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
-    let (_, rest) = text.split_once(before).expect(before);
-    rest.split_once(after).expect(after).0
-}
-
-/// Returns the part of the file from a service on.
-fn definition(service: &str) -> &'static str {
-    COMPOSE.split_once(&format!("\n  {service}:\n")).expect("the service").1
-}
-
-/// Returns the name of the volume of a service.
-fn volume(service: &str) -> &'static str {
-    let key = between(definition(service), "volumes: [\"", ":/data\"]");
-    between(COMPOSE, &format!("  {key}: {{ name: "), " }")
-}
-
-impl Project {
-    /// Connects the containers by a bridge.
-    fn new() -> Project {
-        run("ip link add name compose type bridge && ip link set compose up");
-        let mut hosts = String::from("127.0.0.1 localhost\n");
-        for (number, name) in (1..).zip(SERVICES.into_iter().chain([ONE_OFF])) {
-            run(&format!(
-                "ip netns add {name} && ip link add {name} type veth peer name eth0 netns {name} && \
-                 ip link set {name} master compose up && ip -n {name} link set eth0 up && \
-                 ip -n {name} link set lo up && ip -n {name} addr add 10.2.0.{number}/24 dev eth0"
-            ));
-            hosts += &format!("10.2.0.{number} {name}\n");
-        }
-
+impl Operator {
+    fn new() -> Operator {
         let directory = HARNESS.directory("compose");
-        fs::write(directory.join("hosts"), hosts).expect("written");
-        Project { directory, running: BTreeMap::new() }
+        let clone = directory.join("quorate");
+        fs::create_dir(&clone).expect("created");
+        let file = include_str!("../../../compose.yaml");
+        fs::write(clone.join("compose.yaml"), file).expect("written");
+
+        let mut operator = Operator { docker: Docker::new(directory), clone };
+        operator.run(
+            "export GIT_CONFIG_GLOBAL=/dev/null; git init && git add compose.yaml && \
+             git -c user.name=test -c user.email=test@example.com commit --message=Start",
+        );
+        operator
     }
 
-    /// Returns a shell command in a network, with the volume of a service. The shell expands
-    /// `${NAME:-DEFAULT}` from `.env`, as Compose does.
-    fn container(&self, network: &str, service: &str, line: &str) -> Command {
-        let volume = volume(service);
-        fs::create_dir_all(self.directory.join(volume)).expect("created");
-        let programs = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().expect("a directory");
-        let line = line.replace("/data", volume);
-        let script =
-            format!("PATH={}:$PATH; test -e .env && . ./.env; exec {line}", quoted(programs));
-
-        let mut command = Command::new("ip");
-        command.args(["netns", "exec", network]).args(WITH_HOSTS).args(["sh", "-c", &script]);
-        command.current_dir(&self.directory).stdin(Stdio::null());
-        command
+    fn run(&mut self, script: &str) {
+        assert_eq!(self.docker.shell(&self.clone, script), Ok(()), "{script}");
     }
 
-    /// Repeats a command in a container until it succeeds, and returns its output.
-    fn execute(&self, network: &str, service: &str, line: &str) -> String {
-        wait_for(|| {
-            let output = self.container(network, service, line).output().expect("started");
-            if output.status.success() {
-                return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
-            }
-            let error = String::from_utf8_lossy(&output.stderr);
-            Err(format!("{line}: {error}; see {}", self.directory.display()))
-        })
+    /// Runs a script that must fail for this reason, and leave the settings and the backup alone.
+    fn must_fail(&mut self, script: &str, reason: &str) {
+        let files = || [".env", "orders.backup"].map(|name| fs::read(self.clone.join(name)).ok());
+        let before = files();
+        let output = self.docker.shell(&self.clone, script).expect_err(script);
+        assert!(output.contains(reason), "{script}: {output}");
+        assert_eq!(files(), before, "{script}");
     }
 
-    /// Starts the services that do not run.
-    fn up(&mut self) {
-        for service in SERVICES {
-            if self.running.contains_key(service) {
-                continue;
-            }
-            let arguments = between(definition(service), "command: >-\n", "ports:");
-            let line = format!("quorate {} --segment-bytes=1M", arguments.replace('\n', " "));
-            let log = self.directory.join(format!("{service}.log"));
-            let log = File::options().create(true).append(true).open(log).expect("a file");
-            let server = self.container(service, service, &line).stderr(log).spawn();
-            self.running.insert(service, Process(server.expect("started")));
-        }
-    }
-
-    fn wait_until_healthy(&self) {
-        let check = between(COMPOSE, "test: [CMD, ", "]").replace(',', "");
-        for service in SERVICES {
-            self.execute(service, service, &check);
-        }
-    }
-
-    fn remove_volume(&self, name: &str) {
-        fs::remove_dir_all(self.directory.join(name)).expect("the volume exists");
-    }
-
-    /// Executes the commands in a section of the page, with the effects of `docker`.
-    fn follow(&mut self, heading: &str) {
-        for line in block(heading, "sh").lines() {
-            let words: Vec<&str> = line.split(' ').collect();
-            match words[..] {
-                ["docker", "compose", ref rest @ ..] => self.compose(rest),
-                ["docker", "volume", "rm", name] => self.remove_volume(name),
-                ["redis-cli" | "echo" | "rm", ..] => {
-                    // The first service publishes its client port under the same number.
-                    assert!(definition(SERVICES[0]).contains("\"127.0.0.1:6379:6379\""));
-                    self.execute(SERVICES[0], SERVICES[0], line);
-                }
-                _ => panic!("an unknown command: {line}"),
-            }
-        }
-    }
-
-    fn compose(&mut self, words: &[&str]) {
-        match *words {
-            ["up", "--detach"] => self.up(),
-            ["up", "--wait"] => {
-                self.up();
-                self.wait_until_healthy();
-            }
-            ["down", "--volumes"] => {
-                self.running.clear();
-                SERVICES.into_iter().for_each(|service| self.remove_volume(volume(service)));
-            }
-            ["rm", "--stop", "--force", service] => drop(self.running.remove(service)),
-            ["exec", service, ref command @ ..] => {
-                self.execute(service, service, &command.join(" "));
-            }
-            ["run", "--rm", "-T", service, ref arguments @ ..] => {
-                self.execute(ONE_OFF, service, &format!("quorate {}", arguments.join(" ")));
-            }
-            _ => panic!("an unknown command: docker compose {words:?}"),
-        }
-    }
-
-    /// Waits until the cluster is healthy, and all servers have this greeting.
-    fn expect(&self, greeting: &str) {
-        self.wait_until_healthy();
-        self.execute(SERVICES[0], SERVICES[0], "quorate status --check");
-        for service in SERVICES {
-            wait_for(|| {
-                let found = self.execute(service, service, "redis-cli GET greeting");
-                if found.trim_end() == greeting { Ok(()) } else { Err(found) }
-            });
+    /// Checks that production is healthy, and that all its servers have this greeting.
+    fn expect(&mut self, greeting: &str) {
+        self.run("docker compose exec server1 quorate status --check");
+        for port in ["6379", "6380", "6381"] {
+            assert_eq!(self.docker.redis(port, &["GET", "greeting"]), greeting);
         }
     }
 }
 
-#[test]
-#[ignore = "needs docker-compose"]
-fn compose_accepts_the_file() {
-    let mut command = Command::new("docker-compose");
-    command.args(["config", "--quiet"]).current_dir(env!("CARGO_MANIFEST_DIR"));
-    assert!(command.status().expect("started").success());
+fn recipe(heading: &str) -> &'static str {
+    block(heading, "sh")
+}
+
+/// Checks that Compose accepts a clone, and finds the same ids, volumes and ports as the stand-in.
+fn compose_must_agree(clone: &Path) {
+    let output = Command::new("docker-compose").arg("config").current_dir(clone).output();
+    let output = output.expect("started");
+    assert!(output.status.success(), "{output:?}");
+    let resolved = String::from_utf8_lossy(&output.stdout);
+    let words: Vec<&str> = resolved.split([' ', '\n', ':', '"']).collect();
+
+    let project = Project::read(clone, None);
+    for service in SERVICES {
+        let id = project.arguments(service)[1];
+        let ports = project.ports(service);
+        for word in [id, project.volume(service), &ports[0], &ports[1]] {
+            assert!(words.contains(&word), "no {word} in {resolved}");
+        }
+    }
 }
 
 #[test]
 #[ignore = "needs a network of its own"]
 fn services_restart_and_are_replaced_and_restored() {
-    let mut project = Project::new();
-    project.follow("Start the containers");
-    project.expect("hello");
-    project.follow("Back up the containers");
+    let mut operator = Operator::new();
+    compose_must_agree(&operator.clone);
+    operator.run(recipe("Start the containers"));
+    operator.expect("hello");
+    operator.run(recipe("Back up the containers"));
+    operator.run("redis-cli SET greeting original");
+    operator.must_fail(recipe("Back up the containers"), "orders.backup");
 
-    project.follow("Replace a container");
-    project.expect("hello");
-    project.running.clear();
-    project.up();
-    project.expect("hello");
+    a_replacement_keeps_the_old_log(&mut operator);
+    a_drill_leaves_production_alone(&mut operator);
+    a_restore_happens_once(&mut operator);
+    a_restore_can_be_undone_and_redone(&mut operator);
+}
 
-    wait_for(|| {
-        let reply = project.execute(ONE_OFF, SERVICES[0], "redis-cli -h server3 SET greeting bye");
-        if reply == "OK\n" { Ok(()) } else { Err(reply) }
-    });
-    project.follow("Restore the containers");
-    project.expect("hello");
+fn a_replacement_keeps_the_old_log(operator: &mut Operator) {
+    let replace = recipe("Replace a container");
+    // The operator names a server that the majority needs.
+    operator.run("docker compose rm --stop --force server2");
+    operator.must_fail(replace, "server2 quorate health has failed");
+    operator.run("docker compose up --wait");
+
+    operator.run(replace);
+    operator.must_fail(replace, "before-n4");
+    operator.expect("original");
+    operator.run("docker compose run --rm -T server3 log /data/before-n4/log");
+}
+
+fn a_drill_leaves_production_alone(operator: &mut Operator) {
+    operator.must_fail(recipe("Run a drill"), "quorate-drill");
+    operator.run(recipe("Prepare a drill"));
+    let drill = operator.clone.with_file_name("quorate-drill");
+    compose_must_agree(&drill);
+
+    operator.run(recipe("Run a drill"));
+    assert_eq!(operator.docker.redis("16379", &["GET", "greeting"]), "hello");
+    operator.run("redis-cli -p 16379 SET greeting drill");
+    operator.run(recipe("End a drill"));
+    assert!(!operator.docker.volume("drill-data1").exists());
+
+    // Without its settings, the drill names the volumes of production.
+    fs::remove_file(drill.join(".env")).expect("it exists");
+    operator.must_fail(recipe("Run a drill"), "quorate-data1");
+    operator.expect("original");
+
+    // No lock protects the volumes of stopped servers.
+    operator.run("docker compose down");
+    operator.must_fail(recipe("Run a drill"), "quorate-data1");
+    for heading in ["Replace a container", "End a drill"] {
+        operator.must_fail(&format!("cd ../quorate-drill\n{}", recipe(heading)), "has failed");
+    }
+    operator.run("docker compose up --wait");
+    operator.expect("original");
+}
+
+fn a_restore_happens_once(operator: &mut Operator) {
+    let restore = recipe("Restore the containers");
+    operator.run("head -c 30 orders.backup > torn.backup");
+    operator.must_fail(&restore.replace("orders.backup", "torn.backup"), "standard input");
+    operator.expect("original");
+
+    // An editor may leave the last line without its end.
+    operator.run("printf '# production' >> .env");
+    operator.run(restore);
+    compose_must_agree(&operator.clone);
+    operator.expect("hello");
+
+    operator.run("redis-cli SET greeting restored");
+    operator.must_fail(restore, "quorate-2-data1");
+    operator.must_fail(&restore.replace("new=quorate-2", "new=quorate"), "quorate-data1");
+    operator.expect("restored");
+}
+
+fn a_restore_can_be_undone_and_redone(operator: &mut Operator) {
+    // After the loss of a volume, the restored cluster gets an id that the original never had.
+    operator.run("docker compose rm --stop --force server3; docker volume rm quorate-2-data3");
+    operator.run(&recipe("Replace a container").replace('4', "5"));
+    operator.expect("restored");
+
+    let undo = recipe("Undo a restore");
+    operator.must_fail(&undo.replace("wanted=quorate", "wanted=typo"), "typo.env");
+    for _ in 0..2 {
+        operator.run(undo);
+        operator.expect("original");
+    }
+    operator.run(&undo.replace("wanted=quorate", "wanted=quorate-2"));
+
+    // A return to volumes that are gone would bootstrap an empty cluster.
+    operator.run("docker volume rm quorate-data1 quorate-data2 quorate-data3");
+    operator.must_fail(undo, "volume inspect");
+    operator.expect("restored");
 }

@@ -132,6 +132,7 @@ impl Pods {
     /// Executes the commands in a section of the page, with the effects of `kubectl`.
     fn follow(&mut self, heading: &str) {
         for line in block(heading, "sh").lines() {
+            let line = line.trim_end_matches(" &&");
             match line.splitn(9, ' ').collect::<Vec<_>>()[..] {
                 ["kubectl", "create", "secret", "generic", name, _, files, _, literal] => {
                     let (file, text) = literal.split_once('=').expect("a key and a value");
@@ -148,6 +149,9 @@ impl Pods {
                 ["kubectl", "rollout", "status", _] => {
                     (0..self.processes.len()).for_each(|n| self.probe(n));
                 }
+                ["kubectl", "wait", "--for=condition=Ready", "pod/quorate-0", "pod/quorate-1"] => {
+                    (0..2).for_each(|n| self.probe(n));
+                }
                 ["kubectl", "cp", file, target] => {
                     self.operate(&format!("cp {file} data-{}", target.replace(":/data", "")));
                 }
@@ -157,7 +161,7 @@ impl Pods {
                     let (_, command) = line.split_once(" -- ").expect("a command");
                     self.operate(&command.replace(" /data", &format!(" data-{pod}")));
                 }
-                ["quorate" | "sed", ..] => drop(self.operate(line)),
+                ["quorate" | "sed" | "test", ..] => drop(self.operate(line)),
                 _ => panic!("an unknown command: {line}"),
             }
         }
@@ -247,4 +251,41 @@ fn pods_move_and_are_replaced_restored_and_added() {
         pods.wipe(n);
         wait_until("the pod waits", || pods.lines(n)[before..].contains("cannot join at"));
     }
+}
+
+#[test]
+fn repeated_and_failed_recipes_neither_delete_a_volume_nor_permit_a_bootstrap() {
+    let directory = HARNESS.directory("stateful_set_mistakes");
+    let manifest = directory.join("quorate.yaml");
+    fs::write(&manifest, block("Kubernetes", "yaml")).expect("written");
+
+    let deletes =
+        |failing| dry_run(&directory, "Replace the disk of a pod", failing).contains("delete pvc");
+    assert!(deletes(None));
+    assert!(!deletes(Some("wait")));
+    assert!(!deletes(Some("backup")));
+    fs::create_dir_all(directory.join("certs/n4")).expect("created");
+    assert!(!deletes(None), "a second run deletes the volume of the new server");
+
+    for (heading, failing, initial_members) in [
+        ("Start the pods", None, 0),
+        ("Start the pods", None, 0),
+        ("Restore the pods", None, 3),
+        ("Restore the pods", Some("exec"), 0),
+        ("Restore the pods", Some("cp"), 0),
+    ] {
+        dry_run(&directory, heading, failing);
+        let text = fs::read_to_string(&manifest).expect("the manifest");
+        let peers = text.lines().filter(|line| line.trim().starts_with("- --peer="));
+        assert_eq!(peers.count(), initial_members, "{heading}, {failing:?}");
+    }
+}
+
+/// Runs a section in a shell, and returns its calls of `kubectl` and `quorate`. These have no
+/// effect, and succeed unless their subcommand is `failing`.
+fn dry_run(directory: &Path, heading: &str, failing: Option<&str>) -> String {
+    let body = format!("{{ echo \"$*\"; test $1 != '{}'; }}", failing.unwrap_or_default());
+    let script = format!("kubectl() {body}; quorate() {body}; {}", block(heading, "sh"));
+    let output = Command::new("sh").args(["-c", &script]).current_dir(directory).output();
+    String::from_utf8(output.expect("started").stdout).expect("valid UTF-8")
 }

@@ -285,7 +285,7 @@ pub(crate) const CI: &[Step] = &[
     },
     Step {
         name: "machines",
-        needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL, COMPOSE],
+        needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL, COMPOSE, GIT],
         work: Work::Lines(&[line(MACHINES)]),
     },
     Step { name: "without-proc", needs: &[CARGO, MOUNT, PS], work: Work::Call(without_proc) },
