@@ -10,7 +10,7 @@ use crate::process::Process;
 use crate::violation::{BYSTANDERS_ARE_SERVED, Violation};
 use crate::world::World;
 use quorate_kv::resp::{self, Value};
-use quorate_runtime::{Budget, SMALL_REQUEST};
+use quorate_runtime::{Budget, SMALL_REQUEST, versions};
 use std::io::{Read, Write};
 
 /// The time between two actions of a client, and their number. That outlasts a wait for memory.
@@ -111,9 +111,13 @@ impl World {
         let downloads = self.random.usize(..6);
         let count = downloads + self.random.usize(..=MOST_UPLOADS);
         let mut crowd: Vec<Caller> = (0..count).filter_map(|_| self.call(home)).collect();
+        // Only an allowance bounds the replies from a leader. Stale reads are bounded at any version.
+        let has_allowances = self.committed_version() >= versions::ALLOWANCES;
+
         for (number, caller) in crowd.iter_mut().enumerate() {
             if number < downloads {
-                caller.queue(&[if self.random.bool() { "READONLY" } else { "READWRITE" }]);
+                let is_stale = self.random.bool() || !has_allowances;
+                caller.queue(&[if is_stale { "READONLY" } else { "READWRITE" }]);
                 (0..20).for_each(|_| caller.queue(&["GET", "document"]));
             } else {
                 caller.queue(&["ECHO", &"-".repeat(self.random.usize(DOCUMENT..5 * DOCUMENT))]);
@@ -151,4 +155,23 @@ impl World {
         }
         Ok(())
     }
+}
+
+#[test]
+fn bystanders_are_served_in_a_cluster_that_has_no_allowances_yet() {
+    use crate::plan::{Choices, Plan};
+
+    // This run ends before its upgrade, and a follower with the least share has slow readers.
+    let choices = Choices {
+        servers: Some(3),
+        rate: Some(300),
+        duration: Some(std::time::Duration::from_secs(1)),
+        audit: Some(false),
+        ..Choices::default()
+    };
+    let plan = Plan::new(91, &choices);
+    assert!(plan.upgrade_at.is_some() && plan.old_version < versions::ALLOWANCES);
+
+    let violation = crate::checks::run(plan).violation;
+    assert!(violation.is_none(), "{violation:?}");
 }

@@ -35,6 +35,12 @@ impl World {
         }
     }
 
+    /// Returns the version of the cluster after its last committed entry.
+    pub(crate) fn committed_version(&self) -> u16 {
+        let log = self.committed.lock();
+        log.version_at(log.last_index())
+    }
+
     /// Restarts one server that holds the version and has no fault, and plans the next restart.
     pub(crate) fn upgrade(&mut self) -> Result<(), Violation> {
         let is_over = self.now >= self.plan.duration.as_nanos() as Time;
@@ -73,21 +79,16 @@ mod tests {
     use crate::committed::is_carried_read;
     use crate::plan::{Plan, SECOND};
     use crate::testing::{calm_plan, started};
-    use crate::world::World;
 
     #[test]
     fn clusters_rise_from_each_old_version_under_load() {
-        let version = |world: &World| {
-            let log = world.committed.lock();
-            log.version_at(log.last_index())
-        };
         for old_version in 1..NEWEST_VERSION {
             let upgrade_at = Some(4 * SECOND);
             let (mut world, _) = started(Plan { upgrade_at, old_version, rate: 30, ..calm_plan() });
-            assert_eq!(version(&world), old_version);
+            assert_eq!(world.committed_version(), old_version);
             world.run(9 * SECOND, |_| false).expect("no violation");
             world.run_to_the_end().expect("no violation");
-            assert_eq!(version(&world), NEWEST_VERSION);
+            assert_eq!(world.committed_version(), NEWEST_VERSION);
 
             let log = world.committed.lock();
             let mut commands = log.entries.iter().filter_map(|entry| entry.command.as_ref());
