@@ -86,6 +86,17 @@ groups:
           summary: '{{ $labels.instance }} refuses writes that grow the store.'
           description: Delete keys, or give the servers more memory and a larger --max-memory.
 
+      # Certificates that were issued together expire together, so a majority does not help.
+      - alert: QuorateTlsAboutToFail
+        expr: |
+          quorate_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          or quorate_ca_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The certificate or the CA of {{ $labels.instance }} expires within 7 days, or has expired.'
+          description: Clients cannot connect after that. `quorate status --all` says which one to renew. See "Protect a cluster".
+
       - alert: QuorateServerDown
         expr: up{job=~"quorate.*"} == 0
         for: 5m
@@ -220,3 +231,20 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} keeps answering requests with TRYAGAIN.'
           description: The text of the error names the cause. If it is memory, look for slow clients with large values, or raise the memory limit.
+
+      # The delay allows for an issuer that renews automatically when 30 days are left.
+      - alert: QuorateCertificateExpiresSoon
+        expr: quorate_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+          description: Repeat `quorate certificates`, and copy the new files to the servers. They need no restart.
+
+      - alert: QuorateCaExpiresSoon
+        expr: quorate_ca_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The CA of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
+          description: Renew the CA, and give the new ca.crt to all servers and clients. See "Protect a cluster".

@@ -16,9 +16,10 @@
 use crate::connect::{connect, left};
 use crate::pem;
 use crate::tls_stream::MaybeTlsStream;
+use crate::validity::{Chain, not_after};
 use mio::net::TcpStream;
 use quorate_core::ServerId;
-use quorate_runtime::sync::RwLock;
+use quorate_runtime::sync::{OnceLock, RwLock};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::ring::kx_group::{SECP256R1, X25519};
 use rustls::crypto::{CryptoProvider, ring};
@@ -26,14 +27,15 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::version::TLS13;
-use rustls::{
-    CertificateError, ClientConfig, ClientConnection, Error, RootCertStore, ServerConfig,
-};
+use rustls::{ClientConfig, ClientConnection, Error, RootCertStore, ServerConfig};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+#[doc(hidden)]
+pub use crate::validity::Expiries;
 
 /// The name in the certificates of all servers.
 pub const ANY_SERVER: &str = "quorate.internal";
@@ -60,23 +62,8 @@ pub fn is_certifiable(cluster: &str) -> bool {
 /// Returns the expiry of the first certificate in a PEM file, or `None` if it is invalid.
 #[doc(hidden)]
 pub fn expiry(pem: &[u8]) -> Option<SystemTime> {
-    not_after(&CertificateDer::from_pem_slice(pem).ok()?)
-}
-
-/// Returns the end of the validity period of a certificate.
-///
-/// rustls has no accessor for it. But a verification checks the dates first, and its error names
-/// the end. No certificate is valid after the year 9999.
-fn not_after(certificate: &CertificateDer<'_>) -> Option<SystemTime> {
-    let parsed = ParsedCertificate::try_from(certificate).ok()?;
-    let never = UnixTime::since_unix_epoch(Duration::from_secs(1 << 40));
-    let no_roots = RootCertStore::empty();
-    match verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], never, &[]) {
-        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
-            Some(UNIX_EPOCH + Duration::from_secs(not_after.as_secs()))
-        }
-        _ => None,
-    }
+    let end = not_after(&CertificateDer::from_pem_slice(pem).ok()?)?;
+    Some(UNIX_EPOCH + Duration::from_secs(end.as_secs()))
 }
 
 /// The certificates of this process. Clones share them.
@@ -93,6 +80,10 @@ struct Loaded {
     /// The content of [`FILES`].
     files: [Vec<u8>; 3],
     identity: Identity,
+    /// The time at which the certificate was found to be valid.
+    verified: UnixTime,
+    /// Computed at the first use, because most loads only test the files.
+    expiries: OnceLock<Expiries>,
     /// For connections to servers.
     dial: Arc<ClientConfig>,
     /// For connections from servers, which must present a certificate.
@@ -136,8 +127,10 @@ impl Certificates {
             return Ok(false);
         }
         let identity = Identity::parse(&files).map_err(|(file, why)| at(file, why))?;
-        identity.check(name, UnixTime::now()).map_err(|why| at(1, why))?;
-        let loaded = identity.configure(files).map_err(|error| at(2, pem::invalid_key(error)))?;
+        let now = UnixTime::now();
+        identity.check(name, now).map_err(|why| at(1, why))?;
+        let loaded =
+            identity.configure(files, now).map_err(|error| at(2, pem::invalid_key(error)))?;
         *self.loaded.write() = Some(Arc::new(loaded));
         Ok(true)
     }
@@ -159,19 +152,22 @@ impl Certificates {
     /// Servers ignore the dates in `ca.crt`, as rustls does. Clients that use OpenSSL refuse a
     /// server once its authority has expired.
     pub fn authority_expiry(&self) -> Option<SystemTime> {
-        let loaded = self.loaded()?;
-        let (own, intermediates) = loaded.identity.chain.split_first()?;
-        let own = ParsedCertificate::try_from(own).ok()?;
-        let (now, algorithms) = (UnixTime::now(), provider().signature_verification_algorithms.all);
-        let has_signed = |root: &CertificateDer<'_>| {
-            let mut roots = RootCertStore::empty();
-            roots.add_parsable_certificates([root.clone()]);
-            verify_server_cert_signed_by_trust_anchor(&own, &roots, intermediates, now, algorithms)
-                .is_ok()
-        };
-        // During a rotation, the file has several authorities.
-        let roots = CertificateDer::pem_slice_iter(&loaded.files[0]).flatten();
-        roots.filter(has_signed).filter_map(|root| not_after(&root)).max()
+        self.expiries().authority.map(|end| UNIX_EPOCH + Duration::from_secs(end))
+    }
+
+    /// Returns the expiry of the certificate in use, and of its authority.
+    #[doc(hidden)]
+    pub fn expiries(&self) -> Expiries {
+        let Some(loaded) = self.loaded() else { return Expiries::default() };
+        *loaded.expiries.get_or_init(|| {
+            let chain = Chain {
+                presented: &loaded.identity.chain,
+                trusted: &pem::certificates(&loaded.files[0]).unwrap_or_default(),
+                valid_at: loaded.verified,
+                algorithms: provider().signature_verification_algorithms.all,
+            };
+            chain.expiries()
+        })
     }
 
     /// Connects to the server at `host:port`. Reads and writes block, and each of them needs a
@@ -263,7 +259,7 @@ impl Identity {
     }
 
     /// Returns the configurations of all kinds of connections.
-    fn configure(self, files: [Vec<u8>; 3]) -> Result<Loaded, Error> {
+    fn configure(self, files: [Vec<u8>; 3], verified: UnixTime) -> Result<Loaded, Error> {
         let Identity { authority, chain, key } = &self;
         let (provider, versions) = (Arc::new(provider()), [&TLS13]);
         let dial = ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -284,7 +280,15 @@ impl Identity {
         let clients = accept()?.with_no_client_auth();
         let clients = clients.with_single_cert(chain.clone(), key.clone_key())?;
         let (dial, peers, clients) = (Arc::new(dial), Arc::new(peers), Arc::new(clients));
-        Ok(Loaded { files, identity: self, dial, peers, clients })
+        Ok(Loaded {
+            files,
+            identity: self,
+            verified,
+            expiries: OnceLock::new(),
+            dial,
+            peers,
+            clients,
+        })
     }
 }
 

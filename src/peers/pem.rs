@@ -82,8 +82,24 @@ pub(crate) fn invalid_certificate(error: Error) -> String {
             }
             _ => error.to_string(),
         },
-        _ => error.to_string(),
+        _ => describe(&error),
     }
+}
+
+/// Describes a TLS error with a text that stays the same while its cause lasts.
+///
+/// The logs recognise a repeated problem by its text, and rustls would include the current time.
+pub(crate) fn describe(error: &Error) -> String {
+    let (what, time) = match error {
+        Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. }) => {
+            ("expired: not valid after", not_after)
+        }
+        Error::InvalidCertificate(CertificateError::NotValidYetContext { not_before, .. }) => {
+            ("not valid yet: not valid before", not_before)
+        }
+        _ => return error.to_string(),
+    };
+    format!("invalid peer certificate: certificate {what} {} (Unix time)", time.as_secs())
 }
 
 /// The error for Base64 that holds no certificate.

@@ -9,6 +9,7 @@
 //! which builds with the C compiler that Rust needs for linking anyway.
 
 use crate::connect::left;
+use crate::pem::describe;
 use crate::socket::Stream;
 use mio::net::TcpStream;
 use rustls::pki_types::ServerName;
@@ -164,8 +165,9 @@ impl MaybeTlsStream {
         let processed = tls.process_new_packets();
         // After an error, the other side hears the reason.
         let flushed = flush(tls, &mut self.tcp);
-        processed
-            .map_err(|error| io::Error::new(ErrorKind::InvalidData, format!("TLS: {error}")))?;
+        processed.map_err(|error| {
+            io::Error::new(ErrorKind::InvalidData, format!("TLS: {}", describe(&error)))
+        })?;
         match flushed {
             // The next write sends the rest.
             Err(error) if error.kind() != ErrorKind::WouldBlock => Err(error),

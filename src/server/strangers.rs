@@ -1,9 +1,9 @@
 //! Counts and logs the connections that a server's ports refuse.
 //!
-//! Unauthenticated clients can connect as often as they like. Each port therefore logs at most one
-//! line per second, with the number of refusals since the previous line.
+//! Unauthenticated clients can connect as often as they like. Each port therefore counts all
+//! refusals, but logs only a few.
 
-use quorate_replica::log_messages::{PORT_INTERVAL, RateLimit, log_refusal};
+use quorate_replica::log_messages::RefusalLog;
 use quorate_runtime::sync::Gauge;
 use std::fmt::Display;
 use std::sync::Arc;
@@ -33,20 +33,20 @@ impl Port {
 
 /// The refused connections of a server. Clones share the counts.
 #[derive(Clone, Debug)]
-pub struct Strangers(Arc<[(Gauge, RateLimit); 3]>);
+pub struct Strangers(Arc<[(Gauge, RefusalLog); 3]>);
 
 impl Default for Strangers {
     fn default() -> Strangers {
-        Strangers(Arc::new([(); 3].map(|()| (Gauge::new(0), RateLimit::new(PORT_INTERVAL)))))
+        Strangers(Arc::new([(); 3].map(|()| (Gauge::new(0), RefusalLog::default()))))
     }
 }
 
 impl Strangers {
     /// Counts and logs a connection that a port has refused.
     pub fn on_refused(&self, port: Port, address: impl Display, why: impl Display, now: Instant) {
-        let (count, limit) = &self.0[port as usize];
+        let (count, log) = &self.0[port as usize];
         count.add(1);
-        log_refusal(port.name(), limit, address, why, now);
+        log.write(port.name(), address, why, now);
     }
 
     /// Returns the number of refused connections of each port.

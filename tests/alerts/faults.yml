@@ -316,3 +316,49 @@ tests:
         eval_time: 10m
         exp_samples:
           - { labels: '{alertname="QuorateRequestsRefused", job="quorate-a", instance="db1"}', value: 1 }
+
+  - name: QuorateCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      # 30 days are left at minute 4. The renewal follows at minute 70.
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 2592240x69 31536000x5 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 64m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QuorateCertificateExpiresSoon", job="quorate-a", instance="db1"}', value: 1 }
+      - { expr: *firing, eval_time: 70m, exp_samples: [] }
+
+  - name: QuorateCaExpiresSoon
+    interval: 1m
+    input_series:
+      # 30 days are left at minute 4. The renewal follows at minute 70.
+      - { series: 'quorate_ca_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 2592240x69 31536000x5 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 64m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QuorateCaExpiresSoon", job="quorate-a", instance="db1"}', value: 1 }
+      - { expr: *firing, eval_time: 70m, exp_samples: [] }
+
+  - name: QuorateTlsAboutToFail
+    interval: 1m
+    input_series:
+      # 7 days are left at minute 4: of the certificate, of the CA, and of both.
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 605040x19 31536000x5 }
+      - { series: 'quorate_ca_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 31536000x25 }
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db2"}', values: 31536000x25 }
+      - { series: 'quorate_ca_expiry_timestamp_seconds{job="quorate-a", instance="db2"}', values: 605040x19 31536000x5 }
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db3"}', values: 605040x19 31536000x5 }
+      - { series: 'quorate_ca_expiry_timestamp_seconds{job="quorate-a", instance="db3"}', values: 605040x19 31536000x5 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateTlsAboutToFail", job="quorate-a", instance="db1"}', value: 1 }
+          - { labels: '{alertname="QuorateTlsAboutToFail", job="quorate-a", instance="db2"}', value: 1 }
+          - { labels: '{alertname="QuorateTlsAboutToFail", job="quorate-a", instance="db3"}', value: 1 }
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }

@@ -11,6 +11,9 @@ tests:
       - { series: 'quorate_ready{job="quorate-a", instance="db1"}', values: 1x60 }
       - { series: 'quorate_problems{job="quorate-a", instance="db1"}', values: 0x60 }
       - { series: 'quorate_data_problems{job="quorate-a", instance="db1"}', values: 0x60 }
+      # The other servers are too old to report an expiry.
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 31536000x60 }
+      - { series: 'quorate_ca_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 315360000x60 }
       # db2 reaches the second index later, and db3 has no checksum.
       - { series: 'quorate_store_checksum_index{job="quorate-a", instance="db1"}', values: 700x9 1500x50 }
       - { series: 'quorate_store_checksum{job="quorate-a", instance="db1"}', values: 4294967295x9 4000000001x50 }

@@ -2,14 +2,14 @@
 
 use crate::common::*;
 use quorate_peers::certificates::{
-    ANY_SERVER, Certificates, FILES, certified_name, expiry, operator_name,
+    ANY_SERVER, Certificates, Expiries, FILES, certified_name, expiry, operator_name,
 };
 use quorate_peers::mesh::Mesh;
 use quorate_peers::snapshots::fetch_state;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -219,5 +219,112 @@ fn files_are_read_as_saved_or_refused_with_the_cause() {
     for (file, content, cause) in refused {
         let error = load(file, content.as_bytes()).expect_err(cause);
         assert!(error.contains(&format!("{file}: {cause}")), "{error}");
+    }
+}
+
+/// The name and the key of an authority, or of a server.
+struct Holder {
+    parameters: CertificateParams,
+    key: KeyPair,
+}
+
+impl Holder {
+    fn server() -> Holder {
+        let names = [certified_name(server(2), "test"), ANY_SERVER.to_owned()];
+        let parameters = CertificateParams::new(names).expect("valid names");
+        Holder { parameters, key: KeyPair::generate().expect("a key") }
+    }
+
+    fn authority(name: &str) -> Holder {
+        let mut parameters = CertificateParams::default();
+        parameters.distinguished_name.push(DnType::CommonName, name);
+        parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+        Holder { parameters, key: KeyPair::generate().expect("a key") }
+    }
+
+    fn issuer(&self) -> Issuer<'_, &KeyPair> {
+        Issuer::from_params(&self.parameters, &self.key)
+    }
+
+    /// Returns a certificate that ends at this Unix time.
+    fn certificate(&self, issuer: &Issuer<'_, impl rcgen::SigningKey>, end: u64) -> String {
+        let mut parameters = self.parameters.clone();
+        parameters.not_after = (UNIX_EPOCH + Duration::from_secs(end)).into();
+        parameters.signed_by(&self.key, issuer).expect("signed").pem()
+    }
+
+    fn load(&self, folder: &Path, trusted: &str, chain: &str) -> Result<Certificates, String> {
+        fs::create_dir_all(folder).expect("created");
+        for (file, content) in FILES.iter().zip([trusted, chain, &self.key.serialize_pem()]) {
+            fs::write(folder.join(file), content).expect("written");
+        }
+        let certificates = Certificates::default();
+        certificates.load(folder, None).map(|_| certificates)
+    }
+}
+
+fn unix_time() -> u64 {
+    UNIX_EPOCH.elapsed().expect("after 1970").as_secs()
+}
+
+#[test]
+fn only_the_dates_on_which_a_certificate_depends_count() {
+    let folder = Authority::new("dates").folder;
+    let now = unix_time();
+    let day = |days: u64| now + days * DAY.as_secs();
+    let [top, namesake, issuing] = ["root", "root", "issuing"].map(Holder::authority);
+    let holder = Holder::server();
+    let root = |days| top.certificate(&top.issuer(), day(days));
+    let other = |days| namesake.certificate(&namesake.issuer(), day(days));
+    let middle = |days| issuing.certificate(&top.issuer(), day(days));
+    let own = |days| holder.certificate(&issuing.issuer(), day(days));
+
+    let cases = [
+        ("the usual order", root(9), own(3) + &middle(5), 3, 9),
+        ("an early intermediate", root(9), own(5) + &middle(3), 3, 9),
+        ("a renewed intermediate", root(9), own(5) + &middle(2) + &middle(4), 4, 9),
+        ("an unused certificate", root(9), own(3) + &middle(5) + &other(1), 3, 9),
+        ("unrelated roots", other(1) + &root(7) + &other(9), own(3) + &middle(5), 3, 7),
+        ("a renewed root", root(1) + &root(9) + &root(2), own(3) + &middle(5), 3, 9),
+        ("a trusted intermediate", root(9) + &middle(2), own(3) + &middle(2), 3, 2),
+        ("the root behind it", root(1) + &middle(5), own(3), 3, 1),
+    ];
+    for (case, trusted, chain, certificate, authority) in cases {
+        let expected =
+            Expiries { certificate: Some(day(certificate)), authority: Some(day(authority)) };
+        assert_eq!(
+            holder.load(&folder, &trusted, &chain).expect(case).expiries(),
+            expected,
+            "{case}"
+        );
+    }
+}
+
+#[test]
+fn an_expired_certificate_keeps_its_dates_and_its_error_text() {
+    let authority = Authority::new("expired");
+    let folder = authority.folder.join("n2");
+    let holder = Holder::server();
+    // On a busy machine, a certificate can expire before it is loaded.
+    let loaded = (1..30).find_map(|seconds| {
+        let end = unix_time() + seconds;
+        let own = holder.certificate(&authority.issuer, end);
+        Some((holder.load(&folder, &authority.certificate, &own).ok()?, end))
+    });
+    let (expired, end) = loaded.expect("valid files");
+    while unix_time() <= end {
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    assert_eq!(expired.expiries().certificate, Some(end));
+    assert_eq!(expired.authority_expiry(), expiry(authority.certificate.as_bytes()));
+
+    // The logs suppress equal texts, so these must not contain the current time.
+    let why = format!("certificate expired: not valid after {end} (Unix time)");
+    let refusal = Certificates::default().load(&folder, None).expect_err("expired");
+    assert!(refusal.ends_with(&format!("{why}; try quorate help certificates")), "{refusal}");
+    let [first, _second] = start(authority.server(1), expired);
+    for event in ["did not admit", "cannot connect to n2"] {
+        let line = first.wait_for_line(event);
+        assert!(line.ends_with(&why), "{line}");
     }
 }

@@ -1,18 +1,14 @@
 //! Logs the start of a server, and the events of its peer connections.
 
-use super::RateLimit;
+use super::RefusalLog;
 use crate::config::Config;
 use crate::startup::Progress;
 use quorate_peers::network::Event;
 use quorate_wal::Recovered;
-use std::fmt::Display;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tracing::Span;
-
-/// The minimum interval between two lines about a port. Each line may give a different reason.
-pub const PORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Logs the content of a log that was just opened.
 pub fn log_opened<C>(Recovered { term, log, notes, .. }: &Recovered<C>) {
@@ -58,26 +54,11 @@ pub fn log_connection(event: &Event, on_refused: impl FnOnce(&SocketAddr, &str))
     }
 }
 
-/// Logs a connection that a port has refused, if a line is due.
-pub fn log_refusal(
-    port: &str,
-    limit: &RateLimit,
-    address: impl Display,
-    why: impl Display,
-    now: Instant,
-) {
-    if let Some(refused) = limit.record(now) {
-        tracing::warn!(port, refused, "did not admit a connection from {address}: {why}");
-    }
-}
-
 /// Returns a function that logs all events of peer connections, within a span.
 pub(crate) fn connection_log(span: Span) -> impl Fn(&Event) + Clone + Send + Sync {
-    let limit = Arc::new(RateLimit::new(PORT_INTERVAL));
+    let refusals = Arc::new(RefusalLog::default());
     move |event| {
         let _entered = span.enter();
-        log_connection(event, |address, why| {
-            log_refusal("peer", &limit, address, why, Instant::now())
-        });
+        log_connection(event, |address, why| refusals.write("peer", address, why, Instant::now()));
     }
 }

@@ -7,12 +7,14 @@ mod elections;
 mod membership;
 mod monitor;
 mod rate_limit;
+mod refusals;
 
 pub(crate) use connections::connection_log;
-pub use connections::{PORT_INTERVAL, log_connection, log_opened, log_refusal, progress_log};
+pub use connections::{log_connection, log_opened, progress_log};
 pub use elections::EventLog;
 pub use monitor::{Monitor, POLL};
 pub use rate_limit::RateLimit;
+pub use refusals::RefusalLog;
 
 use quorate_core::ServerId;
 use quorate_peers::forwarding::{PeerLinks, Replicated};

@@ -381,6 +381,13 @@ impl Host for ClientRegistry {
         let checksums: Vec<String> =
             checksums.map(|(index, sum)| format!("{index}={sum:08x}")).collect();
         fields.push(("store_checksums".to_owned(), checksums.join(",")));
+
+        let expiries = self.settings.certificates.expiries();
+        let ends =
+            [("certificate_expiry", expiries.certificate), ("ca_expiry", expiries.authority)];
+        for (name, end) in ends {
+            fields.extend(end.map(|end| (name.to_owned(), end.to_string())));
+        }
         fields
     }
 

@@ -12,6 +12,7 @@ use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit};
 use quorate_core::{Index, ServerSet};
 use quorate_kv::{Host, Usage};
+use quorate_peers::certificates::Expiries;
 use quorate_peers::network::PeerStatus;
 use quorate_runtime::{
     ClusterStatus, FollowerStatus, Histogram, OutcomeCounts, RoleName, StepDowns,
@@ -29,6 +30,7 @@ pub(super) fn text(watcher: &Watcher) -> Result<String, fmt::Error> {
         usage: watcher.registry.usage(),
         quota_refusals: watcher.registry.server.memory.refused(),
         error_replies: watcher.registry.counters.errors.read(),
+        expiries: watcher.registry.settings().certificates.expiries(),
     }));
     let mut out = String::new();
     text::encode(&mut out, &registry)?;
@@ -260,6 +262,7 @@ struct HealthMetrics {
     usage: Usage,
     quota_refusals: u64,
     error_replies: Vec<(&'static str, u64)>,
+    expiries: Expiries,
 }
 
 impl Collector for HealthMetrics {
@@ -274,6 +277,10 @@ impl Collector for HealthMetrics {
         )?;
         let help = "The number of those problems through which acknowledged writes can be lost.";
         out.gauge("data_problems", help, health.data_faults() as u64)?;
+        let help = "The Unix time at which tls.crt or its chain expires. No sample without TLS.";
+        out.timestamp("certificate_expiry_timestamp", help, self.expiries.certificate)?;
+        let help = "The Unix time at which the CA of tls.crt expires. No sample without TLS.";
+        out.timestamp("ca_expiry_timestamp", help, self.expiries.authority)?;
         let (index, checksum) = self.checksum.unwrap_or_default();
         let help =
             "The checksum of all keys, values and deadlines at quorate_store_checksum_index.";
@@ -322,6 +329,13 @@ impl Out<'_> {
     fn gauge_with_unit(&mut self, name: &str, help: &str, unit: Unit, value: f64) -> fmt::Result {
         let mut encoder = self.0.encode_descriptor(name, help, Some(&unit), MetricType::Gauge)?;
         encoder.encode_gauge(&value)
+    }
+
+    /// Writes a Unix time. An unknown one has no sample, because 0 would raise alerts.
+    fn timestamp(&mut self, name: &str, help: &str, time: Option<u64>) -> fmt::Result {
+        let unit = Unit::Seconds;
+        let mut encoder = self.0.encode_descriptor(name, help, Some(&unit), MetricType::Gauge)?;
+        time.map_or(Ok(()), |time| encoder.encode_gauge(&time))
     }
 
     fn gauges(&mut self, name: &str, help: &str, samples: &[(Labels, u64)]) -> fmt::Result {

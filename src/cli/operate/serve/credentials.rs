@@ -2,7 +2,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::ServerId;
-use quorate_peers::certificates::{Certificates, certified_name};
+use quorate_peers::certificates::{Certificates, Expiries, certified_name};
 use quorate_server::Users;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
@@ -18,8 +18,6 @@ const MAX_USERS_BYTES: u64 = 16 << 20;
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The same while they cannot be used.
 const SHORT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long before a certificate expires the warnings begin.
-const RENEWAL: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// The interval between warnings about an expiring certificate.
 const REMINDER: Duration = Duration::from_secs(24 * 60 * 60);
 
@@ -186,7 +184,8 @@ impl Credentials {
             return;
         }
         let today = SystemTime::now();
-        if let Some(end) = self.certificates.authority_expiry().filter(|end| *end < today + RENEWAL)
+        if let Some(end) =
+            self.certificates.authority_expiry().filter(|end| *end < today + Expiries::NOTICE)
         {
             self.reminded = Some(now);
             let state = if end < today { "has expired" } else { "expires within 30 days" };
@@ -195,9 +194,11 @@ impl Credentials {
                  remove authority/ca.crt, repeat quorate certificates, and give the new files to all \
                  servers and clients"
             );
-        } else if self.certificates.expire_within(RENEWAL) {
+        } else if self.certificates.expire_within(Expiries::NOTICE) {
             self.reminded = Some(now);
-            tracing::warn!("the certificate ends within 30 days; try quorate help certificates");
+            let has_expired = self.certificates.expire_within(Duration::ZERO);
+            let state = if has_expired { "has expired" } else { "ends within 30 days" };
+            tracing::warn!("the certificate {state}; try quorate help certificates");
         }
     }
 }

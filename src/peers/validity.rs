@@ -1,0 +1,99 @@
+//! Finds the times at which a certificate and its authority expire.
+//!
+//! **The promise: a date counts only if the verification of the certificate depends on it.** So an
+//! intermediate certificate counts, but neither an unrelated authority nor a certificate whose
+//! renewal is in the same file.
+
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, UnixTime};
+use rustls::server::ParsedCertificate;
+use rustls::{CertificateError, Error, RootCertStore};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The expiry of the certificates in use, in seconds since the Unix epoch. A time is absent without
+/// TLS, or if it cannot be read, as in a certificate of X.509 version 1.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Expiries {
+    /// The last second in which `tls.crt` is valid, with its intermediate certificates.
+    pub certificate: Option<u64>,
+    /// The last second in which its authorities in `ca.crt` are valid.
+    pub authority: Option<u64>,
+}
+
+impl Expiries {
+    /// How long before an expiry the warnings begin.
+    pub const NOTICE: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+}
+
+/// A certificate with everything that verifies it.
+pub(crate) struct Chain<'a> {
+    /// The content of `tls.crt`. The holder's certificate is the first.
+    pub(crate) presented: &'a [CertificateDer<'static>],
+    /// The content of `ca.crt`.
+    pub(crate) trusted: &'a [CertificateDer<'static>],
+    /// A time at which the chain was valid. The result stays the same after it has expired.
+    pub(crate) valid_at: UnixTime,
+    pub(crate) algorithms: &'a [&'a dyn SignatureVerificationAlgorithm],
+}
+
+impl Chain<'_> {
+    pub(crate) fn expiries(&self) -> Expiries {
+        Expiries { certificate: self.certificate_expiry(), authority: self.authority_expiry() }
+    }
+
+    fn certificate_expiry(&self) -> Option<u64> {
+        let roots = root_store(self.trusted);
+        let ends = self.presented.iter().filter_map(not_after);
+        let valid = ends.filter(|end| self.verifies(self.presented, &roots, *end));
+        valid.map(|end| end.as_secs()).max()
+    }
+
+    fn authority_expiry(&self) -> Option<u64> {
+        // `ca.crt` may hold an intermediate authority and its root. OpenSSL needs both.
+        let known = [self.presented, self.trusted].concat();
+
+        // Certificates with the same subject are renewals of one authority, so the latest counts.
+        let mut ends = BTreeMap::new();
+        for authority in self.trusted {
+            let store = root_store(std::slice::from_ref(authority));
+            if self.verifies(&known, &store, self.valid_at)
+                && let Some(root) = store.roots.first()
+                && let Some(end) = not_after(authority)
+            {
+                let latest = ends.entry(root.subject.to_vec()).or_insert(0);
+                *latest = end.as_secs().max(*latest);
+            }
+        }
+        ends.into_values().min()
+    }
+
+    /// Returns whether a path leads from the first certificate through the others to a root.
+    fn verifies(&self, chain: &[CertificateDer<'_>], roots: &RootCertStore, at: UnixTime) -> bool {
+        let Some((own, others)) = chain.split_first() else { return false };
+        let Ok(own) = ParsedCertificate::try_from(own) else { return false };
+        verify_server_cert_signed_by_trust_anchor(&own, roots, others, at, self.algorithms).is_ok()
+    }
+}
+
+fn root_store(certificates: &[CertificateDer<'_>]) -> RootCertStore {
+    let mut store = RootCertStore::empty();
+    store.add_parsable_certificates(certificates.iter().cloned());
+    store
+}
+
+/// Returns the end of the validity period of a certificate.
+///
+/// rustls has no accessor for it. But a verification checks the dates first, and its error names
+/// the end. No certificate is valid after the year 9999.
+pub(crate) fn not_after(certificate: &CertificateDer<'_>) -> Option<UnixTime> {
+    let parsed = ParsedCertificate::try_from(certificate).ok()?;
+    let never = UnixTime::since_unix_epoch(Duration::from_secs(1 << 40));
+    let no_roots = RootCertStore::empty();
+    match verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], never, &[]) {
+        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
+            Some(not_after)
+        }
+        _ => None,
+    }
+}
