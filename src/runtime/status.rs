@@ -196,6 +196,14 @@ impl fmt::Display for RoleName {
 
 impl Status {
     /// Returns whether this server leads. It may not know yet that another one has replaced it.
+    ///
+    /// A new leader may not have applied its log yet, so after a restart its state can still be
+    /// empty. A task that reads the local state must catch up first. With the `Handle` of
+    /// `quorate-replica`, the order is:
+    ///
+    /// 1. `raft.wait(Status::leads).await?`
+    /// 2. `raft.catch_up().await?`
+    /// 3. Read the local state, if the server still leads in the same term.
     pub fn leads(&self) -> bool {
         self.role == RoleName::Leader
     }

@@ -7,7 +7,9 @@ use super::HandleError;
 use super::catch_up::after_barrier;
 use crate::config::{Config, random_id, random_log_id};
 use quorate_peers::forwarding::{Replicated, Router, Sessions};
-use quorate_runtime::{Client, StateMachine};
+use quorate_runtime::{
+    Client, Frozen, StateMachine, Verification, VerificationError, write_and_verify,
+};
 use quorate_text::output::Destination;
 use quorate_wal::{Owner, RealFiles, SnapshotReader, Wal, WalError, save_backup};
 use std::io::{self, ErrorKind, Write};
@@ -35,6 +37,9 @@ pub(super) fn save<M: Replicated>(
 ) -> Result<(), HandleError> {
     let failure = |error: io::Error| {
         let text = format!("{}: {error}", path.display());
+        if error.get_ref().is_some_and(|cause| cause.is::<VerificationError>()) {
+            return HandleError::Refused(text);
+        }
         match error.kind() {
             ErrorKind::NotFound
             | ErrorKind::NotADirectory
@@ -47,11 +52,24 @@ pub(super) fn save<M: Replicated>(
         .map_err(|error| HandleError::Refused(format!("{}: {error}", path.display())))?;
 
     let frozen = after_barrier(client, &mut router, M::freeze)?;
-    let mut frozen = frozen.ok_or_else(|| HandleError::Refused(NO_SNAPSHOTS.into()))?;
+    let frozen = frozen.ok_or_else(|| HandleError::Refused(NO_SNAPSHOTS.into()))?;
+    save_frozen::<M>(frozen, &destination).map_err(failure)
+}
+
+/// Writes a frozen state as a backup. If it fails its verification, an earlier file stays, and a
+/// stream lacks its end.
+pub(crate) fn save_frozen<M: Replicated>(
+    mut frozen: Frozen,
+    destination: &Destination,
+) -> io::Result<()> {
     let last_id = last_session_of_backup();
-    let write =
-        &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
-    save_backup(&destination, write).map(drop).map_err(failure)
+    let mut write =
+        |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
+    save_backup(destination, &mut |out| match write_and_verify::<Sessions<M>>(out, &mut write)? {
+        Verification::Skipped | Verification::Passed => Ok(()),
+        Verification::Failed(why) => Err(io::Error::new(ErrorKind::InvalidData, why)),
+    })?;
+    Ok(())
 }
 
 /// Creates a log that begins with a backup, if the state machine can read it.

@@ -34,7 +34,7 @@ pub enum RescueError {
         /// The error of the file or of the state machine.
         error: io::Error,
     },
-    /// The backup cannot be written, or the state machine has no snapshots.
+    /// The backup cannot be written or fails its verification, or the state machine has no snapshots.
     #[non_exhaustive]
     Backup {
         /// The file.

@@ -15,14 +15,13 @@ pub use error::RescueError;
 pub use survivor::{Cluster, History, Survivor};
 pub use survivors::Survivors;
 
-use crate::handle::backup::{NO_SNAPSHOTS, last_session_of_backup};
+use crate::handle::backup::{NO_SNAPSHOTS, save_frozen};
 use crate::linked_server::CommandOf;
 use quorate_core::ServerId;
-use quorate_peers::forwarding::{Replicated, Sessions};
+use quorate_peers::forwarding::Replicated;
 use quorate_text::output::Destination;
-use quorate_wal::save_backup;
 use std::fmt;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 /// What [`Replica::rescue`](crate::Replica::rescue) has saved. Its text says what may be lost.
@@ -72,11 +71,8 @@ pub(crate) fn save<M: Replicated>(
 
     let state = survivors.replay(machine)?;
     let no_snapshots = || unwritable(io::Error::new(ErrorKind::Unsupported, NO_SNAPSHOTS));
-    let mut frozen = state.machine().freeze().ok_or_else(no_snapshots)?;
-    let last_id = last_session_of_backup();
-    let write =
-        &mut |out: &mut dyn Write| Sessions::<M>::write_without_sessions(last_id, &mut frozen, out);
-    save_backup(&destination, write).map_err(unwritable)?;
+    let frozen = state.machine().freeze().ok_or_else(no_snapshots)?;
+    save_frozen::<M>(frozen, &destination).map_err(unwritable)?;
 
     let server = survivors.best().id;
     Ok(RescueReport { server, is_complete: survivors.are_a_majority(), loss: survivors.loss() })

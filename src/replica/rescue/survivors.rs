@@ -4,7 +4,7 @@ use super::{History, RescueError, Survivor};
 use crate::log_messages::names;
 use quorate_core::{Payload, ServerId};
 use quorate_peers::forwarding::{Replicated, SessionCommand, Sessions};
-use quorate_runtime::StateMachine;
+use quorate_runtime::{StateMachine, name_index_on_panic};
 use quorate_wal::{RealFiles, SnapshotReader};
 use std::io;
 use std::path::Path;
@@ -116,7 +116,7 @@ impl<C> Survivors<Arc<SessionCommand<C>>> {
         }
         for (index, entry) in self.history.log.indexed_entries() {
             if let Payload::Command(command) = &entry.payload {
-                state.apply(index, command);
+                name_index_on_panic(index, || state.apply(index, command));
             }
         }
         Ok(state)

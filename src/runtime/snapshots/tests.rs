@@ -146,6 +146,18 @@ fn loaded_snapshot_stays_until_it_is_installed() {
 }
 
 #[test]
+fn an_unreadable_snapshot_is_a_problem_until_that_of_the_leader_replaces_it() {
+    let mut server = Server::new();
+    server.snapshots.verification_failure = Some("a field is missing".into());
+    server.snapshots.finish(Finished::Loaded(end(200), Nothing), Duration::ZERO);
+    let problem = server.snapshots.problem(|| Duration::ZERO).expect("it is not installed yet");
+    assert!(problem.endangers_data() && !problem.prevents_service());
+
+    assert!(server.snapshots.take_loaded(Index(200)).is_some());
+    assert_eq!(server.snapshots.problem(|| Duration::ZERO), None);
+}
+
+#[test]
 fn outdated_state_machine_is_dropped_before_the_next_is_read() {
     for (last_applied, named, stays) in [(100, 300, false), (100, 150, true), (200, 300, true)] {
         let mut server = Server::new();

@@ -115,7 +115,8 @@ fn a_stopped_leader_does_not_claim_to_lead() {
     assert_eq!(block_on(handle.write(Data::Panic)), Err(HandleError::InDoubt));
     wait_until("it has stopped", || handle.status().stopped.is_some());
     assert_eq!((replica.leader(), handle.status().role), (None, RoleName::Follower));
-    let stopped = HandleError::Stopped("it panicked: asked to".into());
+    let stopped = HandleError::Stopped(replica.client().wait_stopped().to_string());
+    assert!(stopped.to_string().contains("it panicked: asked to"), "{stopped}");
     assert_eq!(block_on(handle.wait(|status| status.leads())), Err(stopped.clone()));
     assert_eq!(block_on(handle.read(SUM)), Err(stopped.clone()));
     assert_eq!(block_on(handle.stop()), Err(stopped));

@@ -58,7 +58,8 @@ fn a_write_takes_effect_once_if_the_leader_dies_between_its_commit_and_its_reply
     assert_eq!(reply, Ok(Data::Number(1)));
     assert_eq!(block_on(follower.read(SUM)), Ok(Data::Number(1)));
     let stopped = block_on(replicas[leader].handle().wait(|_| false));
-    assert_eq!(stopped, Err(HandleError::Stopped("it panicked: asked to".into())));
+    let Err(HandleError::Stopped(why)) = stopped else { panic!("{stopped:?}") };
+    assert!(why.starts_with("it panicked: asked to"), "{why}");
 }
 
 #[test]
