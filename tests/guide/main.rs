@@ -2,6 +2,7 @@
 
 mod console;
 mod drawing;
+mod embedding;
 mod excerpts;
 mod links;
 mod page;
