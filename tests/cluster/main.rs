@@ -1,8 +1,10 @@
 //! Tests of the command `quorate` with real processes, sockets and disks.
 
 mod addresses;
+mod attribution;
 mod backup_streams;
 mod backups;
+mod balancer;
 mod cluster_command;
 mod commands;
 mod copies;
@@ -28,9 +30,11 @@ mod redis_programs;
 mod refusals;
 mod relay;
 mod remedies;
+mod renewal;
 mod repairs;
 mod replacements;
 mod restarts;
+mod scripted_cluster;
 mod scripts;
 mod security;
 mod service;

@@ -77,9 +77,10 @@ pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exi
 
     let (mut attempt, mut others) = (1, Vec::new());
     let state = loop {
-        match fetch(&Contact::with_member(&address)?, &mut others) {
+        let named = Contact::with_member(&address)?;
+        match fetch(&named, &mut others) {
             Ok(state) => break state,
-            Err(why) if attempt == ATTEMPTS => return Err(no_answer(&address, &why)),
+            Err(why) if attempt == ATTEMPTS => return Err(failure(&named, &why)),
             Err(_) => attempt += 1,
         }
         thread::sleep(PAUSE);
@@ -92,6 +93,17 @@ pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exi
         print(&report)?;
     }
     Ok(Exit::Holds)
+}
+
+/// Explains why there is no backup. A peer port refuses by closing the connection, so the only
+/// reason that a server gives is why it is not ready.
+fn failure(named: &Contact, why: &str) -> Failure {
+    match named.facts.get("not_ready") {
+        Some(reason) => {
+            no_answer(&named.address, &format_args!("{why}; {} reports: {reason}", named.name()))
+        }
+        None => no_answer(&named.address, &why),
+    }
 }
 
 /// Returns the place to which the argument `FILE` leads.
@@ -174,14 +186,18 @@ fn at_any<T>(
     addresses: &[String],
     mut read: impl FnMut(&str) -> io::Result<T>,
 ) -> Result<T, String> {
-    let mut first = None;
+    let mut errors = Vec::new();
     for address in addresses {
         match read(address) {
             Ok(found) => return Ok(found),
-            Err(error) => first = first.or(Some(format!("sends no data from {address}: {error}"))),
+            Err(error) => errors.push(format!("from {address}: {error}")),
         }
     }
-    let why = first.unwrap_or_else(|| "its address is unknown".into());
+    let why = if errors.is_empty() {
+        "its address is unknown".into()
+    } else {
+        format!("sends no data {}", errors.join(", nor "))
+    };
     let id = name.trim_start_matches('n');
     Err(format!(
         "{name} leads, and {why}; give it a peer address that this machine reaches, with \

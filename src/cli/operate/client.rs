@@ -1,6 +1,8 @@
 //! A RESP client for the operator commands `INFO`, `MEMBER`, `TRANSFER` and `RESETTIME`.
+//!
+//! An error reply is a *refusal*. Its text always reaches the operator.
 
-use crate::cli::operate::operator::OperatorCredentials;
+use crate::cli::operate::operator::{OperatorCredentials, VARIABLE};
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::values::host_and_port;
 use quorate_cluster::CollectMap;
@@ -22,21 +24,54 @@ const LOOKUP: Duration = Duration::from_secs(15);
 /// The maximum size of a reply, in bytes.
 const MAX_LENGTH: usize = 1 << 20;
 
+/// The number of characters that are shown of a refusal. Only other programs send longer ones.
+const MAX_REASON: usize = 2000;
+
 /// The reason why a server did not reply as expected.
 #[derive(Debug)]
 pub(crate) enum ClientError {
     /// The connection failed or the request timed out.
     NoAnswer(io::Error),
+    /// The server has refused the request, for this reason.
+    Refused(String),
     /// The reply does not come from a quorate server.
     WrongAnswer(String),
     /// The reply is in HTTP.
     HttpPort,
 }
 
+impl ClientError {
+    /// Returns the error for a reply that the caller cannot use.
+    pub(crate) fn unexpected(reply: Value) -> ClientError {
+        match reply {
+            Value::Error(why) => ClientError::Refused(why.chars().take(MAX_REASON).collect()),
+            other => ClientError::WrongAnswer(format!("{other:?}")),
+        }
+    }
+
+    /// Returns the failure of a command that has got this error at an address.
+    pub(crate) fn at(&self, address: &str) -> Failure {
+        let expected = match self {
+            ClientError::Refused(why) if denies_access(why) => {
+                format!("the operator's credentials in {VARIABLE}; try quorate help certificates")
+            }
+            ClientError::Refused(_) => "an answer; try again, or try another server".into(),
+            _ => return no_answer(address, self),
+        };
+        Failure::new(Exit::Unavailable, format_args!("{address}: {self}; expected {expected}"))
+    }
+}
+
+/// Returns whether a refusal is due to the login.
+fn denies_access(why: &str) -> bool {
+    why.starts_with("NOAUTH") || why.starts_with("NOPERM")
+}
+
 impl fmt::Display for ClientError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ClientError::NoAnswer(error) => write!(f, "{error}"),
+            ClientError::Refused(why) => write!(f, "it refuses: {}", why.trim_end_matches('.')),
             ClientError::WrongAnswer(why) => {
                 let why: String = why.chars().take(100).collect();
                 write!(f, "not a server of quorate: {why:?}")
@@ -80,6 +115,8 @@ pub(crate) struct Connection {
     until: Instant,
     /// The bytes after the last value.
     received: Vec<u8>,
+    /// The reason why the server has rejected the password.
+    failed_login: Option<String>,
 }
 
 impl Connection {
@@ -87,10 +124,17 @@ impl Connection {
     pub(crate) fn open(address: &str, timeout: Duration) -> Result<Connection, ClientError> {
         let operator = OperatorCredentials::get()?;
         let (stream, until) = operator.certificates.connect_within(address, timeout)?;
-        let mut connection = Connection { stream, timeout, until, received: Vec::new() };
+        let mut connection =
+            Connection { stream, timeout, until, received: Vec::new(), failed_login: None };
         if let Some(password) = &operator.password {
-            // A server without users rejects the login but executes later commands.
-            connection.request(&["AUTH", "operator", password])?;
+            match connection.request(&["AUTH", "operator", password])? {
+                // A server without users rejects the login but executes later commands.
+                Value::Error(why) if why.starts_with("WRONGPASS") => {
+                    connection.failed_login = Some(why.into_owned());
+                }
+                refusal @ Value::Error(_) => return Err(ClientError::unexpected(refusal)),
+                _ => {}
+            }
         }
         Ok(connection)
     }
@@ -109,14 +153,13 @@ impl Connection {
     pub(crate) fn sections(&mut self, names: &[&str]) -> Result<Facts, ClientError> {
         let text = match self.request(&[&["INFO"], names].concat())? {
             Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
-            Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
-            other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
+            other => return Err(ClientError::unexpected(other)),
         };
         let pairs = text.lines().filter_map(|line| line.split_once(':'));
         Ok(pairs.map(|(name, value)| (name.into(), value.into())).collect_map())
     }
 
-    /// Sends one command and reads the reply.
+    /// Sends one command and reads the reply. A refusal that a failed login causes names both reasons.
     pub(crate) fn request(&mut self, words: &[&str]) -> Result<Value, ClientError> {
         let mut out = Vec::new();
         resp::write_array(&mut out, words.len());
@@ -124,7 +167,13 @@ impl Connection {
         self.until = Instant::now() + self.timeout + lookup_time(words);
         self.stream.block_until(self.until)?;
         self.stream.write_all(&out)?;
-        self.read()
+
+        match (self.read()?, &self.failed_login) {
+            (Value::Error(why), Some(login)) if denies_access(&why) => {
+                Ok(Value::Error(format!("{why} (login as operator: {login})").into()))
+            }
+            (reply, _) => Ok(reply),
+        }
     }
 
     fn read(&mut self) -> Result<Value, ClientError> {

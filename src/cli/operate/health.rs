@@ -2,7 +2,7 @@
 //!
 //! It asks for `/readyz` or `/healthz`, which need no login.
 
-use crate::cli::operate::http_client::{Response, get};
+use crate::cli::operate::http_client::get;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::values::http_address;
@@ -33,12 +33,11 @@ pub(crate) fn run(arguments: &HealthArguments) -> Result<Exit, Failure> {
         Failure::new(Exit::Unavailable, format_args!("{address}: {why}; {expected}"))
     };
 
-    let Response { code, body } =
-        get(address, path, TIMEOUT).map_err(|error| no_server(error.to_string()))?;
-    let reason = body.lines().next().unwrap_or_default();
-    match code {
+    let response = get(address, path, TIMEOUT).map_err(|error| no_server(error.to_string()))?;
+    let reason = response.reason();
+    match response.code {
         200 => print(&format!("{state}: {reason}\n")).map(|()| Exit::Holds),
         503 => Err(Failure::new(Exit::Violated, format_args!("not {state}: {reason}"))),
-        _ => Err(no_server(format!("status {code}"))),
+        code => Err(no_server(format!("status {code}: {reason:.200}"))),
     }
 }

@@ -15,6 +15,13 @@ pub(crate) struct Response {
     pub(crate) body: String,
 }
 
+impl Response {
+    /// Returns the first line of the body, in which a server explains its status code.
+    pub(crate) fn reason(&self) -> &str {
+        self.body.lines().next().unwrap_or("no reason given")
+    }
+}
+
 /// Returns the page at a path.
 pub(crate) fn get(address: &str, path: &str, timeout: Duration) -> io::Result<Response> {
     let answer = ask(address, path, timeout).map_err(|error| match error.kind() {

@@ -1,8 +1,9 @@
 //! Connects to the servers of one cluster, and to no others.
 //!
 //! The operator names one server, and all other addresses come from the cluster. They can be out of
-//! date, or mean something else on this machine. So each connection first asks who answers, and
-//! only then carries a command.
+//! date, or mean something else on this machine. The named address may be a load balancer, which
+//! leads to another server each time. So each connection first asks who answers, and only then
+//! carries a command.
 
 use crate::cli::operate::client::{ClientError, Connection, Facts, TIMEOUT, no_answer};
 use crate::cli::operate::compat::cluster_id::{self, Port};
@@ -14,6 +15,7 @@ use quorate_kv::resp::Value;
 use quorate_peers::addresses::{is_loopback, is_wildcard, with_host_of};
 use quorate_peers::handshake::Identity;
 use std::fmt;
+use std::io::ErrorKind;
 
 /// A connection to the client port of a server, with what the server says about itself.
 pub(crate) struct Contact {
@@ -26,7 +28,7 @@ pub(crate) struct Contact {
 
 impl Contact {
     /// Connects to whichever server is at an address.
-    fn open(address: &str) -> Result<Contact, ClientError> {
+    pub(crate) fn open(address: &str) -> Result<Contact, ClientError> {
         let mut connection = Connection::open(address, TIMEOUT)?;
         let members = Members::ask(&mut connection)?;
         let facts = connection.info()?;
@@ -46,7 +48,7 @@ impl Contact {
 
     /// Connects to the server that the operator has named.
     pub(crate) fn with_any(address: &str) -> Result<Contact, Failure> {
-        Contact::open(address).map_err(|error| no_answer(address, &error))
+        Contact::open(address).map_err(|error| error.at(address))
     }
 
     /// Returns the name of the server, like `n3`.
@@ -57,6 +59,11 @@ impl Contact {
     /// Sends a command to the server.
     pub(crate) fn request(&mut self, words: &[&str]) -> Result<Value, ClientError> {
         self.connection.request(words)
+    }
+
+    /// Returns the fields in some sections of the server's `INFO`.
+    pub(crate) fn sections(&mut self, names: &[&str]) -> Result<Facts, ClientError> {
+        self.connection.sections(names)
     }
 
     /// Returns the id of the server's cluster, if there is evidence of it.
@@ -82,13 +89,30 @@ impl Contact {
 pub(crate) enum Miss {
     /// Nothing answers, or no server of quorate.
     Silent(ClientError),
+    /// A server runs at an address, but it refuses the operator, or TLS fails. It may not have said
+    /// who it is.
+    Refused { address: String, error: ClientError },
     /// The address leads to another server or to none, for this reason.
     Wrong(String),
     /// A server with the right name answers, but its cluster or that of the first one is unknown.
-    Unconfirmed(Box<Contact>),
+    Unconfirmed { contact: Box<Contact>, marker_error: Option<String> },
 }
 
 impl Miss {
+    /// Classifies the error of a connection to an address.
+    pub(crate) fn of(address: &str, error: ClientError) -> Miss {
+        let is_refusal = match &error {
+            ClientError::Refused(_) => true,
+            ClientError::NoAnswer(error) => error.kind() == ErrorKind::InvalidData,
+            ClientError::WrongAnswer(_) | ClientError::HttpPort => false,
+        };
+        if is_refusal {
+            Miss::Refused { address: address.to_owned(), error }
+        } else {
+            Miss::Silent(error)
+        }
+    }
+
     fn other_cluster(address: &str) -> Miss {
         Miss::Wrong(format!("a server of another cluster answers at {address}"))
     }
@@ -99,11 +123,20 @@ impl fmt::Display for Miss {
         match self {
             Miss::Silent(error) => write!(f, "{error}"),
             Miss::Wrong(why) => f.write_str(why),
-            Miss::Unconfirmed(contact) => write!(
-                f,
-                "an older release cannot confirm that {} belongs to this cluster",
-                contact.address
-            ),
+            Miss::Refused { address, error } => {
+                write!(f, "the server at {address} cannot be used: {error}")
+            }
+            Miss::Unconfirmed { contact, marker_error } => {
+                let address = &contact.address;
+                write!(
+                    f,
+                    "an older release cannot confirm that {address} belongs to this cluster"
+                )?;
+                match marker_error {
+                    Some(why) => write!(f, ", and a marker key fails: {why}"),
+                    None => Ok(()),
+                }
+            }
         }
     }
 }
@@ -196,27 +229,37 @@ impl KnownCluster {
 
     /// Connects to a server, at the first of its addresses at which it answers.
     pub(crate) fn connect(&self, name: &str) -> Result<Contact, Miss> {
-        self.connect_with(name, |_| None)
+        self.connect_with(name, |contact| {
+            Err(Miss::Unconfirmed { contact: Box::new(contact), marker_error: None })
+        })
     }
 
     /// Connects as [`KnownCluster::connect`] does. If no id confirms a server, a [`Marker`] may.
     pub(crate) fn connect_or_mark(&mut self, name: &str) -> Result<Contact, Miss> {
         let mut marker = self.marker.take();
-        let connected = self.connect_with(name, |contact| {
-            if !marker.as_ref().is_some_and(Marker::is_fresh) {
-                marker = Marker::write(&self.named).ok();
+        let mut has_marker = |contact: &mut Contact| {
+            let fresh = match marker.take().filter(Marker::is_fresh) {
+                Some(fresh) => fresh,
+                None => Marker::write(&self.named)?,
+            };
+            marker.insert(fresh).is_at(&mut contact.connection).map_err(|error| error.to_string())
+        };
+        let connected = self.connect_with(name, |mut contact| match has_marker(&mut contact) {
+            Ok(true) => Ok(contact),
+            Ok(false) => Err(Miss::other_cluster(&contact.address)),
+            Err(why) => {
+                Err(Miss::Unconfirmed { contact: Box::new(contact), marker_error: Some(why) })
             }
-            marker.as_ref()?.is_at(&mut contact.connection)
         });
         self.marker = marker;
         connected
     }
 
-    /// Tries the addresses of a server. `is_ours` may know the cluster of a server if ids do not.
+    /// Tries the addresses of a server. `confirm` judges a server whose cluster no id reveals.
     fn connect_with(
         &self,
         name: &str,
-        mut is_ours: impl FnMut(&mut Contact) -> Option<bool>,
+        mut confirm: impl FnMut(Contact) -> Result<Contact, Miss>,
     ) -> Result<Contact, Miss> {
         let unknown = || Miss::Wrong("its address for clients is unknown".into());
         let server = &self.servers[self.place(name).ok_or_else(unknown)?];
@@ -225,11 +268,21 @@ impl KnownCluster {
             .iter()
             .partition(|address| is_wildcard(address) && **address != self.named);
         let guesses = server.guesses.iter().filter(|guess| !known.contains(guess));
+
+        // The miss that says most about the server is reported.
+        let mut answered = None;
         let mut first = None;
+        let mut balanced = None;
         for address in known.iter().copied().chain(guesses) {
-            match self.connect_at(name, address, &mut is_ours) {
+            match self.connect_at(name, address, &mut confirm) {
                 Ok(contact) => return Ok(contact),
-                Err(miss @ Miss::Unconfirmed(_)) => first = Some(miss),
+                Err(miss @ Miss::Unconfirmed { .. }) => answered = Some(miss),
+                Err(miss @ Miss::Refused { .. }) => answered = answered.or(Some(miss)),
+                Err(miss @ Miss::Wrong(_))
+                    if *address == self.named && known.contains(&address) =>
+                {
+                    balanced = Some(miss)
+                }
                 // A wrong guess says nothing about the server.
                 Err(miss) if known.contains(&address) => first = first.or(Some(miss)),
                 Err(_) => {}
@@ -238,16 +291,17 @@ impl KnownCluster {
         let no_host = |address: &&String| {
             Miss::Wrong(format!("its address {address} names no host; set its --client-advertise"))
         };
-        Err(first.or_else(|| wildcards.first().map(no_host)).unwrap_or_else(unknown))
+        let miss = answered.or(first).or(balanced);
+        Err(miss.or_else(|| wildcards.first().map(no_host)).unwrap_or_else(unknown))
     }
 
     fn connect_at(
         &self,
         name: &str,
         address: &str,
-        is_ours: impl FnOnce(&mut Contact) -> Option<bool>,
+        confirm: impl FnOnce(Contact) -> Result<Contact, Miss>,
     ) -> Result<Contact, Miss> {
-        let mut contact = Contact::open(address).map_err(Miss::Silent)?;
+        let contact = Contact::open(address).map_err(|error| Miss::of(address, error))?;
         let theirs = self.id.as_ref().and_then(|_| contact.cluster_id());
         let is_named = self.id.is_none() && address == self.named;
         match theirs {
@@ -256,11 +310,7 @@ impl KnownCluster {
                 "another server has its address for clients on this machine: {} answers at {address}",
                 contact.name()
             ))),
-            None if !is_named => match is_ours(&mut contact) {
-                Some(true) => Ok(contact),
-                Some(false) => Err(Miss::other_cluster(address)),
-                None => Err(Miss::Unconfirmed(Box::new(contact))),
-            },
+            None if !is_named => confirm(contact),
             _ => Ok(contact),
         }
     }

@@ -30,8 +30,7 @@ impl Members {
     pub(crate) fn ask(connection: &mut Connection) -> Result<Members, ClientError> {
         let lines = match connection.request(&["MEMBER", "LIST"])? {
             Value::Array(lines) => lines,
-            Value::Error(why) => return Err(ClientError::WrongAnswer(why.into_owned())),
-            other => return Err(ClientError::WrongAnswer(format!("{other:?}"))),
+            other => return Err(ClientError::unexpected(other)),
         };
         let lines = lines.into_iter().map(|line| match line {
             Value::Bulk(bytes) => String::from_utf8_lossy(&bytes).into_owned(),

@@ -80,7 +80,7 @@ impl Answer {
                 Answer::NotLeader(leader.to_owned(), address.map_err(wrong)?)
             }
             ("ERR", text) => Answer::Refused(text),
-            _ => return Err(ClientError::WrongAnswer(format!("{value:?}"))),
+            _ => return Err(ClientError::unexpected(value)),
         })
     }
 }
@@ -106,12 +106,15 @@ struct Servers {
     asked: String,
     /// The leader that the others name, until it answers.
     leader: Option<Leader>,
+    /// The last refusal since a leader has accepted the command. The server that is asked last may
+    /// merely be down.
+    refusal: Option<String>,
 }
 
 /// A leader that has not answered yet.
 struct Leader {
     name: String,
-    /// The reason why the last connection to it has failed.
+    /// The reason why the last request to it has failed.
     problem: Option<String>,
     /// The time since which its addresses lead to other servers.
     misled_since: Option<Instant>,
@@ -120,20 +123,42 @@ struct Leader {
 impl Servers {
     fn of(named: Contact) -> Servers {
         let (cluster, next) = (KnownCluster::of(&named), named.name().to_owned());
-        Servers { cluster, asked: named.address.clone(), named: Some(named), next, leader: None }
+        Servers {
+            cluster,
+            asked: named.address.clone(),
+            named: Some(named),
+            next,
+            leader: None,
+            refusal: None,
+        }
     }
 
-    /// Sends the command to the next server, once that has proved to be the expected one.
+    /// Asks the next server, and remembers why it does not accept the command.
     fn ask(&mut self, words: &[&str], checks: &mut MemberChecks<'_>) -> Result<Answer, Miss> {
-        let contact =
-            self.named.take().map_or_else(|| self.cluster.connect_or_mark(&self.next), Ok);
-        self.asked.clone_from(contact.as_ref().map_or(&self.next, |contact| &contact.address));
+        let answer = self.send(words, checks);
+        match &answer {
+            Ok(Answer::Step(_) | Answer::Wait(_)) => self.refusal = None,
+            Ok(Answer::TryAgain(why)) => {
+                self.refusal = Some(format!("{} reports: {why}", self.next))
+            }
+            Err(miss @ Miss::Refused { .. }) => self.refusal = Some(miss.to_string()),
+            _ => {}
+        }
+
         if let Some(leader) = self.leader.as_mut().filter(|leader| leader.name == self.next) {
-            leader.problem = contact.as_ref().err().map(Miss::to_string);
-            let is_misled = matches!(contact, Err(Miss::Wrong(_) | Miss::Unconfirmed(_)));
+            leader.problem = answer.as_ref().err().map(Miss::to_string);
+            let is_misled = matches!(answer, Err(Miss::Wrong(_) | Miss::Unconfirmed { .. }));
             leader.misled_since =
                 is_misled.then(|| leader.misled_since.unwrap_or_else(Instant::now));
         }
+        answer
+    }
+
+    /// Sends the command to the next server, once that has proved to be the expected one.
+    fn send(&mut self, words: &[&str], checks: &mut MemberChecks<'_>) -> Result<Answer, Miss> {
+        let contact =
+            self.named.take().map_or_else(|| self.cluster.connect_or_mark(&self.next), Ok);
+        self.asked.clone_from(contact.as_ref().map_or(&self.next, |contact| &contact.address));
         let mut contact = contact?;
         self.cluster.learn(&contact);
         let leads = contact.members.facts.get("leader").is_some_and(|id| id == contact.name());
@@ -142,7 +167,8 @@ impl Servers {
         }
         let condition = checks.condition(&contact.facts);
         let words: Vec<&str> = words.iter().copied().chain(condition).collect();
-        let answer = contact.request(&words).and_then(Answer::of).map_err(Miss::Silent)?;
+        let answer = contact.request(&words).and_then(Answer::of);
+        let answer = answer.map_err(|error| Miss::of(&contact.address, error))?;
         if matches!(answer, Answer::Step(_)) {
             checks.note_step(&contact.members, condition.is_some());
         }
@@ -157,8 +183,8 @@ impl Servers {
         let known = self.leader.take().filter(|leader| leader.name == name);
         let leader = known.unwrap_or(Leader { name, problem: None, misled_since: None });
         if !is_recent || leader.misled_since.is_some_and(|since| since.elapsed() >= MISLED) {
-            let why = leader.problem.as_deref().unwrap_or("it does not answer");
-            return Err(unreachable(&leader.name, why));
+            let why = leader.problem.as_deref().unwrap_or("it takes no step");
+            return Err(unreachable(&leader.name, &self.with_refusal(why)));
         }
         self.leader = Some(leader);
         Ok(())
@@ -171,10 +197,25 @@ impl Servers {
     /// Returns the state of the change, or if there is none, why the leader is out of reach.
     fn or_problem(&self, state: String) -> String {
         match &self.leader {
-            Some(Leader { name, problem: Some(why), .. }) if state.is_empty() => {
-                format!("{name} leads, but {why}")
-            }
-            _ => state,
+            _ if !state.is_empty() => state,
+            Some(Leader { name, problem: Some(why), .. }) => format!("{name} leads, but {why}"),
+            _ => "no server has confirmed a step".into(),
+        }
+    }
+
+    /// Appends the last refusal to the reason why the command ends.
+    fn with_refusal(&self, why: &str) -> String {
+        match &self.refusal {
+            Some(refusal) if !why.contains(refusal) => format!("{why}; {refusal}"),
+            _ => why.to_owned(),
+        }
+    }
+
+    /// Returns the failure of a command that ends with this miss.
+    fn failure(&self, miss: &Miss) -> Failure {
+        match miss {
+            Miss::Refused { address, error } => error.at(address),
+            _ => no_answer(&self.asked, &self.with_refusal(&miss.to_string())),
         }
     }
 }
@@ -234,11 +275,11 @@ impl Operation<'_> {
                 Ok(Answer::TryAgain(_)) if is_recent => servers.skip(),
                 Err(_) if is_recent && has_answered => servers.skip(),
                 Ok(Answer::TryAgain(why)) => return Err(no_answer(&servers.asked, &why)),
-                Err(miss) => return Err(no_answer(&servers.asked, &miss)),
+                Err(miss) => return Err(servers.failure(&miss)),
             }
             let is_late = time_limit.is_some_and(|limit| start.elapsed() >= limit);
             if is_late || stop.recv_timeout(PAUSE).is_ok() {
-                let state = servers.or_problem(state);
+                let state = servers.with_refusal(&servers.or_problem(state));
                 return Err(self.interrupted(start.elapsed(), &state, checks.undo(at)));
             }
         }
@@ -246,7 +287,6 @@ impl Operation<'_> {
 
     /// Explains an unfinished change.
     fn interrupted(&self, elapsed: Duration, state: &str, undo: Option<String>) -> Failure {
-        let state = if state.is_empty() { "no server has confirmed a step" } else { state };
         let undo = undo.map(|undo| format!(", or {undo} to undo it"));
         Failure::new(
             Exit::Incomplete,

@@ -3,7 +3,7 @@
 //! The time of a store never goes back by itself. If most clocks were ahead, no key expires until
 //! they have reached that time again.
 
-use crate::cli::operate::client::{ClientError, Connection, no_answer};
+use crate::cli::operate::client::{ClientError, Connection};
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::grouped;
@@ -30,7 +30,7 @@ pub(crate) fn run(arguments: &ResetTimeArguments) -> Result<Exit, Failure> {
     let address = at.as_ref().or(address.as_ref()).expect("the parser requires one of them");
     let reply = Connection::open(address, TIMEOUT)
         .and_then(|mut connection| connection.request(&["RESETTIME"]))
-        .map_err(|error| no_answer(address, &error))?;
+        .map_err(|error| error.at(address))?;
     let refused = |why: &str| Failure::new(Exit::Unavailable, format_args!("{address}: {why}"));
     print(&match reply {
         Value::Integer(0) => "the time of the store is not ahead of the clocks of the servers; if \
@@ -41,7 +41,9 @@ pub(crate) fn run(arguments: &ResetTimeArguments) -> Result<Exit, Failure> {
             grouped(lead.unsigned_abs())
         ),
         Value::Error(why) if why.starts_with("ERR unknown command") => {
-            return Err(refused("its release cannot reset the time; upgrade all servers"));
+            return Err(refused(&format!(
+                "{why}; its release cannot reset the time; upgrade all servers"
+            )));
         }
         Value::Error(why) if why.starts_with("NO") => {
             return Err(refused(&format!(
@@ -51,7 +53,7 @@ pub(crate) fn run(arguments: &ResetTimeArguments) -> Result<Exit, Failure> {
         Value::Error(why) if why.starts_with("ERR") => return Err(refused(&why)),
         // A second reset changes nothing, so the command may be repeated even after INDOUBT.
         Value::Error(why) => return Err(refused(&format!("{why}; repeat this command"))),
-        other => return Err(no_answer(address, &ClientError::WrongAnswer(format!("{other:?}")))),
+        other => return Err(ClientError::unexpected(other).at(address)),
     })?;
     Ok(Exit::Holds)
 }

@@ -1,7 +1,7 @@
 //! Fetches a server's `/status` page for the explorer's live view.
 
 use crate::cli::operate::compat::cluster_id::{self, Port};
-use crate::cli::operate::http_client::{Response, get};
+use crate::cli::operate::http_client::get;
 use serde_json::Value;
 use std::time::Duration;
 
@@ -10,11 +10,10 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the page of the server with this HTTP port, or the reason why there is none.
 pub(crate) fn fetch(address: &str) -> Result<String, String> {
-    let Response { code, body } =
-        get(address, "/status", TIMEOUT).map_err(|error| error.to_string())?;
-    match code {
-        200 => Ok(with_cluster_id(&body, address).unwrap_or(body)),
-        _ => Err(body.lines().next().unwrap_or_default().to_owned()),
+    let response = get(address, "/status", TIMEOUT).map_err(|error| error.to_string())?;
+    match response.code {
+        200 => Ok(with_cluster_id(&response.body, address).unwrap_or(response.body)),
+        _ => Err(response.reason().to_owned()),
     }
 }
 

@@ -38,11 +38,11 @@ impl Marker {
         self.written.elapsed() < LIFETIME / 2
     }
 
-    /// Returns whether the cluster of a server has the key, if the server can tell.
-    pub(crate) fn is_at(&self, server: &mut Connection) -> Option<bool> {
-        match server.request(&["EXISTS", &self.key]) {
-            Ok(Value::Integer(count)) => Some(count == 1),
-            _ => None,
+    /// Returns whether the cluster of a server has the key, or why the server cannot tell.
+    pub(crate) fn is_at(&self, server: &mut Connection) -> Result<bool, ClientError> {
+        match server.request(&["EXISTS", &self.key])? {
+            Value::Integer(count) => Ok(count == 1),
+            other => Err(ClientError::unexpected(other)),
         }
     }
 

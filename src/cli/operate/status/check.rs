@@ -1,9 +1,9 @@
 //! The verdict of `quorate status --check`: whether any one server may be stopped now.
 
 use super::checksums::difference;
+use super::follow_up::FollowUp;
 use super::reply::{Reply, committed};
-use crate::cli::operate::client::info;
-use crate::cli::operate::known_cluster::Contact;
+use crate::cli::operate::known_cluster::{Contact, KnownCluster, Miss};
 use crate::cli::operate::members::Members;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,7 +13,11 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(50);
 
 /// Returns the first reason why the cluster of `named` is not healthy, with its remedy.
-pub(super) fn obstacle(named: &Contact, replies: &[Reply]) -> Option<String> {
+pub(super) fn obstacle(
+    cluster: &KnownCluster,
+    named: &Contact,
+    replies: &[Reply],
+) -> Option<String> {
     if let Some(why) = difference(&named.members, replies) {
         return Some(why);
     }
@@ -21,15 +25,22 @@ pub(super) fn obstacle(named: &Contact, replies: &[Reply]) -> Option<String> {
     if let Some(why) = named.facts.get("not_ready") {
         return Some(format!("{} reports: {why}", named.name()));
     }
-    reported_obstacle(&named.members, replies).or_else(|| {
-        // Earlier releases do not report their readiness, and under load no lag is ever 0.
-        let index = committed(replies);
-        let lags = |reply: &Reply| {
-            reply.number("last_applied") < Some(index)
-                && !applies_soon(reply.address.as_ref().unwrap_or(&named.address), index)
-        };
-        let (name, _) = voters(&named.members, replies).into_iter().find(|voter| lags(voter.1))?;
-        Some(format!("{name} has not applied index {index}; wait until it has caught up"))
+    if let Some(why) = reported_obstacle(&named.members, replies) {
+        return Some(why);
+    }
+
+    // Earlier releases do not report their readiness, and under load no lag is ever 0.
+    let index = committed(replies);
+    let mut lagging = voters(&named.members, replies);
+    lagging.retain(|(_, reply)| reply.number("last_applied") < Some(index));
+    lagging.into_iter().find_map(|(name, _)| {
+        match applies_soon(FollowUp::new(cluster, name), index) {
+            Ok(true) => None,
+            Ok(false) => {
+                Some(format!("{name} has not applied index {index}; wait until it has caught up"))
+            }
+            Err(miss) => Some(format!("{name} cannot be checked: {miss}; try again")),
+        }
     })
 }
 
@@ -43,6 +54,9 @@ fn reported_obstacle(members: &Members, replies: &[Reply]) -> Option<String> {
     let voters = voters(members, replies);
     for (name, reply) in &voters {
         if let Some(why) = &reply.down {
+            if reply.is_refused {
+                return Some(format!("{name} cannot be checked: {why}"));
+            }
             return Some(format!("{name} is down: {why}; start it, or replace it"));
         }
         if reply.is_unconfirmed {
@@ -75,17 +89,20 @@ fn reported_obstacle(members: &Members, replies: &[Reply]) -> Option<String> {
     (voters.len() < 3).then(|| too_few.into())
 }
 
-/// Waits a moment until the server at an address has applied an index. Returns whether it has.
-fn applies_soon(address: &str, index: u64) -> bool {
+/// Waits a moment until a server has applied an index. Returns whether it has.
+fn applies_soon(mut server: FollowUp<'_>, index: u64) -> Result<bool, Miss> {
     let until = Instant::now() + PATIENCE;
-    let applied = || info(address, PATIENCE).ok()?.get("last_applied")?.parse::<u64>().ok();
-    while applied() < Some(index) {
+    loop {
+        let facts = server.sections(&["replication", "quorate"])?;
+        let applied = facts.get("last_applied").and_then(|text| text.parse::<u64>().ok());
+        if applied >= Some(index) {
+            return Ok(true);
+        }
         if Instant::now() >= until {
-            return false;
+            return Ok(false);
         }
         thread::sleep(POLL);
     }
-    true
 }
 
 #[test]

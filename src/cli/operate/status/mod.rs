@@ -2,13 +2,15 @@
 
 mod check;
 mod checksums;
+mod expiry;
+mod follow_up;
 mod http_port;
 mod overview;
 mod reply;
 mod restart;
 
 use crate::cli::operate::client::{ClientError, Facts, TIMEOUT, info};
-use crate::cli::operate::known_cluster::Contact;
+use crate::cli::operate::known_cluster::{Contact, KnownCluster};
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::values::client_address;
@@ -54,7 +56,7 @@ pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
     let has_failed = shown.as_ref().is_err_and(|failure| failure.exit == Exit::Unavailable);
     if has_failed
         && matches!(info(address, PROBE), Err(ClientError::HttpPort))
-        && let Some(clients) = http_port::client_address(address)
+        && let Some(clients) = http_port::client_address(address)?
     {
         return show(&clients, arguments);
     }
@@ -64,12 +66,14 @@ pub(crate) fn run(arguments: &StatusArguments) -> Result<Exit, Failure> {
 fn show(address: &str, arguments: &StatusArguments) -> Result<Exit, Failure> {
     if arguments.all || arguments.check {
         let named = Contact::with_member(address)?;
-        let replies = overview::ask_all(&named);
+        let cluster = KnownCluster::of(&named);
+        let replies = overview::ask_all(&cluster, &named);
         let states = overview::rows(&named.members, &replies);
         print(&format!("{states}\n{}", overview::health_rows(&named.members, &replies)))?;
+        expiry::warn(replies.iter().map(|reply| &reply.facts));
         if arguments.check {
-            let obstacle = check::obstacle(&named, &replies);
-            if let Some(why) = obstacle.or_else(|| restart::obstacle(&named, &replies)) {
+            let obstacle = check::obstacle(&cluster, &named, &replies);
+            if let Some(why) = obstacle.or_else(|| restart::obstacle(&cluster, &named, &replies)) {
                 return Err(Failure::new(Exit::Violated, format_args!("not healthy: {why}")));
             }
             print("\nhealthy: any one server may be stopped\n")?;
@@ -77,10 +81,14 @@ fn show(address: &str, arguments: &StatusArguments) -> Result<Exit, Failure> {
         return Ok(Exit::Holds);
     }
     let facts = info(address, TIMEOUT).map_err(|error| {
+        if matches!(error, ClientError::Refused(_)) {
+            return error.at(address);
+        }
         let expected = "expected a running server; try quorate help status";
         Failure::new(Exit::Unavailable, format_args!("{address}: {error}; {expected}"))
     })?;
     print(&report(address, &facts))?;
+    expiry::warn([&facts]);
     Ok(Exit::Holds)
 }
 

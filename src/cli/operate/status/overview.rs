@@ -12,8 +12,8 @@ const HEAD: [&str; 8] = ["SERVER", "ROLE", "TERM", "COMMIT", "LAG", "ADDRESS", "
 
 /// Queries all servers in the cluster of `named` concurrently. The replies have the order of its
 /// list of members.
-pub(super) fn ask_all(named: &Contact) -> Vec<Reply> {
-    let (cluster, members) = (KnownCluster::of(named), &named.members);
+pub(super) fn ask_all(cluster: &KnownCluster, named: &Contact) -> Vec<Reply> {
+    let members = &named.members;
     let listed = members.server(named.name()).and_then(|server| server.address("clients"));
     let port = listed.and_then(host_and_port).map(|(_, port)| port.to_string());
     // If a server has moved, another cluster may have all addresses in its log.
@@ -33,8 +33,10 @@ pub(super) fn ask_all(named: &Contact) -> Vec<Reply> {
         }
         match cluster.connect(&server.name) {
             Ok(contact) => Reply::of(contact, false),
-            Err(Miss::Unconfirmed(contact)) if is_plausible(&contact) => Reply::of(*contact, true),
-            Err(miss) => Reply::missing(miss.to_string()),
+            Err(Miss::Unconfirmed { contact, .. }) if is_plausible(&contact) => {
+                Reply::of(*contact, true)
+            }
+            Err(miss) => Reply::of_miss(&miss),
         }
     };
     thread::scope(|scope| {

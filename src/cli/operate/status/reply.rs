@@ -1,7 +1,7 @@
 //! The answer of one server to `quorate status --all`.
 
 use crate::cli::operate::client::Facts;
-use crate::cli::operate::known_cluster::Contact;
+use crate::cli::operate::known_cluster::{Contact, Miss};
 
 /// The answer of one server.
 #[derive(Default)]
@@ -11,13 +11,25 @@ pub(super) struct Reply {
     pub(super) address: Option<String>,
     /// The reason why the server does not answer.
     pub(super) down: Option<String>,
+    /// Whether that reason is a refusal, so that the server may well be running.
+    pub(super) is_refused: bool,
     /// Whether its cluster is unknown.
     pub(super) is_unconfirmed: bool,
 }
 
 impl Reply {
     pub(super) fn of(contact: Contact, is_unconfirmed: bool) -> Reply {
-        Reply { facts: contact.facts, address: Some(contact.address), down: None, is_unconfirmed }
+        Reply {
+            facts: contact.facts,
+            address: Some(contact.address),
+            is_unconfirmed,
+            ..Reply::default()
+        }
+    }
+
+    pub(super) fn of_miss(miss: &Miss) -> Reply {
+        let is_refused = matches!(miss, Miss::Refused { .. });
+        Reply { is_refused, ..Reply::missing(miss.to_string()) }
     }
 
     pub(super) fn missing(why: String) -> Reply {

@@ -1,8 +1,14 @@
 //! Asks each server to rehearse its next start, and judges whether all could restart at once.
+//!
+//! A learner that does not answer takes no part, whether it is dead or hangs. Its peers try only
+//! the servers that are connected to them, so they skip a dead learner, but report a hung one.
 
+use super::follow_up::FollowUp;
 use super::reply::Reply;
-use crate::cli::operate::client::{ClientError, Connection, Facts, TIMEOUT};
-use crate::cli::operate::known_cluster::Contact;
+use crate::cli::operate::client::{ClientError, Facts};
+use crate::cli::operate::known_cluster::{Contact, KnownCluster, Miss};
+use crate::cli::shell::terminal::note;
+use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -11,57 +17,96 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
 
 /// Returns the first reason why the servers would not serve after a restart of all, with its remedy.
-pub(super) fn obstacle(named: &Contact, replies: &[Reply]) -> Option<String> {
+pub(super) fn obstacle(
+    cluster: &KnownCluster,
+    named: &Contact,
+    replies: &[Reply],
+) -> Option<String> {
+    let mut silent = Vec::new();
     let results = thread::scope(|scope| {
         let mut threads = Vec::new();
         for (server, reply) in named.members.servers.iter().zip(replies) {
-            // Only a learner can be down here.
-            if reply.down.is_none() {
-                let address = reply.address.as_ref().unwrap_or(&named.address);
-                threads.push((&server.name, scope.spawn(|| rehearse(address))));
+            // Each voter has given a confirmed reply, so only learners are left out here.
+            if reply.is_refused || reply.is_unconfirmed {
+                continue;
+            }
+            if reply.down.is_some() {
+                silent.push(server.name.as_str());
+            } else {
+                let follow_up = FollowUp::new(cluster, &server.name);
+                threads.push((server, scope.spawn(|| rehearse(follow_up))));
             }
         }
-        Vec::from_iter(threads.into_iter().map(|(name, thread)| (name, thread.join())))
+        Vec::from_iter(threads.into_iter().map(|(server, thread)| (server, thread.join())))
     });
 
     let mut findings = Vec::new();
-    for (name, result) in results {
+    for (server, result) in results {
+        let name = server.name.as_str();
+        let is_optional = server.vote == "learner" && name != named.name();
         match result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
-            Ok(facts) => findings.push((name.as_str(), facts)),
-            Err(why) => {
-                return Some(format!("{name} does not rehearse a restart: {why}; try again"));
+            Ok(facts) => findings.push((name, facts)),
+            Err(miss @ (Miss::Silent(_) | Miss::Wrong(_))) if is_optional => {
+                note(&format!("quorate: warning: the learner {name} counts as down: {miss}"));
+                silent.push(name);
+            }
+            Err(miss) => {
+                return Some(format!("{name} does not rehearse a restart: {miss}; try again"));
             }
         }
     }
-    judge(&findings)
+    judge(&findings, &silent)
 }
 
 /// Returns the findings of a rehearsal that begins after this call. Earlier releases have none.
-fn rehearse(address: &str) -> Result<Facts, String> {
-    let text = |error: ClientError| error.to_string();
+fn rehearse(mut server: FollowUp<'_>) -> Result<Facts, Miss> {
     let number = |facts: &Facts, name| facts.get(name).and_then(|text| text.parse::<u64>().ok());
     let until = Instant::now() + PATIENCE;
 
-    let mut connection = Connection::open(address, TIMEOUT).map_err(text)?;
-    let mut facts = connection.sections(&["restart"]).map_err(text)?;
+    let mut facts = server.sections(&["restart"])?;
     let request = number(&facts, "rehearsal_requested");
     while number(&facts, "rehearsal_done") < request {
         if Instant::now() >= until {
-            return Err("reading its files or connecting to its peers takes too long".into());
+            let why = "reading its files or connecting to its peers takes too long";
+            return Err(Miss::Silent(ClientError::NoAnswer(io::Error::other(why))));
         }
         thread::sleep(POLL);
-        facts = connection.sections(&["restart"]).map_err(text)?;
+        facts = server.sections(&["restart"])?;
     }
     Ok(facts)
 }
 
-fn judge(findings: &[(&str, Facts)]) -> Option<String> {
+/// Returns the peer that an obstacle is about, if it is a failed connection. Released servers name
+/// that peer only in this text.
+fn unreached_peer(obstacle: &str) -> Option<&str> {
+    let (peer, _) = obstacle.strip_prefix("it could not connect to ")?.split_once(" again at ")?;
+    Some(peer)
+}
+
+fn id_of(name: &str) -> Option<u32> {
+    name.strip_prefix('n')?.parse().ok()
+}
+
+/// Returns the first obstacle in the findings. `silent` has the learners that do not answer.
+fn judge(findings: &[(&str, Facts)], silent: &[&str]) -> Option<String> {
     let awaits = |facts: &Facts, peer: &str| {
         facts.get("restart_awaits").is_some_and(|peers| peers.split(',').any(|id| id == peer))
     };
     for (name, facts) in findings {
         if let Some(why) = facts.get("restart_obstacle") {
-            return Some(format!("{name} reports: {why}"));
+            let Some(learner) = unreached_peer(why).filter(|peer| silent.contains(peer)) else {
+                return Some(format!("{name} reports: {why}"));
+            };
+
+            // A server reports only its first obstacle, and its files come first. Its peers follow
+            // in the order in which it has learned of them, which is usually that of their ids.
+            let mut peers = findings.iter().map(|(peer, _)| peer).filter(|peer| *peer != name);
+            if let Some(hidden) = peers.find(|peer| id_of(peer) > id_of(learner)) {
+                return Some(format!(
+                    "the learner {learner} hangs, so {name} does not report whether it could \
+                     connect to {hidden} again; kill or remove {learner}"
+                ));
+            }
         }
 
         // If one of two servers finds the other, that one connects back.
@@ -82,8 +127,22 @@ fn judge(findings: &[(&str, Facts)]) -> Option<String> {
 fn one_of_two_servers_must_find_the_other() {
     let judge = |awaited: [&str; 3]| {
         let facts = awaited.map(|peers| Facts::from([("restart_awaits".into(), peers.into())]));
-        judge(&Vec::from_iter(["n1", "n2", "n3"].into_iter().zip(facts))).unwrap_or_default()
+        judge(&Vec::from_iter(["n1", "n2", "n3"].into_iter().zip(facts)), &[]).unwrap_or_default()
     };
     assert_eq!(judge(["n2,n3", "n3", ""]), "");
     assert!(judge(["n2,n3", "", "n1"]).starts_with("n1 and n3 would not find each other"));
+}
+
+#[test]
+fn a_silent_learner_excuses_only_the_connections_to_it() {
+    let judge = |obstacle: &str| {
+        let facts = Facts::from([("restart_obstacle".into(), obstacle.into())]);
+        let findings = [("n1", facts), ("n3", Facts::new()), ("n4", Facts::new())];
+        judge(&findings, &["n2", "n10"]).unwrap_or_default()
+    };
+    let unreached = |peer: &str| judge(&format!("it could not connect to {peer} again at a:1"));
+    assert_eq!(unreached("n10"), "");
+    assert!(unreached("n4").starts_with("n1 reports: it could not connect to n4"));
+    assert!(unreached("n2").ends_with("connect to n3 again; kill or remove n2"));
+    assert_eq!(judge("n10/peers is empty"), "n1 reports: n10/peers is empty");
 }
