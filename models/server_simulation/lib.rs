@@ -30,9 +30,9 @@
 //! | file system | files in memory; a power failure keeps any part of the unsynced writes |
 //! | random numbers | generators that begin with the seed |
 //!
-//! Threads become functions because each thread of a server is a loop around one function: driver,
-//! log writer, peers and clients. The simulation calls a function when its thread would wake up. It
-//! may also call it later, as under a busy operating system.
+//! The threads for the driver, log, snapshots, peers, clients and scripts each do their work in one
+//! function. The simulation calls that function when its thread would wake up. It may also call it
+//! later, as under a busy operating system. The other threads of a server do not run.
 //!
 //! # A run
 //! A [`Plan`] says how many servers and clients there are, how slow disks and network are, and

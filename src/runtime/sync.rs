@@ -1,13 +1,13 @@
 //! Threads and locks, from the standard library or, in concurrency tests, from loom.
 //!
 //! With `--cfg quorate_loom`, tests run on loom's threads, which explore the interleavings of lock
-//! operations \[NorrisDemsky13\]. Loom checks only its own types, so all crates of a server take
-//! their threads and locks from this module.
+//! operations \[NorrisDemsky13\]. Loom checks only its own types, so all libraries of a server
+//! take their threads and locks from this module.
 //!
-//! **The rule: a thread waits for another one only in four primitives, which loom checks.** They are
-//! the [`Mailbox`](crate::mailbox::Mailbox), the [`ReplySlot`](crate::ReplySlot), the watch of the
+//! **The rule: threads wake each other through four primitives, which loom tests.** They are the
+//! [`Mailbox`](crate::mailbox::Mailbox), the [`ReplySlot`](crate::ReplySlot), the watch of the
 //! status, and the [`Share`](crate::Share). All other shared state is plain data under a lock, or a
-//! [`Gauge`].
+//! [`Gauge`]. A few threads also join another one, or poll. Tests with real threads cover those.
 //!
 //! Under loom, no wait times out. Correctness must not depend on a timeout anyway.
 

@@ -1,5 +1,5 @@
 //! Checks that a server takes threads and locks only from the runtime's module `sync`, and that loom
-//! checks each wait between threads.
+//! tests each wait on a condition variable or an atomic. It does not look for `join` or `sleep`.
 //!
 //! The module replaces them by those of loom, which runs a test under every interleaving of its
 //! threads. Loom does not see a lock from elsewhere.
