@@ -15,6 +15,8 @@ pub struct Rehearsal {
     pub obstacle: Option<String>,
     /// The peers that this server would not find by itself.
     pub awaited: Vec<ServerId>,
+    /// Each peer to which no new connection succeeds, with the reason and its remedy.
+    pub unreached: Vec<(ServerId, String)>,
 }
 
 /// The findings about the next start of one server.
@@ -68,13 +70,16 @@ impl NextStart {
         }
         findings.requested += 1;
 
-        let Rehearsal { obstacle, awaited } = findings.last.clone();
+        let Rehearsal { obstacle, awaited, unreached } = findings.last.clone();
         let mut fields = vec![
             ("rehearsal_requested".to_owned(), findings.requested.to_string()),
             ("rehearsal_done".to_owned(), findings.done.to_string()),
             ("restart_awaits".to_owned(), names(awaited).replace(' ', "")),
         ];
         fields.extend(obstacle.map(|why| ("restart_obstacle".to_owned(), why)));
+        for (peer, why) in unreached {
+            fields.push((format!("restart_unreached_{peer}"), why));
+        }
         fields
     }
 }

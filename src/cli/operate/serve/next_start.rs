@@ -74,16 +74,18 @@ impl Keeper {
         let unreadable = history.err().map(with_options);
         let obstacle = self.credentials.refusal().or(unreadable.as_deref()).map(refused);
 
-        let mut rehearsal = Rehearsal { obstacle, awaited: Vec::new() };
+        let mut rehearsal = Rehearsal { obstacle, ..Rehearsal::default() };
         for (peer, reunion) in rehearse(&self.client, &self.links) {
             match reunion {
                 Reunion::Finds => {}
                 Reunion::Waits => rehearsal.awaited.push(peer),
                 Reunion::Fails(why) => {
-                    rehearsal.obstacle.get_or_insert(format!(
+                    let why = format!(
                         "it could not connect to {peer} again at {why}; correct that name, or the \
                          certificates of the two servers, before you restart one of them"
-                    ));
+                    );
+                    rehearsal.obstacle.get_or_insert_with(|| why.clone());
+                    rehearsal.unreached.push((peer, why));
                 }
             }
         }

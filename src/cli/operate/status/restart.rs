@@ -76,15 +76,22 @@ fn rehearse(mut server: FollowUp<'_>) -> Result<Facts, Miss> {
     Ok(facts)
 }
 
-/// Returns the peer that an obstacle is about, if it is a failed connection. Released servers name
-/// that peer only in this text.
-fn unreached_peer(obstacle: &str) -> Option<&str> {
-    let (peer, _) = obstacle.strip_prefix("it could not connect to ")?.split_once(" again at ")?;
-    Some(peer)
-}
+/// Returns the first obstacle of one server, apart from its connections to `silent` learners.
+///
+/// Release 0.1.3 reports only its first obstacle, which may hide others. So that one always counts.
+fn own_obstacle<'a>(facts: &'a Facts, silent: &[&str]) -> Option<&'a String> {
+    let first = facts.get("restart_obstacle")?;
+    let unreached = Vec::from_iter(
+        facts
+            .iter()
+            .filter_map(|(name, why)| Some((name.strip_prefix("restart_unreached_")?, why))),
+    );
 
-fn id_of(name: &str) -> Option<u32> {
-    name.strip_prefix('n')?.parse().ok()
+    // A problem with its files precedes all failed connections.
+    if unreached.iter().all(|(_, why)| *why != first) {
+        return Some(first);
+    }
+    unreached.into_iter().find(|(peer, _)| !silent.contains(peer)).map(|(_, why)| why)
 }
 
 /// Returns the first obstacle in the findings. `silent` has the learners that do not answer.
@@ -93,20 +100,8 @@ fn judge(findings: &[(&str, Facts)], silent: &[&str]) -> Option<String> {
         facts.get("restart_awaits").is_some_and(|peers| peers.split(',').any(|id| id == peer))
     };
     for (name, facts) in findings {
-        if let Some(why) = facts.get("restart_obstacle") {
-            let Some(learner) = unreached_peer(why).filter(|peer| silent.contains(peer)) else {
-                return Some(format!("{name} reports: {why}"));
-            };
-
-            // A server reports only its first obstacle, and its files come first. Its peers follow
-            // in the order in which it has learned of them, which is usually that of their ids.
-            let mut peers = findings.iter().map(|(peer, _)| peer).filter(|peer| *peer != name);
-            if let Some(hidden) = peers.find(|peer| id_of(peer) > id_of(learner)) {
-                return Some(format!(
-                    "the learner {learner} hangs, so {name} does not report whether it could \
-                     connect to {hidden} again; kill or remove {learner}"
-                ));
-            }
+        if let Some(why) = own_obstacle(facts, silent) {
+            return Some(format!("{name} reports: {why}"));
         }
 
         // If one of two servers finds the other, that one connects back.
@@ -135,14 +130,16 @@ fn one_of_two_servers_must_find_the_other() {
 
 #[test]
 fn a_silent_learner_excuses_only_the_connections_to_it() {
-    let judge = |obstacle: &str| {
-        let facts = Facts::from([("restart_obstacle".into(), obstacle.into())]);
-        let findings = [("n1", facts), ("n3", Facts::new()), ("n4", Facts::new())];
-        judge(&findings, &["n2", "n10"]).unwrap_or_default()
+    let judge = |first: &str, unreached: &[&str]| {
+        let mut facts = Facts::from([("restart_obstacle".into(), first.into())]);
+        for peer in unreached {
+            facts.insert(format!("restart_unreached_{peer}"), format!("no {peer}"));
+        }
+        judge(&[("n1", facts), ("n4", Facts::new())], &["n3", "n10"]).unwrap_or_default()
     };
-    let unreached = |peer: &str| judge(&format!("it could not connect to {peer} again at a:1"));
-    assert_eq!(unreached("n10"), "");
-    assert!(unreached("n4").starts_with("n1 reports: it could not connect to n4"));
-    assert!(unreached("n2").ends_with("connect to n3 again; kill or remove n2"));
-    assert_eq!(judge("n10/peers is empty"), "n1 reports: n10/peers is empty");
+    assert_eq!(judge("no n3", &["n3", "n10"]), "");
+    assert_eq!(judge("no n3", &["n3", "n2"]), "n1 reports: no n2");
+    assert_eq!(judge("no n3", &["n3", "n4"]), "n1 reports: no n4");
+    assert_eq!(judge("no file", &["n3"]), "n1 reports: no file");
+    assert_eq!(judge("no n3", &[]), "n1 reports: no n3", "an older server may hide another");
 }
