@@ -78,7 +78,8 @@ impl MaybeTlsStream {
             flush(tls, &mut stream.tcp)?;
             stream.block_until(until)?;
             if stream.receive()? == 0 {
-                let why = "the other side has ended the connection; perhaps it does not use TLS";
+                let why = "the other side has ended the connection; perhaps it does not use TLS, \
+                           or has too many connections";
                 return Err(io::Error::new(ErrorKind::UnexpectedEof, why));
             }
         }
