@@ -9,6 +9,8 @@ use quorate_core::{Configuration, Index, LogPosition, ServerId, Term};
 /// A line after the header.
 pub(crate) enum Line {
     Event(ServerId, Event),
+    /// The header again, from a process that has restarted.
+    RepeatedHeader,
     /// The end mark. It may name a server, which then needs no other line.
     End(Option<ServerId>),
 }
@@ -101,7 +103,8 @@ impl Line {
     pub(crate) fn parse(line: &str, header: &mut Header) -> Result<Line, Refusal> {
         let fields = Fields::parse(line)?;
         if fields.event.is_empty() && !fields.format.is_empty() {
-            return Err(Refusal::Malformed("a second header; expected one for each file".into()));
+            header.check_repetition(line)?;
+            return Ok(Line::RepeatedHeader);
         }
         let mut server = || header.server(&fields.server, "server");
         match fields.event.word("event", &EVENTS)? {

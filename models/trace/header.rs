@@ -120,6 +120,23 @@ impl Header {
         Ok(header)
     }
 
+    /// Checks that a further header in a file means the same as this one. Its text may differ, for
+    /// example in a time, or in the order of the voters.
+    pub(crate) fn check_repetition(&self, line: &str) -> Result<(), Refusal> {
+        // The servers that have joined since follow those of the first line.
+        let is_same = |again: Header| {
+            self.names.starts_with(&again.names)
+                && self.changes == again.changes
+                && self.configuration == again.configuration
+                && self.entries == again.entries
+        };
+        if Header::parse(line, Ignored::default()).is_ok_and(is_same) {
+            return Ok(());
+        }
+        let why = "a second header that differs from the first; expected the same after a restart";
+        Err(Refusal::Malformed(why.into()))
+    }
+
     /// Returns the server that a field names.
     pub(crate) fn server(&mut self, field: &Field<'_>, what: &str) -> Result<ServerId, Refusal> {
         let name = field.name().ok_or_else(|| field.refused(what, "the name of a server"))?;

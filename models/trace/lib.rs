@@ -26,10 +26,11 @@
 //! 3. The `protocol` performs a step, or answers with a `refusal`. It also knows the safe `designs`
 //!    that the proof does not cover. `applied` compares the indices that the servers apply.
 //! 4. `merge` orders the lines of all files, and writes the `report`, with `frames` for a viewer.
-//!    After a violation, it looks for `unsynced` writes that explain it, and for `harm`.
+//!    After a violation, it looks for `unsynced` writes or a `bootstrap` to explain it, and for `harm`.
 //! 5. The `monitor` evaluates formulas of your own.
 
 mod applied;
+mod bootstrap;
 mod event;
 mod frames;
 mod harm;

@@ -212,26 +212,31 @@ impl<'a, 'b> Merge<'a, 'b> {
     }
 
     fn next_event(&mut self, place: usize) -> Result<Option<(ServerId, Event)>, Unreadable> {
-        let line = self.lanes[place].read(|text| Line::parse(text, &mut self.header))?;
-        self.admit();
-        let lane = &mut self.lanes[place];
-        let (server, event) = match line {
-            None => return Ok(None),
-            Some(Line::Event(server, event)) => (Some(server), Some(event)),
-            Some(Line::End(server)) => {
-                if lane.source.advance()? {
-                    let why = "a line after the end mark; expected each trace in a file of its own";
-                    return Err(lane.source.malformed(why));
+        let (server, event) = loop {
+            let line = self.lanes[place].read(|text| Line::parse(text, &mut self.header))?;
+            self.admit();
+            let lane = &mut self.lanes[place];
+            match line {
+                None => return Ok(None),
+                Some(Line::RepeatedHeader) => {}
+                Some(Line::Event(server, event)) => break (Some(server), Some(event)),
+                Some(Line::End(server)) => {
+                    if lane.source.advance()? {
+                        let why =
+                            "a line after the end mark; expected each trace in a file of its own";
+                        return Err(lane.source.malformed(why));
+                    }
+                    lane.end = Some(End::Marked);
+                    break (server, None);
                 }
-                lane.end = Some(End::Marked);
-                (server, None)
             }
         };
         let Some(server) = server else { return Ok(None) };
         let home = *self.homes[place_of(server)].get_or_insert(place);
         if home != place {
             let (name, other) = (self.header.name(server), &self.lanes[home].source.name);
-            let expected = "the files of one run, and all lines of a server in one of them";
+            let expected = "the files of one run, and all lines of a server in one of them, \
+                            even after a restart";
             let why = format!("server: {name:?}, as in {other}; expected {expected}");
             return Err(self.lanes[place].source.malformed(&why));
         }

@@ -263,6 +263,12 @@ impl Protocol {
         self.terms.get(&term)?.leader
     }
 
+    /// Returns whether a server has been a candidate in a term, or in an earlier one.
+    pub(crate) fn has_election_until(&self, term: Term) -> bool {
+        let mut parts = self.terms.range(..=term).flat_map(|(_, facts)| &facts.parts);
+        parts.any(|part| part.standing.is_some())
+    }
+
     pub(crate) fn leader_log(&self, term: Term) -> Log {
         self.leader(term).map(|(_, log)| log).unwrap_or_default()
     }
@@ -454,6 +460,9 @@ impl Protocol {
             Ok(()) => None,
             Err(failed) if self.is_early_commit(&failed, term, index) => {
                 Some(Departure::EarlyCommit { term, index })
+            }
+            Err(failed) if self.adds_second_voter(&failed, server, term, index) => {
+                Some(Departure::SecondVoter { term, index })
             }
             Err(GuardFailed { guard: "entry_is_of_term", .. })
                 if is_older && self.is_stored_by_all(term, committed, founders) =>

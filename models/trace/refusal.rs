@@ -16,6 +16,10 @@ pub(crate) const ELECTION_SAFETY: &str = "ElectionSafety";
 pub(crate) const LEADER_COMPLETENESS: &str = "LeaderCompleteness";
 pub(crate) const STATE_MACHINE_SAFETY: &str = "StateMachineSafety";
 
+/// The advice for entries that no leader of the trace has created.
+pub(crate) const LIST_BOOTSTRAP_ENTRIES: &str = "if a bootstrap wrote its first entries, list them in \
+     the header's \"entries\", and begin the trace after the bootstrap";
+
 /// The rules that tie events to abstract actions, which have no disks, messages or values.
 const LINKS: [(&str, &str); 9] = [
     (DURABLE_WRITES_SURVIVE, "A restart finds every state that was synced, or a later one."),

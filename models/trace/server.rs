@@ -5,13 +5,19 @@
 
 use crate::event::{Base, Event, Role, State};
 use crate::logs::{Entry, Log, Logs};
-use crate::refusal::{APPLIED_IN_ORDER, Broken, DURABLE_WRITES_SURVIVE, Refusal};
+use crate::refusal::{
+    APPLIED_IN_ORDER, Broken, DURABLE_WRITES_SURVIVE, LIST_BOOTSTRAP_ENTRIES, Refusal,
+};
 use crate::step::{Step, Steps};
 use quorate_core::{Configuration, Index, ServerId, ServerSet, Term};
 use std::collections::VecDeque;
 use std::mem;
 
-const BEGINS_LATE: &str = "the trace of this server begins in the middle of a run";
+/// Refuses a first line that depends on earlier events.
+fn begins_late() -> Refusal {
+    let why = "the trace of this server begins in the middle of a run";
+    Refusal::Unsupported(format!("{why}; {LIST_BOOTSTRAP_ENTRIES}"))
+}
 
 /// The part of a state that a server stores.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,6 +25,13 @@ pub(crate) struct Stored {
     pub(crate) term: Term,
     pub(crate) vote: Option<ServerId>,
     pub(crate) log: Log,
+}
+
+impl Stored {
+    /// Returns whether this has an earlier term than another state, or lacks one of its entries.
+    fn lacks_part_of(self, other: Stored, logs: &Logs) -> bool {
+        self.term < other.term || !logs.is_prefix(other.log, self.log)
+    }
 }
 
 /// A state that is not yet durable.
@@ -49,14 +62,12 @@ pub(crate) struct Server {
     pub(crate) applied: Index,
     /// The last index of its last snapshot since its last start.
     snapshot: Index,
-    /// The same for the snapshot from which it has started.
-    restored: Index,
     /// Until its first `apply` after a restart: the last index that its state machine may have kept.
     kept: Index,
     /// The first line that lowers its commit index without a restart.
     pub(crate) lowers_commit_at: Option<u64>,
-    /// The first line that applies an entry of the snapshot from which it has started.
-    pub(crate) applies_restored_at: Option<u64>,
+    /// The first line that applies an entry which its last snapshot already has.
+    pub(crate) reapplies_snapshot_at: Option<u64>,
     /// The line of its last event.
     line: u64,
     /// The number of the last state since the last start.
@@ -64,6 +75,8 @@ pub(crate) struct Server {
     has_state: bool,
     /// Whether its first state has entries or a commit index that only a leader can have given it.
     begins_after_a_leader: bool,
+    /// Whether its first state lacks the entries of the header, or their term.
+    pub(crate) begins_before_the_header: bool,
     pub(crate) events: u64,
     pub(crate) restarts: u64,
 }
@@ -81,14 +94,14 @@ impl Server {
             commit: Index::ZERO,
             applied: Index::ZERO,
             snapshot: Index::ZERO,
-            restored: Index::ZERO,
             kept: Index::ZERO,
             lowers_commit_at: None,
-            applies_restored_at: None,
+            reapplies_snapshot_at: None,
             line: 0,
             seq: None,
             has_state: false,
             begins_after_a_leader: false,
+            begins_before_the_header: false,
             events: 0,
             restarts: 0,
         }
@@ -140,7 +153,7 @@ impl Server {
             Event::Restart(_) | Event::Sync(_) => false,
         };
         if needs_a_state && !self.has_state {
-            return Err(Refusal::Unsupported(BEGINS_LATE.into()));
+            return Err(begins_late());
         }
         match event {
             Event::State(state) => {
@@ -149,6 +162,7 @@ impl Server {
                     let has_entries = stored.log != self.memory.log && !self.is_only_voter(logs);
                     let has_committed = state.commit > logs.last_index(self.memory.log);
                     self.begins_after_a_leader = has_entries || has_committed;
+                    self.begins_before_the_header = stored.lacks_part_of(self.disk, logs);
                 }
                 self.snapshot = self.snapshot.max(logs.last_index(snapshot));
                 self.change(&state, stored, logs, steps)?;
@@ -172,12 +186,14 @@ impl Server {
         steps: &mut Steps,
     ) -> Result<(), Refusal> {
         let found = self.stored(state, snapshot, logs)?;
+        if !self.has_state {
+            self.begins_before_the_header = found.lacks_part_of(self.disk, logs);
+        }
         let recovered = self.recover(found, logs, steps);
 
         // A state machine that is durable continues where the trace has last shown it.
         self.kept = self.kept.max(self.applied).max(self.snapshot);
         self.snapshot = logs.last_index(snapshot);
-        self.restored = self.snapshot;
         self.applied = Index::ZERO;
         self.commit = Index::ZERO;
 
@@ -195,8 +211,9 @@ impl Server {
             let why = format!("{} applies index {index} after {}", self.id, self.applied);
             return Err(Broken::finally(APPLIED_IN_ORDER, why));
         }
-        if index <= self.restored {
-            self.applies_restored_at.get_or_insert(self.line);
+        // This is no violation, because the state machine may not have received the snapshot yet.
+        if index <= self.snapshot {
+            self.reapplies_snapshot_at.get_or_insert(self.line);
         }
 
         let had = self.applied.max(self.snapshot).max(mem::take(&mut self.kept));
@@ -212,7 +229,7 @@ impl Server {
             Base::Snapshot(_) => snapshot,
             Base::Kept(keep) if keep <= last => logs.prefix(self.memory.log, keep),
             Base::Kept(_) if !self.has_state => {
-                return Err(Refusal::Unsupported(BEGINS_LATE.into()));
+                return Err(begins_late());
             }
             Base::Kept(keep) => {
                 let expected = format!("at most {last}, where the log of the previous state ends");
@@ -386,9 +403,7 @@ impl Server {
         let safe = states.iter().map(|state| logs.common(state.log, disk.log)).min();
         let (safe, intact) = (safe.unwrap_or_default(), logs.common(found.log, disk.log));
         match disk.vote {
-            _ if !self.has_state && found.term >= disk.term && intact >= safe => {
-                Refusal::Unsupported(BEGINS_LATE.into())
-            }
+            _ if !self.has_state && found.term >= disk.term && intact >= safe => begins_late(),
             _ if found.term < disk.term => {
                 lost(format!("term {}, but restarts in term {}", disk.term, found.term))
             }

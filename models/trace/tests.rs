@@ -4,6 +4,8 @@ mod changes;
 mod designs;
 mod differences;
 mod reasons;
+mod second_voter;
+mod starts;
 
 use crate::{Options, Report, Source, Unreadable, audit};
 use quorate_specification::custom::Properties;
@@ -362,7 +364,7 @@ fn a_malformed_line_is_named_with_what_is_expected() {
         ("}", "", "an unfinished object; expected one whole JSON object in each line"),
         ("}", "},", "column 89: trailing characters; expected one JSON object in each line"),
         ("{", "INFO {", "begins with \"INFO {"),
-        (state, HEADER, "a second header; expected one for each file"),
+        (state, r#"{"format":"other"}"#, "a second header that differs from the first; expected"),
     ] {
         let text = format!("{HEADER}\n{state}\n\n{}\n{END}\n", state.replace(old, new));
         let message = check(&[text]).expect_err(expected).message;

@@ -2,6 +2,8 @@
 
 use super::lane::Lane;
 use super::{Merge, Met, Refused};
+use crate::bootstrap;
+use crate::event::Event;
 use crate::header::place_of;
 use crate::refusal::{Broken, Refusal};
 use crate::report::{Deviation, Finding, Report, ServerSummary};
@@ -109,7 +111,8 @@ impl Merge<'_, '_> {
             self.remember(lane);
         }
         let Lane { source, current, steps, .. } = &self.lanes[lane];
-        let server = current.as_ref()?.server;
+        let current = current.as_ref()?;
+        let server = current.server;
 
         if let Some(step) = steps.first() {
             self.protocol.explains = true;
@@ -125,10 +128,19 @@ impl Merge<'_, '_> {
             }
         }
 
+        let is_formula = steps.first().is_none() && self.options.properties.contains(&broken.rule);
+        let mut why = self.header.with_names(&broken.why) + &broken.quoted;
+        if is_shown && !is_formula {
+            let snapshot = current.event.as_ref().and_then(Event::snapshot);
+            let refused = &self.servers[place_of(server)];
+            let advice = bootstrap::advice(refused, snapshot, &self.header, &self.protocol);
+            why.extend(advice.map(|advice| format!("; {advice}")));
+        }
+
         Some(Finding {
-            is_formula: steps.first().is_none() && self.options.properties.contains(&broken.rule),
+            is_formula,
             rule: broken.rule,
-            why: self.header.with_names(&broken.why) + &broken.quoted,
+            why,
             server: self.header.name(server).to_owned(),
             file: source.name.clone(),
             line: source.line,
@@ -144,10 +156,8 @@ impl Merge<'_, '_> {
 
         let lowered = self.first(|server| server.lowers_commit_at);
         let lowered = lowered.map(|at| format!("{at}: the commit index falls without a restart"));
-        let repeated = self.first(|server| server.applies_restored_at).map(|at| {
-            format!(
-                "{at}: the snapshot of the last restart has this entry, so it may be applied twice"
-            )
+        let repeated = self.first(|server| server.reapplies_snapshot_at).map(|at| {
+            format!("{at}: the server's snapshot has this entry, so it may be applied twice")
         });
         self.report.warnings = lowered.into_iter().chain(repeated).collect();
     }

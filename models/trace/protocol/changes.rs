@@ -79,6 +79,30 @@ impl Protocol {
             && self.is_acknowledged(term, index, self.leader_log(term))
     }
 
+    /// Returns whether a refused commit ends at the entry with which an only voter adds a second one,
+    /// and that leader has synced it. Every quorum before and after this change includes the leader,
+    /// so no server wins an election without the entry.
+    pub(super) fn adds_second_voter(
+        &self,
+        failed: &GuardFailed,
+        leader: ServerId,
+        term: Term,
+        index: Index,
+    ) -> bool {
+        if self.changes != Changes::OnAppend || !lacks_quorum(failed) {
+            return false;
+        }
+
+        let log = self.leader_log(term);
+        let before = self.configuration_of(self.logs.prefix(log, index.previous()));
+        let after = self.configuration_of(self.logs.prefix(log, index));
+        let was_only_voter = before.is_quorum(ServerSet::only(leader));
+        let is_one_of_two =
+            !after.is_joint() && after.voters().len() == 2 && after.has_voter(leader);
+        let is_synced = self.part(term, leader).acked >= index;
+        was_only_voter && is_one_of_two && is_synced
+    }
+
     /// Checks that a new leader is the first of its term, and has what earlier terms have committed.
     pub(super) fn election_is_safe(&self, term: Term, log: Log) -> Result<(), Broken> {
         if let Some((other, _)) = self.leader(term) {

@@ -9,6 +9,7 @@
 //! | A truncation comes without new entries. | The removed entries are not the leader's. |
 //! | The stored vote becomes the elected leader. | It counts for no quorum, and is never sent. |
 //! | An entry of an older term is committed. | Every member stores it. |
+//! | An only voter commits the addition of a second one alone. | It has synced that entry. |
 //!
 //! No proof covers a trace with such a step. Its safety rests on the direct checks in `changes`,
 //! which compare each election and each commit with all others.
@@ -40,6 +41,11 @@ pub(crate) enum Departure {
         term: Term,
         index: Index,
     },
+    /// Only the leader has acknowledged the entry that makes it one of two voters.
+    SecondVoter {
+        term: Term,
+        index: Index,
+    },
 }
 
 impl Departure {
@@ -57,6 +63,9 @@ impl Departure {
             }
             Departure::EarlyCommit { .. } => {
                 ("early-commit", "commits with the quorum of a later configuration")
+            }
+            Departure::SecondVoter { .. } => {
+                ("second-voter", "commits the addition of a second voter alone")
             }
         }
     }
@@ -78,7 +87,7 @@ impl Protocol {
                 let (_, earlier) = self.chosen_until(Term(term.0.saturating_sub(1)));
                 self.logs.last_index(earlier) >= index
             }
-            Departure::EarlyCommit { term, index } => {
+            Departure::EarlyCommit { term, index } | Departure::SecondVoter { term, index } => {
                 self.is_acknowledged(term, index, self.logs.prefix(self.leader_log(term), index))
             }
             Departure::SplitVote | Departure::LoneTruncation | Departure::LeaderAsVote => false,

@@ -85,11 +85,17 @@ fn ignored_fields_of_entries_are_compared() {
 fn steps_that_pass_but_may_hide_a_bug_get_a_warning() {
     for (script, expected) in [
         ("COMMITTED; b follower 1 a 1", "f1:17: the commit index falls"),
-        ("COMMITTED; b restart 1 a 2 2@1; b apply 2 1y", "f1:18: the snapshot of the last restart"),
+        ("COMMITTED; b restart 1 a 2 2@1; b apply 2 1y", "f1:18: the server's snapshot has"),
+        ("COMMITTED; c follower 1 - 2 2@1; c apply 1 1x", "f1:18: the server's snapshot has"),
+        ("COMMITTED; b follower 1 a 2 2@1; b apply 2 1y", "f1:18: the server's snapshot has"),
     ] {
         let report = check(&[file(HEADER, &expanded(script), None)]).expect("a trace");
         assert!(report.holds() && report.warnings[0].starts_with(expected), "{report:?}");
     }
+
+    let after_snapshot = expanded("COMMITTED; c follower 1 - 2 1@1 1y; c apply 2 1y");
+    let report = check(&[file(HEADER, &after_snapshot, None)]).expect("a trace");
+    assert!(report.holds() && report.warnings.is_empty(), "{report:?}");
 
     let snapshots = expanded("COMMITTED; b follower 1 a 2 2@1; c follower 1 - 2 2@1");
     let text = file(HEADER, &snapshots, None);

@@ -15,10 +15,12 @@ import tempfile
 import unittest
 from collections import Counter
 from pathlib import Path
+from types import SimpleNamespace
 
 import run
 from bugs import BUGS
 from designs import DESIGNS
+from tracer import Tracer
 
 FOLDER = Path(__file__).resolve().parent
 ROOT = FOLDER.parents[3]
@@ -183,6 +185,27 @@ def blocks(language):
 class Page(unittest.TestCase):
     def test_the_tracer_is_the_file(self):
         self.assertEqual(blocks("python")[0], (FOLDER / "tracer.py").read_text())
+
+    def test_a_restarted_process_appends_to_its_file(self) -> None:
+        server = SimpleNamespace(name="a", term=0, voted_for=None, commit_index=0, log=[])
+        with tempfile.TemporaryDirectory(prefix="restarted process ") as scratch:
+            path = Path(scratch, "a.ndjson")
+            for term in (1, 2):
+                with path.open("a") as file:
+                    tracer = Tracer(file, ["a"])
+                    server.role = "follower"
+                    tracer.state(server, "restart")
+                    server.role = "leader"
+                    server.term = term
+                    server.voted_for = "a"
+                    tracer.state(server)
+                    tracer.event(server, "sync")
+                    if term == 2:
+                        tracer.end()
+            output = subprocess.check_output([QUORATE, "audit", "--format=json", "--trace", path])
+
+        report = json.loads(output)
+        self.assertEqual((report["verdict"], report["leaders"]), ("holds", 2))
 
     def test_the_other_code_is_in_the_sources(self):
         sources = (FOLDER / "raft.py").read_text() + (FOLDER / "bugs.py").read_text()

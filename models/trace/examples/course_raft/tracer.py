@@ -10,7 +10,8 @@ class Tracer:
         self.write(format="raft-trace", version=1, voters=voters)
 
     def write(self, **fields: object) -> None:
-        print(json.dumps(fields), file=self.file, flush=True)
+        self.file.write(json.dumps(fields) + "\n")
+        self.file.flush()
 
     def event(self, server: Any, event: str, **fields: object) -> None:
         self.write(server=server.name, event=event, **fields)
