@@ -42,6 +42,7 @@ pub struct LinkedServer<M: Replicated> {
     server: Server<Sessions<M>>,
     links: Arc<PeerLinks<Sessions<M>>>,
     timeout: Duration,
+    request_capacity: usize,
     _addresses: AddressKeeper,
 }
 
@@ -62,13 +63,15 @@ impl<M: Replicated> LinkedServer<M> {
         let Parts { machine, storage, recovered, links: (links, transport), clock, recorder } =
             parts;
         let timeout = config.timing.request_timeout;
-        let machine = Sessions::new(machine);
+        let request_capacity = request_capacity(&config);
+        let machine =
+            Sessions::new(machine).publishing_last_id(Arc::clone(links.last_session_id()));
         let parts =
             quorate_runtime::Parts { machine, storage, recovered, transport, clock, recorder };
         let server = Server::try_start(config, parts, proposer)?;
         links.serve(server.client());
         let _addresses = AddressKeeper::start(server.client(), Arc::clone(&links))?;
-        Ok(LinkedServer { server, links, timeout, _addresses })
+        Ok(LinkedServer { server, links, timeout, request_capacity, _addresses })
     }
 
     /// Returns a router for a thread that serves clients without blocking.
@@ -91,6 +94,11 @@ impl<M: Replicated> LinkedServer<M> {
         self.timeout
     }
 
+    /// Returns the number of requests for which this server has room when it leads.
+    pub(crate) fn request_capacity(&self) -> usize {
+        self.request_capacity
+    }
+
     /// Completes all requests, and stops.
     ///
     /// # Errors
@@ -98,4 +106,11 @@ impl<M: Replicated> LinkedServer<M> {
     pub fn shutdown(self) -> Result<(), Error> {
         self.server.shutdown()
     }
+}
+
+/// Returns the least of the limits at which a leader refuses a request as busy.
+fn request_capacity(config: &Config) -> usize {
+    let Config { limits, parameters, .. } = config;
+    let writes = usize::try_from(parameters.max_uncommitted).unwrap_or(usize::MAX);
+    limits.client_mailbox.min(limits.waiting_requests).min(writes).min(parameters.max_reads)
 }

@@ -20,8 +20,12 @@ const POLL: Duration = Duration::from_millis(2);
 type Outcome = Result<(), HandleError>;
 
 /// The calls of one server that wait for the next barrier.
-#[derive(Clone, Default)]
-pub(super) struct CatchUps(Arc<Mutex<Waiting>>);
+pub(super) struct CatchUps<M: Replicated> {
+    client: Client<Sessions<M>>,
+    /// It outlives the threads, because each new router costs an entry for its session.
+    router: Mutex<Router<M>>,
+    waiting: Mutex<Waiting>,
+}
 
 #[derive(Default)]
 struct Waiting {
@@ -30,19 +34,18 @@ struct Waiting {
     has_thread: bool,
 }
 
-impl CatchUps {
+impl<M: Replicated> CatchUps<M> {
+    pub(super) fn new(client: Client<Sessions<M>>, router: Router<M>) -> CatchUps<M> {
+        let router = Mutex::new(router.never_running_the_driver());
+        CatchUps { client, router, waiting: Mutex::default() }
+    }
+
     /// Adds a call, and starts a thread for it unless one runs.
-    pub(super) fn add<M: Replicated>(
-        &self,
-        client: &Client<Sessions<M>>,
-        router: impl FnOnce() -> Router<M>,
-    ) -> Result<oneshot::Receiver<Outcome>, HandleError> {
-        let mut waiting = self.0.lock();
+    pub(super) fn add(self: &Arc<Self>) -> Result<oneshot::Receiver<Outcome>, HandleError> {
+        let mut waiting = self.waiting.lock();
         if !waiting.has_thread {
-            let calls = self.clone();
-            let client = client.clone();
-            let router = router();
-            let serve = move || calls.serve(&client, router);
+            let calls = Arc::clone(self);
+            let serve = move || calls.serve();
             thread::Builder::new()
                 .name("catch-up".into())
                 .spawn(serve)
@@ -60,9 +63,9 @@ impl CatchUps {
     }
 
     /// Passes one barrier after the other, until no call waits.
-    fn serve<M: Replicated>(&self, client: &Client<Sessions<M>>, mut router: Router<M>) {
+    fn serve(&self) {
         while let Some(callers) = self.take() {
-            let outcome = after_barrier(client, &mut router, |_| ());
+            let outcome = after_barrier(&self.client, &mut self.router.lock(), |_| ());
             for caller in callers {
                 // The caller may have dropped its future.
                 let _ = caller.send(outcome.clone());
@@ -71,7 +74,7 @@ impl CatchUps {
     }
 
     fn take(&self) -> Option<Vec<oneshot::Sender<Outcome>>> {
-        let mut waiting = self.0.lock();
+        let mut waiting = self.waiting.lock();
         waiting.has_thread = !waiting.callers.is_empty();
         waiting.has_thread.then(|| mem::take(&mut waiting.callers))
     }

@@ -3,25 +3,31 @@
 //! Writes that have accumulated form one batch, so they share a packet and a step of the leader. Each
 //! read is a batch of its own, because a query that cannot be forwarded must fail alone. A
 //! request first waits for room in the `queue`.
+//!
+//! The leader can still be busy, for example with the copies that followers send while it is slow.
+//! A request that it refuses has had no effect, so it keeps its room, and starts again after a pause.
 
-use super::queue::{Answer, Queue, Request};
+use super::queue::{Answer, Load, Queue, Request, max_requests, patience};
 use crate::linked_server::LinkedServer;
 use quorate_peers::forwarding::{
-    PendingBatch, Replicated, Requests, RouteError, Router, SessionCommand, SessionReply,
+    PeerLinks, PendingBatch, Replicated, Requests, RouteError, RouteResult, Router, SessionCommand,
+    SessionReply, Sessions,
 };
 use quorate_runtime::mailbox::{Content, Mailbox};
 use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{Error, SHUT_DOWN};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::mem::take;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The most writes in a batch.
 const BATCH_WRITES: usize = 1024;
 /// The most bytes in a batch of several writes. It then fits into a frame.
 const BATCH_BYTES: usize = 1024 * 1024;
+/// The pause before requests start again for which the leader was too busy.
+const BACKOFF: Duration = Duration::from_millis(50);
 
 /// What a caller asks for.
 pub(super) enum Call<M: Replicated> {
@@ -68,7 +74,10 @@ pub(super) fn start<M: Replicated>(
         router: router.never_running_the_driver(),
         mailbox: Arc::clone(&mailbox),
         queue: Queue::new(server.timeout()),
+        links: Arc::clone(server.links()),
+        leader_capacity: server.request_capacity(),
         batches: BTreeMap::new(),
+        refused: VecDeque::new(),
         last_number: 0,
         deadline: None,
         is_stopping: false,
@@ -85,7 +94,12 @@ struct Dispatcher<M: Replicated> {
     router: Router<M>,
     mailbox: Arc<Mailbox<Inbox<M>>>,
     queue: Queue<Call<M>, M::Reply>,
+    links: Arc<PeerLinks<Sessions<M>>>,
+    /// The number of requests that a leader with the limits of this server accepts.
+    leader_capacity: usize,
     batches: BTreeMap<usize, OpenBatch<M>>,
+    /// In the order of their next start.
+    refused: VecDeque<RefusedBatch<M>>,
     last_number: usize,
     /// No batch needs a poll before this time, unless it is woken.
     deadline: Option<Instant>,
@@ -97,25 +111,32 @@ struct OpenBatch<M: Replicated> {
     callers: Callers<M::Reply>,
 }
 
+/// The requests of a batch for which the leader was too busy.
+struct RefusedBatch<M: Replicated> {
+    requests: Requests<SessionCommand<M::Command>, M::Query>,
+    callers: Callers<M::Reply>,
+    starts_at: Instant,
+}
+
 /// The callers of one batch.
 struct Callers<R> {
     answers: Vec<Answer<R>>,
-    /// The room that their requests take in the queue.
-    weight: usize,
+    /// The room that the batch takes in the queue, until its last caller has a result.
+    load: Load,
     /// The arrival of the first, from which the request timeout counts.
     arrival: Option<Instant>,
 }
 
 impl<R> Default for Callers<R> {
     fn default() -> Callers<R> {
-        Callers { answers: Vec::new(), weight: 0, arrival: None }
+        Callers { answers: Vec::new(), load: Load::default(), arrival: None }
     }
 }
 
 impl<R> Callers<R> {
     fn add(&mut self, answer: Answer<R>, weight: usize, arrival: Instant) {
         self.answers.push(answer);
-        self.weight += weight;
+        self.load.add_request(weight);
         self.arrival.get_or_insert(arrival);
     }
 }
@@ -142,6 +163,7 @@ impl<M: Replicated> Dispatcher<M> {
             }
             inbox.woken.drain(..).for_each(|number| self.poll(number, now));
 
+            self.restart_refused(now);
             self.queue.expire(now);
             self.start_batches(now);
             self.queue.sweep();
@@ -150,18 +172,30 @@ impl<M: Replicated> Dispatcher<M> {
     }
 
     fn sleep(&self) {
+        let restart = self.refused.front().map(|batch| batch.starts_at);
+        let deadlines = [self.deadline, self.queue.deadline(), restart];
         // Only this thread closes the mailbox.
-        let _ = match self.deadline.into_iter().chain(self.queue.deadline()).min() {
+        let _ = match deadlines.into_iter().flatten().min() {
             Some(deadline) => self.mailbox.wait_for(deadline - Instant::now()),
             None => self.mailbox.wait(),
         };
+    }
+
+    /// Starts the refused batches whose pause is over. A stop ends all pauses.
+    fn restart_refused(&mut self, now: Instant) {
+        let is_stopping = self.is_stopping;
+        let is_due = |batch: &mut RefusedBatch<M>| is_stopping || batch.starts_at <= now;
+        while let Some(RefusedBatch { requests, callers, .. }) = self.refused.pop_front_if(is_due) {
+            self.start(requests, callers, now);
+        }
     }
 
     /// Starts the requests for which the queue has room, in as few batches as the limits allow.
     fn start_batches(&mut self, now: Instant) {
         let mut commands = Vec::new();
         let mut writers = Callers::default();
-        while let Some((request, arrival)) = self.queue.admit() {
+        let max_requests = max_requests(self.leader_capacity, self.links.members());
+        while let Some((request, arrival)) = self.queue.admit(max_requests) {
             let weight = request.weight();
             match request.content {
                 Call::Read(query) => {
@@ -170,7 +204,8 @@ impl<M: Replicated> Dispatcher<M> {
                     self.start(Requests::Reads(vec![query]), reader, now);
                 }
                 Call::Write(command) => {
-                    if commands.len() == BATCH_WRITES || writers.weight + weight > BATCH_BYTES {
+                    if commands.len() == BATCH_WRITES || writers.load.weight + weight > BATCH_BYTES
+                    {
                         self.start(Requests::Writes(take(&mut commands)), take(&mut writers), now);
                     }
                     commands.push(SessionCommand::Always(command));
@@ -212,9 +247,31 @@ impl<M: Replicated> Dispatcher<M> {
             let deadline = pending.deadline();
             return self.poll_by(deadline);
         };
-        let Some(OpenBatch { callers, .. }) = self.batches.remove(&number) else { return };
-        self.queue.release(callers.weight);
-        for (answer, result) in callers.answers.into_iter().zip(results) {
+        if let Some(batch) = self.batches.remove(&number) {
+            self.finish(batch, results, now);
+        }
+    }
+
+    /// Answers the callers of a batch, except those that can still wait for a busy leader.
+    fn finish(
+        &mut self,
+        batch: OpenBatch<M>,
+        results: Vec<RouteResult<SessionReply<M::Reply>>>,
+        now: Instant,
+    ) {
+        let OpenBatch { pending, mut callers } = batch;
+        let starts_at = now + BACKOFF;
+        let has_time = |arrival| starts_at < arrival + patience(self.router.timeout());
+        let may_wait = !self.is_stopping && callers.arrival.is_some_and(has_time);
+
+        let mut refused = Vec::new();
+        let answers = take(&mut callers.answers).into_iter().zip(results);
+        for (position, (answer, result)) in answers.enumerate() {
+            if may_wait && matches!(result, Err(RouteError::Busy)) {
+                refused.push(position);
+                callers.answers.push(answer);
+                continue;
+            }
             // The caller may have dropped its future.
             let _ = answer.send(result.and_then(|reply| match reply {
                 SessionReply::Reply(reply) => Ok(reply),
@@ -222,7 +279,21 @@ impl<M: Replicated> Dispatcher<M> {
                 _ => Err(RouteError::InDoubt),
             }));
         }
+
+        if refused.is_empty() {
+            return self.queue.release(callers.load);
+        }
+        let requests = match pending.requests() {
+            Requests::Writes(writes) => Requests::Writes(select(writes, &refused)),
+            Requests::Reads(queries) => Requests::Reads(select(queries, &refused)),
+        };
+        self.refused.push_back(RefusedBatch { requests, callers, starts_at });
     }
+}
+
+/// Returns copies of the requests at these positions.
+fn select<T: Clone>(requests: &[T], positions: &[usize]) -> Vec<T> {
+    positions.iter().map(|position| requests[*position].clone()).collect()
 }
 
 impl<M: Replicated> Drop for Dispatcher<M> {

@@ -41,8 +41,10 @@ type Pending<R> = Result<oneshot::Receiver<Result<R, RouteError>>, RouteError>;
 /// Dropping a future is safe. A write, backup or stop that has begun may still take effect, and a
 /// membership change ends after its current step.
 ///
-/// At most 32 MiB of writes and reads are under way. Further ones wait for room, and fail without
-/// effect at the request timeout. Dropping a future that still waits may discard its request.
+/// At most 32 MiB of writes and reads are under way. Their number is limited too: all members share
+/// half of what a leader accepts, which is 8,192 requests by default. Further ones wait for room, and
+/// fail without effect at the request timeout. Dropping a future that still waits may discard its
+/// request.
 ///
 /// The server runs until [`Handle::stop`], or until the replica and all its handles are dropped.
 /// Dropping the last handle never blocks, so its port and its directory stay in use for a moment.
@@ -61,7 +63,7 @@ struct Shared<M: Replicated> {
     ended: OnceLock<Result<(), Error>>,
     /// Held during a backup, because two with the same path would share their unfinished file.
     backup: Mutex<()>,
-    catch_ups: CatchUps,
+    catch_ups: Arc<CatchUps<M>>,
 }
 
 impl<M: Replicated> Handle<M> {
@@ -97,7 +99,8 @@ impl<M: Replicated> Handle<M> {
     /// Returns when this server has applied every write that was acknowledged before the call. Its
     /// own copy of the state is then current enough for a local read or a new subscription.
     ///
-    /// It costs an entry in the log, which concurrent calls share. So it does not suit every read.
+    /// It costs an entry in the log, which concurrent calls share. So it does not suit every read,
+    /// or a periodic probe. The first call costs two entries.
     ///
     /// # Errors
     /// The cluster commits no entry within the request timeout, or this server does not apply it
@@ -223,6 +226,7 @@ impl<M: Replicated> Handle<M> {
         let (client, links) = (server.client().clone(), Arc::clone(server.links()));
         changes::serve(client.clone(), &links);
         let (timeout, monitor) = (server.timeout(), Watch::start(client.clone(), &links)?);
+        let catch_ups = Arc::new(CatchUps::new(client.clone(), server.router(|_| {})));
         let (mailbox, thread) = dispatcher::start(server, monitor)?;
         Ok(Handle(Arc::new(Shared {
             client,
@@ -233,7 +237,7 @@ impl<M: Replicated> Handle<M> {
             thread: Mutex::new(Some(thread)),
             ended: OnceLock::new(),
             backup: Mutex::new(()),
-            catch_ups: CatchUps::default(),
+            catch_ups,
         })))
     }
 
@@ -262,7 +266,7 @@ impl<M: Replicated> Handle<M> {
     pub(crate) fn begin_catch_up(
         &self,
     ) -> Result<oneshot::Receiver<Result<(), HandleError>>, HandleError> {
-        self.0.catch_ups.add(&self.0.client, || self.router(|_| {}).never_running_the_driver())
+        self.0.catch_ups.add()
     }
 
     pub(crate) fn finish_catch_up(

@@ -3,6 +3,9 @@
 //! **The promise: the handle holds a bounded amount of memory, besides the requests whose callers
 //! still wait.** A request that finds no room waits in order of arrival. It has no effect until it
 //! is admitted, so it is discarded if its future is dropped, and fails at the request timeout.
+//!
+//! The number of requests has a bound too, so that the leader has room for the handles of all
+//! servers at once.
 
 use quorate_peers::forwarding::RouteError;
 use std::collections::VecDeque;
@@ -13,6 +16,36 @@ const CAPACITY: usize = 32 * 1024 * 1024;
 
 /// The memory of a request in all queues, besides its content, in bytes.
 const OVERHEAD: usize = 512;
+
+/// Returns the number of requests that the handle of each member may have under way.
+///
+/// Half of the leader's capacity stays free for retransmitted copies, registrations and barriers.
+pub(super) fn max_requests(leader_capacity: usize, members: usize) -> usize {
+    leader_capacity / 2 / members.max(1)
+}
+
+/// Returns the time after its arrival within which a request may be started.
+///
+/// In the last quarter of its time, it would probably end in doubt, and under lasting overload so
+/// would all others.
+pub(super) fn patience(timeout: Duration) -> Duration {
+    timeout / 4 * 3
+}
+
+/// The room that admitted requests take.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Load {
+    pub(super) requests: usize,
+    /// Their memory, in bytes.
+    pub(super) weight: usize,
+}
+
+impl Load {
+    pub(super) fn add_request(&mut self, weight: usize) {
+        self.requests += 1;
+        self.weight += weight;
+    }
+}
 
 /// The sender of the result of one request.
 pub(super) type Answer<R> = oneshot::Sender<Result<R, RouteError>>;
@@ -38,8 +71,8 @@ pub(super) struct Queue<T, R> {
     waiting: VecDeque<(Request<T, R>, Instant)>,
     /// The callers that only wait for their deadline.
     overdue: VecDeque<(Answer<R>, Instant)>,
-    /// The weight of the admitted requests without a result.
-    admitted: usize,
+    /// The admitted requests without a result.
+    admitted: Load,
     /// The weight that may still arrive before the next search for dropped futures.
     until_sweep: usize,
 }
@@ -50,7 +83,7 @@ impl<T, R> Queue<T, R> {
             timeout,
             waiting: VecDeque::new(),
             overdue: VecDeque::new(),
-            admitted: 0,
+            admitted: Load::default(),
             until_sweep: 0,
         }
     }
@@ -60,20 +93,22 @@ impl<T, R> Queue<T, R> {
         self.waiting.push_back((request, now));
     }
 
-    /// Admits the oldest request, if there is room. Returns it with its arrival.
-    pub(super) fn admit(&mut self) -> Option<(Request<T, R>, Instant)> {
+    /// Admits the oldest request, if there is room or it is alone. Returns it with its arrival.
+    pub(super) fn admit(&mut self, max_requests: usize) -> Option<(Request<T, R>, Instant)> {
         let (next, _) = self.waiting.front()?;
-        let fits = self.admitted == 0 || self.admitted + next.weight() <= CAPACITY;
-        if !fits {
+        let Load { requests, weight } = self.admitted;
+        let fits = requests < max_requests && weight + next.weight() <= CAPACITY;
+        if !fits && requests > 0 {
             return None;
         }
-        self.admitted += next.weight();
+        self.admitted.add_request(next.weight());
         self.waiting.pop_front()
     }
 
     /// Frees the room of admitted requests that have ended.
-    pub(super) fn release(&mut self, weight: usize) {
-        self.admitted -= weight;
+    pub(super) fn release(&mut self, load: Load) {
+        self.admitted.requests -= load.requests;
+        self.admitted.weight -= load.weight;
     }
 
     /// Discards the waiting requests whose futures were dropped. It looks only after as much has
@@ -85,12 +120,9 @@ impl<T, R> Queue<T, R> {
         }
     }
 
-    /// Fails the requests whose timeout has passed.
-    ///
-    /// In the last quarter of its time, a request is no longer admitted. It would probably end in
-    /// doubt, and under lasting overload so would all others.
+    /// Fails the requests whose timeout has passed, and admits none beyond its [`patience`].
     pub(super) fn expire(&mut self, now: Instant) {
-        let patience = self.timeout / 4 * 3;
+        let patience = patience(self.timeout);
         while let Some((request, arrival)) =
             self.waiting.pop_front_if(|(_, at)| *at + patience <= now)
         {
@@ -117,7 +149,7 @@ impl<T, R> Queue<T, R> {
 
 #[cfg(test)]
 mod tests {
-    use super::{CAPACITY, Queue, Request};
+    use super::{CAPACITY, Load, Queue, Request, max_requests};
     use quorate_peers::forwarding::RouteError;
     use std::time::{Duration, Instant};
 
@@ -131,33 +163,43 @@ mod tests {
         future
     }
 
-    /// Returns a queue that one request fills, and the weight of that.
-    fn full(now: Instant) -> (Queue<(), ()>, usize) {
+    /// Returns a queue that one request fills, and the load of that.
+    fn full(now: Instant) -> (Queue<(), ()>, Load) {
         let mut queue = Queue::new(TIMEOUT);
         drop(push(&mut queue, 2 * CAPACITY, now));
-        let (request, _) = queue.admit().expect("it is alone, so it fits");
-        (queue, request.weight())
+        let (request, _) = queue.admit(usize::MAX).expect("it is alone, so it fits");
+        (queue, Load { requests: 1, weight: request.weight() })
+    }
+
+    #[test]
+    fn the_members_share_half_of_the_leader_and_each_makes_progress() {
+        for (capacity, members, expected) in [(60, 1, 30), (60, 3, 10), (60, 7, 4), (1, 3, 1)] {
+            let mut queue = Queue::new(TIMEOUT);
+            let _futures = Vec::from_iter((0..100).map(|_| push(&mut queue, 1, Instant::now())));
+            let admitted = std::iter::from_fn(|| queue.admit(max_requests(capacity, members)));
+            assert_eq!(admitted.count(), expected);
+        }
     }
 
     #[test]
     fn a_request_waits_for_room() {
         let now = Instant::now();
-        let (mut queue, weight) = full(now);
+        let (mut queue, load) = full(now);
         let _future = push(&mut queue, 1, now);
         queue.expire(now + TIMEOUT / 2);
-        assert!(queue.admit().is_none());
-        queue.release(weight);
-        assert_eq!(queue.admit().map(|(_, arrival)| arrival), Some(now));
+        assert!(queue.admit(usize::MAX).is_none());
+        queue.release(load);
+        assert_eq!(queue.admit(usize::MAX).map(|(_, arrival)| arrival), Some(now));
     }
 
     #[test]
     fn a_request_that_waits_too_long_fails_at_its_timeout_and_is_never_admitted() {
         let now = Instant::now();
-        let (mut queue, weight) = full(now);
+        let (mut queue, load) = full(now);
         let future = push(&mut queue, 1, now);
         queue.expire(now + TIMEOUT - Duration::from_millis(1));
-        queue.release(weight);
-        assert!(queue.admit().is_none() && future.try_recv().is_err());
+        queue.release(load);
+        assert!(queue.admit(usize::MAX).is_none() && future.try_recv().is_err());
         assert_eq!(queue.deadline(), Some(now + TIMEOUT));
 
         queue.expire(now + TIMEOUT);

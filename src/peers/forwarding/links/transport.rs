@@ -93,6 +93,7 @@ impl<M: Replicated> Transport for PeerTransport<M> {
 
     fn cluster_changed(&mut self, cluster: &Arc<ClusterStatus>) {
         self.links.cluster_version.set(cluster.membership.version.into());
+        self.links.members.set(cluster.membership.configuration.members().len() as u64);
         if cluster.is_committed && cluster.membership.has_removed(self.links.id) {
             self.links.removed_at.lock().get_or_insert(cluster.index);
         }

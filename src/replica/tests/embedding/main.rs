@@ -2,6 +2,7 @@
 
 mod application;
 mod boundary;
+mod bursts;
 mod catch_up;
 #[path = "../../../../tests/examples/counter_on_sockets.rs"]
 #[allow(dead_code, reason = "an example is a program")]
@@ -12,11 +13,15 @@ mod memory;
 mod messages;
 mod older_leader;
 mod open;
+mod panics;
+mod renewal;
 mod rescue;
+mod verification;
 
 use quorate_replica::{Config, Replica, Replicated, ServerId};
 use quorate_support::{free_ports, wait_for};
 use std::path::{Path, PathBuf};
+use std::task::{Context, Poll, Waker};
 use std::thread;
 use std::time::Duration;
 
@@ -70,4 +75,16 @@ fn find<M: Replicated>(replicas: &[Replica<M>], leads: bool) -> usize {
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().build().expect("a runtime").block_on(future)
+}
+
+/// Polls a future once, so that its call is under way. Returns a future for the rest.
+fn begin<T>(future: impl Future<Output = T>) -> impl Future<Output = T> {
+    let mut future = Box::pin(future);
+    let first = future.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+    async move {
+        match first {
+            Poll::Ready(output) => output,
+            Poll::Pending => future.await,
+        }
+    }
 }
