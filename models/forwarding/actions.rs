@@ -61,10 +61,17 @@ pub(crate) enum Action {
         packet: usize,
     },
     FillBuffer,
+    /// The local server serves several clients before it sends their packets.
+    BeginTurn,
+    /// That turn ends. `drops` has one bit for each packet that finds no room.
+    Flush {
+        drops: u8,
+    },
     Delay {
         until: Milliseconds,
     },
     EvictSessions,
+    RegisterMany,
     ForgetReplies,
     Restart,
     Stop,
@@ -77,6 +84,11 @@ pub(crate) enum Action {
 }
 
 impl Action {
+    /// Returns whether the thread of the router performs this action, and may send a packet in it.
+    fn serves_a_client(&self) -> bool {
+        matches!(self, Action::Start { .. } | Action::Poll { .. } | Action::Resume { .. })
+    }
+
     /// Returns the kind of fault that this action is, if it is one.
     pub(crate) fn fault(self) -> Option<Fault> {
         Some(match self {
@@ -86,6 +98,8 @@ impl Action {
             | Action::Commit
             | Action::LearnLeader
             | Action::Reconnect
+            | Action::BeginTurn
+            | Action::Flush { drops: 0 }
             | Action::Wait { .. } => return None,
             Action::Deliver { admission, .. } | Action::Accept { admission } => match admission {
                 Admission::All => return None,
@@ -104,6 +118,8 @@ impl Action {
             Action::Split { .. } => Fault::Split,
             Action::Duplicate { .. } => Fault::Duplicate,
             Action::FillBuffer => Fault::FullBuffer,
+            Action::Flush { .. } => Fault::PartialFlush,
+            Action::RegisterMany => Fault::ManyRegistrations,
             Action::Delay { .. } => Fault::Delay,
             Action::EvictSessions => Fault::EvictedSessions,
             Action::ForgetReplies => Fault::ForgottenReplies,
@@ -123,6 +139,15 @@ pub(crate) fn enabled(bounds: &Bounds, world: &World, view: &View) -> Vec<Action
         if state.waiting.is_empty() && usize::from(state.started_batches) < batches.len() {
             actions.push(Action::Start { client });
         }
+    }
+
+    if let Some(packets) = view.unsent_packets {
+        actions.retain(Action::serves_a_client);
+        // Dropping all packets is the fault `FullBuffer`.
+        let all = (1 << packets) - 1;
+        actions.push(Action::Flush { drops: 0 });
+        actions.extend((1..all).map(|drops| Action::Flush { drops }));
+        return actions;
     }
 
     // After the end of all work, a fault could change nothing.
@@ -202,6 +227,10 @@ fn add_network_faults(bounds: &Bounds, world: &World, actions: &mut Vec<Action>)
 
     if world.leader != local() && world.is_leader_known {
         actions.extend([Action::SuspectLeader, Action::FillBuffer]);
+        let can_send = actions.iter().any(Action::serves_a_client);
+        if can_send && bounds.faults.contains(&Fault::PartialFlush) {
+            actions.push(Action::BeginTurn);
+        }
         if world.disconnected.is_none() {
             actions.push(Action::Disconnect);
         }
@@ -232,7 +261,8 @@ fn add_server_faults(bounds: &Bounds, world: &World, actions: &mut Vec<Action>) 
             }));
         }
     }
-    actions.extend([Action::EvictSessions, Action::ForgetReplies, Action::Restart, Action::Stop]);
+    actions.extend([Action::EvictSessions, Action::RegisterMany, Action::ForgetReplies]);
+    actions.extend([Action::Restart, Action::Stop]);
 }
 
 fn add_client_faults(world: &World, view: &View, actions: &mut Vec<Action>) {

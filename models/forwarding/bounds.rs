@@ -36,10 +36,16 @@ pub enum Fault {
     Split,
     /// The buffer for the next packet to the leader is full.
     FullBuffer,
+    /// Several batches leave in one flush, and the buffer has room for only some of them.
+    PartialFlush,
     /// Time passes while other things could happen.
     Delay,
     /// The cluster evicts all sessions.
     EvictedSessions,
+    /// The clients' server applies so many registrations that its session is due for renewal. If no
+    /// request is pending, they also evict all sessions. That may only delay later writes, so a model
+    /// must ask for this fault, and its clients must have no sessions of their own.
+    ManyRegistrations,
     /// The cluster forgets all replies.
     ForgottenReplies,
     /// The clients' server restarts.
@@ -57,7 +63,7 @@ pub enum Fault {
     Gap,
 }
 
-/// The faults that forwarding tolerates.
+/// The faults that forwarding tolerates, and that need no special workload.
 const TOLERATED: [Fault; 19] = [
     Fault::LeaderStepsDown,
     Fault::LeaderStops,
@@ -133,11 +139,16 @@ impl Bounds {
         let clients: Vec<Vec<_>> = clients.collect();
         assert!(clients.len() <= MAX_CLIENTS, "{workload}: expected at most {MAX_CLIENTS} clients");
 
+        let mut faults = Vec::from(TOLERATED);
+        if clients.len() > 1 {
+            faults.push(Fault::PartialFlush);
+        }
+
         Bounds {
             requests,
             clients,
             max_faults,
-            faults: TOLERATED.into(),
+            faults,
             has_memory_limit: false,
             has_session: false,
             starts_as_leader: false,

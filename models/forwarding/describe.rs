@@ -74,6 +74,11 @@ fn event(bounds: &Bounds, world: &World, action: Action) -> String {
         Action::Split { packet } => format!("{} is split in two", in_flight(packet)),
         Action::Duplicate { packet } => format!("{} is duplicated", in_flight(packet)),
         Action::FillBuffer => format!("the output buffer of {local} is full"),
+        Action::BeginTurn => format!("{local} begins to collect packets"),
+        Action::Flush { drops } => {
+            format!("{local} flushes its packets, and drops {} of them", drops.count_ones())
+        }
+        Action::RegisterMany => "others register many sessions, which evict idle ones".into(),
         Action::Wait { until } | Action::Delay { until } => format!("time passes until {until} ms"),
         Action::EvictSessions => "the cluster evicts all sessions".into(),
         Action::ForgetReplies => "the cluster forgets all replies".into(),

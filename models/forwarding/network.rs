@@ -17,8 +17,8 @@ pub(crate) struct FakeNetwork(Arc<Mutex<Connections>>);
 pub(crate) struct Connections {
     pub(crate) sent: Vec<WirePacket>,
     pub(crate) disconnected: Option<ServerId>,
-    /// Whether the next call of `send` drops its packets.
-    pub(crate) is_buffer_full: bool,
+    /// One bit for each packet that the next call of `send` drops, by its position.
+    pub(crate) drops: u8,
 }
 
 impl FakeNetwork {
@@ -30,11 +30,16 @@ impl FakeNetwork {
 impl Network<WirePacket> for FakeNetwork {
     fn send(&self, packets: &mut Vec<WirePacket>) -> usize {
         let mut connections = self.lock();
-        if std::mem::take(&mut connections.is_buffer_full) {
-            return packets.drain(..).count();
+        let drops = std::mem::take(&mut connections.drops);
+        let mut dropped = 0;
+        for (position, packet) in packets.drain(..).enumerate() {
+            if drops & (1 << position) == 0 {
+                connections.sent.push(packet);
+            } else {
+                dropped += 1;
+            }
         }
-        connections.sent.append(packets);
-        0
+        dropped
     }
 
     fn is_connected(&self, peer: ServerId) -> bool {

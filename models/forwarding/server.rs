@@ -9,6 +9,7 @@ use crate::network::FakeNetwork;
 use quorate_core::{Configuration, LogId, ServerId};
 use quorate_peers::forwarding::{PeerLinks, PeerTransport, PendingBatch, RouteResult, Router};
 use quorate_peers::network::{Event, Handlers};
+use quorate_runtime::sync::Gauge;
 use quorate_runtime::{
     Budget, Client, ClusterStatus, Config, Error, MessageSink, NEWEST_VERSION, Operation, Origin,
     ReplySink, SHUT_DOWN, Transport,
@@ -23,6 +24,9 @@ pub(crate) type Milliseconds = u32;
 
 /// The default request timeout of `quorate serve`.
 pub(crate) const TIMEOUT: Milliseconds = 2_500;
+
+/// The least growth of the session ids while registrations replace the whole table of a real server.
+const IDS_OF_A_TABLE: u64 = 10_000;
 
 /// Returns all servers.
 pub(crate) fn all_servers() -> [ServerId; 3] {
@@ -73,6 +77,9 @@ pub(crate) enum Input {
     Disconnect(ServerId),
     Reconnect(ServerId),
     FillBuffer,
+    BeginTurn,
+    Flush { drops: u8 },
+    ManyRegistrations,
     Reserve { ticket: Ticket, bytes: u64 },
     Answer { ticket: Ticket, answer: Answer },
 }
@@ -120,6 +127,8 @@ pub(crate) struct View {
     /// Whether nothing is kept for any batch.
     pub(crate) is_idle: bool,
     pub(crate) knows_a_leader: bool,
+    /// The number of packets that wait for the flush, during a turn with several inputs.
+    pub(crate) unsent_packets: Option<usize>,
 }
 
 /// A job with unanswered requests.
@@ -135,6 +144,9 @@ pub(crate) struct Server {
     boot: Boot,
     runtime: Client<Machine>,
     router: Router<Journal>,
+    /// Whether the router collects the packets of several inputs for one flush.
+    is_in_turn: bool,
+    last_session_id: Arc<Gauge>,
     transport: PeerTransport<Machine>,
     handlers: Handlers<WirePacket>,
     network: FakeNetwork,
@@ -169,6 +181,7 @@ impl Server {
         cluster.membership.version = NEWEST_VERSION;
         transport.cluster_changed(&Arc::new(cluster));
         links.serve(runtime.clone());
+        let last_session_id = Arc::clone(links.last_session_id());
 
         let woken = Arc::<[AtomicBool; MAX_CLIENTS]>::default();
         let flags = Arc::clone(&woken);
@@ -180,6 +193,8 @@ impl Server {
             boot,
             runtime,
             router,
+            is_in_turn: false,
+            last_session_id,
             transport,
             handlers,
             network,
@@ -191,8 +206,18 @@ impl Server {
         }
     }
 
-    /// Handles an input, as one turn of a thread does.
+    /// Handles an input. It is a whole turn of a thread, unless [`Input::BeginTurn`] has begun one.
     pub(crate) fn step(&mut self, input: &Input) -> Output {
+        let mut output = self.handle(input);
+        if !self.is_in_turn {
+            self.router.submit();
+        }
+        output.job = self.take_job(input);
+        output.packets = std::mem::take(&mut self.network.lock().sent);
+        output
+    }
+
+    fn handle(&mut self, input: &Input) -> Output {
         let mut output = Output::default();
         match *input {
             Input::Start { client, ref batch, allowance } => {
@@ -236,7 +261,13 @@ impl Server {
                 self.network.lock().disconnected = None;
                 (self.handlers.on_event)(Event::Dialed { peer, incarnation: 0 });
             }
-            Input::FillBuffer => self.network.lock().is_buffer_full = true,
+            Input::FillBuffer => self.network.lock().drops = u8::MAX,
+            Input::BeginTurn => self.is_in_turn = true,
+            Input::Flush { drops } => {
+                self.is_in_turn = false;
+                self.network.lock().drops |= drops;
+            }
+            Input::ManyRegistrations => self.last_session_id.add(IDS_OF_A_TABLE),
             Input::Reserve { ticket, bytes } => {
                 output.is_reserved =
                     self.sink(ticket, input).reserve(ticket.position as u64, bytes);
@@ -250,10 +281,6 @@ impl Server {
                 self.close(ticket);
             }
         }
-
-        self.router.submit();
-        output.job = self.take_job(input);
-        output.packets = std::mem::take(&mut self.network.lock().sent);
         output
     }
 
@@ -319,13 +346,14 @@ impl Server {
             },
         });
         let is_idle = self.router.is_idle() && self.runtime.memory().forwarded.used() == 0;
-        View { batches, is_idle, knows_a_leader: self.leader.is_some() }
+        let unsent_packets = self.is_in_turn.then(|| self.router.unsent_packets());
+        View { batches, is_idle, knows_a_leader: self.leader.is_some(), unsent_packets }
     }
 
     /// Returns a hash of everything that later steps depend on.
     pub(crate) fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
-        (self.boot, self.now, &*self.network.lock()).hash(&mut hasher);
+        (self.boot, self.now, self.is_in_turn, &*self.network.lock()).hash(&mut hasher);
         self.router.fingerprint(&mut hasher);
         for job in &self.jobs {
             // The count shows whether a batch of this server still waits for the job.

@@ -56,6 +56,29 @@ fn two_clients_share_a_registration() {
     must_hold(Bounds::new("w,w", 1).without(&[GrownReply, Split, Abandon]));
 }
 
+/// A successful retry would hide a wrong belief about the flush, so a second fault lets it fail.
+#[test]
+fn a_flush_drops_some_of_its_batches() {
+    must_hold(Bounds::new("w,w", 2).with_session().only(&[PartialFlush, FullLog]));
+}
+
+#[test]
+fn a_flush_drops_some_retries() {
+    let faults = [PartialFlush, FullBuffer, LeaderHangs, Busy, EvictedSessions];
+    must_hold(Bounds::new("w,r", 2).with_session().only(&faults));
+}
+
+#[test]
+fn a_failover_only_delays_a_write_after_an_idle_time() {
+    must_hold(Bounds::new("w+w", 2).with_session().only(&[ManyRegistrations, LeaderHangs]));
+}
+
+#[test]
+fn a_renewal_is_due_while_another_write_is_in_doubt() {
+    let faults = [ManyRegistrations, Loss, Cancel];
+    must_hold(Bounds::new("w,w", 2).with_session().only(&faults));
+}
+
 #[test]
 fn clients_leave_during_a_registration() {
     must_hold(Bounds::new("w,w,w", 2).only(&[Cancel]));

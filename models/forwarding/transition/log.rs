@@ -116,6 +116,14 @@ impl Transition<'_> {
         }
     }
 
+    /// Shows the local server many registrations. They evict its session only if that is idle.
+    pub(super) fn register_many(&mut self) {
+        if !self.world.has_waiting_client() {
+            self.evict_sessions();
+        }
+        self.tell(Input::ManyRegistrations);
+    }
+
     /// Lets the reply to another client displace all earlier ones, under a limit of one byte.
     pub(super) fn forget_replies(&mut self) {
         let Reply::Registered(session) = self.apply(Command::RegisterClient) else {

@@ -84,10 +84,14 @@ impl Transition<'_> {
             | Fault::Split
             | Fault::Restart
             | Fault::Cancel
+            | Fault::ManyRegistrations
             | Fault::Duplicate => Severity::Delays,
             Fault::Delay if is_short => Severity::Delays,
-            Fault::Loss if history.severity == Severity::Delays => Severity::OneLoss,
+            Fault::Loss | Fault::PartialFlush if history.severity == Severity::Delays => {
+                Severity::OneLoss
+            }
             Fault::Loss
+            | Fault::PartialFlush
             | Fault::Delay
             | Fault::Busy
             | Fault::FullLog
@@ -129,6 +133,8 @@ impl Transition<'_> {
                 self.world.packets.extend([first, second].map(Shared::new));
             }
             Action::FillBuffer => self.tell(Input::FillBuffer),
+            Action::BeginTurn => self.tell(Input::BeginTurn),
+            Action::Flush { drops } => self.tell(Input::Flush { drops }),
             Action::Disconnect => {
                 self.world.disconnected = Some(self.world.leader);
                 self.tell(Input::Disconnect(self.world.leader));
@@ -147,6 +153,7 @@ impl Transition<'_> {
                 self.elect(successor, kept, predecessor)
             }
             Action::EvictSessions => self.evict_sessions(),
+            Action::RegisterMany => self.register_many(),
             Action::ForgetReplies => self.forget_replies(),
 
             Action::LearnLeader => {

@@ -1,11 +1,12 @@
 //! The slot for a reply, the watch of the status, and the timed wait and the end of a mailbox.
 
-use crate::common::TIMEOUT;
+use crate::common::{Journal, TIMEOUT};
 use crate::servers::SingleServer;
 use crate::{Preemptions, in_every_order};
-use quorate_runtime::ReplySlot;
+use quorate_core::Index;
 use quorate_runtime::mailbox::{Closed, Mailbox};
 use quorate_runtime::sync::spawn;
+use quorate_runtime::{Client, ReplySlot, Status, Timer};
 use std::sync::Arc;
 use std::task::{Wake, Waker};
 
@@ -65,20 +66,78 @@ impl Wake for Task {
     }
 }
 
+/// Waits for a status as a task does, which looks again only after a wake-up.
+fn watch_until(client: &Client<Journal>, holds: impl Fn(&Status) -> bool) {
+    let task = Arc::new(Task(ReplySlot::default()));
+    while !holds(&client.watch_status(&Waker::from(Arc::clone(&task)))) {
+        task.0.wait(TIMEOUT).expect("a wake-up");
+    }
+}
+
 /// At most 2 preemptions.
 #[test]
 fn a_task_that_watches_the_status_learns_of_the_end() {
     in_every_order(Preemptions::AtMost(2), || {
         let server = SingleServer::start().server;
         let client = server.client();
-        let watch = move || {
-            let task = Arc::new(Task(ReplySlot::default()));
-            while client.watch_status(&Waker::from(Arc::clone(&task))).stopped.is_none() {
-                task.0.wait(TIMEOUT).expect("a wake-up");
-            }
-        };
+        let watch = move || watch_until(&client, |status| status.stopped.is_some());
         let watcher = spawn("task".into(), watch).expect("it starts");
         assert_eq!(server.shutdown(), Ok(()));
         assert!(watcher.join());
+    });
+}
+
+/// At most 1 preemption. The server is idle after the awaited change, so no later one makes up for
+/// a lost wake-up.
+#[test]
+fn all_tasks_that_watch_the_status_learn_of_its_last_change() {
+    in_every_order(Preemptions::AtMost(1), || {
+        let SingleServer { server, clock, .. } = SingleServer::start();
+        let has_applied = |status: &Status| status.last_applied == Index(1);
+        let client = server.client();
+        let watch = move || watch_until(&client, has_applied);
+        let watcher = spawn("task".into(), watch).expect("it starts");
+
+        assert!(clock.fire(Timer::Election));
+        watch_until(&server, has_applied);
+        assert!(watcher.join());
+        assert_eq!(server.shutdown(), Ok(()));
+    });
+}
+
+/// At most 1 preemption.
+#[test]
+fn an_event_wakes_its_reader_while_another_thread_waits_for_the_end() {
+    in_every_order(Preemptions::AtMost(1), || {
+        let SingleServer { server, clock, .. } = SingleServer::start();
+        let client = server.client();
+        let wait = move || assert_eq!(Some(client.wait_stopped()), client.status().stopped);
+        let waiter = spawn("waiter".into(), wait).expect("it starts");
+
+        assert!(clock.fire(Timer::Election));
+        while !server.status().leads() {
+            server.wait_events().expect("the server runs");
+        }
+        assert_eq!(server.shutdown(), Ok(()));
+        assert!(waiter.join());
+    });
+}
+
+/// At most 2 preemptions.
+#[test]
+fn the_reader_of_events_gets_all_of_them_before_the_end() {
+    in_every_order(Preemptions::AtMost(2), || {
+        let SingleServer { server, clock, .. } = SingleServer::start();
+        let client = server.client();
+        let read = move || {
+            let batches = std::iter::from_fn(|| client.wait_events());
+            let events = Vec::from_iter(batches.flat_map(|(events, _)| events));
+            assert_eq!(events, client.take_logged_events().0);
+        };
+        let reader = spawn("reader".into(), read).expect("it starts");
+
+        assert!(clock.fire(Timer::Election));
+        assert_eq!(server.shutdown(), Ok(()));
+        assert!(reader.join());
     });
 }
