@@ -13,6 +13,8 @@ pub(super) struct Reply {
     pub(super) down: Option<String>,
     /// Whether that reason is a refusal, so that the server may well be running.
     pub(super) is_refused: bool,
+    /// Whether nothing answers at its address, as if it were dead or hung.
+    pub(super) is_silent: bool,
     /// Whether its cluster is unknown.
     pub(super) is_unconfirmed: bool,
 }
@@ -29,7 +31,8 @@ impl Reply {
 
     pub(super) fn of_miss(miss: &Miss) -> Reply {
         let is_refused = matches!(miss, Miss::Refused { .. });
-        Reply { is_refused, ..Reply::missing(miss.to_string()) }
+        let is_silent = matches!(miss, Miss::Silent(_));
+        Reply { is_refused, is_silent, ..Reply::missing(miss.to_string()) }
     }
 
     pub(super) fn missing(why: String) -> Reply {

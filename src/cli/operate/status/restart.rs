@@ -5,10 +5,9 @@
 
 use super::follow_up::FollowUp;
 use super::reply::Reply;
-use crate::cli::operate::client::{ClientError, Facts};
+use crate::cli::operate::client::Facts;
 use crate::cli::operate::known_cluster::{Contact, KnownCluster, Miss};
 use crate::cli::shell::terminal::note;
-use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -27,12 +26,9 @@ pub(super) fn obstacle(
         let mut threads = Vec::new();
         for (server, reply) in named.members.servers.iter().zip(replies) {
             // Each voter has given a confirmed reply, so only learners are left out here.
-            if reply.is_refused || reply.is_unconfirmed {
-                continue;
-            }
-            if reply.down.is_some() {
+            if reply.is_silent {
                 silent.push(server.name.as_str());
-            } else {
+            } else if reply.down.is_none() && !reply.is_unconfirmed {
                 let follow_up = FollowUp::new(cluster, &server.name);
                 threads.push((server, scope.spawn(|| rehearse(follow_up))));
             }
@@ -45,8 +41,12 @@ pub(super) fn obstacle(
         let name = server.name.as_str();
         let is_optional = server.vote == "learner" && name != named.name();
         match result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
-            Ok(facts) => findings.push((name, facts)),
-            Err(miss @ (Miss::Silent(_) | Miss::Wrong(_))) if is_optional => {
+            Ok(Some(facts)) => findings.push((name, facts)),
+            Ok(None) => {
+                let why = "reading its files or connecting to its peers takes too long";
+                return Some(format!("{name} does not rehearse a restart: {why}; try again"));
+            }
+            Err(miss @ Miss::Silent(_)) if is_optional => {
                 note(&format!("quorate: warning: the learner {name} counts as down: {miss}"));
                 silent.push(name);
             }
@@ -58,8 +58,9 @@ pub(super) fn obstacle(
     judge(&findings, &silent)
 }
 
-/// Returns the findings of a rehearsal that begins after this call. Earlier releases have none.
-fn rehearse(mut server: FollowUp<'_>) -> Result<Facts, Miss> {
+/// Returns the findings of a rehearsal that begins after this call, or `None` if it takes too long.
+/// Those of earlier releases are empty.
+fn rehearse(mut server: FollowUp<'_>) -> Result<Option<Facts>, Miss> {
     let number = |facts: &Facts, name| facts.get(name).and_then(|text| text.parse::<u64>().ok());
     let until = Instant::now() + PATIENCE;
 
@@ -67,13 +68,12 @@ fn rehearse(mut server: FollowUp<'_>) -> Result<Facts, Miss> {
     let request = number(&facts, "rehearsal_requested");
     while number(&facts, "rehearsal_done") < request {
         if Instant::now() >= until {
-            let why = "reading its files or connecting to its peers takes too long";
-            return Err(Miss::Silent(ClientError::NoAnswer(io::Error::other(why))));
+            return Ok(None);
         }
         thread::sleep(POLL);
         facts = server.sections(&["restart"])?;
     }
-    Ok(facts)
+    Ok(Some(facts))
 }
 
 /// Returns the first obstacle of one server, apart from its connections to `silent` learners.
