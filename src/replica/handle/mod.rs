@@ -42,7 +42,7 @@ type Pending<R> = Result<oneshot::Receiver<Result<R, RouteError>>, RouteError>;
 /// membership change ends after its current step.
 ///
 /// At most 32 MiB of writes and reads are under way. Their number is limited too: all members share
-/// half of what a leader accepts, which is 8,192 requests by default. Further ones wait for room, and
+/// half of the 16,384 requests that a leader accepts by default. Further ones wait for room, and
 /// fail without effect at the request timeout. Dropping a future that still waits may discard its
 /// request.
 ///
@@ -122,6 +122,8 @@ impl<M: Replicated> Handle<M> {
     /// Waits until the status of this server satisfies a condition, and returns that status. The
     /// condition sees only the latest status, so it can miss a state that passes quickly.
     ///
+    /// After waiting for [`Status::leads`], call [`Handle::catch_up`] before you read the local state.
+    ///
     /// # Errors
     /// [`HandleError::Stopped`], if the server stops before the condition holds.
     pub async fn wait(
@@ -166,8 +168,9 @@ impl<M: Replicated> Handle<M> {
     /// waits for the reader of a pipe.
     ///
     /// # Errors
-    /// The cluster commits nothing, the state machine has no snapshots, or the file cannot be written.
-    /// The path then has the earlier file, or a whole new one that may not be durable.
+    /// The cluster commits nothing, the state machine has no snapshots or fails to verify this one,
+    /// or the file cannot be written. The path then has the earlier file, or a whole new one that may
+    /// not be durable.
     pub async fn backup(&self, path: impl AsRef<Path>) -> Result<(), HandleError> {
         let path = path.as_ref().to_owned();
         let saved = self.on_thread("backup", move |handle, _| {
