@@ -14,7 +14,7 @@ use quorate_specification::{ASSERTIONS, COUPLED, GOALS, PROPERTIES, REFINEMENT};
 use serde_json::{Value, json};
 
 const HTML: &str = include_str!("page/index.html");
-const STYLE: &str = include_str!("page/style.css");
+const STYLE: &str = concat!(include_str!("page/style.css"), include_str!("page/picture.css"));
 
 /// The length of the JSON of a run above which a page holds it deflated, in bytes.
 const MAX_PLAIN: usize = 256 << 10;
@@ -46,6 +46,18 @@ const MODULES: &[(&str, &str)] = &[
     ("network", include_str!("page/network.js")),
     ("own", include_str!("page/own.js")),
     ("step", include_str!("page/step.js")),
+    ("connectivity", include_str!("page/connectivity.js")),
+    ("cutting", include_str!("page/cutting.js")),
+    ("picture_layout", include_str!("page/picture_layout.js")),
+    ("picture_control", include_str!("page/picture_control.js")),
+    ("picture_symbols", include_str!("page/picture_symbols.js")),
+    ("picture_nodes", include_str!("page/picture_nodes.js")),
+    ("picture_links", include_str!("page/picture_links.js")),
+    ("picture_messages", include_str!("page/picture_messages.js")),
+    ("picture_client", include_str!("page/picture_client.js")),
+    ("picture_motion", include_str!("page/picture_motion.js")),
+    ("picture", include_str!("page/picture.js")),
+    ("stage", include_str!("page/stage.js")),
     ("scheduler", include_str!("page/scheduler.js")),
     ("narration", include_str!("page/narration.js")),
     ("caption", include_str!("page/caption.js")),
@@ -188,6 +200,7 @@ mod tests {
     use quorate_cluster::ActionKind;
 
     const NOTATION: &str = include_str!("page/notation.js");
+    const SYMBOLS: &str = include_str!("page/picture_symbols.js");
 
     #[test]
     fn every_action_role_and_message_has_a_picture() {
@@ -199,6 +212,7 @@ mod tests {
             for frame in run.frames.iter().map(|step| &step.frame) {
                 for kind in frame.messages.iter().map(|message| &message.kind) {
                     assert!(NOTATION.contains(&format!("\n  {kind}: [")), "{kind}");
+                    assert!(SYMBOLS.contains(&format!("case \"{kind}\":")), "{kind}");
                 }
                 for role in frame.servers.iter().flatten().map(|server| server.role) {
                     assert!(STYLE.contains(&format!(".{role}")), "{role}");

@@ -4,8 +4,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chromium } from "playwright-core";
 
-const STEP = 50;
-const SIZE = { width: 1440, height: 750 };
+const STEP = 53;
+const SIZE = { width: 1440, height: 775 };
 
 const story = "tests/scenarios/failover.txt";
 const server = spawn(process.env.QUORATE, ["explore", "--port", "0", story]);

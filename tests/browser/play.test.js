@@ -8,21 +8,9 @@ import { tmpdir } from "node:os";
 import { describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { QUORATE, atStep, explore, openPage, perform, scenario } from "./browser.js";
-import { caption, failOver, play, press, roles } from "./playing.js";
+import { caption, failOver, openCluster, play, press, roles } from "./playing.js";
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
-
-/** Opens the last step of a run in which n1 leads, with these settings. */
-async function openCluster(setting) {
-  const page = await openPage((await explore()).address);
-  const text = `scenario version=1\nsetting ${setting}\nelect n1 {n2}\nend\n`;
-  await page.locator('input[type="file"]').setInputFiles({
-    name: "run.txt", mimeType: "text/plain", buffer: Buffer.from(text),
-  });
-  await page.locator(".step").nth(1).waitFor();
-  await page.keyboard.press("End");
-  return page;
-}
 
 // These tests mostly wait for the timer of the player, so they overlap.
 describe("Play", { concurrency: 2 }, () => {
@@ -69,7 +57,7 @@ describe("Play", { concurrency: 2 }, () => {
     await page.reload();
     await play(page);
     await caption(page, "there is no leader");
-    assert.deepEqual(await roles(page), ["down", "down", "follower"]);
+    assert.deepEqual(await roles(page), ["down", "down", "candidate"]);
     await press(page, "Start n2");
     await caption(page, "stable");
     assert.equal((await roles(page))[0], "down");
@@ -82,8 +70,24 @@ describe("Play", { concurrency: 2 }, () => {
     await play(page);
     await page.locator('[data-key="faults n1"]').click();
     await press(page, "Cut all connections");
+    await caption(page, "n2 leads term 2, but n1 hears no leader");
+    assert.deepEqual(await roles(page), ["candidate", "leader", "follower"]);
+    assert.match(await page.locator("#caption .detail").textContent(), /Pre-Vote prevents this/);
+  });
+
+  test("a follower that hears no leader times out, and deposes it without Pre-Vote", async () => {
+    const page = await openCluster("servers=3 network=faulty", ["settle", "cut n1>n2"]);
+    await play(page);
     await caption(page, "stable. n2 leads term 2");
-    assert.deepEqual(await roles(page), ["follower", "leader", "follower"]);
+    assert.match(await page.locator("#history").textContent(), /n2 hears from no leader.*Without Pre-Vote.*depose n1/);
+  });
+
+  test("with Pre-Vote, that follower times out and the leader stays", async () => {
+    const page = await openCluster("servers=3 network=faulty pre_vote=yes", ["settle", "cut n1>n2"]);
+    await play(page);
+    await caption(page, "n1 leads term 1, but n2 hears no leader");
+    assert.match(await page.locator("#history").textContent(), /With Pre-Vote.*n2 → n3\s*RequestPreVote/);
+    assert.match(await page.locator("#caption .detail").textContent(), /With Pre-Vote, no term rises/);
   });
 
   for (const setting of ["network=faulty pre_vote=yes", "network=facts"]) {

@@ -2,10 +2,22 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { QUORATE } from "./browser.js";
+import { QUORATE, explore, openPage } from "./browser.js";
 
 /** The limit of a wait for dozens of steps, which a busy machine plays slowly. */
 const MANY_STEPS = { timeout: 120_000 };
+
+/** Opens the last step of a run in which n1 is elected, with these settings and further lines. */
+export async function openCluster(setting, lines = []) {
+  const page = await openPage((await explore()).address);
+  const text = ["scenario version=1", `setting ${setting}`, "elect n1 {n2}", ...lines, "end"].join("\n");
+  await page.locator('input[type="file"]').setInputFiles({
+    name: "run.txt", mimeType: "text/plain", buffer: Buffer.from(text),
+  });
+  await page.locator(".step").nth(1).waitFor();
+  await page.keyboard.press("End");
+  return page;
+}
 
 /** Starts to play at the highest speed. */
 export async function play(page) {

@@ -1,10 +1,13 @@
-// The caption above the servers, and the highlight of the server that acts.
+// The caption of the picture, and the highlight of the row whose server acts.
 
 import { h } from "quorate/elements";
 import { actingServer } from "quorate/frames";
 import { describeAction } from "quorate/notation";
 
 /** @typedef {import("quorate/frames").Frame} Frame */
+
+/** The number of characters in a comment above which a run has its captions in smaller type. */
+const LONG_COMMENT = 170;
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
@@ -27,20 +30,23 @@ export class Caption {
   }
 
   /**
-   * Shows the caption of a step. A run without comments has one only while it plays.
+   * Shows the caption of a step. On a phone, a run without comments has one only while it plays.
    * @param {Frame[]} frames
    * @param {number} step
    * @param {{ isPlaying: boolean, rest?: { state: string, advice: string } }} player
    */
   show(frames, step, { isPlaying, rest }) {
     const longest = frames.reduce((most, { note }) => (note && note.length > most.length ? note : most), "");
-    element("caption").hidden = !longest && !isPlaying;
+    element("caption").classList.toggle("uncommented", !longest && !isPlaying);
+    element("caption").classList.toggle("wordy", longest.length > LONG_COMMENT);
+    this.detail.classList.toggle("advice", rest !== undefined);
     this.longest.textContent = longest;
 
-    const { action, change } = frames[step];
+    const { action, change, violated } = frames[step];
     const { subject, event, detail } = change ?? describeAction(action ?? "start");
     const invitation = isPlaying ? "" : "Press Play, or go through the run step by step.";
-    const comment = rest?.state ?? commentAt(frames, step) ?? invitation;
+    const failure = violated.length > 0 ? "A check fails at this step." : undefined;
+    const comment = rest?.state ?? commentAt(frames, step) ?? failure ?? invitation;
     // Screen readers announce each assignment.
     if (this.comment.textContent !== comment) this.comment.textContent = comment;
     const details = detail ? ` (${detail})` : "";
@@ -48,15 +54,6 @@ export class Caption {
 
     rowOf(frames[step])?.classList.add("acting");
   }
-}
-
-/**
- * Scrolls until the server that acts in a step is visible below the caption.
- * @param {Frame} frame
- */
-export function revealActingServer(frame) {
-  element("cluster").style.scrollPaddingTop = `${element("caption").offsetHeight}px`;
-  rowOf(frame)?.scrollIntoView({ block: "nearest", inline: "nearest" });
 }
 
 /** @param {Frame} frame */

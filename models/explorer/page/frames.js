@@ -4,8 +4,8 @@ import { parseAction } from "quorate/notation";
 
 /**
  * @typedef {{ voters: string[], outgoing: string[], learners: string[] }} Configuration
- * @typedef {{ from: string, to: string, term: number, kind: string, rest: string, can: string[] }}
- *   Message
+ * @typedef {{ from: string, to: string, term: number, kind: string, rest: string, count: number,
+ *   can: string[] }} Message
  */
 
 /**
@@ -16,7 +16,9 @@ import { parseAction } from "quorate/notation";
  * @property {number} commit
  * @property {Configuration} configuration
  * @property {{ id: string }[]} peers The followers of a leader.
+ * @property {unknown[]} writes The pending writes.
  * @property {string[]} can The possible actions.
+ * @property {string} line The server in the notation.
  */
 
 /**
@@ -26,6 +28,8 @@ import { parseAction } from "quorate/notation";
  * @property {{ subject: string, event: string, detail: string }} [change]
  * @property {string[]} did The effects of the action.
  * @property {Server[]} servers
+ * @property {Configuration} configuration
+ * @property {{ server: string }[]} waiting The requests without a reply.
  * @property {Message[]} messages
  * @property {[string, string][]} cuts
  * @property {string[]} can The possible actions of the network.
@@ -33,7 +37,25 @@ import { parseAction } from "quorate/notation";
  * @property {[string, string][]} [marks] The marks of a counterexample to liveness.
  */
 
-/** @typedef {{ heading: string[], frames: Frame[] }} Run */
+/**
+ * @typedef {{ heading: string[], frames: Frame[] }} Run
+ * @typedef {{ verb: string, lines: string[] }} Command The lines of a scenario behind a button.
+ * @typedef {(...lines: string[]) => unknown} Perform Continues the run with lines of a scenario.
+ */
+
+/**
+ * Returns the line with which the network becomes calm after a step.
+ * @param {Frame} frame
+ */
+export const calmLine = ({ marks }) => marks?.find(([line]) => line.startsWith("calm"))?.[0];
+
+/**
+ * Returns whether the servers use Pre-Vote after a step. In a calm network, they always do.
+ * @param {Run} run
+ * @param {number} step
+ */
+export const usesPreVote = ({ heading, frames }, step) =>
+  heading.some((line) => /^setting .*pre_vote=yes/.test(line)) || frames.slice(0, step + 1).some(calmLine);
 
 /**
  * Returns the server that acts in a step, or that receives its message.

@@ -13,10 +13,12 @@ import { invitation, nextAction } from "quorate/next";
 import { counted, describeAction } from "quorate/notation";
 import { notify, report } from "quorate/notices";
 import { checkedFormulas, incompleteVerdict, uncheckedLines } from "quorate/own";
+import { Picture } from "quorate/picture";
 import { Player } from "quorate/player";
 import { openingStep, prepare, toScenario, toTest } from "quorate/run";
 import { Search } from "quorate/search";
 import { serversTable } from "quorate/servers";
+import { followStageSize } from "quorate/stage";
 import { effects, introduction, propertyList, verdict } from "quorate/step";
 import { keepStopped } from "quorate/stopping";
 import { commands, moves } from "quorate/toolbar";
@@ -43,6 +45,7 @@ class Page {
     if (this.isServed) element("search").append(...new Search(this, data.goals).elements);
     /** The last command. Commands run one after another. */
     this.running = Promise.resolve();
+    this.picture = new Picture(this.isServed);
     this.player = new Player(this);
   }
 
@@ -56,7 +59,8 @@ class Page {
     const wasOpen = element("introduction").querySelector("details")?.open;
     document.title = `${run.about[0] ?? name} - quorate`;
     replaceChildren(element("commands"), commands(this));
-    replaceChildren(element("introduction"), introduction(run, name, wasOpen), invitation(this));
+    replaceChildren(element("introduction"), introduction(run, name, wasOpen));
+    replaceChildren(element("invitation"), invitation(this));
     this.history.show(run);
     this.render();
   }
@@ -78,6 +82,7 @@ class Page {
       effects(run, step, data.goals), propertyList(frame, properties));
     replaceChildren(element("next"), nextAction(this));
     element("position").textContent = `Step ${step} of ${last}. ${spoken(frame, run)}`;
+    this.picture.show({ frames: run.frames, step, perform }, this.player.motionTime());
     this.player.update();
   }
 
@@ -106,7 +111,7 @@ class Page {
       const { run, step } = this;
       const hasCaption = this.player.isPlaying || commentAt(run.frames, step);
       const all = keepStopped(run.frames[step], actions);
-      const lines = hasCaption ? narrated(run.frames, step, all) : all;
+      const lines = hasCaption ? narrated(run, step, all) : all;
       await this.push(toScenario(run, step, lines), Infinity);
       if (this.step === step) notify("No write is pending, and no message can be delivered.");
     });
@@ -216,4 +221,5 @@ const page = new Page(embedded);
 addEventListener("popstate", () => page.followAddress());
 addEventListener("resize", () => page.history.draw());
 followKeys(page);
+followStageSize();
 page.followAddress();

@@ -1,9 +1,9 @@
 // What to do next: the invitation of an empty run, and the next action of any run.
 
-import { revealActingServer } from "quorate/caption";
 import { h } from "quorate/elements";
 import { describeAction } from "quorate/notation";
 import { scheduledAction } from "quorate/scheduler";
+import { revealActingServer } from "quorate/stage";
 
 /** @typedef {import("quorate/frames").Run} Run */
 
@@ -46,7 +46,7 @@ export function invitation(page) {
     return h("button", { "data-key": name, onclick }, h("b", {}, name), " ", h("span", {}, lesson));
   });
   return h("div", { class: "invitation" },
-    h("p", {}, "Start an election below, and decide what happens to each message. Or watch:"),
+    h("p", {}, "Press Play, or start an election below. Or watch:"),
     h("div", {}, offers));
 }
 
@@ -74,7 +74,7 @@ export function nextAction(page) {
   const onclick = async () => {
     if (recorded) page.goTo(step + 1);
     else await page.perform(action);
-    revealActingServer(page.run.frames[page.step]);
+    revealActingServer();
   };
   return h("button", { "data-key": "next action", title: action, onclick },
     `${recorded ? "Next" : "Try"}: ${subject} `, h("b", {}, event), ` ${detail}`);

@@ -3,23 +3,23 @@
 // The player shows the recorded steps of a run. After the last one, it appends the actions that the
 // scheduler chooses. Once the cluster is at rest, the player waits for an action of the user.
 
-import { Caption, revealActingServer } from "quorate/caption";
+import { Caption } from "quorate/caption";
 import { h } from "quorate/elements";
-import { narrated } from "quorate/narration";
+import { describeRest, narrated } from "quorate/narration";
+import { parseAction } from "quorate/notation";
 import { report } from "quorate/notices";
 import { toScenario } from "quorate/run";
-import { hasWorkingLeader, scheduledAction } from "quorate/scheduler";
+import { scheduledAction } from "quorate/scheduler";
+import { revealActingServer } from "quorate/stage";
 
-/**
- * @typedef {import("quorate/frames").Frame} Frame
- * @typedef {import("quorate/frames").Run} Run
- */
+/** @typedef {import("quorate/frames").Run} Run */
 
 /**
  * @typedef {object} Page
  * @property {Run} run
  * @property {number} step
  * @property {boolean} isServed
+ * @property {import("quorate/picture").Picture} picture
  * @property {Promise<unknown>} running The last command of the user.
  * @property {(step: number) => void} moveTo
  * @property {(text: string) => Promise<[Run, string]>} load
@@ -29,6 +29,14 @@ import { hasWorkingLeader, scheduledAction } from "quorate/scheduler";
 
 /** How long a step stays at normal speed, in milliseconds. */
 const STEP_DURATION = 400;
+
+/** The same for a step in which a message arrives, and its reply may leave. */
+const ARRIVAL_DURATION = 750;
+const ARRIVALS = ["deliver", "duplicate", "propose", "read"];
+
+/** The shortest time in which the ring of a timer runs down at normal speed, in milliseconds. */
+const TIMER_DURATION = 1500;
+const TIMEOUTS = ["election_timeout", "heartbeat_timeout"];
 
 /** How much longer a step stays for each character of its comment, in milliseconds. */
 const READING_TIME = 25;
@@ -100,18 +108,41 @@ export class Player {
   /** Shows the controls and the caption of the current step, and sets the timer for the next. */
   update() {
     const { run, step } = this.page;
-    const isAtRest = this.isPlaying && this.isAtEnd() && this.canContinue() && !scheduledAction(run);
-    const rest = isAtRest ? describeRest(run.frames[step]) : undefined;
+    const next = this.isPlaying ? this.nextAction() : undefined;
+    const isAtRest = this.isPlaying && !next && this.canContinue();
+    const rest = isAtRest ? describeRest(run) : undefined;
     this.caption.show(run.frames, step, { isPlaying: this.isPlaying, rest });
     this.button.textContent = this.isPlaying ? "Pause" : "Play";
     document.body.classList.toggle("playing", this.isPlaying);
     // While the run plays, screen readers announce the captions, and not every step.
     document.getElementById("position")?.setAttribute("aria-live", this.isPlaying ? "off" : "polite");
 
+    const { verb, server } = parseAction(next ?? "");
+    const expiring = TIMEOUTS.includes(verb) ? server : null;
+    const reading = this.atSpeed(READING_TIME * (run.frames[step].note?.length ?? 0));
+    const duration = Math.max(this.motionTime() + reading, expiring ? this.atSpeed(TIMER_DURATION) : 0);
+    this.page.picture.showTimer(expiring ? { server: expiring, duration } : undefined);
+
     clearTimeout(this.timer);
-    if (!this.isPlaying || isAtRest) return;
-    const duration = STEP_DURATION + READING_TIME * (run.frames[step].note?.length ?? 0);
-    this.timer = setTimeout(() => this.tick(), duration / Number(this.speed.value));
+    if (this.isPlaying && !isAtRest) this.timer = setTimeout(() => this.tick(), duration);
+  }
+
+  /** Returns the action after the current step: a recorded one, or else that of the scheduler. */
+  nextAction() {
+    const { run, step } = this.page;
+    if (!this.isAtEnd()) return run.frames[step + 1].action;
+    return this.canContinue() ? scheduledAction(run) : undefined;
+  }
+
+  /** Returns how long the messages of the current step move, in milliseconds. */
+  motionTime() {
+    const { verb } = parseAction(this.page.run.frames[this.page.step].action ?? "");
+    return this.atSpeed(ARRIVALS.includes(verb) ? ARRIVAL_DURATION : STEP_DURATION);
+  }
+
+  /** @param {number} duration A duration at normal speed. */
+  atSpeed(duration) {
+    return duration / Number(this.speed.value);
   }
 
   isAtEnd() {
@@ -141,10 +172,10 @@ export class Player {
       page.moveTo(step + 1);
       return this.afterStep();
     }
-    const action = this.canContinue() && scheduledAction(run);
+    const action = this.nextAction();
     if (!action) return this.pause();
     try {
-      const text = toScenario(run, step, narrated(run.frames, step, [action]));
+      const text = toScenario(run, step, narrated(run, step, [action]));
       const [longer, packed] = await page.load(text);
       if (isOutdated()) return this.update();
       page.show(longer, packed, step + 1);
@@ -161,28 +192,10 @@ export class Player {
     const { run: { frames }, step } = this.page;
     const known = new Set(frames[step - 1].violated.map(([name]) => name));
     if (frames[step].violated.every(([name]) => known.has(name))) {
-      revealActingServer(frames[step]);
+      revealActingServer();
       return;
     }
     this.pause();
     document.getElementById("verdict")?.scrollIntoView({ block: "nearest" });
   }
-}
-
-/**
- * Says why nothing happens, and what the user can do.
- * @param {Frame} frame
- */
-function describeRest(frame) {
-  const leader = frame.servers.find(({ role }) => role === "leader");
-  if (leader && hasWorkingLeader(frame)) {
-    return {
-      state: `The cluster is stable. ${leader.id} leads term ${leader.term}.`,
-      advice: "Stop a server, cut a connection, or propose a write.",
-    };
-  }
-  return {
-    state: "No server can win a majority of the votes, so there is no leader.",
-    advice: "Start a server, or heal the cuts.",
-  };
 }

@@ -5,7 +5,7 @@ import { markStopped } from "quorate/stopping";
 const WIDTH = 100;
 
 /** The lines for messages and writes in the whole table, and the fewest in one row. */
-const [TABLE_LINES, ROW_LINES] = [15, 3];
+const [TABLE_LINES, ROW_LINES] = [9, 3];
 
 /** Returns a log in which the place of each entry follows from its index, also after a snapshot. */
 const aligned = (first, entries) => new Proxy(entries, {

@@ -2,9 +2,10 @@
 //
 // The core has no clock, so this module stands in for the disks, the network and the timers. It
 // only chooses among the actions that the core offers. Disks and messages are fast, so a timer
-// expires only when nothing else can happen. Timers that would change nothing do not expire, so
-// every run comes to rest.
+// expires only when nothing else can happen. A server that is cut off would time out forever, so
+// each timer expires a limited number of times after a disturbance. Thus every run comes to rest.
 
+import { areConnected, hasVote, hears, leaderless, reachesMajority, workingLeader } from "quorate/connectivity";
 import { messageNotation, parseAction } from "quorate/notation";
 import { isDown } from "quorate/stopping";
 
@@ -20,8 +21,14 @@ const SCHEDULED = ["sync", "deliver", "heartbeat_timeout", "election_timeout"];
 /** The most heartbeats in a row with which a leader tries to bring a follower up to date. */
 const MAX_HEARTBEATS = 3;
 
-/** The most election timeouts of one server after a disturbance. With Pre-Vote, it needs two. */
-const MAX_TIMEOUTS = 6;
+/** The most election timeouts of a server after a disturbance, for each server in the cluster. */
+const MAX_TIMEOUTS_PER_SERVER = 4;
+
+/**
+ * The most election timeouts of a server that is cut off from the leader or from the majority.
+ * With Pre-Vote, a follower asks for pre-votes only at its second timeout.
+ */
+const MAX_CUT_OFF_TIMEOUTS = 2;
 
 /**
  * Returns the next action, or undefined if the cluster is at rest.
@@ -32,15 +39,8 @@ export function scheduledAction(run) {
   const { frames } = run;
   const frame = frames[frames.length - 1];
   const sync = frame.servers.flatMap(({ can }) => can).find((action) => action.startsWith("sync "));
-  return sync ?? delivery(run) ?? heartbeat(frames) ?? election(frames) ?? checkQuorum(frames);
+  return sync ?? delivery(run) ?? heartbeat(frames) ?? electionTimeout(frames);
 }
-
-/**
- * Returns whether a leader can exchange messages with a majority.
- * @param {Frame} frame
- */
-export const hasWorkingLeader = (frame) =>
-  frame.servers.some((server) => server.role === "leader" && reachesMajority(frame, server));
 
 /**
  * Returns the delivery of the oldest message that can arrive.
@@ -90,42 +90,47 @@ function heartbeat(frames) {
 }
 
 /**
- * Returns an election timeout if no leader works. The voters that reach a majority take turns.
+ * Returns the next election timeout: that of a voter that hears no leader [Ongaro14 §3.4], or that
+ * of a leader without a majority, which then steps down (CheckQuorum) [Ongaro14 §6.2].
  * @param {Frame[]} frames
  */
-function election(frames) {
+function electionTimeout(frames) {
   const frame = frames[frames.length - 1];
-  if (hasWorkingLeader(frame)) return undefined;
-  const timerStart = (/** @type {Server} */ { id }) => frames.findLastIndex(({ action }) =>
-    action === `election_timeout ${id}` || action?.startsWith(`crash ${id} `));
-  const candidates = frame.servers
-    .filter((server) => isVoter(server) && reachesMajority(frame, server))
-    .sort((a, b) => timerStart(a) - timerStart(b));
-  return firstTimeout(frames, candidates);
+  const timeout = (/** @type {Server} */ { id }) => `election_timeout ${id}`;
+  const isEligible = (/** @type {Server} */ server) => !workingLeader(frame) && reachesMajority(frame, server);
+
+  // The voters take turns. Of timers that have run equally long, one that can win expires first.
+  const timerStart = (/** @type {Server} */ server) => frames.findLastIndex(({ action }) =>
+    action === timeout(server) || action?.startsWith(`crash ${server.id} `));
+  const voters = leaderless(frame).filter(hasVote)
+    .sort((a, b) => timerStart(a) - timerStart(b) || Number(isEligible(b)) - Number(isEligible(a)));
+
+  // A leader that is still heard holds up the election, so it steps down first. Any other one steps
+  // down last, which shows two leaders at once.
+  const leaders = frame.servers.filter((server) => server.role === "leader" && !reachesMajority(frame, server));
+  const heard = leaders.filter((leader) => frame.servers.some((server) => hears(frame, server, leader)));
+
+  const next = [...heard, ...voters, ...leaders].find((server) => {
+    const isCutOff = server.role !== "leader" && !isEligible(server);
+    const limit = isCutOff ? MAX_CUT_OFF_TIMEOUTS : MAX_TIMEOUTS_PER_SERVER * frame.servers.length;
+    return server.can.includes(timeout(server)) && countTimeouts(frames, server) < limit;
+  });
+  return next && timeout(next);
 }
 
 /**
- * Returns the election timeout of a leader without a majority, which makes it step down.
+ * Counts the election timeouts of a server since the last disturbance. Those as a leader and those
+ * in other roles count separately, so a leader that has stepped down still times out.
  * @param {Frame[]} frames
+ * @param {Server} server
  */
-function checkQuorum(frames) {
-  const frame = frames[frames.length - 1];
-  const leaders = frame.servers.filter(({ role }) => role === "leader");
-  return firstTimeout(frames, leaders.filter((leader) => !reachesMajority(frame, leader)));
-}
-
-/**
- * Returns the election timeout of the first of these servers that may still have one.
- * @param {Frame[]} frames
- * @param {Server[]} servers
- */
-function firstTimeout(frames, servers) {
+function countTimeouts(frames, { id, role }) {
   const recent = latestActions(frames, SCHEDULED);
-  for (const { id, can } of servers) {
-    const action = `election_timeout ${id}`;
-    if (can.includes(action) && count(recent, action) < MAX_TIMEOUTS) return action;
-  }
-  return undefined;
+  const framesBefore = frames.slice(-recent.length - 1);
+  const leads = (/** @type {Frame} */ { servers }) =>
+    servers.some((server) => server.id === id && server.role === "leader");
+  const inSameRole = recent.filter((_, place) => leads(framesBefore[place]) === (role === "leader"));
+  return count(inSameRole, `election_timeout ${id}`);
 }
 
 /**
@@ -140,29 +145,3 @@ function latestActions(frames, verbs) {
 
 /** @type {(actions: (string | null)[], action: string) => number} */
 const count = (actions, action) => actions.filter((other) => other === action).length;
-
-/** @type {(server: Server) => boolean} */
-const isVoter = ({ id, configuration }) =>
-  configuration.voters.includes(id) || configuration.outgoing.includes(id);
-
-/**
- * Returns whether two servers are up, and neither direction between them is cut.
- * @param {Frame} frame
- * @param {string} one
- * @param {string} other
- */
-function areConnected(frame, one, other) {
-  if (isDown(frame, one) || isDown(frame, other)) return false;
-  return one === other || !frame.cuts.some((link) => link.includes(one) && link.includes(other));
-}
-
-/**
- * Returns whether a server is connected to a majority. Joint consensus needs one of each half.
- * @param {Frame} frame
- * @param {Server} server
- */
-function reachesMajority(frame, { id, configuration }) {
-  const halves = [configuration.voters, configuration.outgoing].filter((half) => half.length > 0);
-  return halves.every((voters) =>
-    2 * voters.filter((voter) => areConnected(frame, id, voter)).length > voters.length);
-}

@@ -5,7 +5,7 @@
 // the page which server is down. The core ignores comments, so `quorate replay` runs the same steps.
 
 import { h } from "quorate/elements";
-import { actingServer } from "quorate/frames";
+import { actingServer, calmLine } from "quorate/frames";
 import { parseAction } from "quorate/notation";
 
 /** @typedef {import("quorate/frames").Frame} Frame */
@@ -25,6 +25,9 @@ export function markStopped(frames) {
     }
     const isCrash = frame.action?.startsWith("crash ");
     if (acting && isCrash && frame.note?.includes(`${acting} stops.`)) stopped.add(acting);
+    // A counterexample to liveness names the servers that stay down.
+    const down = /down=\{([^}]+)\}/.exec(calmLine(frame) ?? "");
+    for (const id of down?.[1].split(",") ?? []) stopped.add(id);
 
     if (stopped.size === 0) return frame;
     const servers = frame.servers.map((server) =>
@@ -82,19 +85,27 @@ export function keepStopped(frame, actions) {
 }
 
 /**
- * Returns the button that stops a running server, or starts a stopped one.
+ * Returns the command that stops a running server, or starts a stopped one, if that is possible.
  * @param {import("quorate/frames").Server} server
  * @param {Frame} frame
- * @param {(...lines: string[]) => unknown} perform
+ * @returns {import("quorate/frames").Command | undefined}
  */
-export function stopButton({ id, role, can }, frame, perform) {
-  const isStopped = role === "down";
-  if (!isStopped && !can.includes(`crash ${id} keep=0`)) return null;
-  const label = isStopped ? "Start" : "Stop";
-  const lines = isStopped ? startLines : stopLines;
-  return h("button", {
-    "data-key": `stop or start ${id}`,
-    "aria-label": `${label} ${id}`,
-    onclick: () => perform(...lines(frame, id)),
-  }, label);
+export function stopOrStart({ id, role, can }, frame) {
+  if (role === "down") return { verb: "Start", lines: startLines(frame, id) };
+  return can.includes(`crash ${id} keep=0`) ? { verb: "Stop", lines: stopLines(frame, id) } : undefined;
+}
+
+/**
+ * Returns the button for that command.
+ * @param {import("quorate/frames").Server} server
+ * @param {Frame} frame
+ * @param {import("quorate/frames").Perform} perform
+ */
+export function stopButton(server, frame, perform) {
+  const command = stopOrStart(server, frame);
+  return command && h("button", {
+    "data-key": `stop or start ${server.id}`,
+    "aria-label": `${command.verb} ${server.id}`,
+    onclick: () => perform(...command.lines),
+  }, command.verb);
 }

@@ -4,8 +4,8 @@ import { h } from "quorate/elements";
 import { menu } from "quorate/menu";
 import { counted } from "quorate/notation";
 
-const emptyScenario = (servers, voters = servers) =>
-  `scenario version=1\nsetting servers=${servers} voters=${voters} network=faulty\nend\n`;
+const emptyScenario = (servers, voters = servers, more = "") =>
+  `scenario version=1\nsetting servers=${servers} voters=${voters} network=faulty${more}\nend\n`;
 
 /** Returns the buttons that move to another step. */
 export function moves(step, last, goTo) {
@@ -88,6 +88,10 @@ function stories(page) {
         title: "n4 and n5 have no vote until the leader adds them",
         onclick: start(emptyScenario(5, 3)),
       }, "3 servers and 2 new ones"),
+      h("button", {
+        title: "A server asks whether it can win before it starts an election",
+        onclick: start(emptyScenario(3, 3, " pre_vote=yes")),
+      }, "3 servers with Pre-Vote"),
       openFile(page)),
     [...chapters].map((name) => [
       h("h2", {}, name),

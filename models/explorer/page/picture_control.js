@@ -1,0 +1,26 @@
+// Makes a part of the picture a button for the pointer, the keyboard and screen readers.
+
+import { svg } from "quorate/elements";
+
+/**
+ * Returns an empty group with a description. It is a button if its command can be performed.
+ * @param {string} key Identifies the group between steps, so that it keeps the focus.
+ * @param {string} description
+ * @param {import("quorate/frames").Command | undefined} command
+ * @param {import("quorate/frames").Perform | null} perform
+ * @returns {SVGElement}
+ */
+export function control(key, description, command, perform) {
+  if (!command || !perform) return svg("g", { "data-key": key, role: "img" }, svg("title", {}, description));
+
+  const onclick = () => perform(...command.lines);
+  const onkeydown = (/** @type {KeyboardEvent} */ event) => {
+    if (event.key !== "Enter" && event.key !== " ") return;
+    // Elsewhere, the space bar plays and pauses.
+    event.stopPropagation();
+    event.preventDefault();
+    if (!event.repeat) onclick();
+  };
+  return svg("g", { "data-key": key, role: "button", tabindex: 0, onclick, onkeydown },
+    svg("title", {}, `${command.verb} ${description}`));
+}
