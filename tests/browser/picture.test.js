@@ -16,6 +16,17 @@ const part = (page, key) => page.locator(`#picture [data-key="${key}"]`);
 const button = (page, name) => page.locator("#picture").getByRole("button", { name });
 const labels = (page, id) => part(page, `node ${id}`).locator("text").allTextContents();
 
+/** Returns whether the middle of each element is on the screen, and neither covered nor clipped. */
+const areInView = (locator) => locator.evaluateAll((elements) => elements.map((element) => {
+  const { x, y, width, height } = element.getBoundingClientRect();
+  return element.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+}));
+
+async function openFigure8() {
+  const { address } = await explore(scenario("figure_8_overwritten"));
+  return openPage(`${address}#.66`, { viewport: LAPTOP });
+}
+
 async function openFailover(step, options) {
   const { address } = await explore(scenario("failover"));
   return openPage(`${address}#.${step}`, options);
@@ -129,6 +140,48 @@ test("a link counts the messages that do not fit on it", async () => {
   const page = await openCluster("servers=3 network=faulty", ["settle", ...writes]);
   const packets = page.locator('.packets [data-message^="n1>n2"]');
   assert.equal(await packets.count() + Number(await packets.locator(".more").textContent()), 9);
+});
+
+test("a dot counts the other old messages on its link", async () => {
+  const requests = Array(3).fill(["election_timeout n2", "sync n2 1"]).flat();
+  const page = await openCluster("servers=4 voters=3 network=faulty", ["settle", ...requests, "election_timeout n2"]);
+  const dot = page.locator('.packets [data-message^="n2>n3"]:not(:has(.symbol))');
+  assert.equal(await dot.textContent(), "+2");
+});
+
+test("the hint mentions links only if they can be cut", async () => {
+  for (const network of ["faulty", "facts"]) {
+    const page = await openCluster(`servers=3 network=${network}`);
+    const hint = await page.locator("#symbols p").textContent();
+    assert.equal(hint.includes("a link"), network === "faulty", hint);
+  }
+});
+
+test("the caption stays in view while a user scrolls and steps", async () => {
+  const page = await openFigure8();
+  const lines = page.locator("#caption p:not(.longest)");
+  for (const viewport of [LAPTOP, { width: 1024, height: 520 }, PHONE]) {
+    await page.setViewportSize(viewport);
+    await page.locator("#details").scrollIntoViewIfNeeded();
+    assert.deepEqual(await areInView(lines), [true, true], `${viewport.width}`);
+    await page.locator("#next button").click();
+    assert.deepEqual(await areInView(lines), [true, true], `${viewport.width}`);
+    assert.deepEqual(await areInView(page.locator(".acting .name")), [true], `${viewport.width}`);
+  }
+});
+
+test("five playing servers show their facts, and keep their messages accessible", async () => {
+  const page = await openFigure8();
+  await page.clock.install({ time: 0 });
+  await page.clock.pauseAt(60_000);
+  await page.keyboard.press("Space");
+  assert.deepEqual(await areInView(page.locator(".playing .facts")), Array(5).fill(true));
+  assert.ok(!(await areInView(page.locator(".servers .entry"))).includes(false));
+
+  const message = page.locator(".messages").getByRole("button").first();
+  assert.deepEqual(await areInView(message), [false]);
+  await message.focus();
+  assert.deepEqual(await areInView(message), [true]);
 });
 
 test("a saved page shows who is down in a calm network, and has no buttons", async (context) => {

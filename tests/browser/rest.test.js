@@ -78,3 +78,22 @@ for (const hasPreVote of [false, true]) {
     }
   });
 }
+
+for (const hasPreVote of [false, true]) {
+  test(`a server stands until its removal is committed, ${hasPreVote ? "with" : "without"} Pre-Vote`, async () => {
+    const page = await openPage((await explore()).address);
+    const setting = `setting servers=2 network=faulty${hasPreVote ? " pre_vote=yes" : ""}`;
+    const elected = ["scenario version=1", setting, "election_timeout n1", "settle"];
+    const stepDown = ["election_timeout n1", "election_timeout n1"];
+    const removal = ["cut n1>n2", "change n1 {n2}", "settle", ...stepDown, "drop all n1>n2", "heal"];
+    for (const snapshot of [[], ["compact n1 1", "settle"]]) {
+      const { actions, caption } = await page.evaluate(playToRest, [...elected, ...snapshot, ...removal]);
+      assert.match(caption, /stable. n2 leads/);
+      assert.ok(actions.includes("election_timeout n1"), actions.join());
+    }
+
+    const { actions, caption } = await page.evaluate(playToRest, [...elected, "change n1 {n2}", "settle"]);
+    assert.match(caption, /stable. n2 leads/);
+    assert.ok(!actions.includes("election_timeout n1"), actions.join());
+  });
+}

@@ -1,4 +1,4 @@
-// Which servers can reach each other, and which of them hear a leader.
+// Which servers can reach each other, which of them hear a leader, and which may become one.
 
 import { isDown } from "quorate/stopping";
 
@@ -55,12 +55,29 @@ export function hears(frame, server, leader) {
   return leader.peers.some(({ id }) => id === server.id) && !isCut(frame, leader.id, server.id);
 }
 
+/** @type {(id: string, configuration: import("quorate/frames").Configuration) => boolean} */
+const hasVote = (id, { voters, outgoing }) => voters.includes(id) || outgoing.includes(id);
+
+/** @type {(server: Server, index: number) => number | undefined} */
+const termAt = ({ snapshot, log }, index) => (index === snapshot.index ? snapshot.term : log[index - 1]?.term);
+
 /**
- * Returns whether a server is a voter in its own configuration.
+ * Returns whether a server may start elections, like `may_lead` in the core: it is a voter in its
+ * committed configuration or in a later one [Ongaro14 §4.2.2].
+ *
+ * A frame has only the newest configuration of each log. By Log Matching, the configuration at an
+ * earlier entry is that of any log in the run that ends with this entry.
+ * @param {Frame[]} frames
  * @param {Server} server
  */
-export const hasVote = ({ id, configuration }) =>
-  configuration.voters.includes(id) || configuration.outgoing.includes(id);
+export function mayLead(frames, server) {
+  if (hasVote(server.id, server.configuration)) return true;
+  return frames.flatMap(({ servers }) => servers).some((other) => {
+    const end = other.log.length;
+    const isPrefix = termAt(other, end) === termAt(server, end);
+    return isPrefix && end >= server.commit && hasVote(server.id, other.configuration);
+  });
+}
 
 /**
  * Returns the running followers and candidates that hear no leader.

@@ -14,6 +14,8 @@ import { parseAction } from "quorate/notation";
  * @property {string} role The role in Raft, or "down".
  * @property {number} term
  * @property {number} commit
+ * @property {{ index: number, term: number }} snapshot
+ * @property {ArrayLike<{ term: number } | undefined>} log The entries, at their index minus one.
  * @property {Configuration} configuration
  * @property {{ id: string }[]} peers The followers of a leader.
  * @property {unknown[]} writes The pending writes.

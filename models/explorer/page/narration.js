@@ -1,6 +1,6 @@
 // Writes the captions that no story provides: comments on steps, and why the cluster is at rest.
 
-import { hasVote, leaderless, workingLeader } from "quorate/connectivity";
+import { leaderless, mayLead, workingLeader } from "quorate/connectivity";
 import { newLeader, usesPreVote } from "quorate/frames";
 import { parseAction } from "quorate/notation";
 
@@ -75,7 +75,7 @@ function describeTimeout(run, step, id) {
   const frame = run.frames[step];
   const server = frame.servers.find((other) => other.id === id);
   const expiry = `${id} hears from no leader, so its election timer expires.`;
-  if (!server || !hasVote(server)) return expiry;
+  if (!server || !mayLead(run.frames, server)) return expiry;
 
   if (usesPreVote(run, step)) {
     return `${expiry} With Pre-Vote, it starts no election until a majority agrees that the leader is gone.`;
@@ -110,7 +110,7 @@ export function describeRest(run) {
   }
 
   const leads = `${leader.id} leads term ${leader.term}`;
-  const voters = leaderless(frame).filter(hasVote);
+  const voters = leaderless(frame).filter((server) => mayLead(run.frames, server));
   if (voters.length > 0) {
     return {
       state: `${leads}, but ${hearNoLeader(voters)} and would keep timing out.`,

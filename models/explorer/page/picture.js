@@ -19,7 +19,15 @@ import { symbolLegend } from "quorate/picture_symbols";
  * @typedef {{ server: string, duration: number }} Timer A timer that expires in `duration` ms.
  */
 
-const HINT = "Click a server to stop or start it, a link to cut or heal it, or the client to write.";
+/**
+ * Says what a click does. Not every kind of network has cuts.
+ * @param {Frame} frame
+ */
+function describeClicks({ can }) {
+  const offersCuts = can.some((action) => action === "heal" || action.startsWith("cut "));
+  const link = offersCuts ? " a link to cut or heal it," : "";
+  return `Click a server to stop or start it,${link} or the client to write.`;
+}
 
 /**
  * Returns the servers to draw. A trace with membership changes can have more than fit, so voters
@@ -59,9 +67,10 @@ export class Picture {
     /** @type {Timer | undefined} */
     this.timer = undefined;
     this.timerLayer = svg("g");
+    this.hint = h("p");
 
     document.getElementById("stage")?.removeAttribute("hidden");
-    replaceChildren(document.getElementById("symbols"), symbolLegend(), isInteractive && h("p", {}, HINT));
+    replaceChildren(document.getElementById("symbols"), symbolLegend(), isInteractive && this.hint);
     // A redraw changes the height, which an observer of that height must not do at once.
     new ResizeObserver(() => requestAnimationFrame(() => this.fitWidth())).observe(this.element);
   }
@@ -72,6 +81,7 @@ export class Picture {
    * @param {number} duration The time for the animation, in milliseconds.
    */
   show(view, duration) {
+    this.hint.textContent = describeClicks(view.frames[view.step]);
     const previous = this.shown?.view;
     const { layout, layers, scene } = this.draw(view);
     if (!previous || matchMedia("(prefers-reduced-motion: reduce)").matches) return;

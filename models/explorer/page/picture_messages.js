@@ -108,18 +108,18 @@ export function drawPacket({ key, term, symbol, route, part, more = 0, isBlocked
     "data-message": key,
     transform: translation(route(part)),
   };
-  if (isDot) return svg("g", attributes, svg("circle", { r: 4 }));
-
-  const { element, width } = symbol();
   const degrees = direction(route, part);
   const across = Math.cos((degrees * Math.PI) / 180);
   const down = Math.sin((degrees * Math.PI) / 180);
-  const edge = Math.min(width / Math.abs(across), SYMBOL_SIZE / Math.abs(down)) / 2;
   // The count stands on the side that faces away from the link.
-  const countAt = { x: -down * (width / 2 + 14), y: across * (SYMBOL_SIZE + 2) + 4 };
+  const count = (/** @type {number} */ gapX, /** @type {number} */ gapY) =>
+    more > 0 && svg("text", { class: "more", x: -down * gapX, y: across * gapY + 4 }, `+${more}`);
+  if (isDot) return svg("g", attributes, svg("circle", { r: 4 }), count(16, 12));
 
+  const { element, width } = symbol();
+  const edge = Math.min(width / Math.abs(across), SYMBOL_SIZE / Math.abs(down)) / 2;
   return svg("g", attributes,
     svg("path", { d: `M${edge + 3} -3.5l9 3.5-9 3.5 2-3.5z`, transform: `rotate(${degrees})` }),
     element,
-    more > 0 && svg("text", { class: "more", ...countAt }, `+${more}`));
+    count(width / 2 + 14, SYMBOL_SIZE + 2));
 }

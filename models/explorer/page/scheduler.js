@@ -5,7 +5,7 @@
 // expires only when nothing else can happen. A server that is cut off would time out forever, so
 // each timer expires a limited number of times after a disturbance. Thus every run comes to rest.
 
-import { areConnected, hasVote, hears, leaderless, reachesMajority, workingLeader } from "quorate/connectivity";
+import { areConnected, hears, leaderless, mayLead, reachesMajority, workingLeader } from "quorate/connectivity";
 import { messageNotation, parseAction } from "quorate/notation";
 import { isDown } from "quorate/stopping";
 
@@ -102,7 +102,7 @@ function electionTimeout(frames) {
   // The voters take turns. Of timers that have run equally long, one that can win expires first.
   const timerStart = (/** @type {Server} */ server) => frames.findLastIndex(({ action }) =>
     action === timeout(server) || action?.startsWith(`crash ${server.id} `));
-  const voters = leaderless(frame).filter(hasVote)
+  const voters = leaderless(frame).filter((server) => mayLead(frames, server))
     .sort((a, b) => timerStart(a) - timerStart(b) || Number(isEligible(b)) - Number(isEligible(a)));
 
   // A leader that is still heard holds up the election, so it steps down first. Any other one steps
