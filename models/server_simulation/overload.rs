@@ -23,7 +23,10 @@ const DOCUMENT: usize = 20_000;
 /// The smallest share. Its reserve holds the requests of all bystanders, but not the first bytes of
 /// all uploads.
 const LEAST_SHARE: u64 = 16 * SMALL_REQUEST;
-const MOST_UPLOADS: usize = 30;
+
+/// The first bytes of this many waiting uploads, 4 KiB each, overdraw that share. Even with the
+/// downloads, they stay below twice its size, up to which small requests must not wait.
+const MOST_UPLOADS: usize = 36;
 
 /// A long-lived connection.
 struct Caller {
@@ -77,7 +80,7 @@ impl World {
         let mut greedy: Vec<Caller> = homes.iter().flat_map(|home| self.crowd(*home)).collect();
         for tick in 0..TICKS {
             greedy.iter_mut().for_each(|caller| caller.transfer(1_000));
-            self.run(self.now + TICK, |_| false)?;
+            self.ping_during_tick(&mut bystanders)?;
             self.ask_all(&mut bystanders, &[["GET", "DEL"][tick % 2], "bystander"])?;
         }
 
@@ -109,7 +112,9 @@ impl World {
     /// Connects clients that download and upload more than they can before the phase ends.
     fn crowd(&mut self, home: usize) -> Vec<Caller> {
         let downloads = self.random.usize(..6);
-        let count = downloads + self.random.usize(..=MOST_UPLOADS);
+        // Half of the crowds have the full size.
+        let uploads = self.random.usize(..2 * MOST_UPLOADS).min(MOST_UPLOADS);
+        let count = downloads + uploads;
         let mut crowd: Vec<Caller> = (0..count).filter_map(|_| self.call(home)).collect();
         // Only an allowance bounds the replies from a leader. Stale reads are bounded at any version.
         let has_allowances = self.committed_version() >= versions::ALLOWANCES;
@@ -124,6 +129,28 @@ impl World {
             }
         }
         crowd
+    }
+
+    /// Lets one tick pass, and requires a reply to PING on each connection. That command needs only
+    /// memory, so it is late only if it has waited behind the large requests.
+    fn ping_during_tick(&mut self, callers: &mut [Caller]) -> Result<(), Violation> {
+        for caller in callers.iter_mut() {
+            caller.queue(&["PING"]);
+            caller.transfer(DOCUMENT);
+        }
+        self.run(self.now + TICK, |_| false)?;
+
+        for caller in callers {
+            caller.transfer(DOCUMENT);
+            let failure = match caller.take_reply() {
+                Some(Value::Error(why)) => why,
+                Some(_) => continue,
+                None => format!("no reply within {} ms", TICK / MILLISECOND).into(),
+            };
+            let why = format!("PING at {}: {failure}", self.machines[caller.home].id);
+            return Err(Violation::new(BYSTANDERS_ARE_SERVED, why));
+        }
+        Ok(())
     }
 
     /// Sends a command on each connection, and requires its success.
