@@ -114,13 +114,26 @@ impl World {
         Ok(())
     }
 
-    /// Checks that each CLOCKSKEW has a cause: a wrong clock, or a leader that has no answers yet.
+    /// Notes after a step whether a server is still without its first leader.
+    pub(crate) fn watch_first_leader(&mut self, number: usize) {
+        let Some(process) = &mut self.machines[number].process else { return };
+        if process.has_known_leader {
+            return;
+        }
+        let Some(server) = process.server() else { return };
+        process.has_known_leader = server.client().status().leader.is_some();
+        self.clocks.note_leaderless_start(self.now);
+    }
+
+    /// Checks that each CLOCKSKEW has a cause: a wrong clock, or a server that has no answers yet.
     pub(crate) fn check_clock_refusals(&self) -> Result<(), Violation> {
         let doubts = self.clocks.doubts();
         for &at in &self.recorder.clock_refusals {
             let before = at.saturating_sub(self.plan.request_timeout + MAX_AGE)..at;
             let is_cause = |doubt: &Doubt| doubt.width > SECOND && overlap(&doubt.period, &before);
-            if !doubts.iter().any(is_cause) && !self.clocks.has_change(before) {
+            let lacks_answers =
+                self.clocks.has_leaderless_start(&before) || self.clocks.has_change(before.clone());
+            if !doubts.iter().any(is_cause) && !lacks_answers {
                 let why =
                     format!("CLOCKSKEW at {} ms, although the clocks agree", at / MILLISECOND);
                 return Err(Violation::new(WRITES_CONTINUE, why));
@@ -154,7 +167,8 @@ pub(crate) fn check_time(
 #[cfg(test)]
 mod tests {
     use super::{Lifetime, MILLISECOND, SECOND, Time, World};
-    use crate::testing::calm_plan;
+    use crate::plan::FaultKind;
+    use crate::testing::{begin, calm_plan, started};
 
     /// Returns a cluster whose clocks differ by 3 ms.
     fn cluster(exact_since: Option<Time>) -> World {
@@ -184,6 +198,23 @@ mod tests {
             assert_eq!(errors(&new, second), [3, late], "{second}");
             assert_eq!(errors(&old, second), [126, 126], "{second}");
         }
+    }
+
+    #[test]
+    fn only_a_server_that_has_started_without_a_majority_lacks_the_time() {
+        let (mut world, _) = started(calm_plan());
+        let accepts_a_later_refusal = |world: &mut World| {
+            world.run(world.now + 12 * SECOND, |_| false).expect("no violation");
+            world.recorder.clock_refusals = vec![world.now];
+            world.check_clock_refusals().is_ok()
+        };
+
+        begin(&mut world, FaultKind::Unplugged, 0, 60);
+        assert!(!accepts_a_later_refusal(&mut world), "it keeps its last bounds");
+
+        world.kill(0);
+        world.start(0, false).expect("it starts");
+        assert!(accepts_a_later_refusal(&mut world));
     }
 
     #[test]

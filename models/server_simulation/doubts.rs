@@ -47,6 +47,8 @@ pub(crate) struct ClockFaults {
     late_packets: Vec<Doubt>,
     /// The times at which a server may have fallen silent or returned, in order.
     changes: Vec<Time>,
+    /// The periods in which a server runs that has known no leader since its start.
+    leaderless_starts: Vec<Range<Time>>,
 }
 
 /// Returns whether two periods overlap or touch.
@@ -95,6 +97,19 @@ impl ClockFaults {
         if let Some(last) = self.wrong.last_mut() {
             last.is_disturbed |= now <= last.period.end;
         }
+    }
+
+    /// Records a step of a server that has known no leader since its start. It has no bounds at all
+    /// until a majority has answered it, however long that takes.
+    pub(crate) fn note_leaderless_start(&mut self, now: Time) {
+        match self.leaderless_starts.last_mut() {
+            Some(last) if now <= last.end + INTERVAL => last.end = now,
+            _ => self.leaderless_starts.push(now..now),
+        }
+    }
+
+    pub(crate) fn has_leaderless_start(&self, during: &Range<Time>) -> bool {
+        self.leaderless_starts.iter().any(|period| overlap(period, during))
     }
 
     pub(crate) fn has_change(&self, during: Range<Time>) -> bool {
