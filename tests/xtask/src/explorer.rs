@@ -24,6 +24,19 @@ pub(crate) const BROWSER: Step = Step {
     ]),
 };
 
+/// Plays small clusters under all cuts and stops, until each comes to rest.
+pub(crate) const PLAY: Step = Step {
+    name: "play",
+    needs: BROWSER.needs,
+    work: Work::Lines(&[
+        BUILD,
+        Line {
+            words: &["sh", "-c", NODE_SCRIPT, "--test target/browser/rest.js"],
+            environment: ENVIRONMENT,
+        },
+    ]),
+};
+
 /// Builds the core for WebAssembly, and writes the page that contains it.
 const WRITE_PAGE: Line = Line {
     words: &[

@@ -440,6 +440,7 @@ pub(crate) const FULL: &[Step] = &[
         ]),
     },
     Step { name: "forwarding", needs: &[CARGO], work: Work::Lines(&[line(FORWARDING)]) },
+    explorer::PLAY,
     Step { name: "raft-rs", needs: &[CARGO, RUSTFMT, CLIPPY], work: Work::Jobs(RAFT_RS_LINES) },
     readers::STEP,
     other_systems::STEP,
