@@ -108,10 +108,24 @@ pub(super) enum Solo {
 
 impl Pipeline {
     /// Takes the next command of the client.
+    #[inline(always)]
     pub(super) fn push(&mut self, command: ParsedCommand) -> Effect {
         debug_assert!(matches!(self.state(), State::Collecting | State::Failed));
         debug_assert!(self.held.is_none());
 
+        let takes_read = self.batch.takes_read() && !self.has_failed && !command.is_stale_read;
+        match command.request {
+            // A read behind reads needs no further decision.
+            ClientRequest::Plain(Parsed::Read(query)) if takes_read => {
+                self.protocol = command.protocol;
+                self.batch.add_read(query);
+                Effect::Joined
+            }
+            _ => self.decide(command),
+        }
+    }
+
+    fn decide(&mut self, command: ParsedCommand) -> Effect {
         if !self.batch.accepts(&command) {
             return self.carry(command);
         }
@@ -291,15 +305,23 @@ impl Pipeline {
     }
 
     /// Returns the next reply to write.
+    #[inline(always)]
     pub(super) fn next_reply(&mut self) -> Option<Output> {
+        if self.results().is_empty() || self.carried.has_reply(self.written) {
+            return self.next_local_reply();
+        }
+        self.written += 1;
+        self.results.next().map(Output::Result)
+    }
+
+    /// Returns the next reply if it is no result of the batch.
+    fn next_local_reply(&mut self) -> Option<Output> {
         if let Some(reply) = self.carried.take_reply(self.written) {
             return Some(Output::Local(reply));
         }
 
-        let mut result = self.results.next();
-        if result.is_none() && self.has_failed && self.has_deferred() {
-            result = self.carried.refuse_deferred();
-        }
+        let is_refused = self.has_failed && self.has_deferred();
+        let result = if is_refused { self.carried.refuse_deferred() } else { None };
         match result {
             Some(_) => self.written += 1,
             None => self.free_memory(),
