@@ -50,6 +50,8 @@ pub(super) struct Holdings {
     /// The last time at which it was seen waiting, and the time that its command has waited so far.
     pub(super) waited_until: Option<Instant>,
     pub(super) waited: Duration,
+    /// The time that the next command has spent in attempts that brought no reply.
+    pub(super) spent: Duration,
     /// Whether the next command has waited too long.
     pub(super) is_refused: bool,
 }
@@ -72,6 +74,7 @@ impl Holdings {
             is_waiting: false,
             waited_until: None,
             waited: Duration::ZERO,
+            spent: Duration::ZERO,
             is_refused: false,
         }
     }
@@ -124,10 +127,12 @@ impl Holdings {
         self.has_used_turn = self.charge.has_turn();
     }
 
-    /// Ends the wait of a command. Returns its share of the request timeout: at most half, so that
-    /// the command still has time to succeed.
+    /// Ends the wait of a command, and returns the part of the request timeout that it has used.
+    /// The wait for memory counts for at most half, so that the command still has time to succeed.
     pub(super) fn end_wait(&mut self, timeout: Duration) -> Duration {
-        std::mem::take(&mut self.waited).min(timeout / 2)
+        let waited = std::mem::take(&mut self.waited).min(timeout / 2);
+        let spent = std::mem::take(&mut self.spent);
+        timeout.min(waited + spent)
     }
 
     /// Notes that a result is encoded, and how many remain.

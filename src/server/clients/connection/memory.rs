@@ -111,7 +111,7 @@ impl<S: Stream> Connection<S> {
         if context.is_stopping {
             return Duration::ZERO;
         }
-        (context.router.timeout() / 2).saturating_sub(self.memory.waited)
+        (context.router.timeout() / 2).saturating_sub(self.memory.waited + self.memory.spent)
     }
 
     /// Ends a wait for memory that has taken too long. Returns whether it has.

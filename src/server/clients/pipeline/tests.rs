@@ -183,7 +183,8 @@ impl World {
                 results.extend(vec![Err(error); rest.len()]);
                 rest = Requests::Reads(Vec::new());
             }
-            self.pipeline.on_results(results, &requests);
+            let is_late = self.meets_fault();
+            self.pipeline.on_results(results, &requests, is_late);
             if !rest.is_empty() {
                 self.cut(&mut rest, &requests);
             }
@@ -391,7 +392,8 @@ fn a_read_that_finds_the_log_full_is_asked_outside_it() {
     let mut pipeline = collect(&[(Kind::Write, 1), (Kind::Get, 1), (Kind::Write, 1)]);
     let Some(Batch::Store(requests)) = pipeline.start(|_| true) else { panic!("no batch") };
     let full = Err(RouteError::OutOfSpace(0));
-    pipeline.on_results(vec![Ok(SessionReply::Reply(Reply::Done)), full.clone(), full], &requests);
+    let results = vec![Ok(SessionReply::Reply(Reply::Done)), full.clone(), full];
+    pipeline.on_results(results, &requests, false);
 
     assert_eq!(std::iter::from_fn(|| pipeline.next_reply()).count(), 1);
     assert!(!pipeline.collect_deferred());
