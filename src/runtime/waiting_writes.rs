@@ -3,6 +3,9 @@
 //! A write waits here for a backlog, for room in the log, or for its proposer. Only the first one can
 //! enter the log, so the writes of a pipeline keep their order. The writes that arrive together have
 //! the same age, and so a refusal never takes one from the middle of a pipeline.
+//!
+//! These writes also share one timeout, and a proposer can await a commit for each. So a write that
+//! would wait for its proposer is first offered back to its sink, with the rest of its pipeline.
 
 use crate::applier::Applier;
 use crate::machine::StateMachine;
@@ -103,7 +106,14 @@ impl<C> WaitingWrites<C> {
                 // Without room for both, the command is prepared again.
                 Preparation::After(command) => (Some(command), room.entries > 1),
                 Preparation::Before(command) => (Some(command), false),
-                Preparation::Wait => break,
+                Preparation::Wait => {
+                    if !applier.hand_back(first.request, reply_bytes) {
+                        break;
+                    }
+                    self.queue.pop_front();
+                    self.is_first_reserved = false;
+                    continue;
+                }
                 Preparation::Yield => {
                     self.has_yielded = true;
                     break;

@@ -8,6 +8,9 @@
 //! The leader of a forwarded batch needs memory for the replies too. It does not reserve the whole
 //! allowance, which is only an upper bound, but each reply when it knows its size. If its own share
 //! is full, it cuts the batch as well, or is busy if not even the first reply fits.
+//!
+//! The leader also cuts a batch at a later write that would have to wait, as at a full store. The
+//! waits of many writes would otherwise add up within one request timeout.
 
 use crate::encoding::MAX_REPLY;
 use crate::forwarding::error::{RouteError, RouteResult};
@@ -85,6 +88,12 @@ impl Allowance {
                 Ok(())
             }
         }
+    }
+
+    /// Cuts the batch at a request whose reply has this size. Returns the error of that request.
+    pub(crate) fn cut(&mut self, bytes: u64) -> RouteError {
+        self.stage = Stage::Cut;
+        RouteError::Cut { needs: bytes.min(MAX_REPLY as u64) }
     }
 
     /// Reserves the memory of a reply at the leader of a forwarded batch. Returns the next stage.
