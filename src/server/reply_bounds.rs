@@ -4,10 +4,10 @@
 //! that they write, and the replies that they leave in sessions.
 //!
 //! Sessions also keep the replies to carried reads, or a retry would see the writes behind them.
-//! **Such a read enters the log only while all kept replies, with its own, stay within a quarter of
-//! their limits.** Otherwise, the leader cuts its batch, and the client's server asks outside the log.
-//! A leader with a memory limit adds that quarter to the limit in the log. So the other replies have
-//! their whole share, however long the carried ones stay.
+//! **Such a read enters the log only if its reply evicts no other, and the sessions of servers stay
+//! within a quarter of the limits.** Otherwise, the leader cuts its batch, and the client's server
+//! asks outside the log. A leader with a memory limit adds that quarter to the limit in the log. So
+//! the other replies have their whole share, however long the carried ones stay.
 
 use crate::error_texts::MAX_CLIENT_REPLY;
 use crate::state_machine::{LogCommand, Machine};
@@ -58,6 +58,8 @@ pub(crate) struct ReplyBounds {
     is_current: bool,
     /// This leader's share for kept replies, without the room for carried reads.
     reply_limit: u64,
+    /// The memory of the reply that the last bounded entry leaves in a session, unless it is cut.
+    next_reply: Option<u64>,
 }
 
 impl ReplyBounds {
@@ -79,6 +81,7 @@ impl ReplyBounds {
     /// Returns an upper bound on the size of the reply to the next entry, or `None` until earlier
     /// entries are applied.
     pub(crate) fn largest(&mut self, machine: &Machine, entry: &LogCommand) -> Option<u64> {
+        self.next_reply = None;
         let (SessionCommand::Once(_, command) | SessionCommand::Always(command)) = &**entry else {
             return Some(0);
         };
@@ -86,19 +89,19 @@ impl ReplyBounds {
         let SessionCommand::Once(id, _) = &**entry else { return Some(own as u64) };
 
         let memory = KEPT_REPLY + own as u64;
+        self.next_reply = Some(memory);
         if Machine::is_carried_read(entry) {
             if !self.is_current {
                 return None;
             }
             if let Some(kept) = machine.kept_reply(id) {
+                self.next_reply = None;
                 return Some(kept.size() as u64);
             }
             if !self.has_room_for_read(machine, id, memory) {
                 return Some(NEVER_FITS);
             }
         }
-        self.newer.replies += 1;
-        self.newer.reply_bytes += memory;
 
         // A copy gets the reply of the original, which for a client may be any other command.
         let is_of_client = id.session % 2 == 1;
@@ -111,6 +114,14 @@ impl ReplyBounds {
             largest = largest.max(machine.kept_reply(id).map_or(0, Reply::size));
         }
         Some(largest as u64)
+    }
+
+    /// Notes that the allowance has had room for the entry that was bounded last.
+    pub(crate) fn on_reserved(&mut self) {
+        if let Some(memory) = self.next_reply.take() {
+            self.newer.replies += 1;
+            self.newer.reply_bytes += memory;
+        }
     }
 
     /// Returns the bound for a command that is executed, and notes the values that it writes.
@@ -129,10 +140,12 @@ impl ReplyBounds {
         let count = kept + self.older.replies + self.newer.replies + 1;
 
         let (kept, max_bytes) = machine.reply_bytes();
-        let bytes = kept + self.older.reply_bytes + self.newer.reply_bytes + memory;
+        let added = self.older.reply_bytes + self.newer.reply_bytes + memory;
+        let room_of_servers = max_bytes.min(self.reply_limit) / PART_FOR_READS;
 
         count <= max_count / PART_FOR_READS
-            && bytes <= max_bytes.min(self.reply_limit) / PART_FOR_READS
+            && machine.reply_bytes_of_servers() + added <= room_of_servers
+            && kept + added <= max_bytes
     }
 }
 
@@ -146,7 +159,13 @@ fn carried_reads_leave_room_for_a_retry_and_can_be_repeated() {
     };
     let fitting = |machine: &Machine, is_current| {
         let mut bounds = ReplyBounds { is_current, reply_limit: u64::MAX, ..Default::default() };
-        [1, 2, 3].map(|number| Some(bounds.largest(machine, &read(number))? != NEVER_FITS))
+        [1, 2, 3].map(|number| {
+            let fits = bounds.largest(machine, &read(number))? != NEVER_FITS;
+            if fits {
+                bounds.on_reserved();
+            }
+            Some(fits)
+        })
     };
 
     assert_eq!(fitting(&machine, false), [None; 3]);

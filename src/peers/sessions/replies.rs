@@ -43,7 +43,9 @@ impl<R: Clone> Replies<R> {
 
     /// Returns the size of all replies in bytes.
     pub(super) fn size(&self) -> u64 {
-        self.pages.values().flat_map(|page| page.iter()).map(|kept| kept.size).sum()
+        let replies = self.pages.values().flat_map(|page| page.iter());
+        // A snapshot can announce any size.
+        replies.map(|kept| kept.size).fold(0, u64::saturating_add)
     }
 
     pub(super) fn first_number(&self) -> Option<u64> {

@@ -5,7 +5,7 @@
 
 use super::ids::Secret;
 use super::replies::Replies;
-use super::{Session, Table};
+use super::{Session, Table, is_of_server};
 use crate::encoding::{decode_whole, size_of_encoding};
 use crate::replicated::Wire;
 use quorate_runtime::Frozen;
@@ -74,7 +74,12 @@ pub(super) fn decode<R: Wire>(bytes: &[u8], has_checked_types: bool) -> postcard
         table.secret = Some(secret).filter(|secret| *secret != NO_SECRET);
         table.reply_limit = (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?;
     }
-    table.sessions.iter().for_each(|(id, session)| table.queue.push(*id, session.last_use));
+    for (&id, session) in &table.sessions {
+        table.queue.push(id, session.last_use);
+        if is_of_server(id) {
+            table.size_of_servers = table.size_of_servers.saturating_add(session.replies.size());
+        }
+    }
     Ok(table)
 }
 
