@@ -71,6 +71,12 @@ impl<M: StateMachine> PendingRequests<M> {
         self.count + self.overtaken.len()
     }
 
+    /// Returns whether a shutdown must wait for any request.
+    pub(crate) fn delay_shutdown(&self) -> bool {
+        let mut requests = self.overtaken.values().chain(self.queue.iter().flatten());
+        requests.any(|request| request.sink.delays_shutdown())
+    }
+
     /// Adds a request and returns its id.
     pub(crate) fn add(&mut self, request: PendingRequest<M>) -> RequestId {
         if self.queue.len() - self.count >= MAX_GAPS {
