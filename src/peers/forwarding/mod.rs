@@ -12,7 +12,8 @@
 //! 3. `retry`: the pure state machine that decides what a client is told. `own_session` numbers
 //!    its writes, and `allowance` bounds the memory of its replies.
 //! 4. `router`: performs the effects of the retry. `reply_batch` collects the results of an
-//!    attempt, and `table` holds the attempts that were forwarded.
+//!    attempt, and `table` holds the attempts that were forwarded. `confirmation` frees the last
+//!    replies of a thread.
 //! 5. `links`: sends and receives packets. `execution` is the side of the leader, whose answers wait
 //!    in `unsent_results`. `transport` is the interface to the runtime.
 //! 6. `calls`: operations of the leader besides requests.

@@ -76,6 +76,6 @@ impl PollThread {
             }
             event_loop.turn(now, unix_time(), &mut messages, events.streams());
         }
-        event_loop.close_all();
+        event_loop.finish();
     }
 }

@@ -6,6 +6,7 @@ mod common;
 mod expiry;
 mod forwarding;
 mod health;
+mod kept_values;
 mod memory;
 mod pipelines;
 mod scripts;

@@ -1,0 +1,82 @@
+//! Confirms the last replies of a thread that writes no more.
+//!
+//! Each write confirms the replies of the batches that have ended before it [Lee15 §3]. So nothing
+//! confirms those of the last ones, and the session would keep them until its eviction.
+//!
+//! A *confirmation* is a write that has received its own number. Every release treats it like a late
+//! copy: the session forgets the replies up to that number, and executes nothing.
+//!
+//! **The promise: a confirmation takes no reply from an open batch, and delays its server by no more
+//! than its patience.** It is sent once, outside the retry, and may be lost.
+
+use super::Router;
+use crate::forwarding::packet::{Header, Packet, Requests};
+use crate::forwarding::reply_batch::ReplyBatch;
+use crate::forwarding::table::Destination;
+use crate::replicated::Replicated;
+use crate::sessions::{RequestId, SessionCommand};
+use quorate_runtime::{Error, ReplySink, ReplySlot};
+use std::sync::Arc;
+use std::time::Duration;
+
+#[doc(hidden)]
+impl<M: Replicated> Router<M> {
+    /// Returns whether the session may keep a reply that `matches`. A reply that this server does
+    /// not have counts too, because a follower may not have applied its write yet.
+    ///
+    /// Blocks while the driver runs a batch.
+    pub fn may_keep_reply(&self, matches: impl Fn(&M::Reply) -> bool) -> bool {
+        let Some(last) = self.session.last_write() else { return false };
+        let mut unconfirmed = last.received + 1..=last.number;
+        let found = self.client.read_machine(|sessions| {
+            unconfirmed.any(|number| {
+                sessions.kept_reply(&RequestId { number, ..last }).is_none_or(&matches)
+            })
+        });
+        found.unwrap_or(true)
+    }
+
+    /// Tries once to make the session forget its replies, unless a batch is open. `unused` is never
+    /// executed.
+    ///
+    /// Blocks until the leader has answered, but at most for `patience`.
+    pub fn confirm_replies(mut self, unused: M::Command, patience: Duration) {
+        let Some(id) = self.session.confirmation() else { return };
+        let requests = Requests::Writes(vec![Arc::new(SessionCommand::Once(id, unused))]);
+
+        let ended = Arc::new(ReplySlot::default());
+        let signal = Arc::clone(&ended);
+        let replies = ReplyBatch::new(1, None, move |_| signal.put(()));
+
+        match self.links.route(&requests, &replies, None) {
+            Ok(Destination::ThisServer) => {
+                requests.into_requests(&(Arc::new(BestEffort(replies)) as _), &mut self.local);
+                self.never_running_the_driver().submit();
+                ended.wait(patience);
+            }
+            Ok(Destination::Leader(Header { from, to, batch })) => {
+                self.outbox.push(Packet::Forward { from, to, batch, requests });
+                self.submit();
+                ended.wait(patience);
+                self.links.forwarded.remove(batch);
+            }
+            Ok(Destination::Unreachable(batch)) => self.links.forwarded.remove(batch),
+            // This server has been removed from the cluster.
+            Err(_) => {}
+        }
+    }
+}
+
+/// The sink of a leader's own confirmation. Without a majority, an ordinary write would delay the
+/// shutdown until the leader steps down, or the request times out.
+struct BestEffort<R>(Arc<ReplyBatch<R>>);
+
+impl<R: Send> ReplySink<R> for BestEffort<R> {
+    fn deliver(&self, tag: u64, outcome: Result<R, Error>) {
+        self.0.deliver(tag, outcome);
+    }
+
+    fn delays_shutdown(&self) -> bool {
+        false
+    }
+}

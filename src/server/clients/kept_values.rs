@@ -1,0 +1,49 @@
+//! Removes values from the session of a thread that stops.
+//!
+//! The session keeps the replies to the thread's last writes, and so does every snapshot. The reply
+//! to a carried `GET`, to `GETSET` or to `EXEC` contains values, which would outlive their deletion.
+//!
+//! **A stopping thread confirms its replies, unless it knows that none contains a value.** It knows
+//! that if no write has asked for one, or if its server has all these replies.
+//!
+//! The thread for scripts needs no confirmation: it reads outside the log, and commits only writes.
+
+use crate::clients::batch::{StoreRequests, Write};
+use crate::state_machine::SharedStore;
+use quorate_kv::Command;
+use quorate_peers::forwarding::{Requests, Router, SessionCommand};
+use std::time::Duration;
+
+/// The time for which a stopping thread waits for its confirmation. The threads wait in parallel.
+const PATIENCE: Duration = Duration::from_millis(200);
+
+/// What a thread knows about the values in its session.
+#[derive(Default)]
+pub(crate) struct KeptValues {
+    /// Whether any write in the session could return values.
+    were_requested: bool,
+}
+
+impl KeptValues {
+    /// Notes a batch that the thread has started.
+    pub(super) fn note(&mut self, requests: &StoreRequests) {
+        if let Requests::Writes(writes) = requests
+            && !self.were_requested
+        {
+            self.were_requested = writes.iter().any(requests_values);
+        }
+    }
+
+    /// Tries to remove the values, after the last batch of the thread has ended. This blocks.
+    pub(super) fn remove(self, router: Router<SharedStore>) {
+        if self.were_requested && router.may_keep_reply(|reply| reply.size() > 0) {
+            let unused = Command::Expire { now: 0 };
+            router.confirm_replies(unused, PATIENCE);
+        }
+    }
+}
+
+/// Returns whether a write can leave values in the session of the thread, as opposed to a client's.
+fn requests_values(write: &Write) -> bool {
+    matches!(write, SessionCommand::Always(command) if command.may_return_values())
+}
