@@ -130,13 +130,18 @@ fn follower(programs: &Programs, directory: &Path) -> Result<(), String> {
 
 /// Compares the mixes of reads and writes on a shared connection.
 fn mixed_loads(programs: &Programs, directory: &Path) -> Result<(), String> {
-    let rounds = mixed::sample_rounds(&start(programs, directory)?.each_ref(), MIXED_PAIRS)?;
+    let clusters = start(programs, directory)?;
+    mixed::DATA.into_iter().try_for_each(|data| mixed_load(&clusters, data))
+}
+
+fn mixed_load(clusters: &[Servers; 2], data: Data) -> Result<(), String> {
+    let rounds = mixed::sample_rounds(&clusters.each_ref(), data, MIXED_PAIRS)?;
     let print = |name: &str, value: &dyn Fn(&[f64]) -> f64| {
         let pairs = Vec::from_iter(rounds.iter().map(|round| [value(&round[0]), value(&round[1])]));
         println!("{}", line(name, &pairs, |value| *value));
     };
     for (mix, reads) in mixed::MIXES.into_iter().enumerate() {
-        print(&format!("{}: k/s", mixed::title(reads)), &|rates| rates[mix]);
+        print(&format!("{}: k/s", mixed::title(data, reads)), &|rates| rates[mix]);
         if mixed::WRITE_BOUND_MIXES.contains(&reads) {
             print("  relative to writes alone", &|rates| rates[mix] / rates[0]);
         }

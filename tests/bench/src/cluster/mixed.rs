@@ -3,9 +3,9 @@
 //!
 //! As with ioredis, each caller has one pending command, and writes its next one to the socket as
 //! soon as it has the reply. A round samples each mix on each system, and a ratio compares two
-//! samples of one round.
+//! samples of one round. Each size of values has its own rounds.
 
-use super::load::{Operation, SMALL, check_reply, fill_pipelined, key_name, retry};
+use super::load::{Data, Operation, SMALL, check_reply, fill_pipelined, key_name, retry};
 use super::servers::{Options, Servers, System};
 use super::usage::settle;
 use crate::figure::{Figure, Goal};
@@ -23,13 +23,17 @@ const ROUNDS: u64 = 15;
 /// The time of a sample. Rates follow the scheduling of the machine, so they need many short ones.
 const TIME: Duration = Duration::from_millis(200);
 
+/// The data of each series of rounds. With values of 10 KB, the replies to all callers exceed what one
+/// batch may carry.
+pub(super) const DATA: [Data; 2] = [SMALL, Data { value_bytes: 10_000, ..SMALL }];
+
 /// The share of reads in each mix, in percent. The first mix has only writes.
 pub(super) const MIXES: [u8; 5] = [0, 50, 95, 99, 100];
 
 /// The mixes with so many writes that the rate of writes alone is their reference.
 pub(super) const WRITE_BOUND_MIXES: [u8; 2] = [50, 95];
 
-/// The least rate of these mixes, relative to writes alone.
+/// The least rate of these mixes with small values, relative to writes alone.
 const TARGET: f64 = 0.8;
 
 /// For each system, the rate of each mix, in thousands of requests a second.
@@ -39,12 +43,19 @@ pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     let ours = Servers::start(Options::default(), directory);
     let redis = Servers::start(Options { system: System::Redis, ..Options::default() }, directory);
     summary.add("redis", redis.as_ref().map(|_| Vec::new()));
-    summary.add("mixed", ours.and_then(|ours| figures(&ours, redis.as_ref().ok())));
+    let ours = match ours {
+        Ok(ours) => ours,
+        Err(why) => return summary.add("mixed", Err(why)),
+    };
+
+    for data in DATA {
+        summary.add("mixed", figures(&ours, redis.as_ref().ok(), data));
+    }
 }
 
-fn figures(ours: &Servers, redis: Option<&Servers>) -> Result<Vec<Figure>, String> {
+fn figures(ours: &Servers, redis: Option<&Servers>, data: Data) -> Result<Vec<Figure>, String> {
     let systems = Vec::from_iter([ours].into_iter().chain(redis));
-    let rounds = sample_rounds(&systems, ROUNDS)?;
+    let rounds = sample_rounds(&systems, data, ROUNDS)?;
 
     let mut figures = Vec::new();
     let mut add = |name: &str, unit, goal: Goal, value: &dyn Fn(&Round) -> f64| {
@@ -52,9 +63,9 @@ fn figures(ours: &Servers, redis: Option<&Servers>) -> Result<Vec<Figure>, Strin
         figures.push(Figure { name: name.into(), rounds, unit, goal: Some(goal.by_median()) });
     };
     for (mix, reads) in MIXES.into_iter().enumerate() {
-        add(&title(reads), "k/s", Goal::more(), &|round| round[0][mix]);
+        add(&title(data, reads), "k/s", Goal::more(), &|round| round[0][mix]);
         if WRITE_BOUND_MIXES.contains(&reads) {
-            let goal = Goal::at_least(TARGET);
+            let goal = if data == SMALL { Goal::at_least(TARGET) } else { Goal::more() };
             add("  relative to writes alone", "x", goal, &|round| round[0][mix] / round[0][0]);
         }
         if redis.is_some() {
@@ -65,25 +76,29 @@ fn figures(ours: &Servers, redis: Option<&Servers>) -> Result<Vec<Figure>, Strin
     Ok(figures)
 }
 
-pub(super) fn title(reads: u8) -> String {
-    format!("one connection, {CALLERS} callers, {reads} % reads")
+pub(super) fn title(data: Data, reads: u8) -> String {
+    format!("one connection, {} bytes, {reads} % reads", data.value_bytes)
 }
 
 /// Fills the stores, and samples this number of rounds.
-pub(super) fn sample_rounds(systems: &[&Servers], count: u64) -> Result<Vec<Round>, String> {
-    systems.iter().try_for_each(|servers| fill_pipelined(servers, SMALL, false))?;
-    (0..count).map(|number| retry(|| sample_round(systems, number))).collect()
+pub(super) fn sample_rounds(
+    systems: &[&Servers],
+    data: Data,
+    count: u64,
+) -> Result<Vec<Round>, String> {
+    systems.iter().try_for_each(|servers| fill_pipelined(servers, data, false))?;
+    (0..count).map(|number| retry(|| sample_round(systems, data, number))).collect()
 }
 
 /// Sends the same commands to all systems. Each round begins with another mix and another system.
-fn sample_round(systems: &[&Servers], number: u64) -> Result<Round, String> {
+fn sample_round(systems: &[&Servers], data: Data, number: u64) -> Result<Round, String> {
     let rotated = |count: usize| (0..count).map(move |turn| (turn + number as usize) % count);
     let mut round = vec![[f64::NAN; MIXES.len()]; systems.len()];
     for mix in rotated(MIXES.len()) {
         for side in rotated(systems.len()) {
             let servers = systems[side];
             let leader = servers.leader()?;
-            let rate = sample(servers.leader_port()?, MIXES[mix], number);
+            let rate = sample(servers.leader_port()?, data, MIXES[mix], number);
             round[side][mix] = rate.map_err(|error| error.to_string())?;
 
             if servers.leader()? != leader {
@@ -98,11 +113,11 @@ fn sample_round(systems: &[&Servers], number: u64) -> Result<Round, String> {
 }
 
 /// Returns thousands of requests a second, for this percentage of reads.
-fn sample(port: u16, reads: u8, seed: u64) -> io::Result<f64> {
+fn sample(port: u16, data: Data, reads: u8, seed: u64) -> io::Result<f64> {
     let mut client = Client::connect(port, TIMEOUT)?;
     client.request(&["PING"])?;
     let mut random = fastrand::Rng::with_seed(seed);
-    let value = vec![b'v'; SMALL.value_bytes];
+    let value = vec![b'v'; data.value_bytes];
 
     let mut pending = VecDeque::new();
     let mut answered = 0_u32;
@@ -110,7 +125,7 @@ fn sample(port: u16, reads: u8, seed: u64) -> io::Result<f64> {
     loop {
         while pending.len() < CALLERS && start.elapsed() < TIME {
             let operation = if random.u8(..100) < reads { Operation::Get } else { Operation::Set };
-            let key = key_name(random.usize(..SMALL.keys));
+            let key = key_name(random.usize(..data.keys));
             client.stream.write_all(&encode(operation, &key, &value))?;
             pending.push_back(operation);
         }
