@@ -23,7 +23,7 @@ const PART_FOR_READS: u64 = 4;
 /// An upper bound on the memory of a kept reply besides its values, in bytes.
 const KEPT_REPLY: u64 = 256;
 /// A bound beyond the allowance of any batch that carries reads. No cut reports a larger need.
-pub(crate) const NEVER_FITS: u64 = MAX_REPLY as u64;
+const NEVER_FITS: u64 = MAX_REPLY as u64;
 
 // The need of any other cut is smaller, although it has a margin of an eighth.
 const _: () = assert!(MAX_CLIENT_REPLY + MAX_CLIENT_REPLY / 8 < MAX_REPLY);

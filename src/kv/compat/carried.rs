@@ -54,6 +54,12 @@ impl Reply {
         let StepReply::Plain(reply) = replies.pop()? else { return None };
         Some(reply)
     }
+
+    /// Returns the reply to the [refusal](Command::refusal) with this error.
+    #[doc(hidden)]
+    pub fn of_refusal(error: &str) -> Reply {
+        Answer::error(error).into()
+    }
 }
 
 #[test]

@@ -80,6 +80,18 @@ fn reads_and_transactions_share_the_syncs_of_writes() {
 }
 
 #[test]
+fn values_of_some_kilobytes_share_their_syncs() {
+    for budget in [Budget::UNLIMITED, Budget::of(1 << 30, None)] {
+        let mut setup = Setup::start(1, carrying, budget);
+        for length in [4_000, 10_000] {
+            let before = setup.syncs();
+            setup.read_between_writes(length, 200);
+            assert!(setup.syncs() - before < 50, "{length}: {}", setup.syncs() - before);
+        }
+    }
+}
+
+#[test]
 fn an_earlier_cluster_version_carries_no_read() {
     let earlier = |config: &mut Config| {
         config.founders.version = versions::CARRIED_READS - 1;
@@ -186,11 +198,11 @@ fn carried_replies_do_not_evict_those_of_once() {
     assert_eq!(setup.client.ask(&once), Value::Integer(1));
     assert!((101..120).contains(&entries), "only the first reads have room: {entries}");
 
-    // With a large reply of ONCE, there is room for none.
+    // A large reply of ONCE does not take that room, and is not evicted either.
     setup.client.ask(&format!("SET large {}", "v".repeat(35_000)));
     let swap = format!("ONCE {session} 2 0 GETSET large 1");
     let reply = setup.client.ask(&swap);
-    assert_eq!(setup.read_between_writes(1000, 20), 20);
+    assert!(setup.read_between_writes(1000, 20) > 20);
     assert!(setup.client.ask(&swap) == reply);
 }
 

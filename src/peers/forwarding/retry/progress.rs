@@ -187,6 +187,9 @@ impl<C: Wire, Q: Wire, R: Wire> Progress<C, Q, R> {
         if !self.is_in_doubt {
             // The rest gets new numbers, so a slow client does not make the cluster keep replies.
             self.release(session);
+        } else if let Numbers::Assigned { first, next } = &mut self.numbers {
+            // The allowance bounds the replies to one attempt, so those to earlier ones must go.
+            *first = session.advance(*first, *next);
         }
         mem::take(&mut self.kept)
     }

@@ -26,7 +26,7 @@ impl<S: Stream> Connection<S> {
     /// Parses commands until a batch starts or the input ends.
     pub(super) fn parse_commands(&mut self, context: &mut LoopContext) -> Pause {
         let version = context.registry.server.links.cluster_version();
-        self.pipeline.allow_carried_reads(version >= versions::CARRIED_READS);
+        self.pipeline.allow_mixing(version >= versions::CARRIED_READS);
         if let Some(pause) = self.handle_waiting(context) {
             return pause;
         }
@@ -86,7 +86,7 @@ impl<S: Stream> Connection<S> {
     fn handle_waiting(&mut self, context: &mut LoopContext) -> Option<Pause> {
         if self.pipeline.has_deferred() {
             let is_open = self.pipeline.collect_deferred();
-            self.reserve_deferred();
+            self.reserve_replies(self.pipeline.collected());
             if !is_open {
                 self.start_batch(context);
                 return Some(Pause::BatchStarted);

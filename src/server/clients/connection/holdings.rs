@@ -37,6 +37,8 @@ pub(super) struct Holdings {
     pub(super) batch: Cost,
     /// The memory of the results that are not encoded yet.
     pub(super) results: u64,
+    /// The memory of the result of a read that was asked aside, until it is one of those.
+    pub(super) aside: u64,
     /// The allowance for the next reply, which follows the last batches.
     pub(super) expected: u64,
     /// The allowance for one reply that the last admission has reserved.
@@ -67,6 +69,7 @@ impl Holdings {
             command: Cost::default(),
             batch: Cost::default(),
             results: 0,
+            aside: 0,
             expected: LEAST_REPLY,
             granted: LEAST_REPLY,
             is_crowded: false,
@@ -118,6 +121,17 @@ impl Holdings {
     /// Notes that a task holds the results now.
     pub(super) fn hand_over_results(&mut self) {
         self.results = 0;
+    }
+
+    /// Notes that the pipeline keeps the results aside, because they are no replies yet.
+    pub(super) fn set_results_aside(&mut self) {
+        self.aside = std::mem::take(&mut self.results);
+    }
+
+    /// Notes that the next command has its reply, so the one behind it has the whole timeout.
+    pub(super) fn on_reply(&mut self) {
+        self.spent = Duration::ZERO;
+        self.aside = 0;
     }
 
     /// Notes the read of a wait, with its size.

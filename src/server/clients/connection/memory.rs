@@ -3,7 +3,7 @@
 //! Each step first asks for what would make it fast: a long read, a long batch, room for replies
 //! like the last ones. If the [share](quorate_runtime::Share) cannot spare that, the step falls back
 //! to the least that it needs, and waits only for that. Without a limit, nothing is counted, and
-//! only batches with reads have an allowance.
+//! only reads and mixed batches have an allowance.
 //!
 //! The wait is a part of the request timeout. After half of it, the command is refused, or a client
 //! that has given up could see it take effect much later.
@@ -12,7 +12,7 @@ use super::holdings::{Holdings, LEAST_REPLY, REQUEST};
 use super::transport::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
-use crate::clients::pipeline::CARRIED_BYTES;
+use crate::clients::pipeline::MIXED_ALLOWANCE;
 use crate::error_texts::NO_MEMORY;
 use quorate_kv::resp::{Request, Value};
 use quorate_kv::{ConnectionState, Parsed};
@@ -55,10 +55,10 @@ fn is_exec(request: &Request<'_>) -> bool {
 impl<S: Stream> Connection<S> {
     /// Returns all memory of this connection besides its backlog and its transaction.
     pub(super) fn holding(&self) -> u64 {
-        let Holdings { command, batch, results, scripts, lent, .. } = &self.memory;
+        let Holdings { command, batch, results, aside, scripts, lent, .. } = &self.memory;
         let requests = command.requests + command.allowance + batch.requests + batch.allowance;
         let buffers = (self.transport.requests.held() + self.transport.socket.unwritten()) as u64;
-        (buffers + requests + results + scripts).saturating_sub(*lent)
+        (buffers + requests + results + aside + scripts).saturating_sub(*lent)
     }
 
     /// Returns whether a task may take a step that needs this much memory, and then send a batch.
@@ -230,10 +230,10 @@ impl<S: Stream> Connection<S> {
         self.memory.charge.try_set(wanted)
     }
 
-    /// Reserves room for the replies to deferred requests, which are still charged themselves. This
+    /// Reserves room for the replies to this many requests, which are still charged themselves. This
     /// never waits: without room, the leader cuts the batch and tells what it needs.
-    pub(super) fn reserve_deferred(&mut self) {
-        let count = self.pipeline.collected() as u64;
+    pub(super) fn reserve_replies(&mut self, count: usize) {
+        let count = count as u64;
         let expected = (count * self.memory.expected).min(USUAL_ALLOWANCE);
         let least = count * LEAST_REPLY;
         let with_least = self.holding() + least;
@@ -249,9 +249,10 @@ impl<S: Stream> Connection<S> {
     pub(super) fn allowance(&mut self, are_writes: bool, context: &LoopContext) -> Option<u64> {
         let share = &context.registry.budget.requests;
         let expected = self.memory.batch.allowance;
+        let is_mixed = are_writes && self.mixed_room.is_some();
         if !share.is_limited() {
-            if self.pipeline.carries_reads() {
-                return Some(CARRIED_BYTES);
+            if is_mixed {
+                return Some(MIXED_ALLOWANCE);
             }
             return (!are_writes).then_some(expected + USUAL_ALLOWANCE);
         }
@@ -259,8 +260,8 @@ impl<S: Stream> Connection<S> {
         if expected > 0 && share.used() < share.limit() / 4 {
             self.memory.batch.allowance += if self.reserve_spare(MARGIN) { MARGIN } else { 0 };
         }
-        if self.pipeline.carries_reads() {
-            self.memory.batch.allowance = self.memory.batch.allowance.min(CARRIED_BYTES);
+        if is_mixed {
+            self.memory.batch.allowance = self.memory.batch.allowance.min(MIXED_ALLOWANCE);
         }
         Some(self.memory.batch.allowance)
     }

@@ -5,7 +5,7 @@ use crate::operator::PendingCommand;
 use crate::scripts::Returned;
 use crate::state_machine::SharedStore;
 use quorate_kv::Watched;
-use quorate_peers::forwarding::PendingBatch;
+use quorate_peers::forwarding::{PendingBatch, Router};
 use quorate_runtime::ReplySlot;
 use std::sync::Arc;
 use std::time::Instant;
@@ -17,6 +17,11 @@ pub(super) enum Running {
     Nothing,
     /// The router has a batch of reads or writes, which may pause.
     Batch(PendingBatch<SharedStore>),
+    /// A mixed batch pauses, while the router has its next read as a batch of its own.
+    ReadAside {
+        read: PendingBatch<SharedStore>,
+        paused: Box<PendingBatch<SharedStore>>,
+    },
     /// The queue has a batch of scripts, and returns it to this place.
     Scripts(Arc<ReplySlot<Option<Returned>>>),
     /// The rest of such a batch waits until the first replies are written.
@@ -42,7 +47,7 @@ impl Running {
     /// Returns the batch that the router has, for the client or for its wait.
     pub(super) fn batch(&self) -> Option<&PendingBatch<SharedStore>> {
         match self {
-            Running::Batch(batch) => Some(batch),
+            Running::Batch(batch) | Running::ReadAside { read: batch, .. } => Some(batch),
             Running::Wait(wait) => wait.check.as_ref(),
             _ => None,
         }
@@ -50,13 +55,23 @@ impl Running {
 
     pub(super) fn batch_mut(&mut self) -> Option<&mut PendingBatch<SharedStore>> {
         match self {
-            Running::Batch(batch) => Some(batch),
+            Running::Batch(batch) | Running::ReadAside { read: batch, .. } => Some(batch),
             Running::Wait(wait) => wait.check.as_mut(),
             _ => None,
         }
     }
 
-    /// Returns that batch, unless it pauses.
+    /// Releases everything that the router keeps for the batches.
+    pub(super) fn cancel_batches(&mut self, router: &mut Router<SharedStore>) {
+        if let Some(batch) = self.batch_mut() {
+            batch.cancel(router);
+        }
+        if let Running::ReadAside { paused, .. } = self {
+            paused.cancel(router);
+        }
+    }
+
+    /// Returns the batch that the router has, unless it pauses.
     pub(super) fn sent_batch(&self) -> Option<&PendingBatch<SharedStore>> {
         self.batch().filter(|batch| batch.wanted().is_none())
     }

@@ -7,9 +7,10 @@
 //!
 //! A *place* is the number of the connection's reads and writes before something.
 
+use super::aside;
 use crate::clients::batch::{self, BatchBuilder, Outcome, Write};
+use quorate_kv::Query;
 use quorate_kv::resp::Value;
-use quorate_kv::{Command, Query};
 use quorate_peers::forwarding::{RequestEffect, RouteError, SessionCommand, SessionReply};
 use std::collections::VecDeque;
 
@@ -27,6 +28,8 @@ const MAX_LOCAL_REPLY: usize = 256;
 pub(super) struct Carried {
     /// The reads in the batch that have no result, with their places.
     reads: VecDeque<(u64, Query)>,
+    /// The result of the first of them, if it was asked [aside].
+    aside: Option<Outcome>,
     /// The local replies, with their places.
     replies: VecDeque<(u64, Value)>,
     /// The requests behind the batch. Until it starts, these are reads that it may still take.
@@ -96,11 +99,10 @@ impl Carried {
         for (place, result) in (first..).zip(results) {
             if self.reads.pop_front_if(|read| read.0 == place).is_none() {
                 *has_failed |= batch::has_failed(result);
-            } else if *has_failed {
-                *result = after_failure();
-            } else {
-                *result = result_of_read(result);
+                continue;
             }
+            let aside = self.aside.take();
+            *result = if *has_failed { after_failure() } else { result_of_read(result, aside) };
         }
     }
 
@@ -126,14 +128,15 @@ impl Carried {
         }
     }
 
-    /// Replaces the reads in such a rest by commands that do nothing. A read that an earlier copy
-    /// has executed still gets its reply from the session.
-    pub(super) fn cancel_reads(&self, rest: &mut [Write], first: u64) {
-        let mut nothing = Command::refusal("TRYAGAIN");
-        nothing.prepare_to_forward();
-        for (place, _) in &self.reads {
-            rest[(place - first) as usize] = SessionCommand::Always(nothing.clone());
-        }
+    /// Returns the first read, if it is at this place and has not been asked aside.
+    pub(super) fn unasked_read(&self, place: u64) -> Option<&Query> {
+        let (first, query) = self.reads.front()?;
+        (*first == place && self.aside.is_none()).then_some(query)
+    }
+
+    /// Keeps the result of that read, until the result of its entry shows whether it counts.
+    pub(super) fn set_aside(&mut self, result: Outcome) {
+        self.aside = Some(result);
     }
 
     /// Moves the first deferred requests into an empty batch, which begins at the place `first`: only
@@ -173,11 +176,11 @@ impl Carried {
         self.replies.front().is_some_and(|reply| reply.0 == place)
     }
 
-    pub(super) fn is_read(&self, place: u64) -> bool {
+    fn is_read(&self, place: u64) -> bool {
         self.reads.iter().any(|read| read.0 == place)
     }
 
-    pub(super) fn has_reads(&self) -> bool {
+    fn has_reads(&self) -> bool {
         !self.reads.is_empty()
     }
 
@@ -197,11 +200,16 @@ impl Carried {
 
 /// Returns the result of a read, given that of its entry. A read is never in doubt, but it cannot be
 /// asked again either, because it could then see the writes behind it.
-fn result_of_read(result: &Outcome) -> Outcome {
-    if let Ok(SessionReply::Reply(reply)) = result
-        && let Some(reply) = reply.of_carried()
-    {
-        return Ok(SessionReply::Reply(reply));
+fn result_of_read(result: &Outcome, aside: Option<Outcome>) -> Outcome {
+    if let Ok(SessionReply::Reply(reply)) = result {
+        if let Some(reply) = reply.of_carried() {
+            return Ok(SessionReply::Reply(reply));
+        }
+        if let Some(result) = aside
+            && aside::is_of_placeholder(reply)
+        {
+            return result;
+        }
     }
     Err(RouteError::Unavailable("the leader has not answered this read".into()))
 }

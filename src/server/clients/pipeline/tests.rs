@@ -3,10 +3,9 @@
 //! Each write increments one counter and each read returns it, so a misplaced command changes a
 //! reply. The check reads only the replies, as a client does.
 
-use super::{CARRIED_BYTES, Effect, LARGE_REPLY, Output, Pipeline, State};
+use super::{Effect, LARGE_REPLY, MIXED_ALLOWANCE, Output, Pipeline, State};
 use crate::clients::batch::{Batch, Outcome, ParsedCommand, StoreRequests};
 use crate::clients::replies::{ErrorCounts, ReplyWriter};
-use crate::reply_bounds::NEVER_FITS;
 use fastrand::Rng;
 use quorate_kv::resp::{self, Protocol, Value};
 use quorate_kv::scripts::ScriptCommand;
@@ -14,6 +13,7 @@ use quorate_kv::{ClientRequest, Command, Parsed, Query, Reply, Store, Task};
 use quorate_peers::forwarding::{
     Requests, RouteError, SessionCommand, SessionReply, USUAL_ALLOWANCE,
 };
+use std::collections::VecDeque;
 use std::time::Duration;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -89,6 +89,8 @@ struct World {
     has_faults: bool,
     /// The number of increments that took effect although their replies were lost.
     lost: i64,
+    /// The replies to the next requests of the batch, which an earlier copy of it has executed.
+    kept: VecDeque<Outcome>,
     replies: Vec<(Value, Protocol)>,
 }
 
@@ -98,8 +100,16 @@ impl World {
         store.apply(&increment());
         let random = Rng::with_seed(seed);
         let mut pipeline = Pipeline::default();
-        pipeline.allow_carried_reads(!seed.is_multiple_of(8));
-        World { pipeline, store, random, has_faults: false, lost: 0, replies: Vec::new() }
+        pipeline.allow_mixing(!seed.is_multiple_of(8));
+        World {
+            pipeline,
+            store,
+            random,
+            has_faults: false,
+            lost: 0,
+            kept: VecDeque::new(),
+            replies: Vec::new(),
+        }
     }
 
     fn counter(&self) -> i64 {
@@ -167,14 +177,16 @@ impl World {
 
     /// Executes a batch in attempts. Each but the last is cut.
     fn run_requests(&mut self, mut rest: StoreRequests, is_mixed: bool) {
+        let original = rest.clone();
+        let mut is_in_doubt = false;
         while !rest.is_empty() {
             let requests = rest.clone();
             let count =
                 if self.random.bool() { rest.len() } else { self.random.usize(..rest.len()) };
             let mut results = self.execute(&mut rest, count);
             let error = if self.meets_fault() {
-                Some(self.fail(&rest))
-            } else if is_mixed && self.random.u8(..4) == 0 {
+                Some(self.fail(&rest, is_in_doubt))
+            } else if is_mixed && !is_in_doubt && self.random.u8(..4) == 0 {
                 self.random.choice([RouteError::Busy, RouteError::OutOfSpace(0)])
             } else {
                 None
@@ -186,27 +198,50 @@ impl World {
             let is_late = self.meets_fault();
             self.pipeline.on_results(results, &requests, is_late);
             if !rest.is_empty() {
-                self.cut(&mut rest, &requests);
+                is_in_doubt |= rest.are_writes() && self.random.bool();
+                self.cut(&mut rest, &requests, is_in_doubt);
             }
             self.write_replies();
+
+            if is_in_doubt && !rest.is_empty() {
+                self.execute_late_copy(&original, rest.len());
+                self.ask_aside(&mut rest);
+                self.execute_late_copy(&original, rest.len());
+            }
         }
     }
 
-    /// Reports a cut at a small reply, at a large one, or for lack of room in the sessions.
-    fn cut(&mut self, rest: &mut StoreRequests, requests: &StoreRequests) {
-        let need =
-            [1, LARGE_REPLY + 1, USUAL_ALLOWANCE / 8 * 9, NEVER_FITS][self.random.usize(..4)];
-        // Doubt alone must fail no read.
-        let is_in_doubt = if need == NEVER_FITS { self.meets_fault() } else { self.random.bool() };
-        if is_in_doubt && let Requests::Writes(writes) = rest {
-            self.pipeline.on_cut_in_doubt(need, writes);
-        } else if self.pipeline.on_cut(need, requests) {
+    /// Reports a cut at a small reply, or at a large one.
+    fn cut(&mut self, rest: &mut StoreRequests, requests: &StoreRequests, is_in_doubt: bool) {
+        let need = [1, LARGE_REPLY + 1, USUAL_ALLOWANCE / 8 * 9][self.random.usize(..3)];
+        if self.pipeline.on_cut(need, requests, is_in_doubt) {
+            assert!(!is_in_doubt, "a write in doubt would get a new number");
             *rest = Requests::Reads(Vec::new());
         }
 
         if carried_reads(rest) > 0 {
-            let allowances = self.pipeline.limit_allowances(need..=2 * USUAL_ALLOWANCE);
-            assert_eq!(allowances, need..=CARRIED_BYTES.max(need));
+            let allowances = self.pipeline.allowances(2 * USUAL_ALLOWANCE);
+            assert_eq!(allowances, need..=MIXED_ALLOWANCE.max(need));
+        }
+    }
+
+    /// Lets an earlier copy of a batch execute some of the requests that are still unanswered.
+    fn execute_late_copy(&mut self, original: &StoreRequests, unanswered: usize) {
+        let Requests::Writes(writes) = original else { return };
+        let next = writes.len() - unanswered + self.kept.len();
+        let count = if self.random.bool() { self.random.usize(..5) } else { 0 };
+        for write in writes[next..].iter().take(count) {
+            let result = self.apply(write);
+            self.kept.push_back(result);
+        }
+    }
+
+    fn ask_aside(&mut self, rest: &mut StoreRequests) {
+        if let Some(query) = self.pipeline.read_aside()
+            && let Requests::Writes(writes) = rest
+        {
+            let result = self.read(query);
+            self.pipeline.on_read_aside(result, writes);
         }
     }
 
@@ -215,19 +250,22 @@ impl World {
         match requests {
             Requests::Reads(reads) => reads.drain(..count).map(|read| self.read(&read)).collect(),
             Requests::Writes(writes) => {
-                writes.drain(..count).map(|write| self.apply(&write)).collect()
+                let once = |write| self.kept.pop_front().unwrap_or_else(|| self.apply(&write));
+                writes.drain(..count).map(once).collect()
             }
         }
     }
 
     /// Returns an error for the rest of a batch. If that is in doubt, a prefix takes effect.
-    fn fail(&mut self, rest: &StoreRequests) -> RouteError {
-        match self.random.u8(..3) {
+    fn fail(&mut self, rest: &StoreRequests, is_in_doubt: bool) -> RouteError {
+        let kind = if is_in_doubt { 0 } else { self.random.u8(..3) };
+        match kind {
             0 if rest.are_writes() => {
-                let before = self.counter();
-                let count = self.random.usize(..=rest.len());
-                self.execute(&mut rest.clone(), count);
-                self.lost += self.counter() - before;
+                let count = self.random.usize(self.kept.len()..=rest.len());
+                for result in self.execute(&mut rest.clone(), count) {
+                    let is_increment = matches!(result, Ok(SessionReply::Reply(Reply::Integer(_))));
+                    self.lost += i64::from(is_increment);
+                }
                 RouteError::InDoubt
             }
             1 if rest.are_writes() => RouteError::OutOfSpace(0),
@@ -355,7 +393,7 @@ fn random_pipelines_get_the_replies_of_a_sequential_store() {
 /// Returns a pipeline that has taken runs of commands, up to the end of its first batch.
 fn collect(runs: &[(Kind, usize)]) -> Pipeline {
     let mut pipeline = Pipeline::default();
-    pipeline.allow_carried_reads(true);
+    pipeline.allow_mixing(true);
     for kind in runs.iter().flat_map(|&(kind, count)| std::iter::repeat_n(kind, count)) {
         if let Effect::EndBatch = pipeline.push(parse(kind, 0, Protocol::Resp2)) {
             break;
