@@ -118,6 +118,7 @@
 
 mod address;
 mod bursts;
+mod caller;
 mod changes;
 mod checks;
 mod client;
@@ -140,6 +141,8 @@ mod machine;
 mod members;
 mod memory;
 mod minimise;
+#[cfg(test)]
+mod mixing_tests;
 mod network;
 mod operator;
 mod overload;
@@ -160,6 +163,8 @@ mod stores;
 #[cfg(test)]
 mod testing;
 mod thresholds;
+#[cfg(test)]
+mod timeout_tests;
 mod upgrade;
 mod violation;
 mod world;

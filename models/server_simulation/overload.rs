@@ -3,15 +3,13 @@
 //! This is the last phase of a run, when no fault can excuse an error. Each server gets another
 //! share, or none, as while a limit is rolled out.
 
-use crate::address::CLIENTS;
+use crate::caller::Caller;
 use crate::clock::{MILLISECOND, SECOND, Time};
-use crate::network::SimulatedStream;
 use crate::process::Process;
 use crate::violation::{BYSTANDERS_ARE_SERVED, Violation};
 use crate::world::World;
-use quorate_kv::resp::{self, Value};
+use quorate_kv::resp::Value;
 use quorate_runtime::{Budget, SMALL_REQUEST, versions};
-use std::io::{Read, Write};
 
 /// The time between two actions of a client, and their number. That outlasts a wait for memory.
 const TICK: Time = SECOND / 4;
@@ -27,35 +25,6 @@ const LEAST_SHARE: u64 = 16 * SMALL_REQUEST;
 /// The first bytes of this many waiting uploads, 4 KiB each, overdraw that share. Even with the
 /// downloads, they stay below twice its size, up to which small requests must not wait.
 const MOST_UPLOADS: usize = 36;
-
-/// A long-lived connection.
-struct Caller {
-    home: usize,
-    stream: SimulatedStream,
-    unsent: Vec<u8>,
-    unread: Vec<u8>,
-}
-
-impl Caller {
-    fn queue(&mut self, words: &[&str]) {
-        resp::write_array(&mut self.unsent, words.len());
-        words.iter().for_each(|word| resp::write_bulk(&mut self.unsent, word.as_bytes()));
-    }
-
-    /// Writes and reads at most this many bytes.
-    fn transfer(&mut self, bytes: usize) {
-        let written = self.stream.write(&self.unsent[..bytes.min(self.unsent.len())]);
-        self.unsent.drain(..written.unwrap_or(0));
-        // This ends with an error as soon as it would block.
-        let _ = Read::take(&mut self.stream, bytes as u64).read_to_end(&mut self.unread);
-    }
-
-    fn take_reply(&mut self) -> Option<Value> {
-        let (reply, length) = resp::decode(&self.unread).ok()??;
-        self.unread.drain(..length);
-        Some(reply)
-    }
-}
 
 impl World {
     /// Runs the phase, unless the cluster is so slow or its queues so short that they cause errors.
@@ -98,15 +67,6 @@ impl World {
                 server.set_budget(Budget { requests, ..Budget::UNLIMITED });
             }
         }
-    }
-
-    fn call(&mut self, home: usize) -> Option<Caller> {
-        let machine = &mut self.machines[home];
-        let now = machine.around.instants.at(machine.around.shown(self.now));
-        let [stream, theirs] = self.network.connect([CLIENTS, home]);
-        machine.process.as_mut()?.server()?.accept(theirs, ([192, 168, 1, 1], 40_000).into(), now);
-        self.wake(home);
-        Some(Caller { home, stream, unsent: Vec::new(), unread: Vec::new() })
     }
 
     /// Connects clients that download and upload more than they can before the phase ends.

@@ -1,9 +1,12 @@
 //! A fault-free run for tests, which add the faults and changes that they need.
 
 use crate::address::machine_of;
+use crate::caller::Caller;
+use crate::clock::{MILLISECOND, Time};
 use crate::plan::{Choices, ChosenChanges, Fault, FaultKind, Plan, SECOND};
 use crate::world::World;
 use quorate_kv::Command;
+use quorate_kv::resp::Value;
 use quorate_peers::forwarding::SessionCommand;
 use quorate_runtime::{Operation, RoleName};
 use std::time::Duration;
@@ -51,4 +54,49 @@ pub(crate) fn submit(world: &mut World, commands: impl Iterator<Item = Command>)
         let write = Operation::Write(SessionCommand::Always(command).into());
         leader.request(write).expect("there is room");
     }
+}
+
+/// Lets at least this time pass.
+pub(crate) fn pass(world: &mut World, time: Time) {
+    let end = world.now + time;
+    world.run(Time::MAX, |world| world.now >= end).expect("no violation");
+}
+
+/// Sends a pipeline on each connection, and returns the replies of each. A line is one command.
+pub(crate) fn exchange(
+    world: &mut World,
+    callers: &mut [Caller],
+    pipelines: &[Vec<String>],
+) -> Vec<Vec<Value>> {
+    for (caller, lines) in callers.iter_mut().zip(pipelines) {
+        for line in lines {
+            caller.queue(&Vec::from_iter(line.split(' ')));
+        }
+    }
+
+    let mut replies = vec![Vec::new(); pipelines.len()];
+    let mut missing: usize = pipelines.iter().map(Vec::len).sum();
+    let mut replied_at = world.now;
+    loop {
+        for (caller, replies) in callers.iter_mut().zip(&mut replies) {
+            caller.transfer(usize::MAX);
+            while let Some(reply) = caller.take_reply() {
+                replies.push(reply);
+                missing -= 1;
+                replied_at = world.now;
+            }
+        }
+        if missing == 0 {
+            return replies;
+        }
+        assert!(world.now < replied_at + 60 * SECOND, "{missing} commands get no reply");
+        pass(world, MILLISECOND);
+    }
+}
+
+/// Sends one pipeline on a new connection to a machine, and returns its replies.
+pub(crate) fn ask(world: &mut World, machine: usize, lines: &[&str]) -> Vec<Value> {
+    let caller = world.call(machine).expect("the server runs");
+    let lines = lines.iter().map(ToString::to_string).collect();
+    exchange(world, &mut [caller], &[lines]).remove(0)
 }
