@@ -149,6 +149,7 @@ impl World {
         self.check_clock_refusals()?;
         self.check_times_of_scripts()?;
         self.check_waits()?;
+        self.check_races()?;
         self.flush_in_some_runs()?;
         for client in &mut self.clients {
             client.leave(self.now, &mut self.recorder);

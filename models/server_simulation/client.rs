@@ -222,6 +222,12 @@ impl Client {
         self.blocked_until.max(timeout.map_or(0, |timeout| disturbed_at.saturating_add(timeout)))
     }
 
+    /// Returns whether the client only waits for the time of its next request.
+    pub(crate) fn is_between_requests(&self) -> bool {
+        let is_open = matches!(self.connection, Connection::Open(_));
+        is_open && self.pending.is_empty() && self.next_at < Time::MAX
+    }
+
     /// Sends one request, or a few at once.
     pub(crate) fn send(&mut self, now: Time, recorder: &mut Recorder) {
         if self.pending.is_empty()

@@ -1,5 +1,7 @@
 //! Connects the [`workload`] to the plan and the checks of the simulation.
 
+#[cfg(test)]
+mod order_tests;
 mod workload;
 
 use crate::plan::Plan;
@@ -8,6 +10,7 @@ use crate::violation::{
     QUOTA_HOLDS, REPLIES_FIT_REQUESTS, Violation,
 };
 use workload::Anomaly;
+use workload::races::{MAX_PADDING, USUAL_RARITY};
 
 pub(crate) use workload::transactions::STRIDE;
 pub(crate) use workload::{
@@ -21,6 +24,9 @@ impl Recorder {
         (recorder.longest, recorder.patience) = (plan.longest_value(), plan.patience());
         (recorder.transactions.is_enabled, recorder.pipelines.is_enabled) = (true, true);
         recorder.transactions.has_scripts = true;
+        recorder.races.rarity = Some(USUAL_RARITY);
+        // A pipeline reads a value several times, yet must be as fast as the longest write.
+        recorder.races.max_padding = MAX_PADDING.min(plan.longest_value() / 8);
         recorder
     }
 }

@@ -109,6 +109,7 @@
 //!    configurations in force. `lifetimes`: machines that join, and that are gone.
 //! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
 //!    other applications. `bursts`: reads that fill the queues, and writes that lengthen a log.
+//!    `races`: reads that are timed to meet the writes of other clients.
 //! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
 //!    of all checks. `doubts` and `deadlines`: how early and how late a key may expire.
 //!    `service`: how long a client may wait.
@@ -146,6 +147,7 @@ mod overload;
 mod plan;
 mod process;
 mod quota;
+mod races;
 mod random;
 mod reference;
 mod reports;

@@ -23,7 +23,7 @@ impl fmt::Display for Violation {
     }
 }
 
-/// The history of all requests is linearizable.
+/// The history of all requests is linearizable. In races, the order also respects each connection.
 pub(crate) const HISTORIES_ARE_LINEARIZABLE: &str = "HistoriesAreLinearizable";
 /// Each acknowledged write is found at the end.
 pub(crate) const ACKNOWLEDGED_WRITES_SURVIVE: &str = "AcknowledgedWritesSurvive";

@@ -6,12 +6,17 @@
 //!
 //! The keys for transactions and deadlines have a history of their own ([`transactions`]). The order
 //! within a connection has its own check ([`pipelines`]), and so have the times of scripts ([`locks`]).
+//! In [`races`], clients append to shared keys and read them, and one [`order`] across all keys and
+//! connections must explain the replies.
 //!
 //! `tests/cluster` includes this module to run the same workload on real processes, without making
 //! it public API. So it does no I/O, reads no clock, and imports nothing from its own crate.
 
 mod locks;
+pub(crate) mod order;
 mod pipelines;
+mod precedence;
+pub(crate) mod races;
 mod scripts;
 pub(crate) mod transactions;
 
@@ -23,6 +28,7 @@ use pipelines::{PipelineCall, Pipelines, WriteOptions};
 use quorate_kv::resp::Value;
 use quorate_linearizability::key_value::{Bytes, KeyValue, Request, Response, bytes};
 use quorate_linearizability::{BUDGET, History, Object, OperationId, Verdict, check};
+use races::{RaceCall, Races};
 use transactions::{TransactionCall, TransactionRecorder, shared_key};
 
 /// Nanoseconds since the start of the run.
@@ -74,6 +80,8 @@ pub(crate) enum Call {
     Transaction(TransactionCall),
     /// A command of a pipeline whose order is checked.
     Pipeline(PipelineCall),
+    /// A command on the keys of a race.
+    Race(RaceCall),
     /// A command that checks the times of scripts.
     Lock(LockCall),
     /// A script that ends with an error.
@@ -84,7 +92,7 @@ pub(crate) enum Call {
     LargeWrite,
     /// The only write of a key.
     Once { key: String, value: String },
-    /// A request that a server answers without the others.
+    /// A request that a server answers without the others, and its reply.
     Echo(String),
     /// A read of keys that were written once, from this position on.
     Check { from: usize, count: usize },
@@ -101,6 +109,7 @@ impl Call {
         match self {
             Call::Transaction(call) => call.is_script(),
             Call::Pipeline(call) => call.is_script(),
+            Call::Race(call) => call.waits_for_scripts,
             Call::Lock(LockCall::Extend(_)) | Call::FailingScript => true,
             _ => false,
         }
@@ -111,6 +120,25 @@ impl Call {
         match self {
             Call::Echo(_) | Call::Lock(LockCall::ReadTime(_)) => true,
             Call::Pipeline(call) => call.is_local(),
+            _ => false,
+        }
+    }
+
+    /// Returns whether a cluster at an old version may refuse it.
+    fn needs_version(&self) -> bool {
+        match self {
+            Call::Transaction(_) | Call::Lock(_) | Call::FailingScript => true,
+            Call::Pipeline(call) => call.needs_version(),
+            Call::Race(call) => call.needs_version(),
+            _ => false,
+        }
+    }
+
+    /// Returns whether it is a write with ONCE.
+    fn is_in_session(&self) -> bool {
+        match self {
+            Call::Pipeline(call) => call.is_in_session(),
+            Call::Race(call) => call.is_in_session(),
             _ => false,
         }
     }
@@ -138,6 +166,7 @@ pub(crate) struct Recorder {
     pub(crate) history: History<Request, Response>,
     pub(crate) transactions: TransactionRecorder,
     pub(crate) pipelines: Pipelines,
+    pub(crate) races: Races,
     pub(crate) locks: Locks,
     /// The keys that were written once, and their values.
     pub(crate) acknowledged: Vec<(String, String)>,
@@ -166,18 +195,17 @@ impl Recorder {
         random: &mut fastrand::Rng,
         now: Time,
     ) -> Calls {
+        if self.races.takes_request(client, random) {
+            let options = self.write_options(client, now);
+            return self.races.next_calls(client, &options, &mut self.pipelines, random, now);
+        }
+
         match random.u8(..24) {
             0..8 => self.transactions.next_calls(client, random, now),
             8 if self.pipelines.is_enabled => {
                 self.next += 1;
                 let name = format!("{client}-{}", self.next);
-                let options = WriteOptions {
-                    // An EXEC would end the watch.
-                    has_transactions: self.transactions.is_enabled
-                        && !self.transactions.is_watching(client),
-                    has_scripts: self.transactions.has_scripts,
-                    contended_key: shared_key(now / EPOCH, true),
-                };
+                let options = self.write_options(client, now);
                 self.pipelines.next_calls(client, &name, &options, random)
             }
             9 if self.transactions.has_scripts => {
@@ -188,6 +216,16 @@ impl Recorder {
                 Locks::next_calls(&format!("{client}-{}", self.next), random, now)
             }
             _ => vec![self.next_call(client, random, now)],
+        }
+    }
+
+    fn write_options(&self, client: u64, now: Time) -> WriteOptions {
+        WriteOptions {
+            // An EXEC would end the watch.
+            has_transactions: self.transactions.is_enabled
+                && !self.transactions.is_watching(client),
+            has_scripts: self.transactions.has_scripts,
+            contended_key: shared_key(now / EPOCH, true),
         }
     }
 
@@ -302,7 +340,12 @@ impl Recorder {
                 self.pipelines.fail(call, may_have_effect).map_err(WrongReply)?;
                 return Ok(false);
             }
+            (Call::Race(call), Some(false)) => {
+                self.races.refuse(call);
+                return Ok(false);
+            }
             (_, Some(_)) => return Ok(false),
+            (Call::Race(call), None) => self.races.complete(call, &reply, now)?,
             (Call::Pipeline(call), None) => {
                 self.pipelines.complete(call, &reply).map_err(Anomaly::OutOfOrder)?;
             }
@@ -366,12 +409,9 @@ impl Recorder {
             }
             ("EXECABORT", Call::Transaction(call)) if self.transactions.has_failed_watch(*call) => {
             }
-            (_, Call::Transaction(_) | Call::Lock(_) | Call::FailingScript)
-                if why.contains("needs cluster version") => {}
-            (_, Call::Pipeline(call))
-                if call.needs_version() && why.contains("needs cluster version") => {}
+            _ if call.needs_version() && why.contains("needs cluster version") => {}
             // An earlier copy of the command may have had an effect.
-            (code @ ("NOSESSION" | "ERR"), Call::Pipeline(call)) if call.is_in_session() => {
+            (code @ ("NOSESSION" | "ERR"), _) if call.is_in_session() => {
                 if code == "NOSESSION" {
                     self.pipelines.end_session();
                 }
@@ -391,6 +431,7 @@ impl Recorder {
                 .is_some_and(|shared| matches!(shared.op, Request::Get(_) | Request::GetAll(_))),
             Call::Transaction(call) => self.transactions.is_read(*call),
             Call::Pipeline(call) => !call.is_write(),
+            Call::Race(call) => call.is_read(),
             Call::Lock(call) => matches!(call, LockCall::ReadDeadline(_)),
             Call::Once { .. } | Call::Status("OK") | Call::LargeWrite | Call::FailingScript => {
                 false
@@ -404,6 +445,7 @@ impl Recorder {
             Call::Shared(id) => self.history.get(*id).is_some_and(|shared| may_grow(&shared.op)),
             Call::Transaction(call) => self.transactions.may_grow(*call),
             Call::Pipeline(call) => call.is_write(),
+            Call::Race(call) => call.is_write(),
             Call::Once { .. } | Call::Status("OK") | Call::LargeWrite => true,
             Call::Lock(call) => matches!(call, LockCall::Acquire | LockCall::Extend(_)),
             Call::Status(_) | Call::Echo(_) | Call::Check { .. } | Call::FailingScript => false,

@@ -119,7 +119,7 @@ struct Draft<'a> {
     calls: Calls,
 }
 
-fn owned(words: &[&str]) -> Vec<String> {
+pub(super) fn owned(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| (*word).to_owned()).collect()
 }
 
@@ -193,7 +193,7 @@ impl Pipelines {
             draft.add(Step::Session, &["SESSION"]);
         }
 
-        let received = self.number;
+        let mut in_session = 0;
         let mut kind = WriteKind::Plain;
         for bit in 0..draft.random.u8(2..=4) {
             for _ in 0..draft.random.u8(..=2) {
@@ -209,10 +209,9 @@ impl Pipelines {
             match kind {
                 WriteKind::Plain => draft.add(step, &["APPEND", key, suffix]),
                 WriteKind::Once => {
-                    self.number += 1;
-                    let session = self.session.as_ref().expect("the kind needs a session");
-                    let number = self.number;
-                    let line = format!("ONCE {session} {number} {received} APPEND {key} {suffix}");
+                    let once = self.next_once(client, in_session).expect("a session");
+                    in_session += 1;
+                    let line = format!("{} APPEND {key} {suffix}", once.join(" "));
                     for _ in 0..draft.random.u8(1..=2) {
                         draft.add(step, &Vec::from_iter(line.split(' ')));
                     }
@@ -230,6 +229,18 @@ impl Pipelines {
 
         draft.add_ending(name);
         draft.calls
+    }
+
+    /// Returns the words in front of a new write with ONCE, if the client has a session. `before`
+    /// is the number of such writes that its pipeline already has, whose replies must be kept.
+    pub(super) fn next_once(&mut self, client: u64, before: u64) -> Option<Vec<String>> {
+        if client != SESSION_CLIENT {
+            return None;
+        }
+        let session = self.session.as_ref()?;
+        let received = self.number - before;
+        self.number += 1;
+        Some(owned(&["ONCE", session, &self.number.to_string(), &received.to_string()]))
     }
 
     fn next_kind(
