@@ -1,5 +1,6 @@
 //! Client threads that send the workload of the simulation to random servers.
 
+use crate::workload::races::MAX_PADDING;
 use crate::workload::{Call, ClockErrors, Lifetime, Recorder};
 use quorate_kv::resp::{self, Value};
 use quorate_linearizability::Object;
@@ -120,6 +121,14 @@ impl Load {
         recorder.transactions.has_scripts = true;
     }
 
+    /// Lets one of `rarity` requests begin a race. No server may run release 0.1.4 from now on,
+    /// because it reorders the GETs behind a script.
+    pub(crate) fn use_races(&self, rarity: u8) {
+        let mut recorder = self.shared.recorder();
+        recorder.races.rarity = Some(rarity);
+        recorder.races.max_padding = MAX_PADDING;
+    }
+
     /// Demands that no deadline from now on ends early. The cluster must have version 3.
     pub(crate) fn forbid_early_expiry(&self) {
         self.shared.exact_since.store(self.shared.now(), Ordering::Relaxed);
@@ -163,11 +172,25 @@ impl Load {
         wait_until("pipelined reads are answered", || checked() >= goal);
     }
 
+    /// Waits until this number of pipelines have seen a foreign write between two reads. The
+    /// timeout applies to each of them.
+    pub(crate) fn wait_for_interleaved_pipelines(&self, count: usize) {
+        let interleaved = || self.shared.recorder().races.interleaved_pipelines();
+        for goal in 1..=count {
+            wait_until("a write takes effect between two reads", || interleaved() >= goal);
+        }
+    }
+
     /// Stops all clients, when they have written enough for a check.
     pub(crate) fn end(self) -> LoadResult {
         self.wait_for(MIN_SHARED_WRITES.saturating_sub(self.acknowledged()));
         let written_once = || self.shared.recorder().acknowledged.len();
         wait_until("enough keys are written once", || written_once() > KEYS_PER_CHECK);
+        self.stop()
+    }
+
+    /// Stops all clients after their current requests.
+    pub(crate) fn stop(self) -> LoadResult {
         self.shared.is_over.store(true, Ordering::Relaxed);
         self.clients.into_iter().for_each(|client| client.join().expect("no panic"));
         LoadResult(self.shared)
@@ -224,6 +247,17 @@ impl LoadResult {
         let is_complete = recorder.check(&clocks).unwrap_or_else(|anomaly| panic!("{anomaly:?}"));
         assert!(is_complete, "INCOMPLETE: the search for a linearization is out of budget");
         (count, count - known)
+    }
+
+    /// Reads the keys of all races, and checks that one order explains their replies.
+    pub(crate) fn assert_one_order(&self, client: &mut Client) {
+        let races = &self.0.recorder().races;
+        let interleaved = races.interleaved_pipelines();
+        println!("{interleaved} pipelines have seen a foreign write between two reads");
+
+        let mut get_many =
+            |keys: &[&str]| client.request_until_done(&[&["MGET"], keys].concat(), &["TRYAGAIN "]);
+        races.check(&mut get_many).unwrap_or_else(|anomaly| panic!("{anomaly:?}"));
     }
 
     /// Checks that the store contains each acknowledged write.

@@ -24,6 +24,7 @@ mod memory;
 mod observe;
 mod open_metrics;
 mod operators;
+mod races;
 mod readiness;
 mod recordings;
 mod redis_programs;

@@ -7,7 +7,7 @@
 //! [`quorate_support::TIMEOUT`]. At the end, all servers restart. Each must have all acknowledged
 //! writes on its disk, and the history of the clients must be linearizable, with its
 //! transactions, scripts, watches and deadlines. Each reply in a pipeline must also fit the
-//! commands before it.
+//! commands before it, and one order across keys and connections must explain all races.
 //!
 //! `cargo xtask torture --minutes N --seed S` runs the test for any time. `upgrades` adds servers
 //! of the previous release, and `endurance` combines all of this with certificates, replaced
@@ -24,6 +24,7 @@ mod upgrades;
 use crate::harness::HARNESS;
 use crate::load::{Load, LoadOptions};
 use crate::recordings::audit;
+use crate::workload::races::USUAL_RARITY;
 use faults::FaultSchedule;
 use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
@@ -126,6 +127,7 @@ impl Torture {
         if previous.is_none() {
             upgrades::wait_for_version(&cluster, NEWEST_VERSION);
             load.forbid_early_expiry();
+            load.use_races(USUAL_RARITY);
         }
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);
@@ -252,6 +254,7 @@ impl Torture {
             assert_eq!(client.request(&["READONLY"]).expect("a reply"), Value::OK);
             record.assert_nothing_lost(&mut client);
         }
+        record.assert_one_order(&mut client);
         let kept = record.written_once();
         let (operations, unknown) = record.assert_linearizable(&mut client);
         CheckedHistory { operations, unknown, kept }
