@@ -69,7 +69,7 @@ const BUGS_OF_THE_TABLE: &[Edit] = &[
     Edit { name: "never_update_the_last_use", old: "session.last_use = self.uses;", new: "" },
     Edit {
         name: "keep_the_size_of_an_evicted_session",
-        old: "self.size -= removed.map_or(0, |session| session.replies.size());",
+        old: "self.account(id, 0, session.replies.size());",
         new: "",
     },
 ];
