@@ -26,6 +26,9 @@ impl World {
     /// Checks that one order explains the replies of all races. The final values come from the
     /// reference, which the store of each server must equal.
     pub(crate) fn check_races(&mut self) -> Result<(), Violation> {
+        let interleaved = self.recorder.races.interleaved_pipelines();
+        tracing::info!("{interleaved} pipelines have seen a foreign write between two reads");
+
         let log = self.committed.lock();
         let state = self.reference.state_at(&log, log.last_index()).expect("a committed index");
         let get = |key: &str| match state.machine().store.query(&Query::Get(key.into())) {
