@@ -264,6 +264,24 @@ transact() {
     send "$1" "EVAL \"redis.call('SET', KEYS[1], 'i', 'EX', 3000000000)\" 1 $p-scripted"
 }
 
+# mix NAME PREFIX: sends every kind of carried read between two writes. The session of the server
+# keeps their replies until its next write.
+mix() {
+    local key=$2-mixed
+    exchange "$1" <<END
+SET $key carried PXAT 4102444800006
+GET $key
+MGET $key $2-missing
+EXISTS $key $2-missing
+STRLEN $key
+TTL $key
+PTTL $key
+EXPIRETIME $key
+PEXPIRETIME $key
+APPEND $key !
+END
+}
+
 # write NAME PREFIX: sends every other kind of write. Deadlines lie after the year 2100.
 write() {
     local p=$2 first second
@@ -305,9 +323,10 @@ UNLINK $p-unlinked
 GETDEL $p-taken
 END
     transact "$1" "$p" "$first" >/dev/null
+    mix "$1" "$p" >/dev/null
     for key in text empty '\x00\xff\r\n' deleted unlocked greatest counter absolute relative \
         expired persistent moved once unlinked taken flushed atomic leased watched aborted \
-        discarded pinned timed scripted refused; do
+        discarded pinned timed scripted refused mixed; do
         printf 'GET "%s"; PEXPIRETIME "%s"\n' "$p-$key" "$p-$key"
     done >"$work/$p.keys"
     printf 'ONCE %s 0 INCR repeated\n' "$first "{1..6} "$second 2" >"$work/$p.remembered"
@@ -384,7 +403,8 @@ record_single_server() {
 
 # The snapshot holds the writes `a` and the first replacement. The log holds `b` and the second.
 # The first leader has a budget, so the snapshot has a limit of kept replies. n4 has no budget, and
-# removes that limit with an entry when it leads.
+# removes that limit with an entry when it leads. n2 writes nothing after `a`, so the snapshot has
+# the replies to its carried reads.
 record_cluster() {
     mkdir cluster
     bootstrap cluster --max-memory 8M
@@ -424,6 +444,8 @@ record_checksums() {
         for _ in {1..64}; do ballast $((1 << 20)); done
         wait_until awk "END { exit NR != 2 + $count }" checksummed/checksums
     done
+    # The checksum is stored before its snapshot, which a stop would abandon.
+    wait_until status n1 -e '.snapshot.last_index == .last_index'
     stop n1
     serve_alone n1 --data checksummed --max-log-bytes 1M
     ballast 480000
@@ -592,6 +614,9 @@ AUTH reader secret; GET key
 END
         shapes configured <<<'GET key'$'\n''AUTH reader wrong'
         errors configured "AUTH operator $(cat credentials/operator/password); EVAL return 0"
+        echo '$ AUTH reader secret; INFO health'
+        send configured 'AUTH reader secret; INFO health' | grep -oP '^\w+_expiry(?=:)' |
+            sed 's/^/field /'
         send configured 'AUTH reader secret; CONFIG GET *' | tr -d '\r' | grep -v '^[*$+]' |
             sed -n 'p;n' | sed 's/^/AUTH reader secret; CONFIG GET /' | replies configured
     } >"$content/settings.txt"
@@ -726,6 +751,9 @@ END
     # The same violation, with the names of etcd and raft-rs for the outgoing voters.
     sed s/outgoing/voters_outgoing/ traces/apply_early.ndjson >traces/snake_case.ndjson
     sed s/outgoing/votersOutgoing/ traces/apply_early.ndjson >traces/camel_case.ndjson
+    # The safe design in which an only voter commits the addition of a second one alone.
+    sed '9,10d; s/"voters":\["b"\][^}]*/"voters":["a","b"]/' traces/append.ndjson \
+        >traces/second_voter.ndjson
 }
 
 write_traces() {
@@ -754,6 +782,8 @@ END
         sed -En "1p; /\"server\":\"?$server/p; \$p" traces/whole.ndjson >"traces/$server.ndjson"
     done
     sed '2,$d' traces/b.ndjson >traces/b_cut.ndjson
+    # A restarted process repeats the header.
+    sed '1h; /"restart"/{x;G}' traces/whole.ndjson >traces/repeated_header.ndjson
 }
 
 # trace NAME 'EVENT; EVENT'...: writes a trace of a, b and c. An event is `SERVER sync`, or
@@ -848,7 +878,8 @@ record_reports_of_files() (
     done >"$content/recordings.txt"
     {
         for name in whole early_ack append append_early apply apply_early {snake,camel}_case \
-            split_vote early_request lone_truncation leader_as_vote older_commit two_leaders; do
+            split_vote early_request lone_truncation leader_as_vote older_commit two_leaders \
+            second_voter repeated_header; do
             values audit --trace "traces/$name.ndjson"
         done
         values audit --trace traces/{a,b,3}.ndjson
@@ -1104,6 +1135,7 @@ SET k 1; FLUSHALL; DBSIZE; FLUSHALL ASYNC; FLUSHALL SYNC
 WATCH k; SET k 1; DEL k; MULTI; INCR k; EXEC
 WATCH k; WAITWATCH 1
 WATCH k; SET k 1; WAITWATCH 60000; MULTI; DEL k; EXEC
+SET k 1; GET k; INCR k; MGET k c; PING; MULTI; INCR k; EXEC; STRLEN k; TTL k; DEL k; EXISTS k
 COMMAND GETKEYS MSET a 1 b 2
 MEMBER ADD; MEMBER PROMOTE; MEMBER REPLACE; MEMBER REMOVE; MEMBER MOVE
 END

@@ -7,8 +7,8 @@ use crate::HARNESS;
 use crate::logs;
 use crate::release::Release;
 use quorate_core::Payload;
-use quorate_kv::{Command, Extension};
-use quorate_peers::sessions::{SessionCommand, Sessions};
+use quorate_kv::{Command, Extension, Reply};
+use quorate_peers::sessions::{RequestId, SessionCommand, Sessions};
 use quorate_runtime::StateMachine;
 use quorate_server::{LogCommand, SharedStore};
 use quorate_wal::{RealFiles, SnapshotReader};
@@ -30,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 5] = [
+const VERSIONS: [(&str, Versions); 6] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -51,7 +51,18 @@ const VERSIONS: [(&str, Versions); 5] = [
         "3980633b",
         Versions { cluster: 4, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
+    (
+        "cf8b73f3",
+        Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
 ];
+
+/// The value that the carried `GET` of `record.sh` reads. No other command returns it.
+const CARRIED_VALUE: &str = "carried";
+
+/// Upper bounds of the sessions that `record.sh` opens, and of the requests in each.
+const MAX_SESSIONS: u64 = 50;
+const MAX_REQUESTS: u64 = 1000;
 
 #[test]
 fn the_previous_release_is_recorded() {
@@ -151,6 +162,9 @@ fn store_command(entry: &LogCommand) -> Option<&Command> {
 
 /// Returns the cluster version that an entry needs.
 fn entry_version(entry: &LogCommand) -> u16 {
+    if Sessions::<SharedStore>::is_carried_read(entry) {
+        return 5;
+    }
     if entry.reply_limit().is_some() {
         return 4;
     }
@@ -174,8 +188,23 @@ fn reply_limit(mut data: &[u8]) -> Option<u64> {
     Sessions::<SharedStore>::read(&mut data).expect("sessions and a store").reply_limit()
 }
 
-/// Returns the version of the data in a snapshot: 4 with a limit of kept replies, or else the byte
-/// after the keys, or 1 without one. `src/guide/reference_formats.md` has the layout.
+/// Returns whether a session in the data of a snapshot keeps the reply to the carried `GET`.
+fn keeps_carried_reply(mut data: &[u8]) -> bool {
+    let sessions = Sessions::<SharedStore>::read(&mut data).expect("sessions and a store");
+    let expected = Reply::Value(CARRIED_VALUE.into());
+
+    // The sessions of servers have even ids, which a bootstrapped cluster counts from 2.
+    let ids = (2..=2 * MAX_SESSIONS).step_by(2);
+    let requests = ids.flat_map(|session| {
+        (1..=MAX_REQUESTS).map(move |number| RequestId { session, number, received: 0 })
+    });
+    let mut replies = requests.filter_map(|request| sessions.kept_reply(&request)?.of_carried());
+    replies.any(|reply| reply == expected)
+}
+
+/// Returns the version of the data in a snapshot: 5 with the reply to a carried read, 4 with a limit
+/// of kept replies, or else the byte after the keys, or 1 without one.
+/// `src/guide/reference_formats.md` has the layout.
 fn data_version(file: PathBuf) -> u64 {
     fn take_number(rest: &mut &[u8]) -> usize {
         let mut bytes = [0; 8];
@@ -187,6 +216,9 @@ fn data_version(file: PathBuf) -> u64 {
         *rest = &rest[length..];
     }
     let data = data_of(file);
+    if keeps_carried_reply(&data) {
+        return 5;
+    }
     if reply_limit(&data).is_some() {
         return 4;
     }
