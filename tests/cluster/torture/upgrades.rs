@@ -34,8 +34,7 @@ fn servers_are_upgraded_and_downgraded_under_load() {
     mixed_releases_serve_under_a_memory_limit(Path::new(&previous));
 }
 
-/// Each release forwards large replies for the other. Only from cluster version 4 on does the log
-/// have a limit of kept replies.
+/// Each release forwards large replies for the other, and the log has a limit of kept replies.
 fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
     let mut cluster = HARNESS.with_failover().prepare("mixed_budget", 3, &LONG_REQUESTS);
     cluster.launcher = limited::<1024>;
@@ -45,9 +44,10 @@ fn mixed_releases_serve_under_a_memory_limit(previous: &Path) {
         complete(&cluster, &format!("TRANSFER {}", leader + 1));
         (0..3).for_each(|index| large_replies_arrive(&cluster, index));
     }
-    let is_limiting = version(&cluster, 1) >= 4;
+
     cluster.stop(1);
-    assert_eq!(reply_limit(&cluster, 1), is_limiting.then_some(6 << 20));
+    // The share has 6 MiB, and carried reads get a quarter more.
+    assert_eq!(reply_limit(&cluster, 1), Some((6 << 20) / 4 * 5));
 }
 
 /// Upgrades and downgrades a cluster that the previous release holds at version 1.
