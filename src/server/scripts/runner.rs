@@ -190,6 +190,9 @@ impl Runner {
         let mut batch = PendingBatch::start_within(requests, Some(order.allowance), 0, now, router);
         // The batch ends with its last call, because only the router knows why it has failed.
         batch.shorten(now + router.timeout() - order.deadline.max(now));
+        if self.scheduler.splits_when_busy() {
+            batch.fail_when_busy();
+        }
 
         self.results.clear();
         self.pending = Some(batch);
