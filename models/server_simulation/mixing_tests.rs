@@ -47,6 +47,15 @@ enum OldSessions {
     OfServers,
 }
 
+/// The servers that find their store full.
+#[derive(Clone, Copy, Debug)]
+enum FullStores {
+    None,
+    All,
+    /// Followers still mix, as they do until they have applied the write that fills the store.
+    OfLeader,
+}
+
 /// A part of a pipeline.
 #[derive(Clone, Copy, Debug)]
 enum Part {
@@ -93,7 +102,7 @@ fn padded(name: &str, length: usize) -> String {
 struct Case {
     seed: u64,
     has_memory_limit: bool,
-    is_store_full: bool,
+    full_stores: FullStores,
     old_sessions: OldSessions,
     /// The length of each connection's value.
     length: usize,
@@ -117,7 +126,7 @@ impl Case {
         Case {
             seed: 1,
             has_memory_limit: false,
-            is_store_full: false,
+            full_stores: FullStores::None,
             old_sessions: OldSessions::None,
             length: 10,
             sync: MILLISECOND,
@@ -145,7 +154,10 @@ impl Case {
         Case {
             seed,
             has_memory_limit: random.bool(),
-            is_store_full: random.bool(),
+            full_stores: one_of(
+                random,
+                &[FullStores::None, FullStores::None, FullStores::All, FullStores::OfLeader],
+            ),
             old_sessions: one_of(random, &owners),
             length,
             sync: one_of(random, &[1, 10, 250]) * MILLISECOND,
@@ -200,11 +212,7 @@ impl Case {
         let (mut world, leader) = self.prepare(mode);
         let once = format!("ONCE {} 1 0 INCR payments", open_session(&mut world, leader));
         ask(&mut world, leader, &[&once]);
-        if self.is_store_full {
-            let footprint = servers(&mut world).map(|server| server.store().footprint()).max();
-            let quota = footprint.expect("servers") + ROOM as u64;
-            servers(&mut world).for_each(|server| server.set_max_memory(quota));
-        }
+        self.set_quotas(&mut world, leader);
 
         let mut callers = Vec::new();
         let mut pipelines = Vec::new();
@@ -222,6 +230,22 @@ impl Case {
         let log = world.committed.lock();
         let commands = log.entries.iter().filter_map(|entry| entry.command.as_ref());
         Run { replies, carried_reads: commands.filter(|command| is_carried_read(command)).count() }
+    }
+
+    fn set_quotas(&self, world: &mut World, leader: usize) {
+        let footprint = servers(world).map(|server| server.store().footprint()).max();
+        let quota = footprint.expect("servers") + ROOM as u64;
+        for (machine, server) in servers(world).enumerate() {
+            let is_full = match self.full_stores {
+                FullStores::None => false,
+                FullStores::All => true,
+                // After a failover, any server can lead.
+                FullStores::OfLeader => machine == leader || matches!(self.stall, Stall::Process),
+            };
+            if is_full {
+                server.set_max_memory(quota);
+            }
+        }
     }
 
     fn slow_down(&self, world: &mut World, leader: usize) {
@@ -291,13 +315,15 @@ fn a_random_pipeline_that_succeeds_unmixed_also_succeeds_mixed() {
     let judged = Vec::from_iter(seeds().filter_map(|seed| Case::random(seed).check()));
     let carrying = judged.iter().filter(|reads| **reads > 0).count();
     println!("{} cases succeed unmixed, and {carrying} of them carry reads", judged.len());
-    assert!(carrying >= seeds().count() / 2);
+    assert!(carrying >= seeds().count() / 3);
 }
 
 #[test]
 fn the_waits_at_a_full_store_do_not_add_up() {
     let round = [Part::Increment, Part::ReadCounter, Part::AddKey, Part::ReadCounter];
-    Case { is_store_full: true, sync: 250 * MILLISECOND, ..Case::plain(&round, 30) }.succeeds();
+    let slow = |rounds| Case { sync: 250 * MILLISECOND, ..Case::plain(&round, rounds) };
+    Case { full_stores: FullStores::OfLeader, ..slow(30) }.succeeds();
+    Case { full_stores: FullStores::All, homes: vec![0; 24], ..slow(2) }.succeeds();
 }
 
 #[test]

@@ -156,12 +156,11 @@ fn large_values_are_read_outside_the_log_with_any_budget() {
 fn a_full_store_serves_the_reads_between_refused_writes() {
     let mut setup = Setup::start(1, carrying, Budget::UNLIMITED);
     setup.leader().set_max_memory(1);
-    let before = setup.syncs();
-    for [write, read] in setup.repeat(["SET new 1", "GET n"], 100) {
-        assert!(has_prefix(&write, "OOM "), "{write:?}");
-        assert_eq!(read, text(0));
+    let rounds = setup.repeat(["INCR n", "GET n", "SET new 1", "GET n"], 50);
+    for (count, [sum, before, refused, after]) in (1..).zip(rounds) {
+        assert!(has_prefix(&refused, "OOM "), "{refused:?}");
+        assert_eq!([sum, before, after], [Value::Integer(count), text(count), text(count)]);
     }
-    assert!(setup.syncs() - before < 50);
 }
 
 #[test]

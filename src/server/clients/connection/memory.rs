@@ -281,7 +281,8 @@ impl<S: Stream> Connection<S> {
             allowance /= 2;
         }
 
-        if !self.admit(least, context) {
+        // A rest that needs no further memory does not queue for what it already holds.
+        if least > 0 && !self.admit(least, context) {
             return None;
         }
         self.memory.batch.allowance = least;

@@ -176,7 +176,7 @@ impl Carried {
         self.replies.front().is_some_and(|reply| reply.0 == place)
     }
 
-    fn is_read(&self, place: u64) -> bool {
+    pub(super) fn is_read(&self, place: u64) -> bool {
         self.reads.iter().any(|read| read.0 == place)
     }
 
