@@ -12,6 +12,7 @@ use crate::testing::{ask, begin, calm_plan, exchange, pass, started};
 use crate::world::World;
 use fastrand::Rng;
 use quorate_kv::resp::Value;
+use quorate_peers::forwarding::SessionCommand;
 use quorate_runtime::{Budget, versions};
 use std::ops::Range;
 
@@ -347,4 +348,42 @@ fn a_short_read_behind_a_large_write_survives_a_stall() {
     for stall in [Stall::Process, Stall::Disks] {
         Case { has_memory_limit: true, length: 100_000, stall, ..page.clone() }.succeeds();
     }
+}
+
+#[test]
+fn a_long_repeated_batch_lets_other_connections_confirm_their_replies() {
+    let case = Case {
+        has_memory_limit: true,
+        old_sessions: OldSessions::OfServers,
+        length: 300_000,
+        sync: 10 * MILLISECOND,
+        stall: Stall::Disks,
+        ..Case::plain(&[], 0)
+    };
+    let (mut world, leader) = case.prepare(Mode::Mixed);
+    let follower = (leader + 1) % 3;
+    let mut repeated = world.call(follower).expect("it runs");
+    case.slow_down(&mut world, leader);
+    let rounds = 200;
+    for _ in 0..rounds {
+        repeated.queue(&["INCR", "visits"]);
+        repeated.queue(&["GET", "visits"]);
+    }
+    repeated.transfer(usize::MAX);
+    pass(&mut world, STALL * SECOND + SECOND / 10);
+
+    // Together, these replies exceed the share of sessions.
+    for _ in 0..24 {
+        ask(&mut world, follower, &["GETEX value0 PERSIST"]);
+    }
+    pass(&mut world, TIMEOUT);
+
+    repeated.transfer(usize::MAX);
+    for count in 1..=rounds {
+        assert_eq!(repeated.take_reply(), Some(Value::Integer(count)));
+        assert_eq!(repeated.take_reply(), Some(Value::bulk(count.to_string())));
+    }
+    let log = world.committed.lock();
+    let last = log.entries.last().and_then(|entry| entry.command.as_deref());
+    assert!(matches!(last, Some(SessionCommand::Once(id, _)) if id.number == id.received));
 }

@@ -9,7 +9,7 @@ use crate::thresholds::Thresholds;
 use quorate_core::Index;
 use quorate_kv::resp::parse_integer;
 use quorate_kv::{Bytes, Command, Query, Reply, Store};
-use quorate_peers::forwarding::{SessionReply, Sessions};
+use quorate_peers::forwarding::{SessionCommand, SessionReply, Sessions};
 use quorate_runtime::StateMachine;
 use std::collections::BTreeMap;
 
@@ -109,7 +109,11 @@ impl Reference {
                 entry.term,
                 self.machine.machine().store.footprint(),
             );
-            if matches!(reply, SessionReply::UnknownSession | SessionReply::Outdated) {
+            let is_confirmation =
+                matches!(&**command, SessionCommand::Once(id, _) if id.number == id.received);
+            let is_forgotten =
+                matches!(reply, SessionReply::UnknownSession | SessionReply::Outdated);
+            if is_forgotten && !is_confirmation {
                 self.forgotten_at = Some(entry.committed_at);
             }
             let ReferenceStore { written, has_aborted, .. } = self.machine.machine();

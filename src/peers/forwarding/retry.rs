@@ -481,6 +481,11 @@ impl<C: Wire, Q: Wire, R: Wire> Retry<C, Q, R> {
         self.progress.writes_in_doubt()
     }
 
+    /// Returns the session in which the writes have numbers.
+    pub(super) fn session(&self) -> Option<u64> {
+        self.progress.session()
+    }
+
     /// Returns the time of the next [`Input::Timer`].
     pub(super) fn timer(&self) -> Option<Instant> {
         match self.state {

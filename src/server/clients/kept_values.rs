@@ -17,6 +17,9 @@ use std::time::Duration;
 /// The time for which a stopping thread waits for its confirmation. The threads wait in parallel.
 const PATIENCE: Duration = Duration::from_millis(200);
 
+/// The command of a confirmation, which is never executed.
+pub(super) const UNUSED: Command = Command::Expire { now: 0 };
+
 /// What a thread knows about the values in its session.
 #[derive(Default)]
 pub(crate) struct KeptValues {
@@ -37,8 +40,7 @@ impl KeptValues {
     /// Tries to remove the values, after the last batch of the thread has ended. This blocks.
     pub(super) fn remove(self, router: Router<SharedStore>) {
         if self.were_requested && router.may_keep_reply(|reply| reply.size() > 0) {
-            let unused = Command::Expire { now: 0 };
-            router.confirm_replies(unused, PATIENCE);
+            router.confirm_replies(UNUSED, PATIENCE);
         }
     }
 }

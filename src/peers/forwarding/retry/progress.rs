@@ -81,6 +81,11 @@ impl<C: Wire, Q: Wire, R: Wire> Progress<C, Q, R> {
         }
     }
 
+    /// Returns the session in which the writes have numbers.
+    pub(super) fn session(&self) -> Option<u64> {
+        if let Numbers::Assigned { first, .. } = self.numbers { Some(first.session) } else { None }
+    }
+
     pub(super) fn is_registering(&self) -> bool {
         self.numbers == Numbers::Registering
     }

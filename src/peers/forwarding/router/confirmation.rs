@@ -1,4 +1,5 @@
-//! Confirms the last replies of a thread that writes no more.
+//! Confirms the last replies of a session that gets no more writes: its thread stops, or has
+//! retired it.
 //!
 //! Each write confirms the replies of the batches that have ended before it [Lee15 §3]. So nothing
 //! confirms those of the last ones, and the session would keep them until its eviction.
@@ -9,8 +10,9 @@
 //! **The promise: a confirmation takes no reply from an open batch, and delays its server by no more
 //! than its patience.** It is sent once, outside the retry, and may be lost.
 
-use super::Router;
-use crate::forwarding::packet::{Header, Packet, Requests};
+use super::{PendingBatch, ReplyOf, Router};
+use crate::forwarding::error::RouteError;
+use crate::forwarding::packet::{BatchId, Header, Packet, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Destination;
 use crate::replicated::Replicated;
@@ -42,27 +44,67 @@ impl<M: Replicated> Router<M> {
     /// Blocks until the leader has answered, but at most for `patience`.
     pub fn confirm_replies(mut self, unused: M::Command, patience: Duration) {
         let Some(id) = self.session.confirmation() else { return };
-        let requests = Requests::Writes(vec![Arc::new(SessionCommand::Once(id, unused))]);
-
         let ended = Arc::new(ReplySlot::default());
         let signal = Arc::clone(&ended);
         let replies = ReplyBatch::new(1, None, move |_| signal.put(()));
 
+        let entry = self.add_confirmation(SessionCommand::Once(id, unused), replies);
+        self.may_run_driver = false;
+        self.submit();
+        ended.wait(patience);
+        if let Some(entry) = entry {
+            self.links.forwarded.remove(entry);
+        }
+    }
+
+    /// Lets later batches use a new session, because this one may keep its numbers for long. The
+    /// thread must then call [`Router::confirm_retired`] regularly.
+    pub fn retire_session_of(&mut self, batch: &PendingBatch<M>) {
+        if let Some(session) = batch.retry.session() {
+            self.session.retire(session);
+        }
+        for owner in self.session.take_woken() {
+            (self.wake)(owner);
+        }
+    }
+
+    /// Adds a confirmation of each retired session without a batch to what [`Router::submit`] sends.
+    /// Nothing waits for its answer.
+    pub fn confirm_retired(&mut self, unused: &M::Command) {
+        while let Some(id) = self.session.take_retired() {
+            let confirmation = SessionCommand::Once(id, unused.clone());
+            let ignored = ReplyBatch::new(1, None, |_| {});
+            if let Some(entry) = self.add_confirmation(confirmation, ignored) {
+                self.links.forwarded.remove(entry);
+            }
+        }
+    }
+
+    /// Adds a confirmation to what [`Router::submit`] sends, or fails it at once. Returns its entry
+    /// in the table, if it has one.
+    fn add_confirmation(
+        &mut self,
+        confirmation: SessionCommand<M::Command>,
+        replies: Arc<ReplyBatch<ReplyOf<M>>>,
+    ) -> Option<BatchId> {
+        let requests = Requests::Writes(vec![Arc::new(confirmation)]);
         match self.links.route(&requests, &replies, None) {
             Ok(Destination::ThisServer) => {
                 requests.into_requests(&(Arc::new(BestEffort(replies)) as _), &mut self.local);
-                self.never_running_the_driver().submit();
-                ended.wait(patience);
+                None
             }
             Ok(Destination::Leader(Header { from, to, batch })) => {
                 self.outbox.push(Packet::Forward { from, to, batch, requests });
-                self.submit();
-                ended.wait(patience);
-                self.links.forwarded.remove(batch);
+                Some(batch)
             }
-            Ok(Destination::Unreachable(batch)) => self.links.forwarded.remove(batch),
-            // This server has been removed from the cluster.
-            Err(_) => {}
+            Ok(Destination::Unreachable(batch)) => {
+                replies.fail(&RouteError::NoLeader);
+                Some(batch)
+            }
+            Err(error) => {
+                replies.fail(&error);
+                None
+            }
         }
     }
 }
