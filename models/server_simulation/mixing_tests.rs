@@ -330,7 +330,7 @@ fn the_waits_at_a_full_store_do_not_add_up() {
 #[test]
 fn transactions_evict_no_reply_although_their_batch_is_repeated() {
     let transactions = Case::plain(&[Part::Transaction], 28);
-    Case { has_memory_limit: true, length: 300_000, stall: Stall::Disks, ..transactions }
+    Case { has_memory_limit: true, length: 300_000, stall: Stall::Process, ..transactions }
         .succeeds();
 }
 

@@ -50,10 +50,13 @@ fn fails_in_time(world: &mut World, machine: usize, lines: &[&str]) -> String {
 fn a_mixed_batch_that_waits_for_the_quota_has_one_timeout() {
     let (mut world, leader) = cluster(1);
     let server = world.machines[leader].process.as_mut().and_then(Process::server);
-    server.expect("it runs").set_max_memory(1);
+    server.expect("it runs").set_max_memory(100_000);
     hang_disks(&mut world, 1);
 
-    fails_in_time(&mut world, leader, &["SET new 1", "GET n", "INCR n"]);
+    // This write does not fit, so it and all behind it wait for the uncommitted one.
+    let large = Command::SetMany(vec![("large".into(), vec![0_u8; 200_000].into())]);
+    submit(&mut world, [large].into_iter());
+    fails_in_time(&mut world, leader, &["INCR n", "GET n", "INCR n"]);
 }
 
 #[test]
