@@ -19,7 +19,7 @@ pub(crate) const fn line(words: &'static [&'static str]) -> Line {
 }
 
 /// The option of cargo with which the test command compiles our crates without optimisation.
-pub(crate) const UNOPTIMISED: &str = "--config=.cargo/unoptimised.toml";
+pub(crate) const UNOPTIMISED: &str = "--profile=dev";
 
 /// The command `quorate` as the tests use it, with assertions. It comes from the last build:
 /// [`BUILD`] or one with [`UNOPTIMISED`].
@@ -46,7 +46,7 @@ pub(crate) const PEERS_LOOM: Line = Line {
         "cargo",
         "test",
         "--locked",
-        "--config=.cargo/unoptimised.toml",
+        UNOPTIMISED,
         "--package=quorate-peers",
         "--lib",
         "_in_any_order",

@@ -54,7 +54,7 @@ fn measure() -> Result<bool, String> {
     let quorate = folder.join("debug/quorate");
     let mut cargo = Command::new("cargo");
     cargo.args(["build", "--locked", "--bin", "quorate", "--target-dir"]).arg(&folder);
-    cargo.env("RUSTFLAGS", "-C instrument-coverage").env("CARGO_PROFILE_DEV_DEBUG", "0");
+    cargo.env("RUSTFLAGS", "-C instrument-coverage");
     // Build scripts are instrumented too.
     cargo.env("LLVM_PROFILE_FILE", folder.join("build.profraw"));
     output(&mut cargo)?;

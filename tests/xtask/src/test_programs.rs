@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn the_test_command_optimises_none_of_our_packages() {
+    fn the_unoptimised_configuration_overrides_each_of_our_packages() {
         let read = |file| std::fs::read_to_string(crate::workspace_root().join(file)).unwrap();
         let overrides = read(".cargo/unoptimised.toml");
         for text in ["Cargo.toml", ".cargo/config.toml"].map(read) {

@@ -31,7 +31,7 @@ impl Build {
     pub(super) fn run() -> Result<Build, String> {
         println!("== coq: cargo build of the printers");
         let mut cargo = Command::new("cargo");
-        cargo.args(["build", "--locked", "--profile=test", UNOPTIMISED]);
+        cargo.args(["build", "--locked", UNOPTIMISED]);
         cargo.args(ci_packages::select_others());
         cargo.args(PRINTERS.map(|printer| format!("--example={}", printer.program)));
         cargo.arg("--message-format=json-render-diagnostics");
