@@ -6,6 +6,7 @@ use quorate_core::Index;
 use quorate_runtime::{Frozen, StateMachine};
 use quorate_testkit::{Failure, Fault, Report};
 use serde::{Deserialize, Serialize};
+use std::cell::Cell;
 use std::collections::{BTreeMap, HashSet};
 use std::io::{self, Read};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -31,6 +32,11 @@ const REPLACE_FORGETS: u8 = 15;
 /// This is no bug: commands have a skipped field and NaN, and replies have NaN.
 const UNEQUAL_COPIES: u8 = 16;
 
+thread_local! {
+    /// The bug of each table. A type for each bug would compile the whole runtime again.
+    static BUG: Cell<u8> = const { Cell::new(NONE) };
+}
+
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 struct Put {
     key: u8,
@@ -50,7 +56,7 @@ enum Reply {
 
 /// Gives each key a serial number, and evicts one if there are too many.
 #[derive(Default)]
-struct Table<const BUG: u8> {
+struct Table {
     numbers: BTreeMap<u8, u64>,
     last: u64,
     cached: OnceLock<u64>,
@@ -58,7 +64,7 @@ struct Table<const BUG: u8> {
     shared_last: Arc<AtomicU64>,
 }
 
-impl<const BUG: u8> StateMachine for Table<BUG> {
+impl StateMachine for Table {
     type Command = Put;
     type Query = u8;
     type Reply = Reply;
@@ -67,14 +73,14 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
         assert!(!note, "every server applies the decoded command");
         self.last += 1;
         self.shared_last.store(self.last, Ordering::Relaxed);
-        assert!(BUG != APPLY_PANICS || self.last < 20, "too many");
+        assert!(BUG.get() != APPLY_PANICS || self.last < 20, "too many");
         let old = self.numbers.insert(*key, self.last);
-        let evicted = match BUG {
+        let evicted = match BUG.get() {
             HASH_ORDER => self.numbers.keys().copied().collect::<HashSet<u8>>().into_iter().next(),
             _ => self.numbers.keys().copied().next(),
         };
         evicted.filter(|_| self.numbers.len() > 5).map(|key| self.numbers.remove(&key));
-        match BUG {
+        match BUG.get() {
             JSON_REPLY => Reply::Json(1.into()),
             SKIPPED_REPLY => Reply::Skipped(true),
             UNEQUAL_COPIES => Reply::Score(*score),
@@ -85,7 +91,7 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
 
     fn query(&self, key: &u8) -> Reply {
         let number = || self.numbers.get(key).copied().unwrap_or(0);
-        Reply::Number(match BUG {
+        Reply::Number(match BUG.get() {
             STALE_CACHE if *key == 9 => *self.cached.get_or_init(number),
             QUERY_PANICS => self.numbers[key],
             _ => number(),
@@ -94,25 +100,25 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
 
     fn freeze(&self) -> Option<Frozen> {
         let numbers = self.numbers.clone();
-        let last = if BUG == FORGETS_A_FIELD { 0 } else { self.last };
+        let last = if BUG.get() == FORGETS_A_FIELD { 0 } else { self.last };
         let shared_last = Arc::clone(&self.shared_last);
         Some(Box::new(move |out| {
-            assert!(BUG != SNAPSHOT_PANICS, "no string");
+            assert!(BUG.get() != SNAPSHOT_PANICS, "no string");
             let last =
-                if BUG == SHARED_FREEZE { shared_last.load(Ordering::Relaxed) } else { last };
+                if BUG.get() == SHARED_FREEZE { shared_last.load(Ordering::Relaxed) } else { last };
             let data = serde_json::to_vec(&(&numbers, last))?;
-            if BUG == SHORT_WRITE { out.write(&data).map(drop) } else { out.write_all(&data) }
+            if BUG.get() == SHORT_WRITE { out.write(&data).map(drop) } else { out.write_all(&data) }
         }))
     }
 
     fn read(data: &mut dyn Read) -> io::Result<Self> {
         let mut bytes = Vec::new();
-        if BUG == SHORT_READ {
+        if BUG.get() == SHORT_READ {
             // The buffer is large enough for the whole snapshot.
             bytes.resize(64, b' ');
             data.read(&mut bytes).map(drop)?;
         } else {
-            data.take(if BUG == UNREADABLE_SNAPSHOT { 5 } else { u64::MAX })
+            data.take(if BUG.get() == UNREADABLE_SNAPSHOT { 5 } else { u64::MAX })
                 .read_to_end(&mut bytes)?;
         }
         let (numbers, last) = serde_json::from_slice(&bytes)?;
@@ -120,7 +126,7 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
     }
 
     fn replace(&mut self, mut state: Self) -> Self {
-        match BUG {
+        match BUG.get() {
             // This is right for a fresh instance.
             REPLACE_MERGES => state.last += self.last,
             REPLACE_FORGETS => state.last = self.last,
@@ -130,13 +136,14 @@ impl<const BUG: u8> StateMachine for Table<BUG> {
     }
 }
 
-fn check<const BUG: u8>(seeds: std::ops::Range<u64>) -> Result<Report, Failure> {
-    quorate_testkit::machine(Table::<BUG>::default)
+fn check(bug: u8, seeds: std::ops::Range<u64>) -> Result<Report, Failure> {
+    BUG.set(bug);
+    quorate_testkit::machine(Table::default)
         .commands(|random| Put {
             key: random.u8(..10),
-            note: BUG == UNEQUAL_COPIES,
-            score: if BUG == UNEQUAL_COPIES { f64::NAN } else { 0.0 },
-            tags: (0..if BUG == ORDER_OF_A_COMMAND { 8 } else { 0 }).collect(),
+            note: BUG.get() == UNEQUAL_COPIES,
+            score: if BUG.get() == UNEQUAL_COPIES { f64::NAN } else { 0.0 },
+            tags: (0..if BUG.get() == ORDER_OF_A_COMMAND { 8 } else { 0 }).collect(),
         })
         .queries(|random| random.u8(..10))
         .seeds(seeds)
@@ -145,41 +152,41 @@ fn check<const BUG: u8>(seeds: std::ops::Range<u64>) -> Result<Report, Failure> 
 
 #[test]
 fn a_correct_machine_passes_runs_with_faults() {
-    let report = check::<NONE>(0..30).expect("it is correct");
+    let report = check(NONE, 0..30).expect("it is correct");
     assert!(report.replies > 30 * 100 && report.crashes > 30 && report.restores > 30, "{report}");
-    assert_eq!(check::<NONE>(3..5), check::<NONE>(3..5));
-    assert_eq!(check::<NONE>(0..0).map_err(|failure| failure.fault), Err(Fault::NothingChecked));
+    assert_eq!(check(NONE, 3..5), check(NONE, 3..5));
+    assert_eq!(check(NONE, 0..0).map_err(|failure| failure.fault), Err(Fault::NothingChecked));
 }
 
 #[test]
 fn a_skipped_field_of_a_command_and_nan_are_no_faults() {
-    check::<UNEQUAL_COPIES>(0..5).expect("the guide allows both");
+    check(UNEQUAL_COPIES, 0..5).expect("the guide allows both");
 }
 
 #[test]
 fn each_bug_is_found_and_named() {
     let seeds = || 0..20;
     for (result, fault, words) in [
-        (check::<FORGETS_A_FIELD>(seeds()), Fault::Snapshot, "restored from a snapshot at index"),
-        (check::<UNREADABLE_SNAPSHOT>(seeds()), Fault::Snapshot, "cannot be read"),
-        (check::<SNAPSHOT_PANICS>(seeds()), Fault::Snapshot, "cannot be written: no string"),
-        (check::<HASH_ORDER>(seeds()), Fault::Nondeterminism, "\n  expected Number("),
-        (check::<SKIPPED_REPLY>(seeds()), Fault::Encoding, "the reply Skipped(true) decodes as"),
-        (check::<ORDER_OF_A_COMMAND>(seeds()), Fault::Nondeterminism, "\n  expected Number("),
-        (check::<SHORT_WRITE>(seeds()), Fault::Snapshot, "use `write_all`"),
-        (check::<SHORT_READ>(seeds()), Fault::Snapshot, "`read_exact`"),
-        (check::<SHARED_FREEZE>(seeds()), Fault::Snapshot, "`freeze` does not isolate"),
-        (check::<REPLACE_MERGES>(seeds()), Fault::Snapshot, "`replace` does not take"),
-        (check::<REPLACE_FORGETS>(seeds()), Fault::Snapshot, "`replace` does not take"),
-        (check::<FORGETS_A_FIELD>(seeds()), Fault::Snapshot, "`freeze` and `read` lose"),
+        (check(FORGETS_A_FIELD, seeds()), Fault::Snapshot, "restored from a snapshot at index"),
+        (check(UNREADABLE_SNAPSHOT, seeds()), Fault::Snapshot, "cannot be read"),
+        (check(SNAPSHOT_PANICS, seeds()), Fault::Snapshot, "cannot be written: no string"),
+        (check(HASH_ORDER, seeds()), Fault::Nondeterminism, "\n  expected Number("),
+        (check(SKIPPED_REPLY, seeds()), Fault::Encoding, "the reply Skipped(true) decodes as"),
+        (check(ORDER_OF_A_COMMAND, seeds()), Fault::Nondeterminism, "\n  expected Number("),
+        (check(SHORT_WRITE, seeds()), Fault::Snapshot, "use `write_all`"),
+        (check(SHORT_READ, seeds()), Fault::Snapshot, "`read_exact`"),
+        (check(SHARED_FREEZE, seeds()), Fault::Snapshot, "`freeze` does not isolate"),
+        (check(REPLACE_MERGES, seeds()), Fault::Snapshot, "`replace` does not take"),
+        (check(REPLACE_FORGETS, seeds()), Fault::Snapshot, "`replace` does not take"),
+        (check(FORGETS_A_FIELD, seeds()), Fault::Snapshot, "`freeze` and `read` lose"),
         (
-            check::<JSON_REPLY>(seeds()),
+            check(JSON_REPLY, seeds()),
             Fault::Encoding,
             "the reply Json(Number(1)) cannot be decoded",
         ),
-        (check::<STALE_CACHE>(seeds()), Fault::NotLinearizable, "replied to the query 9 after"),
-        (check::<APPLY_PANICS>(seeds()), Fault::Panic, "too many"),
-        (check::<QUERY_PANICS>(seeds()), Fault::Panic, "no entry found"),
+        (check(STALE_CACHE, seeds()), Fault::NotLinearizable, "replied to the query 9 after"),
+        (check(APPLY_PANICS, seeds()), Fault::Panic, "too many"),
+        (check(QUERY_PANICS, seeds()), Fault::Panic, "no entry found"),
     ] {
         let failure = result.expect_err(words);
         assert!(failure.fault == fault && failure.to_string().contains(words), "{failure}");
@@ -188,8 +195,8 @@ fn each_bug_is_found_and_named() {
 
 #[test]
 fn the_printed_seed_repeats_the_failure() {
-    let failure = check::<FORGETS_A_FIELD>(5..50).expect_err("it forgets a field");
+    let failure = check(FORGETS_A_FIELD, 5..50).expect_err("it forgets a field");
     let seed = failure.seed;
     assert!(failure.to_string().ends_with(&format!(".seeds({seed}..{})", seed + 1)));
-    assert_eq!(check::<FORGETS_A_FIELD>(seed..seed + 1), Err(failure));
+    assert_eq!(check(FORGETS_A_FIELD, seed..seed + 1), Err(failure));
 }
