@@ -326,3 +326,11 @@ fn the_option_port_chooses_consecutive_ports() {
     signal(Signal::TERM, cluster.process.id());
     assert_eq!(cluster.process.wait().code(), Some(0));
 }
+
+#[test]
+fn only_an_unoptimised_cluster_says_that_it_is_no_benchmark() {
+    let _lock = cluster_lock();
+    let cluster = ClusterCommand::start(&["--servers", "1"], None);
+    let warns = cluster.introduction.contains("so it is no benchmark");
+    assert_eq!(warns, !quorate_models::IS_OPTIMISED, "{}", cluster.introduction);
+}

@@ -27,6 +27,20 @@ pub(crate) fn adapt_remedy(message: &str, program: impl fmt::Display) -> String 
     }
 }
 
+/// Says how to run a command that needs the feature `servers`, which this build lacks. Each of the
+/// `arguments` follows a space.
+pub(crate) fn with_servers(arguments: &str) -> String {
+    remedy_without_servers(&QUORATE.to_string(), arguments)
+}
+
+fn remedy_without_servers(invocation: &str, arguments: &str) -> String {
+    if invocation.starts_with("cargo ") {
+        format!("cargo run --{arguments}")
+    } else {
+        "cargo install without --no-default-features".to_owned()
+    }
+}
+
 /// The options of cargo that select the features of this build.
 const FEATURES: &str = match (cfg!(feature = "servers"), cfg!(feature = "distributed")) {
     (true, false) => "",
@@ -77,4 +91,11 @@ fn only_the_remedy_of_an_error_is_adapted() {
     for unchanged in ["no remedy", "\"; try quorate a\"; try cargo quorate list"] {
         assert_eq!(adapted(unchanged), unchanged);
     }
+}
+
+#[test]
+fn a_clone_needs_no_installation_to_run_servers() {
+    let remedy = |invocation| remedy_without_servers(invocation, " cluster --port 6379");
+    assert_eq!(remedy("cargo quorate"), "cargo run -- cluster --port 6379");
+    assert_eq!(remedy("quorate"), "cargo install without --no-default-features");
 }

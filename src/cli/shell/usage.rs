@@ -2,7 +2,7 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, with_servers};
 use crate::cli::shell::values::{Expected, nearest_name};
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -63,8 +63,8 @@ fn unknown_command(
 ) -> String {
     let first = line.0.first().map(|word| word.to_string_lossy()).unwrap_or_default();
     if first == wrong && SERVER_COMMANDS.contains(&wrong) {
-        let remedy = "try cargo install without --no-default-features";
-        return format!("command: {wrong:?}; expected a build with servers; {remedy}");
+        let remedy = with_servers(&line.arguments());
+        return format!("command: {wrong:?}; expected a build with servers; try {remedy}");
     }
 
     let is_for_redis = REDIS_COMMANDS.iter().any(|name| name.eq_ignore_ascii_case(&first));

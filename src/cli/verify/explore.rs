@@ -1,7 +1,7 @@
 //! `quorate explore`: serves a web page on which the user steps through the protocol core.
 
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, with_servers};
 use crate::cli::shell::output_file::{must_be_writable, write};
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::shell_word;
@@ -62,8 +62,9 @@ pub(crate) fn run(
                     format!("expected a model or a file; try {QUORATE} explore --html run.html");
                 return Err(Failure::usage(format_args!("--html: {address}; {expected}")));
             }
-            new_explorer(*port, FIRST_TITLE, NEW_RUN)?
-                .with_live_servers(live, Box::new(fetch.ok_or_else(built_without_servers)?))
+            let explorer = new_explorer(*port, FIRST_TITLE, NEW_RUN)?;
+            let fetch = fetch.ok_or_else(|| built_without_servers(run))?;
+            explorer.with_live_servers(live, Box::new(fetch))
         }
         [_, second, ..] => {
             let expected = format!("expected one model or file; try {QUORATE} help explore");
@@ -94,9 +95,10 @@ pub(crate) fn show_live(servers: Vec<String>, fetch: FetchStatus) -> Result<Stri
     Ok(url)
 }
 
-fn built_without_servers() -> Failure {
-    let expected = "expected a build with servers; try cargo install without --no-default-features";
-    Failure::usage(format_args!("live servers: {expected}"))
+fn built_without_servers(addresses: &[String]) -> Failure {
+    let words = Vec::from_iter(addresses.iter().map(|address| shell_word(address)));
+    let remedy = with_servers(&format!(" explore {}", words.join(" ")));
+    Failure::usage(format_args!("live servers: expected a build with servers; try {remedy}"))
 }
 
 fn new_explorer(port: Option<u16>, name: &str, text: &str) -> Result<Explorer, Failure> {

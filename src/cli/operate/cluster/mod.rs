@@ -27,6 +27,8 @@ use std::time::Duration;
 const POLL: Duration = Duration::from_millis(100);
 /// The number of attempts to start on new ports when another process has taken one.
 const ATTEMPTS: usize = 5;
+/// Keeps users from measuring a build that needs several times the CPU time for a write.
+const NO_BENCHMARK: &str = "this build is not optimised, so it is no benchmark; for speed, try cargo run --release -- cluster";
 
 /// Run a local cluster to try out with redis-cli
 #[derive(clap::Args)]
@@ -136,6 +138,9 @@ impl<'a> Cluster<'a> {
             out.push_str(&format!("  n{}  process {}\n", server.number, server.id()));
         }
 
+        if !quorate_models::IS_OPTIMISED {
+            out.push_str(&format!("{NO_BENCHMARK}\n"));
+        }
         if console.is_attended() {
             out.push_str(&format!("{}\n", console::USAGE));
         }
