@@ -66,5 +66,7 @@ jobs:
         run: |
           rustup toolchain install 1.95 --profile minimal --no-self-update
           rustup override set 1.95
-      - name: Check a model
+      - name: Check a failover
+        run: cargo quorate check leader-change
+      - name: Check the other features
         run: cargo quorate check shipped-small

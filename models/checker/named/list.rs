@@ -540,6 +540,32 @@ pub const NAMED: &[Named] = &[
             "write_unknown",
         ],
     },
+    // The first check of the README. It must find the best-known bugs of elections, replication and
+    // disks, and still end within seconds in a build without optimisation.
+    Named {
+        name: "leader-change",
+        purpose: "three servers with pending writes: a leader crashes, and another one takes over",
+        bounds: Bounds {
+            max_term: 2,
+            max_log: 3,
+            elections: 2,
+            crashes: 1,
+            commands: 1,
+            ..Bounds::LEAST
+        },
+        required: &[
+            "leader_after_leader",
+            "two_leaders_at_once",
+            "vote_refused_for_vote",
+            "vote_refused_for_log",
+            "command_committed",
+            "entries_truncated",
+            "stale_append_answered",
+            "crash_of_leader",
+            "crash_lost_writes",
+            "write_done",
+        ],
+    },
     Named {
         name: "shipped-small",
         purpose: "pre-votes, snapshots, a read, a membership change and a transfer on two servers, without pending writes",

@@ -48,3 +48,12 @@ pub(crate) fn read(file: &Path, subcommand: &str) -> Result<String, Failure> {
         format!("{}: no such file; {expected}; try quorate {subcommand} {nearest}", file.display());
     Err(Failure::new(Exit::NoInput, message))
 }
+
+/// `quorate explore NAME` prefers a model, which would hide the story.
+#[test]
+fn no_model_has_the_name_of_a_story() {
+    let stories = stories();
+    for model in quorate_models::NAMED {
+        assert_eq!(find_name(model.name, stories.iter().map(Story::name)), None);
+    }
+}

@@ -232,6 +232,7 @@ pub(crate) const QUICK: &[Step] = &[
         name: "models",
         needs: &[CARGO],
         work: Work::UnoptimisedJobs(&[
+            line(&[QUORATE, "check", "leader-change"]),
             line(&[QUORATE, "check", "shipped-small"]),
             line(&[QUORATE, "check", "elections"]),
             line(&[QUORATE, "check", "small"]),
@@ -326,6 +327,7 @@ pub(crate) const CI: &[Step] = &[
             &["reads", "--search", "covering"],
             &["outcomes", "--search", "covering"],
             &["figure-8", "--search", "covering"],
+            &["leader-change"],
             &["shipped-small"],
             &["pre-vote-4"],
             &["pre-vote", "--search", "covering"],
@@ -417,6 +419,7 @@ pub(crate) const FULL: &[Step] = &[
             &["waiting-reads", "--search=covering", "--convergence"],
             &["outcomes", "--search=covering", "--convergence"],
             &["figure-8", "--search=covering", "--convergence"],
+            &["leader-change", "--convergence"],
             &["shipped-medium", "--convergence"],
             &["transfer-reads", "--convergence"],
             &["snapshot-terms", "--convergence"],
