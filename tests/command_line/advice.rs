@@ -36,3 +36,33 @@ fn the_advice_for_an_unknown_word_works() {
     }
     assert!(session.run("SET a 1").stderr.contains("try redis-cli"));
 }
+
+#[test]
+fn nodes_are_called_servers() {
+    let mut session = Session::new("nodes");
+    for (typed, advice) in [
+        ("check small --nodes 5", "check small --servers 5"),
+        ("simulate --replicas 5", "simulate --servers 5"),
+        ("list --nodes 5", "help list"),
+    ] {
+        let run = session.run(typed);
+        run.must_fail(64);
+        assert!(run.stderr.ends_with(&format!("; try quorate {advice}\n")), "{}", run.stderr);
+    }
+}
+
+#[test]
+fn more_voters_than_servers_cause_a_warning() {
+    let mut session = Session::new("excess_voters");
+    let line = "check small --elections 0 --voters 5";
+    let run = session.run(line);
+    assert_eq!(run.code, Some(0));
+    let warning = format!("the model has only 3 servers; try quorate {line} --servers 5\n");
+    assert!(run.stderr.ends_with(&warning), "{}", run.stderr);
+
+    // The two voters of `shipped` are not the user's choice.
+    for line in [&format!("{line} --servers 5"), "check shipped --elections 0 --servers 1"] {
+        let run = session.run(line);
+        assert!(run.code == Some(0) && !run.stderr.contains("warning"), "{}", run.stderr);
+    }
+}

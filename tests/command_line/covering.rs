@@ -15,6 +15,18 @@ fn report_explains_its_numbers() {
 }
 
 #[test]
+fn only_a_verbose_report_has_the_terms_of_the_search() {
+    let mut session = Session::new("covering_terms");
+    let line = "check small --servers 2 --search covering";
+    let short = session.run(line).stdout;
+    let verbose = session.run(&format!("{line} -v")).stdout;
+    for term in ["combinations of server states", "skipped"] {
+        assert!(!short.contains(term), "{short}");
+        assert!(verbose.contains(term), "{verbose}");
+    }
+}
+
+#[test]
 fn both_searches_reach_the_same_servers_and_goals() {
     let mut session = Session::new("covering_json");
     let all = json(&session.run("check pair --format json"));

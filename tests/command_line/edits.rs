@@ -74,9 +74,9 @@ fn a_sweep_beyond_its_budget_is_incomplete() {
 #[test]
 fn an_end_to_end_check_compares_no_counts() {
     let mut session = Session::new("edits_counts");
-    assert!(session.run("check small --property VoteOnce").stdout.contains("as recorded"));
+    assert!(session.run("check small --property VoteOnce").stdout.contains("as expected"));
     let run = session.run("check small --property end-to-end");
-    assert!(run.code == Some(0) && !run.stdout.contains("as recorded"), "{}", run.stdout);
+    assert!(run.code == Some(0) && !run.stdout.contains("as expected"), "{}", run.stdout);
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod history;
 mod inductive;
 mod invariants;
 mod liveness;
+mod not_seen;
 mod on_disk;
 mod output_files;
 mod process_limits;

@@ -46,7 +46,7 @@ fn a_search_moves_to_the_disk_and_goes_on_there() {
     other.must_fail(73);
     assert!(other.stderr.contains("checkpoint of another search"), "{}", other.stderr);
     let rest = session.run(search);
-    for part in ["distinct, as recorded; ", "\n  disk ", " states came from kept"] {
+    for part in ["distinct, as expected; ", "\n  disk ", " states came from kept"] {
         assert!(rest.stdout.contains(part), "{}{}", rest.stdout, rest.stderr);
     }
     std::fs::remove_dir(session.directory.join("kept")).expect("no checkpoint is left");

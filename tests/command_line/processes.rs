@@ -104,7 +104,7 @@ fn all_processes_stop_or_end_with_one_and_resume() {
         must_say(&run, 73, &["process 2: empty/worker-2: the checkpoint of the other workers"]);
     }
     let [first, second, _] = start("").map(Process::finish);
-    must_say(&first, 0, &["resuming with ", "distinct, as recorded", "3 processes sent"]);
+    must_say(&first, 0, &["resuming with ", "distinct, as expected", "3 processes sent"]);
     must_say(&second, 0, &["process 1: done"]);
 }
 
@@ -174,5 +174,5 @@ fn the_slurm_job_of_the_guide_works() {
     let mut bash = Command::new("bash");
     bash.args(["-c", slurm, QUORATE]);
     let run = Process::start(&session, bash, "elections --crashes 1").finish();
-    must_say(&run, 0, &["distinct, as recorded", "4 processes sent", "process 3: done"]);
+    must_say(&run, 0, &["distinct, as expected", "4 processes sent", "process 3: done"]);
 }

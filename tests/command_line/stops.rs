@@ -190,5 +190,5 @@ fn a_killed_search_goes_on_with_its_checkpoint() {
     let rest = session.run(search);
     assert_eq!(rest.code, Some(0), "{}", rest.stderr);
     assert!(rest.stderr.contains("\nresuming with "), "{}", rest.stderr);
-    assert!(rest.stdout.contains("distinct, as recorded; "), "{}", rest.stdout);
+    assert!(rest.stdout.contains("distinct, as expected; "), "{}", rest.stdout);
 }

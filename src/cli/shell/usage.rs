@@ -28,6 +28,9 @@ pub(crate) const SERVER_COMMANDS: [&str; 13] = [
 /// The commands that people most likely try without a Redis client.
 const REDIS_COMMANDS: [&str; 4] = ["get", "set", "del", "ping"];
 
+/// The names that other tools have for `--servers`.
+const SYNONYMS_OF_SERVERS: [&str; 2] = ["--nodes", "--replicas"];
+
 /// Returns the expected value and a correction, for an error about a value.
 pub(crate) fn expected(error: &Error) -> Expected {
     if let Some(expected) = error.source().and_then(|source| source.downcast_ref::<Expected>()) {
@@ -52,6 +55,19 @@ fn refuses(command: clap::Command, line: &CommandLine, option: &str) -> bool {
     let error = command.no_binary_name(true).try_get_matches_from(&line.0).err();
     let refused = error.as_ref().and_then(|error| error.get(ContextKind::InvalidArg));
     refused.is_some_and(|refused| refused.to_string().split(' ').next() == Some(option))
+}
+
+/// Returns the option that the command accepts in place of an unknown one. A synonym has precedence
+/// over `similar`, which only has a similar spelling.
+fn meant_option<'a>(
+    command: &clap::Command,
+    line: &CommandLine,
+    wrong: &str,
+    similar: &'a str,
+) -> Option<&'a str> {
+    let synonym = SYNONYMS_OF_SERVERS.contains(&wrong).then_some("--servers");
+    let mut candidates = synonym.into_iter().chain([similar]);
+    candidates.find(|right| !refuses(command.clone(), &line.corrected("", wrong, right), right))
 }
 
 /// Describes an unknown command or subcommand. `right` is a similar one, or empty.
@@ -99,14 +115,12 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
             unknown_command(&command, &wrong, &first(ContextKind::SuggestedSubcommand), line)
         }
         ErrorKind::UnknownArgument => {
-            let mut right = first(ContextKind::SuggestedArg);
-            if refuses(command, &line.corrected("", option, &right), &right) {
-                right.clear();
-            }
+            let similar = first(ContextKind::SuggestedArg);
+            let right = meant_option(&command, line, option, &similar).unwrap_or_default();
             let expected = if option.is_empty() { "nothing more" } else { "a known option" };
             format!(
                 "argument: {argument:?}; expected {expected}; try {}",
-                line.suggestion("", option, &right)
+                line.suggestion("", option, right)
             )
         }
         ErrorKind::InvalidValue if value.is_empty() => {

@@ -167,6 +167,12 @@ impl CheckArguments {
         Bounds { refinement, ..bounds }
     }
 
+    /// Returns the value of `--voters`, if the model has fewer servers than that.
+    pub(crate) fn excess_voters(&self, model: &Named) -> Option<u8> {
+        let Bounds { servers, voters, .. } = self.bounds(model);
+        (self.changes.has("voters") && voters > servers).then_some(voters)
+    }
+
     /// Returns how states are compared. Some bounds allow only the plain mode.
     pub(crate) fn mode(&self, model: &Named) -> Mode {
         self.bounds(model).mode(if self.plain { Mode::Plain } else { Mode::Fast })
@@ -259,7 +265,7 @@ impl CheckArguments {
     fn validate_property(&self, model: &Named, line: &CommandLine) -> Result<(), Failure> {
         let Some(property) = self.property else { return Ok(()) };
         let bounds = self.changes.apply(model.bounds);
-        let is_given = self.changes.0.iter().any(|(bound, _)| bound.flag == "refinement");
+        let is_given = self.changes.has("refinement");
         let subject = format!("--property: {property:?}");
         if self.continues {
             return refuse(&subject, "all properties with --continue", &line.without("--property"));
@@ -338,7 +344,6 @@ impl CheckArguments {
         self.validate_property(model, line)?;
         self.validate_engine(model, line)?;
         let bounds = self.changes.apply(model.bounds);
-        let is_given = |flag| self.changes.0.iter().any(|(bound, _)| bound.flag == flag);
         if self.formulas && !self.bounds(model).refinement {
             let expected = "a comparison with the abstract protocol";
             return refuse(
@@ -347,7 +352,10 @@ impl CheckArguments {
                 &format!("{QUORATE} check refinement --formulas"),
             );
         }
-        if is_given("duplicates") && bounds.duplicates > 0 && bounds.network == NetworkKind::Facts {
+        if self.changes.has("duplicates")
+            && bounds.duplicates > 0
+            && bounds.network == NetworkKind::Facts
+        {
             let expected = "0 in the network of facts, which repeats any message";
             return refuse("--duplicates", expected, &line.with("--network", "in-flight"));
         }
@@ -387,6 +395,11 @@ fn needs_refinement(property: &str) -> bool {
 pub(crate) struct BoundOptions(Vec<(&'static Bound, String)>);
 
 impl BoundOptions {
+    /// Returns whether the command line sets the bound with this flag.
+    fn has(&self, flag: &str) -> bool {
+        self.0.iter().any(|(bound, _)| bound.flag == flag)
+    }
+
     pub(crate) fn apply(&self, mut bounds: Bounds) -> Bounds {
         for (bound, value) in &self.0 {
             let value = if value == ORDERED { "yes" } else { value };

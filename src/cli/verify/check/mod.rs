@@ -8,6 +8,7 @@ mod covering;
 mod finished;
 mod json;
 mod liveness;
+mod not_seen;
 mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;
@@ -25,6 +26,7 @@ use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print};
+use crate::cli::shell::text::count;
 use crate::cli::shell::values::Format;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
 use crate::cli::verify::unknown_messages;
@@ -237,6 +239,13 @@ impl Run<'_> {
             let bounds = arguments.bounds(model);
             let subject = render::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
+        }
+        if let Some(voters) = arguments.excess_voters(model) {
+            let servers = count(arguments.bounds(model).servers.into(), "server");
+            let remedy = self.line.with("--servers", &voters.to_string());
+            note(&format!(
+                "warning: --voters {voters}: the model has only {servers}; try {remedy}"
+            ));
         }
         invariants::warn_of_unchecked(self.custom.unchecked());
         if self.custom.temporal().next().is_some() {

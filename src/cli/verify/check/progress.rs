@@ -110,11 +110,10 @@ fn describe_covering(
     let rate = counts.greatest as f64 / progress.elapsed.as_secs_f64().max(0.001);
     let of = recorded.map_or_else(String::new, |recorded| format!(" of {}", grouped(recorded)));
     let used = progress.memory.map_or_else(String::new, |bytes| format!(", {}", memory(bytes)));
-    let [kept, rate, sets] = [counts.greatest, rate as u64, counts.server_sets].map(grouped);
+    let kept = grouped(counts.greatest);
+    let rate = grouped(rate as u64);
     let elapsed = seconds(progress.elapsed);
-    format!(
-        "{elapsed}: {kept}{of} states stored, {rate} a second, {sets} combinations of server states{used}"
-    )
+    format!("{elapsed}: {kept}{of} states, {rate} a second{used}")
 }
 
 /// Describes the progress of a calm search that has run for some time.

@@ -11,13 +11,13 @@ use crate::cli::verify::check::liveness;
 use crate::cli::verify::end_to_end::{self, EndToEnd};
 use crate::cli::verify::memory::process_limit;
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
-use quorate_cluster::{ActionKind, SyncGranularity};
+use quorate_cluster::{ActionKind, NetworkKind, Snapshots, SyncGranularity};
 use quorate_models::{
-    Bounds, CheckOutcome, Counterexample, Counts, Engine, FINGERPRINT_BITS, Mode, NAMED,
+    ANY, Bounds, CheckOutcome, Counterexample, Counts, Engine, FINGERPRINT_BITS, Mode, NAMED,
     ProcessLimit, StopReason, Verdict,
 };
+use quorate_specification::PROPERTIES;
 use quorate_specification::properties::END_TO_END;
-use std::fmt::Write;
 use std::path::Path;
 
 /// The width of labels.
@@ -26,6 +26,13 @@ const WIDTH: usize = 10;
 /// The state count above which every report states the fingerprint size. With 64 bits, the odds of
 /// missing a state would exceed 1 in 10,000.
 const MANY_STATES: u64 = 60_000_000;
+
+/// The properties that a report names. Readers know them from the Raft paper.
+const WELL_KNOWN: [&str; 3] = ["ElectionSafety", "LogMatching", "LeaderCompleteness"];
+
+/// The states that a covering search does not count.
+const SKIPPED: &str = "each state that a counted one covers: it differs only by fewer messages in \
+    flight, or by fewer remaining faults and requests, so nothing else can happen in it";
 
 fn line(label: &str, text: &str) -> String {
     labelled(label, WIDTH, text)
@@ -36,27 +43,45 @@ pub(crate) fn subject(name: &str, changes: &str, bounds: &Bounds) -> String {
     format!("{name}{changes}: {}", in_short(bounds))
 }
 
-/// Summarises the bounds by the numbers that matter most.
+/// Summarises the bounds: the sizes, each budget that is not zero, and each feature that is on.
 fn in_short(bounds: &Bounds) -> String {
-    let Bounds { elections, crashes, wipes, commands, reads, duplicates, heartbeats, .. } = *bounds;
-    let budgets = [
-        ("elections", elections),
-        ("crashes", crashes),
-        ("wipes", wipes),
-        ("commands", commands),
-        ("reads", reads),
-        ("duplicates", duplicates),
-        ("heartbeats", heartbeats),
-    ];
-    let (servers, term, log) = (bounds.servers, bounds.max_term, bounds.max_log);
-    let mut out = format!("servers {servers}, terms to {term}, logs to {log}");
-    for (name, budget) in budgets.into_iter().filter(|(_, budget)| *budget > 0) {
-        let _ = match budget {
-            quorate_models::ANY => write!(out, ", any {name}"),
-            _ => write!(out, ", {name} {budget}"),
-        };
+    let mut parts = vec![format!("servers {}", bounds.servers)];
+    let voters = bounds.setup().voters;
+    if voters < bounds.servers {
+        parts.push(format!("initial voters {voters}"));
     }
-    out
+    parts.push(format!("terms to {}", bounds.max_term));
+    parts.push(format!("logs to {}", bounds.max_log));
+
+    let duplicates = if bounds.network == NetworkKind::Facts { ANY } else { bounds.duplicates };
+    for (name, budget) in [
+        ("elections", bounds.elections),
+        ("crashes", bounds.crashes),
+        ("wipes", bounds.wipes),
+        ("commands", bounds.commands),
+        ("reads", bounds.reads),
+        ("duplicates", duplicates),
+        ("heartbeats", bounds.heartbeats),
+        ("membership changes", bounds.changes),
+        ("transfers", bounds.transfers),
+    ] {
+        match budget {
+            0 => {}
+            ANY => parts.push(format!("any {name}")),
+            _ => parts.push(format!("{name} {budget}")),
+        }
+    }
+
+    for (feature, is_on) in [
+        ("snapshots", bounds.snapshots != Snapshots::Never),
+        ("Pre-Vote", bounds.pre_vote),
+        ("CheckQuorum", bounds.leader_timeouts),
+    ] {
+        if is_on {
+            parts.push(feature.to_owned());
+        }
+    }
+    parts.join(", ")
 }
 
 /// Says which count differs from the recorded one.
@@ -97,9 +122,9 @@ impl Finished<'_> {
         out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
         out.push_str(&liveness::rows(&self.outcome, WIDTH));
         out.push_str(&line("states", &self.states()));
-        out.push_str(&self.skipped());
         out.push_str(&line("actions", &self.actions()));
         out.push_str(&line("goals", &self.goals()));
+        out.push_str(&self.not_seen());
         out.push_str(&self.took());
         out.push_str(&self.process_limit());
         out.push_str(&self.extra());
@@ -157,27 +182,30 @@ impl Finished<'_> {
     fn checked(&self) -> String {
         let mut checks = vec![match self.arguments.property {
             Some(property) => format!("{property} and the assertions of servers"),
-            None => count(quorate_specification::PROPERTIES.len(), "property").replace("ys", "ies"),
+            None => {
+                let others = PROPERTIES.len() - WELL_KNOWN.len();
+                format!("{} and {others} other properties", WELL_KNOWN.join(", "))
+            }
         }];
-        if let Some(sets) = self.outcome.report.recoveries {
-            checks.push(format!("recovery from {} combinations of server states", grouped(sets)));
+        if self.outcome.report.recoveries.is_some() {
+            checks.push("recovery after faults".to_owned());
         }
         if self.outcome.report.exercised.is_some() {
             checks.push("refinement of the abstract protocol".to_owned());
         }
-        checks.join(", ")
+        checks.join("; ")
     }
 
     fn states(&self) -> String {
         let Counts { distinct, generated } = self.outcome.report.counts;
         let recorded = match (&self.outcome.report.verdict, self.check().recorded_states()) {
-            (Verdict::Exhausted, Some(_)) => ", as recorded",
+            (Verdict::Exhausted, Some(_)) => ", as expected",
             _ => "",
         };
         let (distinct, generated) = (grouped(distinct), grouped(generated));
-        if let Some(counts) = self.outcome.covering {
-            let sets = grouped(counts.server_sets);
-            return format!("{distinct} stored{recorded}; {sets} combinations of server states");
+        if self.outcome.covering.is_some() {
+            let others = "each also stands for those with fewer messages, faults or requests left";
+            return format!("{distinct}{recorded}; {others}");
         }
         let counts = format!("{distinct} distinct{recorded}; {generated} generated");
         match self.outcome.depth {
@@ -186,11 +214,15 @@ impl Finished<'_> {
         }
     }
 
-    /// Explains which states a covering search does not count.
-    fn skipped(&self) -> String {
-        let text = "each state that a stored one covers: it differs only by fewer messages in flight, \
-                    or by fewer remaining faults and requests, so nothing else can happen in it";
-        self.outcome.covering.map_or_else(String::new, |_| line("skipped", text))
+    /// Names the well-known situations about which a pass says nothing.
+    fn not_seen(&self) -> String {
+        let situations = self.unseen_situations();
+        match self.outcome.report.verdict {
+            Verdict::Exhausted if !situations.is_empty() => {
+                line("not seen", &situations.join(", "))
+            }
+            _ => String::new(),
+        }
     }
 
     /// Names the search that ran.
@@ -325,8 +357,15 @@ impl Finished<'_> {
         let threads = count(self.arguments.threads() * self.processes, "thread");
         out.push_str(&line("search", &format!("{order}, {threads}, {mode}")));
         if let Some(counts) = self.outcome.covering {
-            let text = format!("{} combinations of servers and history", grouped(counts.cores));
+            let sets = grouped(counts.server_sets);
+            let cores = grouped(counts.cores);
+            let text = format!("{sets} combinations of server states, {cores} with their history");
             out.push_str(&line("visited", &text));
+            out.push_str(&line("skipped", SKIPPED));
+        }
+        if let Some(sets) = report.recoveries {
+            let text = format!("checked from {} combinations of server states", grouped(sets));
+            out.push_str(&line("recovery", &text));
         }
         let fired = |(name, steps): (&str, u64)| format!("{name} {}", grouped(steps));
         let actions: Vec<String> = self.counted_actions().map(fired).collect();
@@ -403,23 +442,11 @@ impl Finished<'_> {
 
     /// Returns commands to try next.
     fn next_commands(&self) -> Vec<String> {
-        let name = self.model.name;
         let with = |option: &str, value: &str| self.line.with(option, value).to_string();
         let saved = Path::new(COUNTEREXAMPLE);
         vec![match (&self.outcome.report.verdict, &self.arguments.save) {
             (Verdict::CountChanged(_), _) => end_to_end::command(),
-            (Verdict::Exhausted, _) if self.arguments.changes().is_empty() => {
-                let place = NAMED.iter().position(|model| model.name == name).unwrap_or(0);
-                match NAMED.get(place + 1).map(|next| next.name) {
-                    Some(next) => {
-                        format!("{QUORATE} check {next}{}", self.arguments.invariants.option())
-                    }
-                    None => format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}"),
-                }
-            }
-            (Verdict::Exhausted, _) => {
-                with("--crashes", &self.bounds().crashes.saturating_add(1).min(1_000).to_string())
-            }
+            (Verdict::Exhausted, _) => self.after_pass(),
             (Verdict::Violated(_), Some(file)) => explore::command(file),
             (Verdict::Violated(_), None) => {
                 return vec![with("--save", COUNTEREXAMPLE), explore::command(saved)];
@@ -442,6 +469,23 @@ impl Finished<'_> {
             }
             (Verdict::Incomplete(StopReason::Panicked), _) => with("--threads", "1"),
         }]
+    }
+
+    /// Suggests a check with runs that this one lacks.
+    fn after_pass(&self) -> String {
+        if let Some(line) = self.with_second_leader() {
+            return line.to_string();
+        }
+        if !self.arguments.changes().is_empty() {
+            let crashes = self.bounds().crashes.saturating_add(1).min(1_000);
+            return self.line.with("--crashes", &crashes.to_string()).to_string();
+        }
+
+        let index = NAMED.iter().position(|model| model.name == self.model.name).unwrap_or(0);
+        match NAMED.get(index + 1).map(|next| next.name) {
+            Some(next) => format!("{QUORATE} check {next}{}", self.arguments.invariants.option()),
+            None => format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}"),
+        }
     }
 
     /// Suggests commands for a search that has reached this memory limit, in bytes.

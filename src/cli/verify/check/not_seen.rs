@@ -1,0 +1,89 @@
+//! Tells what a passed check has left out.
+//!
+//! A pass says nothing about situations that the bounds exclude. "At most one leader" is false in
+//! Raft, but holds in a model with one term. So the report names the well-known situations that
+//! occurred in no run. It derives them from the goals that the search has reached, because bounds
+//! that seem to allow a situation may still be too small for it.
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::verify::check::finished::Finished;
+use quorate_models::{BOUNDS, Bounds};
+
+/// The situations that a learner of Raft knows, each with the goals of which any one shows it.
+const SITUATIONS: [(&str, &[&str]); 8] = [
+    ("a committed command", &["command_committed"]),
+    ("a second leader", SECOND_LEADER),
+    ("two leaders at once", &["two_leaders_at_once"]),
+    ("a truncated log", &["entries_truncated", "snapshot_replaced_conflict"]),
+    ("a crash before a sync", &["crash_lost_writes"]),
+    ("reads", &["read_served"]),
+    ("snapshots", &["snapshot_made"]),
+    ("membership changes", MEMBERSHIP_CHANGES),
+];
+
+const SECOND_LEADER: &[&str] = &["leader_after_leader"];
+
+/// A change counts once it has one of these effects. The number of `change` actions would not do,
+/// because it includes the requests that servers refuse.
+const MEMBERSHIP_CHANGES: &[&str] = &[
+    "server_replaced",
+    "change_rolled_back",
+    "leader_removed_itself",
+    "learner_promoted",
+    "learner_acknowledged",
+    "new_voter_decided",
+    "elected_while_joint",
+    "read_served_while_joint",
+];
+
+impl Finished<'_> {
+    fn has_reached_any(&self, goals: &[&str]) -> bool {
+        goals.iter().any(|goal| self.outcome.report.reached.contains(goal))
+    }
+
+    /// Returns the situations that occurred in no run.
+    pub(super) fn unseen_situations(&self) -> Vec<&'static str> {
+        let unseen = SITUATIONS.iter().filter(|(_, goals)| !self.has_reached_any(goals));
+        unseen.map(|(words, _)| *words).collect()
+    }
+
+    /// Returns the same command with room for a second leader, if the bounds have kept the user's
+    /// own properties from meeting one.
+    pub(super) fn with_second_leader(&self) -> Option<CommandLine> {
+        if self.custom.is_empty() || self.has_reached_any(SECOND_LEADER) {
+            return None;
+        }
+
+        // Each leader needs an election, a term, and an entry for its no-op. One command still
+        // fits between the no-ops.
+        const LEADERS: u64 = 2;
+        let bounds = self.bounds();
+        let raised = Bounds {
+            elections: bounds.elections.max(LEADERS),
+            max_term: bounds.max_term.max(LEADERS),
+            max_log: bounds.max_log.max(LEADERS + bounds.commands.min(1)),
+            ..bounds
+        };
+        if raised == bounds {
+            return None;
+        }
+
+        let mut line = self.line.clone();
+        for bound in BOUNDS {
+            let value = bound.show(&raised);
+            if value != bound.show(&bounds) {
+                line = line.with(&format!("--{}", bound.flag), &value);
+            }
+        }
+        Some(line)
+    }
+}
+
+#[test]
+fn each_situation_names_existing_goals() {
+    for (_, goals) in SITUATIONS {
+        for goal in goals {
+            assert!(quorate_specification::reachability::find(goal).is_some(), "{goal}");
+        }
+    }
+}
