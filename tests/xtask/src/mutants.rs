@@ -8,6 +8,7 @@
 //!    all properties, and again with the end-to-end properties only.
 //! 4. Each counterexample must also violate the twin of its property in the subset of TLA+.
 //! 5. In `quorate ci`, the recorded check must be the first to catch the mutation.
+//! 6. The first check of the README must find the best-known bugs.
 //!
 //! Tests find the mutations of the runtime, and simulations those of whole servers. The search is
 //! breadth-first with one thread, so its counterexample is always the same and has minimal length.
@@ -17,6 +18,7 @@
 
 pub(crate) mod compile;
 mod edits;
+mod first_check;
 mod harness;
 mod in_ci;
 mod matrix;
@@ -365,6 +367,7 @@ impl Runner {
                 CheckResult::NotKilled(pass.states)
             }
         };
+        first_check::must_find(&patch.name, &self.program(), self.tree.path())?;
         in_ci::compare(&patch.name, &self.program(), self.tree.path())?;
         let Some(end_to_end) = &patch.end_to_end else {
             return Ok(MutationResult { all, end_to_end: None });
