@@ -2,7 +2,7 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
-use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::invocation::{QUORATE, with_servers};
 use crate::cli::shell::values::{Expected, nearest_name};
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -27,6 +27,9 @@ pub(crate) const SERVER_COMMANDS: [&str; 13] = [
 
 /// The commands that people most likely try without a Redis client.
 const REDIS_COMMANDS: [&str; 4] = ["get", "set", "del", "ping"];
+
+/// The names that other tools have for `--servers`.
+const SYNONYMS_OF_SERVERS: [&str; 2] = ["--nodes", "--replicas"];
 
 /// Returns the expected value and a correction, for an error about a value.
 pub(crate) fn expected(error: &Error) -> Expected {
@@ -54,6 +57,19 @@ fn refuses(command: clap::Command, line: &CommandLine, option: &str) -> bool {
     refused.is_some_and(|refused| refused.to_string().split(' ').next() == Some(option))
 }
 
+/// Returns the option that the command accepts in place of an unknown one. A synonym has precedence
+/// over `similar`, which only has a similar spelling.
+fn meant_option<'a>(
+    command: &clap::Command,
+    line: &CommandLine,
+    wrong: &str,
+    similar: &'a str,
+) -> Option<&'a str> {
+    let synonym = SYNONYMS_OF_SERVERS.contains(&wrong).then_some("--servers");
+    let mut candidates = synonym.into_iter().chain([similar]);
+    candidates.find(|right| !refuses(command.clone(), &line.corrected("", wrong, right), right))
+}
+
 /// Describes an unknown command or subcommand. `right` is a similar one, or empty.
 fn unknown_command(
     command: &clap::Command,
@@ -63,8 +79,8 @@ fn unknown_command(
 ) -> String {
     let first = line.0.first().map(|word| word.to_string_lossy()).unwrap_or_default();
     if first == wrong && SERVER_COMMANDS.contains(&wrong) {
-        let remedy = "try cargo install without --no-default-features";
-        return format!("command: {wrong:?}; expected a build with servers; {remedy}");
+        let remedy = with_servers(&line.arguments());
+        return format!("command: {wrong:?}; expected a build with servers; try {remedy}");
     }
 
     let is_for_redis = REDIS_COMMANDS.iter().any(|name| name.eq_ignore_ascii_case(&first));
@@ -99,14 +115,12 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
             unknown_command(&command, &wrong, &first(ContextKind::SuggestedSubcommand), line)
         }
         ErrorKind::UnknownArgument => {
-            let mut right = first(ContextKind::SuggestedArg);
-            if refuses(command, &line.corrected("", option, &right), &right) {
-                right.clear();
-            }
+            let similar = first(ContextKind::SuggestedArg);
+            let right = meant_option(&command, line, option, &similar).unwrap_or_default();
             let expected = if option.is_empty() { "nothing more" } else { "a known option" };
             format!(
                 "argument: {argument:?}; expected {expected}; try {}",
-                line.suggestion("", option, &right)
+                line.suggestion("", option, right)
             )
         }
         ErrorKind::InvalidValue if value.is_empty() => {
