@@ -6,12 +6,14 @@
 //! A server that never answers violates no safety property, so the checks include time limits. They
 //! grow with the simulated latencies and packet losses.
 
-use crate::client::{Client, Connection, UNREAD};
+use crate::client::{Client, Connection, InDoubt, UNREAD};
 use crate::clock::Time;
+use crate::coverage::{Coverage, Rule};
+use crate::excuse::Excuse;
 use crate::history::{Call, MAX_TIME_TO_LIVE};
 use crate::lifetimes::LEARNS;
 use crate::machine::Machine;
-use crate::plan::{Plan, SECOND};
+use crate::plan::{MILLISECOND, Plan, SECOND};
 use crate::violation::{
     CHANGES_COMPLETE, CLUSTER_RECOVERS, REQUESTS_END, RESOURCES_ARE_BOUNDED, Violation,
     WRITES_ARE_DECIDED,
@@ -66,9 +68,15 @@ pub struct Outcome {
 
 /// Runs a plan.
 pub fn run(plan: Plan) -> Outcome {
+    run_with_coverage(plan).0
+}
+
+/// Runs a plan, and also returns what the rules have judged.
+pub fn run_with_coverage(plan: Plan) -> (Outcome, Coverage) {
     let mut world = World::new(plan);
     let violation = world.run_fault_phase(&|| false).and_then(|_| world.run_to_the_end()).err();
-    outcome(&world, violation)
+    world.coverage.add(&world.reference.quota.coverage);
+    (outcome(&world, violation), world.coverage)
 }
 
 /// Runs a plan. Returns nothing if `is_stopped` returns true in the fault phase, which may be long.
@@ -146,6 +154,11 @@ impl World {
         self.compare_acknowledged_writes()?;
         let is_decided = self.recorder.check(&self.clock_errors())?;
         self.is_undecided = !is_decided;
+        self.count_expiries();
+        let excuse = Excuse::first([(!is_decided, Excuse::LongSearch)]);
+        self.coverage.count(Rule::Linearizability, excuse);
+        let excuse = Excuse::first([(self.thresholds.budget.is_none(), Excuse::NoBudget)]);
+        self.coverage.count(Rule::MemoryShares, excuse);
         self.check_clock_refusals()?;
         self.check_times_of_scripts()?;
         self.check_waits()?;
@@ -215,6 +228,14 @@ impl World {
             let is_member = self.members.include(machine.id);
             let is_served =
                 is_member && machine.is_serving && !machine.is_hanging && !machine.is_unplugged;
+            if !client.pending.is_empty() {
+                let excuse = Excuse::first([
+                    (!is_member, Excuse::NoMember),
+                    (!is_served, Excuse::ServerDown),
+                    (client.silent_since.is_some(), Excuse::SilentClient),
+                ]);
+                self.coverage.count(Rule::RequestTimeouts, excuse);
+            }
             if !is_served || client.silent_since.is_some() {
                 continue;
             }
@@ -243,6 +264,13 @@ impl World {
             let Some(since) = client.silent_since else { continue };
             let machine = &self.machines[client.home];
             let is_disturbed = machine.disturbed_at >= since;
+            if is_disturbed || self.now >= since + UNREAD {
+                let excuse = Excuse::first([
+                    (is_disturbed, Excuse::RecentFault),
+                    (machine.fault.is_some(), Excuse::Fault),
+                ]);
+                self.coverage.count(Rule::SilentClients, excuse);
+            }
             if !is_disturbed && machine.fault.is_none() && client.is_kept(self.now) {
                 let why = format!("{} keeps a client that reads nothing", machine.id);
                 return Err(Violation::new(RESOURCES_ARE_BOUNDED, why));
@@ -257,15 +285,22 @@ impl World {
     /// Checks that a server has tried long enough to learn the outcome of a write. A removed server
     /// cannot, and no server can if the cluster has forgotten the write.
     pub(crate) fn check_decisions(&mut self, client: usize) -> Result<(), Violation> {
-        let Some((why, sent)) = self.clients[client].undecided.take() else { return Ok(()) };
-        if self.has_forgotten_write(sent) {
-            return Ok(());
+        for InDoubt { call, sent, waited } in std::mem::take(&mut self.clients[client].in_doubt) {
+            self.note_members();
+            let is_forgotten = self.has_forgotten_write(sent);
+            let id = self.machines[self.clients[client].home].id;
+            let excuse = Excuse::first([
+                (self.recorder.patience == 0, Excuse::FullLog),
+                (is_forgotten, Excuse::ForgottenWrite),
+                (!self.members.include(id), Excuse::NoMember),
+            ]);
+            self.coverage.count(Rule::Decisions, excuse);
+            if excuse.is_none() && waited < self.recorder.patience {
+                let why = format!("after {} ms: {call:?}", waited / MILLISECOND);
+                return Err(Violation::new(WRITES_ARE_DECIDED, why));
+            }
         }
-        self.note_members();
-        match self.members.include(self.machines[self.clients[client].home].id) {
-            true => Err(Violation::new(WRITES_ARE_DECIDED, why)),
-            false => Ok(()),
-        }
+        Ok(())
     }
 
     /// Checks that a server has a reason to close a client's connection.

@@ -7,7 +7,7 @@
 use crate::clock::Time;
 use crate::history::{Call, Recorder};
 use crate::network::{SimulatedSockets, SimulatedStream};
-use crate::plan::{MILLISECOND, SECOND};
+use crate::plan::SECOND;
 use crate::violation::{REPLIES_FIT_REQUESTS, Violation};
 use quorate_kv::resp::{self, Value};
 use quorate_peers::socket::Sockets;
@@ -59,8 +59,16 @@ pub(crate) struct Client {
     pub(crate) replied_at: Time,
     /// The time of the last success.
     pub(crate) served_at: Time,
-    /// A write that the server has left in doubt too early, and the time at which it was sent.
-    pub(crate) undecided: Option<(String, Time)>,
+    /// The writes in doubt that have not been checked yet.
+    pub(crate) in_doubt: Vec<InDoubt>,
+}
+
+/// A write that was answered with INDOUBT.
+pub(crate) struct InDoubt {
+    pub(crate) call: Call,
+    pub(crate) sent: Time,
+    /// The time that the server has had for it.
+    pub(crate) waited: Time,
 }
 
 /// The connection of a client.
@@ -97,7 +105,7 @@ impl Client {
             blocked_until: 0,
             replied_at: 0,
             served_at: 0,
-            undecided: None,
+            in_doubt: Vec::new(),
         }
     }
 
@@ -195,9 +203,8 @@ impl Client {
             // Commands that are executed together share the timeout of the first.
             let waited = now - *first_sent.get_or_insert(sent);
             let is_in_doubt = matches!(&value, Value::Error(why) if why.starts_with("INDOUBT "));
-            if is_in_doubt && waited < recorder.patience {
-                let why = format!("after {} ms: {call:?}", waited / MILLISECOND);
-                self.undecided = Some((why, sent));
+            if is_in_doubt {
+                self.in_doubt.push(InDoubt { call: call.clone(), sent, waited });
             }
             (self.replied_at, self.blocked_until) = (now, self.blocked_until.min(now));
             // A server answers ECHO and MULTI alone, so that is no sign of a working cluster.

@@ -6,7 +6,9 @@
 use crate::clock::{
     MAX_DRIFT, MAX_OFFSET, MILLISECOND, SECOND, STEPPING_DRIFT, Speed, Time, unix_time,
 };
+use crate::coverage::Rule;
 use crate::doubts::{Doubt, INTERVAL, MAX_AGE, MAX_WIDTH, overlap};
+use crate::excuse::Excuse;
 use crate::history::{ClockErrors, EPOCH, Lifetime};
 use crate::plan::{Fault, FaultKind, PAUSES};
 use crate::violation::{REPLIES_FIT_REQUESTS, TIME_IS_NOT_AHEAD, Violation, WRITES_CONTINUE};
@@ -49,6 +51,22 @@ impl World {
                 _ => error,
             };
             ClockErrors { early: error, late }
+        }
+    }
+
+    pub(crate) fn count_expiries(&mut self) {
+        let lifetimes = Vec::from_iter(self.recorder.transactions.lifetimes());
+        let errors =
+            Vec::from_iter(lifetimes.iter().map(|(life, _)| *life).map(self.clock_errors()));
+        for ((life, is_exact), errors) in lifetimes.into_iter().zip(errors) {
+            let excuse = Excuse::first([(errors.early.is_none(), Excuse::WrongClock)]);
+            self.coverage.count(Rule::EarlyExpiry, excuse);
+            let excuse = Excuse::first([
+                (life.answered.is_none(), Excuse::NoReply),
+                (!is_exact, Excuse::InexactDeadline),
+                (errors.late.is_none(), Excuse::WrongClock),
+            ]);
+            self.coverage.count(Rule::LateExpiry, excuse);
         }
     }
 
@@ -95,7 +113,15 @@ impl World {
 
     /// Checks that no script has seen an earlier time than all right clocks, or one that is over a
     /// second later.
-    pub(crate) fn check_times_of_scripts(&self) -> Result<(), Violation> {
+    pub(crate) fn check_times_of_scripts(&mut self) -> Result<(), Violation> {
+        let learned_at = self.committed.lock().exact_since.map(|since| since + SECOND);
+        for time in &self.recorder.locks.times {
+            let excuse = Excuse::first([
+                (learned_at.is_none_or(|at| time.sent <= at), Excuse::OldVersion),
+                (learned_at.is_some_and(|at| self.clocks.has_change(1..at)), Excuse::EarlyFault),
+            ]);
+            self.coverage.count(Rule::ScriptTimes, excuse);
+        }
         let Some(exact_since) = self.committed.lock().exact_since else { return Ok(()) };
         // A server uses the bounds once its own log has the version. A fault can delay that.
         let has_learned = exact_since + SECOND;
@@ -126,8 +152,18 @@ impl World {
     }
 
     /// Checks that each CLOCKSKEW has a cause: a wrong clock, or a server that has no answers yet.
-    pub(crate) fn check_clock_refusals(&self) -> Result<(), Violation> {
+    pub(crate) fn check_clock_refusals(&mut self) -> Result<(), Violation> {
         let doubts = self.clocks.doubts();
+        for at in (0..self.now).step_by(SECOND as usize / 4) {
+            let before = at.saturating_sub(self.plan.request_timeout + MAX_AGE)..at;
+            let is_cause = |doubt: &Doubt| doubt.width > SECOND && overlap(&doubt.period, &before);
+            let excuse = Excuse::first([
+                (doubts.iter().any(is_cause), Excuse::TimeInDoubt),
+                (self.clocks.has_change(before.clone()), Excuse::RecentFault),
+                (self.clocks.has_leaderless_start(&before), Excuse::LeaderlessStart),
+            ]);
+            self.coverage.count(Rule::ClockRefusals, excuse);
+        }
         for &at in &self.recorder.clock_refusals {
             let before = at.saturating_sub(self.plan.request_timeout + MAX_AGE)..at;
             let is_cause = |doubt: &Doubt| doubt.width > SECOND && overlap(&doubt.period, &before);

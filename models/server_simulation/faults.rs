@@ -4,7 +4,11 @@
 //! correct settings on its own disk, and nothing is excused any more.
 
 use crate::address::{CLIENTS, DIRECTORY, address, machine_of, server_id};
+use crate::client::Connection;
 use crate::clock::Time;
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
+use crate::history::ExactWatches;
 use crate::machine::Machine;
 use crate::network::Direction;
 use crate::plan::{FOLLOWERS, Fault, FaultKind, LEADER, RETRANSMISSION, SECOND};
@@ -179,6 +183,10 @@ impl World {
         if let FaultKind::CutLink { peer, .. } = &mut fault.kind {
             *peer = self.machine_at(*peer).unwrap_or(server);
         }
+        if self.has_load && fault.kind == FaultKind::Copy {
+            let excuse = Excuse::first([(!self.is_tolerable(fault), Excuse::OriginalMayBeSilent)]);
+            self.coverage.count(Rule::Copies, excuse);
+        }
         if !self.has_load || !self.is_tolerable(fault) {
             return Ok(());
         }
@@ -258,7 +266,7 @@ impl World {
         }
         let Some(fault) = machine.fault.take() else { return Ok(()) };
         tracing::info!("fault {} ends", fault.number);
-        machine.check_isolation(fault.kind)?;
+        machine.check_isolation(fault.kind, &mut self.coverage)?;
         if fault.kind.holds_bytes() {
             let resent = if fault.kind == FaultKind::Hang { 0 } else { RETRANSMISSION.0 };
             self.clocks.note_delay(self.now..self.now, self.now - fault.at + resent);
@@ -396,11 +404,15 @@ impl World {
         content[at] ^= 1 << machine.random.u8(..8);
         damaged.set_content(path, &content);
         let path = path.display().to_string();
-        let (Some(intact), Some(damaged)) =
-            (self.open_log(number, intact), self.open_log(number, damaged))
-        else {
-            return Ok(());
-        };
+        let intact = self.open_log(number, intact);
+        let damaged = self.open_log(number, damaged);
+        let is_trimmed = damaged.as_ref().is_some_and(|log| log.notes.trimmed.is_some());
+        let excuse = Excuse::first([
+            (intact.is_none(), Excuse::NoIntactLog),
+            (is_trimmed && !self.machines[number].was_sealed, Excuse::TornWrite),
+        ]);
+        self.coverage.count(Rule::DamagedLogs, excuse);
+        let (Some(intact), Some(damaged)) = (intact, damaged) else { return Ok(()) };
         let machine = &self.machines[number];
         let is_equal = (intact.term, intact.voted_for, &intact.log)
             == (damaged.term, damaged.voted_for, &damaged.log);
@@ -478,6 +490,57 @@ impl World {
         }
         let why = format!("{} has stopped: {why}", server_id(number));
         Err(Violation::new(SERVERS_RUN, why))
+    }
+
+    /// Counts whether a lost connection, a stop or a false abort would be a violation now.
+    pub(crate) fn count_forbidden_events(&mut self) {
+        let is_wrong = |fault: Fault| fault.kind.is_misconfiguration();
+        let was_wrong = self.wrong_at.is_some_and(|at| self.now < at + LATE_HELLO)
+            || self.machines.iter().any(|machine| machine.fault.is_some_and(is_wrong));
+        for (position, &number) in self.places.iter().enumerate() {
+            for &peer in &self.places[..position] {
+                let event = PeerEvent::Lost { peer: server_id(peer), why: String::new() };
+                let excuse = Excuse::first([
+                    (
+                        self.operator.changes(number) || self.operator.changes(peer),
+                        Excuse::JoinsOrLeaves,
+                    ),
+                    (was_wrong, Excuse::WrongSettings),
+                    (self.now < self.changed_at + CALM, Excuse::RecentFault),
+                    (self.check_event(number, &event).is_ok(), Excuse::Unreachable),
+                ]);
+                self.coverage.count(Rule::PeerConnections, excuse);
+            }
+            let machine = &self.machines[number];
+            if machine.process.is_some() {
+                let kind = machine.fault.map(|fault| fault.kind);
+                let excuse = Excuse::first([
+                    (machine.fault.is_some_and(is_wrong), Excuse::WrongSettings),
+                    (
+                        matches!(kind, Some(FaultKind::FailingDisk | FaultKind::FullDisk)),
+                        Excuse::DiskError,
+                    ),
+                ]);
+                self.coverage.count(Rule::Stops, excuse);
+            }
+        }
+        for (number, client) in self.clients.iter().enumerate() {
+            if matches!(client.connection, Connection::Open(_)) {
+                let excuse = Excuse::first([
+                    (self.machines[client.home].fault.is_some(), Excuse::Fault),
+                    (self.check_end_of_connection(number).is_ok(), Excuse::RecentFault),
+                ]);
+                self.coverage.count(Rule::ClientConnections, excuse);
+            }
+        }
+        if self.has_load {
+            let exact = self.recorder.transactions.exact_watches;
+            let excuse = Excuse::first([
+                (exact == ExactWatches::None, Excuse::OldVersion),
+                (exact == ExactWatches::OfExistingKeys, Excuse::ForgottenRemovals),
+            ]);
+            self.coverage.count(Rule::ExactWatches, excuse);
+        }
     }
 
     /// Checks that servers with correct settings do not refuse each other, and stay connected

@@ -3,6 +3,8 @@
 //! If such a server started elections, it would write a new term to its log each time, and depose
 //! the leader on its return. Pre-votes prevent both [Ongaro14 §9.6].
 
+use crate::coverage::{Coverage, Rule};
+use crate::excuse::Excuse;
 use crate::machine::Machine;
 use crate::plan::FaultKind;
 use crate::violation::{ISOLATED_SERVERS_WAIT, Violation};
@@ -15,7 +17,11 @@ impl Machine {
     }
 
     /// Checks at the end of a fault that the server has waited if no peer could answer it.
-    pub(crate) fn check_isolation(&mut self, kind: FaultKind) -> Result<(), Violation> {
+    pub(crate) fn check_isolation(
+        &mut self,
+        kind: FaultKind,
+        coverage: &mut Coverage,
+    ) -> Result<(), Violation> {
         use FaultKind::{CannotReceive, CannotSend, CutOff, Unplugged};
         let is_isolated = matches!(kind, CutOff | CannotSend | CannotReceive | Unplugged);
         let started = self.elections_started().saturating_sub(self.elections_before);
@@ -23,6 +29,10 @@ impl Machine {
         let is_alone = self.status().is_some_and(|status| {
             status.cluster.membership.configuration.has_majority(|voter| voter == status.id)
         });
+        if is_isolated {
+            let excuse = Excuse::first([(is_alone, Excuse::OnlyVoter)]);
+            coverage.count(Rule::Isolation, excuse);
+        }
         // The last pre-votes before the fault can lead to an election.
         if !is_isolated || is_alone || started <= 1 {
             return Ok(());

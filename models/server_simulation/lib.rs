@@ -126,11 +126,13 @@ mod client;
 mod clock;
 mod committed;
 mod copies;
+mod coverage;
 mod cuts;
 mod damaged_snapshots;
 mod deadlines;
 mod delivery;
 mod doubts;
+mod excuse;
 #[cfg(test)]
 mod expiry_tests;
 mod fault_states;
@@ -173,9 +175,13 @@ mod world;
 mod wrong_clocks;
 
 pub use changes::Change;
+#[doc(hidden)]
+pub use checks::run_with_coverage;
 pub use checks::{Outcome, run};
 #[doc(hidden)]
 pub use clock::simulated_time;
+#[doc(hidden)]
+pub use coverage::Coverage;
 pub use minimise::minimise;
 pub use plan::{Choices, ChosenChanges, Fault, Plan};
 pub use series::{Failure, Goal, Total, run_series};

@@ -6,6 +6,8 @@
 use crate::address::machine_of;
 use crate::client::Connection;
 use crate::clock::Time;
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
 use crate::machine::Machine;
 use crate::plan::SECOND;
 use crate::violation::{REMOVED_SERVERS_REST, Violation};
@@ -66,15 +68,19 @@ impl World {
         let is_calm =
             self.now > self.changed_at.max(machine.disturbed_at) + LEARNS && self.cuts.is_empty();
         let server = machine.process.as_mut().and_then(|process| process.server());
-        if let Some(server) = server.filter(|_| is_calm && machine.fault.is_none()) {
-            let status = server.watcher().report().status;
-            // After a restart, it can learn of its removal only from a server that it knows.
-            let known = status.cluster.membership.configuration.members();
-            let can_tell = |server: ServerId| self.places.contains(&machine_of(server));
-            if status.removed.is_none() && known.iter().any(can_tell) {
-                let why = format!("{id} does not know of its removal");
-                return Err(Violation::new(REMOVED_SERVERS_REST, why));
-            }
+        let status = server.map(|server| server.watcher().report().status);
+        // After a restart, it can learn of its removal only from a server that it knows.
+        let known = status.as_ref().map(|status| status.cluster.membership.configuration.members());
+        let can_tell = |server: ServerId| self.places.contains(&machine_of(server));
+        let excuse = Excuse::first([
+            (status.is_none() || machine.fault.is_some(), Excuse::Fault),
+            (!is_calm, Excuse::NoTimeToLearn),
+            (!known.is_some_and(|known| known.iter().any(can_tell)), Excuse::KnowsNoMember),
+        ]);
+        self.coverage.count(Rule::Removals, excuse);
+        if excuse.is_none() && status.is_some_and(|status| status.removed.is_none()) {
+            let why = format!("{id} does not know of its removal");
+            return Err(Violation::new(REMOVED_SERVERS_REST, why));
         }
         self.remove_machine(number);
         Ok(())

@@ -5,6 +5,8 @@
 
 use crate::caller::Caller;
 use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
 use crate::process::Process;
 use crate::violation::{BYSTANDERS_ARE_SERVED, Violation};
 use crate::world::World;
@@ -30,6 +32,12 @@ impl World {
     /// Runs the phase, unless the cluster is so slow or its queues so short that they cause errors.
     pub(crate) fn check_bystanders(&mut self) -> Result<(), Violation> {
         let slowest = self.plan.sync.1.max(self.plan.latency.1).max(self.plan.lateness.1);
+        let excuse = Excuse::first([
+            (slowest > 20 * MILLISECOND, Excuse::SlowCluster),
+            (self.plan.loss > 0, Excuse::PacketLoss),
+            (self.thresholds.has_short_queues, Excuse::ShortQueues),
+        ]);
+        self.coverage.count(Rule::Bystanders, excuse);
         if slowest > 20 * MILLISECOND || self.plan.loss > 0 || self.thresholds.has_short_queues {
             return Ok(());
         }

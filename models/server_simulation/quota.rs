@@ -4,6 +4,8 @@
 //! the stores must equal a reference that has no quota, and the history omits refused writes.
 
 use crate::committed::CommittedLog;
+use crate::coverage::{Coverage, Rule};
+use crate::excuse::Excuse;
 use crate::thresholds::Thresholds;
 use crate::violation::{QUOTA_HOLDS, Violation};
 use quorate_core::{Index, Term};
@@ -22,12 +24,20 @@ pub(crate) struct QuotaCheck {
     peak: u64,
     /// The greatest size before the quota of the current leader has applied.
     inherited: u64,
+    pub(crate) coverage: Coverage,
     pub(crate) violation: Option<Violation>,
 }
 
 impl QuotaCheck {
     pub(crate) fn new(thresholds: Thresholds) -> QuotaCheck {
-        QuotaCheck { thresholds, term: Term::ZERO, peak: 0, inherited: 0, violation: None }
+        QuotaCheck {
+            thresholds,
+            term: Term::ZERO,
+            peak: 0,
+            inherited: 0,
+            coverage: Coverage::default(),
+            violation: None,
+        }
     }
 
     /// Checks the size of the store after the entry at this index.
@@ -36,6 +46,14 @@ impl QuotaCheck {
             (self.term, self.inherited) = (term, self.peak);
         }
         self.peak = self.peak.max(size);
+        if log.leaders.get(&term).is_some_and(|leader| self.thresholds.quota_of(*leader).is_some())
+        {
+            let excuse = Excuse::first([(
+                log.version_at(index) < versions::QUOTA_REFUSALS,
+                Excuse::OldVersion,
+            )]);
+            self.coverage.count(Rule::Quota, excuse);
+        }
         if log.version_at(index) < versions::QUOTA_REFUSALS {
             self.inherited = self.peak;
         } else if let Some(leader) = log.leaders.get(&term)

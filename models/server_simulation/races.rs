@@ -1,6 +1,7 @@
 //! Times the races of the workload, and checks their order at the end of a run.
 
 use crate::client::Client;
+use crate::coverage::Rule;
 use crate::violation::Violation;
 use crate::world::World;
 use quorate_kv::resp::Value;
@@ -27,6 +28,7 @@ impl World {
     /// reference, which the store of each server must equal.
     pub(crate) fn check_races(&mut self) -> Result<(), Violation> {
         let interleaved = self.recorder.races.interleaved_pipelines();
+        self.coverage.count_judged(Rule::Races, interleaved as u64);
         tracing::info!("{interleaved} pipelines have seen a foreign write between two reads");
 
         let log = self.committed.lock();

@@ -7,6 +7,8 @@
 
 use crate::address::machine_of;
 use crate::clock::{SECOND, Time};
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
 use crate::fault_states::{Leader, Rollback};
 use crate::process::Process;
 use crate::violation::{ROLLBACKS_ARE_REPORTED, Violation};
@@ -138,6 +140,20 @@ impl World {
                     self.machines[number].id
                 ));
             }
+        }
+        if let Some(Rollback { machine, leader: Some(leader), .. }) = self.rollback {
+            let time =
+                if self.machines[machine].moves > 0 { REPORTS + OLD_ADDRESS } else { REPORTS };
+            let is_hindered = self.slow_links.is_some()
+                || self.has_cut(machine, Some(leader.machine))
+                || self.machines[leader.machine].fault.is_some();
+            let excuse = Excuse::first([
+                (self.plan.loss > 0, Excuse::PacketLoss),
+                (self.now <= self.changed_at + time, Excuse::RecentFault),
+                (is_hindered, Excuse::LeaderHindered),
+                (self.due_report().is_none(), Excuse::NoRejection),
+            ]);
+            self.coverage.count(Rule::RollbackReports, excuse);
         }
         match self.due_report() {
             Some((leader, id)) if !self.reported(leader).contains(&id) => {

@@ -1,6 +1,8 @@
 //! Slows disks down gradually, and checks that leadership moves only to a faster disk.
 
 use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
 use crate::machine::Machine;
 use crate::plan::{Fault, FaultKind};
 use crate::violation::{LOAD_IS_NO_FAILURE, Violation};
@@ -36,6 +38,13 @@ impl World {
             && !self.clocks.has_change(settled..self.now);
         let term = self.committed.lock().entries.last().map(|entry| entry.term);
         let term = term.filter(|_| is_calm);
+        let excuse = Excuse::first([
+            (!is_even, Excuse::UnequalServers),
+            (self.plan.loss > 0, Excuse::PacketLoss),
+            (!is_calm, Excuse::Unsettled),
+            (self.service.calm_term.zip(term).is_none(), Excuse::NoEarlierTerm),
+        ]);
+        self.coverage.count(Rule::StableLeader, excuse);
         match std::mem::replace(&mut self.service.calm_term, term).zip(term) {
             Some((before, term)) if before < term => {
                 let why =

@@ -2,6 +2,8 @@
 
 use crate::client::Connection;
 use crate::clock::{MILLISECOND, SECOND, Time};
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
 use crate::fault_states::SlowLinks;
 use crate::history::Call;
 use crate::network::Direction;
@@ -45,6 +47,14 @@ impl World {
         tracing::info!("fault {} ends", fault.number);
         let (term, is_only_fault) = (self.committed.lock().term, self.changed_at <= fault.at);
         self.note_change();
+        let excuse = Excuse::first([
+            (self.plan.loss > 0, Excuse::PacketLoss),
+            (self.plan.sync.1 >= 30 * MILLISECOND, Excuse::SlowDisks),
+            (calm.is_none(), Excuse::EarlierFault),
+            (!is_only_fault, Excuse::LaterFault),
+            (calm.is_some_and(|(_, begun)| begun != self.operator.begun), Excuse::Change),
+        ]);
+        self.coverage.count(Rule::SlowLinks, excuse);
         match calm {
             Some((before, begun))
                 if is_only_fault && begun == self.operator.begun && term > before =>

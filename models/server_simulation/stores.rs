@@ -6,7 +6,9 @@
 
 use crate::address::machine_of;
 use crate::clock::{SECOND, Time};
+use crate::coverage::Rule;
 use crate::deadlines::check_time;
+use crate::excuse::Excuse;
 use crate::quota::check_refused_keys;
 use crate::reference::ReferenceStore;
 use crate::violation::{KEYS_EXPIRE, STORES_AGREE, Violation, WRITES_TAKE_EFFECT_ONCE};
@@ -118,7 +120,10 @@ impl World {
         let mut servers =
             self.machines.iter_mut().filter_map(|machine| machine.process.as_mut()?.server());
         // A full log also refuses the command that advances the time.
-        if servers.any(|server| server.client().status().refuses_writes.is_some()) {
+        let is_full = servers.any(|server| server.client().status().refuses_writes.is_some());
+        let excuse = Excuse::first([(is_full, Excuse::FullLog)]);
+        self.coverage.count(Rule::FinalExpiry, excuse);
+        if is_full {
             return Ok(());
         }
         match store.expiring() {

@@ -4,6 +4,8 @@
 //! version first restarts with that flag. Both then restart without it.
 
 use crate::clock::{SECOND, Time};
+use crate::coverage::Rule;
+use crate::excuse::Excuse;
 use crate::machine::Machine;
 use crate::process::Release;
 use crate::violation::{CHANGES_COMPLETE, Violation};
@@ -58,6 +60,11 @@ impl World {
     /// Checks at the end that the cluster has the newest version, unless a server prevents that.
     pub(crate) fn check_version(&mut self) -> Result<(), Violation> {
         let is_lost = self.present().count() < self.places.len();
+        let excuse = Excuse::first([
+            (is_lost, Excuse::LostServer),
+            (self.machines.iter().any(holds_version), Excuse::HeldVersion),
+        ]);
+        self.coverage.count(Rule::FinalVersion, excuse);
         if is_lost || self.machines.iter().any(holds_version) {
             return Ok(());
         }

@@ -466,6 +466,16 @@ impl TransactionRecorder {
         self.history.complete(call.id, now, response).map_err(|error| error.to_string())
     }
 
+    /// Returns the lifetime of each key with a deadline, and whether its end is checked.
+    pub(crate) fn lifetimes(&self) -> impl Iterator<Item = (Lifetime, bool)> {
+        self.leases.iter().filter_map(|lease| {
+            let set = self.history.get(lease.id)?;
+            let answered = set.completed.as_ref().map(|(at, _)| *at);
+            let life = Lifetime { sent: set.invoked, answered, time_to_live: lease.time_to_live };
+            Some((life, lease.is_exact))
+        })
+    }
+
     /// Adds the expiries to the history, and checks it. Returns false if the search was too long.
     pub(super) fn check(&self, clocks: &dyn Fn(Lifetime) -> ClockErrors) -> Result<bool, Anomaly> {
         let mut history = self.history.clone();
