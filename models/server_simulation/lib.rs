@@ -97,94 +97,45 @@
 //! - Random runs do not cover all cases. `quorate check` does, for the protocol in small clusters.
 //!
 //! # Reading order
-//! 1. `plan` and `thresholds`: everything that a seed decides.
-//! 2. `world`: the queue of events. `machine`, `process` and `address`: a server, its settings, and
-//!    the functions of its threads.
-//! 3. `clock` and `network`: the surroundings of a server. Its files come from
-//!    `quorate_wal`. `delivery`: the time at which bytes arrive.
-//! 4. `faults`: their beginning and their end. `rollbacks`, `slow_links`, `wrong_clocks`, `copies` and
-//!    `damaged_snapshots`: faults with checks of their own, and `fault_states`: their data.
-//!    `cuts` and `slow_disks`: single links, and disks that slow down. `upgrade`: the version.
-//! 5. `changes` and `operator`: new servers take the places of others. `members`: the
-//!    configurations in force. `lifetimes`: machines that join, and that are gone.
-//! 6. `client` and `history`: requests, and the check of their results. `sessions`: the sessions of
-//!    other applications. `bursts`: reads that fill the queues, and writes that lengthen a log.
-//!    `races`: reads that are timed to meet the writes of other clients.
-//! 7. `checks`: the phases of a run. `isolation`: servers that are cut off. `violation`: the names
-//!    of all checks. `doubts` and `deadlines`: how early and how late a key may expire.
-//!    `service`: how long a client may wait.
-//! 8. `committed`: the committed log. `reference`: the store that follows from it. `stores`,
-//!    `quota` and `reports`: the checks against them.
-//! 9. `series` and `minimise`: many runs, and the shortest failure.
+//! Each of the first six modules uses only those before it.
+//!
+//! 1. `plan`: everything that a seed decides.
+//! 2. `world`: the queue of events, the machines with their processes, the network and the clocks.
+//!    It also records the committed log, and what has disturbed the cluster.
+//! 3. `faults`: the beginning and the end of each kind of fault.
+//! 4. `workload`: clients with their history, the operator, bursts and crowds.
+//! 5. `checks`: one file for each promise, with its excuses. A check only reads the world.
+//! 6. `run`: the phases of a run, and what each event calls.
+//! 7. `violation` and `coverage`: the names of the checks, and the cases that they have judged.
+//! 8. `series` and `minimise`: many runs, and the shortest failure.
 
 mod address;
-mod bursts;
-mod caller;
-mod changes;
 mod checks;
-mod client;
-mod clock;
-mod committed;
-mod copies;
 mod coverage;
-mod cuts;
-mod damaged_snapshots;
-mod deadlines;
-mod delivery;
-mod doubts;
-mod excuse;
-#[cfg(test)]
-mod expiry_tests;
-mod fault_states;
 mod faults;
-mod history;
-mod isolation;
-mod lifetimes;
-mod machine;
-mod members;
-mod memory;
 mod minimise;
-#[cfg(test)]
-mod mixing_tests;
-mod network;
-mod operator;
-mod overload;
 mod plan;
-mod process;
-mod quota;
-mod races;
 mod random;
-mod reference;
-mod reports;
-mod rollbacks;
+mod run;
 mod series;
-mod service;
-mod sessions;
-mod slow_disks;
-mod slow_links;
-mod snapshots;
-mod stores;
 #[cfg(test)]
 mod testing;
-mod thresholds;
-#[cfg(test)]
-mod timeout_tests;
-mod upgrade;
+mod time;
 mod violation;
+mod workload;
 mod world;
-mod wrong_clocks;
 
-pub use changes::Change;
-#[doc(hidden)]
-pub use checks::run_with_coverage;
-pub use checks::{Outcome, run};
-#[doc(hidden)]
-pub use clock::simulated_time;
 #[doc(hidden)]
 pub use coverage::Coverage;
 pub use minimise::minimise;
+pub use plan::changes::Change;
 pub use plan::{Choices, ChosenChanges, Fault, Plan};
+#[doc(hidden)]
+pub use run::run_with_coverage;
+pub use run::{Outcome, run};
 pub use series::{Failure, Goal, Total, run_series};
 #[doc(hidden)]
 pub use violation::CHECKS;
 pub use violation::{ALL_CHECKS, Violation};
+#[doc(hidden)]
+pub use world::clock::simulated_time;

@@ -4,15 +4,17 @@
 //! Dropping a fault changes later random choices. The new plan replaces the old one if the same
 //! check fails. As in delta debugging, the first attempts drop many faults at once \[Zeller02\].
 
-use crate::checks::{Outcome, run_unless_stopped};
 use crate::plan::Plan;
+use crate::run::{Outcome, run_unless_stopped};
 use crate::series::Failure;
 use std::time::Duration;
 
 /// Returns a failure of the same check with fewer faults and clients, and a shorter time. Tries
 /// until `is_stopped` returns true.
 pub fn minimise(failure: Failure, is_stopped: &dyn Fn() -> bool) -> Failure {
-    minimise_by(failure, is_stopped, &|plan| run_unless_stopped(plan, is_stopped))
+    minimise_by(failure, is_stopped, &|plan| {
+        run_unless_stopped(plan, is_stopped).map(|(outcome, _)| outcome)
+    })
 }
 
 fn minimise_by(
@@ -78,8 +80,8 @@ fn minimise_by(
 #[cfg(test)]
 mod tests {
     use super::minimise_by;
-    use crate::checks::Outcome;
     use crate::plan::{Choices, Plan};
+    use crate::run::Outcome;
     use crate::series::Failure;
     use crate::violation::{STORES_AGREE, Violation};
     use std::time::Duration;

@@ -3,8 +3,8 @@
 //! A single run uses one thread, so a series runs several at once to use all CPUs. A long series
 //! can stop at any time, and resume later from its [`Total`].
 
-use crate::checks::{Outcome, run_unless_stopped};
 use crate::plan::{Choices, Plan};
+use crate::run::{Outcome, run_unless_stopped};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -89,7 +89,9 @@ pub fn run_series(
             scope.spawn(|| {
                 while let Some(seed) = take_seed(&state, goal, is_stopped) {
                     let plan = Plan::new(seed, choices);
-                    let Some(outcome) = run_unless_stopped(plan.clone(), is_stopped) else { break };
+                    let Some((outcome, _)) = run_unless_stopped(plan.clone(), is_stopped) else {
+                        break;
+                    };
                     finish(&state, goal, plan, outcome, show);
                 }
             });
@@ -142,8 +144,11 @@ fn finish(state: &Mutex<State>, goal: Goal, plan: Plan, outcome: Outcome, show: 
 
 #[cfg(test)]
 mod tests {
-    use super::{Choices, Duration, Goal, Total, run_series};
-    use crate::clock::simulated_time;
+
+    use super::{Goal, Total, run_series};
+    use crate::plan::Choices;
+    use crate::world::clock::simulated_time;
+    use std::time::Duration;
 
     #[test]
     fn runs_beyond_the_goal_do_not_count() {

@@ -1,10 +1,10 @@
 //! A fault-free run for tests, which add the faults and changes that they need.
 
 use crate::address::machine_of;
-use crate::caller::Caller;
-use crate::clock::{MILLISECOND, Time};
-use crate::plan::{Choices, ChosenChanges, Fault, FaultKind, Plan, SECOND};
-use crate::world::World;
+use crate::plan::{Choices, ChosenChanges, Fault, FaultKind, Lateness, Plan};
+use crate::run::Simulation;
+use crate::time::{MILLISECOND, SECOND, Span, Time};
+use crate::workload::caller::Caller;
 use quorate_kv::Command;
 use quorate_kv::resp::Value;
 use quorate_peers::forwarding::SessionCommand;
@@ -22,31 +22,33 @@ pub(crate) fn calm_plan() -> Plan {
         changes: ChosenChanges::Only(Vec::new()),
         audit: Some(false),
     };
-    let (latency, sync) = ((50_000, 200_000), (50_000, 200_000));
+    let fast = Span { least: 50_000, most: 200_000 };
     let plan = Plan { has_low_thresholds: false, upgrade_at: None, ..Plan::new(1, &choices) };
-    Plan { latency, sync, loss: 0, lateness: (0, 1), ..plan }
+    Plan { latency: fast, sync: fast, loss: 0, lateness: Lateness::NONE, ..plan }
 }
 
 /// Starts a cluster, and returns it when it has run for a few seconds, with its leader's machine.
-pub(crate) fn started(plan: Plan) -> (World, usize) {
-    let mut world = World::new(plan);
-    world.start_all().expect("all servers start");
-    world.run(3 * SECOND, |_| false).expect("no violation");
-    let leader = world.machines[0].status().and_then(|status| status.leader).expect("a leader");
-    (world, machine_of(leader))
+pub(crate) fn started(plan: Plan) -> (Simulation, usize) {
+    let mut simulation = Simulation::new(plan);
+    simulation.world.start_all().expect("all servers start");
+    simulation.run_until(3 * SECOND).expect("no violation");
+    let leader =
+        simulation.world.machines[0].status().and_then(|status| status.leader).expect("a leader");
+    (simulation, machine_of(leader))
 }
 
 /// Begins a fault of some seconds.
-pub(crate) fn begin(world: &mut World, kind: FaultKind, server: usize, seconds: u64) {
-    let (before, length) = (world.faults, seconds * SECOND);
-    let fault = Fault { number: 0, at: world.now, length, kind, server };
-    world.begin_fault(fault).expect("no violation");
-    assert_eq!(world.faults, before + 1, "{fault} is left out");
+pub(crate) fn begin(simulation: &mut Simulation, kind: FaultKind, server: usize, seconds: u64) {
+    let (before, length) = (simulation.world.faults, seconds * SECOND);
+    let fault = Fault { number: 0, at: simulation.world.now, length, kind, server };
+    simulation.begin_fault(fault);
+    assert_eq!(simulation.world.faults, before + 1, "{fault} is left out");
 }
 
 /// Submits commands to the leader, without a client.
-pub(crate) fn submit(world: &mut World, commands: impl Iterator<Item = Command>) {
-    let servers = world.machines.iter_mut().filter_map(|machine| machine.process.as_mut());
+pub(crate) fn submit(simulation: &mut Simulation, commands: impl Iterator<Item = Command>) {
+    let servers =
+        simulation.world.machines.iter_mut().filter_map(|machine| machine.process.as_mut());
     let clients = servers.filter_map(|process| Some(process.server()?.client().clone()));
     let mut leaders = clients.filter(|client| client.status().role == RoleName::Leader);
     let leader = leaders.next().expect("a leader");
@@ -57,14 +59,14 @@ pub(crate) fn submit(world: &mut World, commands: impl Iterator<Item = Command>)
 }
 
 /// Lets at least this time pass.
-pub(crate) fn pass(world: &mut World, time: Time) {
-    let end = world.now + time;
-    world.run(Time::MAX, |world| world.now >= end).expect("no violation");
+pub(crate) fn pass(simulation: &mut Simulation, time: Time) {
+    let end = simulation.world.now + time;
+    simulation.run(Time::MAX, |simulation| simulation.world.now >= end).expect("no violation");
 }
 
 /// Sends a pipeline on each connection, and returns the replies of each. A line is one command.
 pub(crate) fn exchange(
-    world: &mut World,
+    simulation: &mut Simulation,
     callers: &mut [Caller],
     pipelines: &[Vec<String>],
 ) -> Vec<Vec<Value>> {
@@ -76,27 +78,27 @@ pub(crate) fn exchange(
 
     let mut replies = vec![Vec::new(); pipelines.len()];
     let mut missing: usize = pipelines.iter().map(Vec::len).sum();
-    let mut replied_at = world.now;
+    let mut replied_at = simulation.world.now;
     loop {
         for (caller, replies) in callers.iter_mut().zip(&mut replies) {
             caller.transfer(usize::MAX);
             while let Some(reply) = caller.take_reply() {
                 replies.push(reply);
                 missing -= 1;
-                replied_at = world.now;
+                replied_at = simulation.world.now;
             }
         }
         if missing == 0 {
             return replies;
         }
-        assert!(world.now < replied_at + 60 * SECOND, "{missing} commands get no reply");
-        pass(world, MILLISECOND);
+        assert!(simulation.world.now < replied_at + 60 * SECOND, "{missing} commands get no reply");
+        pass(simulation, MILLISECOND);
     }
 }
 
 /// Sends one pipeline on a new connection to a machine, and returns its replies.
-pub(crate) fn ask(world: &mut World, machine: usize, lines: &[&str]) -> Vec<Value> {
-    let caller = world.call(machine).expect("the server runs");
+pub(crate) fn ask(simulation: &mut Simulation, machine: usize, lines: &[&str]) -> Vec<Value> {
+    let caller = Caller::connect(&mut simulation.world, machine).expect("the server runs");
     let lines = lines.iter().map(ToString::to_string).collect();
-    exchange(world, &mut [caller], &[lines]).remove(0)
+    exchange(simulation, &mut [caller], &[lines]).remove(0)
 }

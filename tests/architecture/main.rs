@@ -15,6 +15,7 @@ mod manifest;
 mod names_coq;
 mod names_epr;
 mod release;
+mod simulation;
 mod source;
 mod text;
 mod threads;
@@ -71,6 +72,11 @@ fn files_do_not_import_each_other() {
 #[test]
 fn the_folders_of_the_command_import_in_one_direction() {
     expect_none(&command::check(&Workspace::get().rust));
+}
+
+#[test]
+fn the_checks_of_the_simulation_only_read_its_world() {
+    expect_none(&simulation::check(&Workspace::get().rust));
 }
 
 #[test]

@@ -43,6 +43,6 @@ mod slow_links;
 mod snapshots;
 mod systemd;
 mod torture;
-#[path = "../../models/server_simulation/history/workload/mod.rs"]
+#[path = "../../models/server_simulation/workload/history/mod.rs"]
 #[allow(dead_code, reason = "only the simulation reads some fields")]
 mod workload;

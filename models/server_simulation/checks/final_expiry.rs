@@ -1,0 +1,82 @@
+//! An idle cluster removes each key whose deadline has passed, although no client reads it.
+
+use crate::coverage::{Coverage, Rule};
+use crate::violation::{KEYS_EXPIRE, Violation};
+use crate::world::World;
+
+/// The reasons for which a case is not judged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Excuse {
+    /// A full log also refuses the command that advances the time.
+    FullLog,
+}
+
+/// Checks that no key with a deadline is left, seconds after the last one.
+pub(crate) fn check(world: &World, coverage: &mut Coverage) -> Result<(), Violation> {
+    let is_full = world.statuses().any(|status| status.refuses_writes.is_some());
+    let excuse = is_full.then_some(Excuse::FullLog);
+    coverage.count(Rule::FinalExpiry, excuse);
+
+    let count = world.expiring_keys();
+    if excuse.is_none() && count > 0 {
+        let why = format!("{count} keys are left, seconds after the last deadline");
+        return Err(Violation::new(KEYS_EXPIRE, why));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+
+    use crate::run::Simulation;
+    use crate::testing::{calm_plan, submit};
+    use crate::time::SECOND;
+    use quorate_core::Index;
+    use quorate_kv::{Command, Condition, Deadline, Expiry};
+
+    const KEYS: usize = 3000;
+
+    /// Returns the last applied index of each server, and its number of keys.
+    fn applied(simulation: &mut Simulation) -> Vec<(Index, usize)> {
+        let servers = simulation.world.machines.iter_mut().map(|machine| {
+            let server = machine.server();
+            let server = server.expect("a server that serves clients");
+            (server.watcher().report().status.last_applied, server.store().len())
+        });
+        servers.collect()
+    }
+
+    /// Sets keys that expire after 0 to 3 s.
+    fn set_keys(simulation: &mut Simulation) {
+        let keys = (0..KEYS).map(|number| Command::SetExpiring {
+            key: format!("key:{number}").into_bytes().into(),
+            value: number.to_string().as_str().into(),
+            condition: Condition::Always,
+            get: false,
+            deadline: Some(Deadline { now: 0, expiry: Expiry::After(number as u64) }),
+        });
+        submit(simulation, keys);
+    }
+
+    #[test]
+    fn keys_expire_at_the_same_index_and_an_idle_cluster_writes_nothing() {
+        let mut simulation = Simulation::new(calm_plan());
+        simulation.workload.has_load = false;
+        simulation.world.start_all().expect("all servers start");
+        let run = |simulation: &mut Simulation, seconds| {
+            simulation.run_for(seconds * SECOND).expect("no violation");
+            applied(simulation)
+        };
+        run(&mut simulation, 10);
+        set_keys(&mut simulation);
+        let some = run(&mut simulation, 1);
+        assert!(some[0].1 > KEYS / 2 && some[0].1 < KEYS, "{some:?}");
+        let none = run(&mut simulation, 5);
+        assert!(none.iter().all(|server| *server == (none[0].0, 0)), "{none:?}");
+        assert_eq!(run(&mut simulation, 60), none);
+        // A server that replays its log comes to the same result.
+        simulation.world.kill(0);
+        simulation.world.start(0, false).expect("it starts");
+        assert_eq!(run(&mut simulation, 5)[0].1, 0);
+    }
+}

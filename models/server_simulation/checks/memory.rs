@@ -1,0 +1,87 @@
+//! Each server keeps the shares of its memory budget.
+//!
+//! A server asks for room before a step, so the last step may exceed a share. The bounds here name
+//! that step.
+
+use crate::coverage::{Coverage, Rule};
+use crate::plan::Plan;
+use crate::violation::{RESOURCES_ARE_BOUNDED, Violation};
+use crate::world::World;
+use crate::world::machine::Machine;
+use quorate_runtime::SMALL_REQUEST;
+use std::collections::BTreeMap;
+
+/// The reasons for which a case is not judged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Excuse {
+    /// The servers of the run have no budget.
+    NoBudget,
+}
+
+/// More than the memory of the entries without commands that one step adds, in bytes.
+const WITHOUT_COMMANDS: u64 = 200;
+/// The unit in which a connection buffers its input, in bytes.
+const CHUNK: u64 = 64 * 1024;
+
+/// The number of reads in a batch below cluster version 4, where no allowance limits their replies.
+const READS_WITHOUT_ALLOWANCE: usize = 64;
+
+/// Follows the memory of each log.
+#[derive(Default)]
+pub(crate) struct MemoryShares {
+    /// The bytes of each incarnation's entries after its last step.
+    logs: BTreeMap<u64, u64>,
+}
+
+impl MemoryShares {
+    /// Checks the shares of a server that has just run.
+    pub(crate) fn check(&mut self, world: &World, number: usize) -> Result<(), Violation> {
+        let machine = &world.machines[number];
+        let Some(budget) = world.thresholds.budget else { return Ok(()) };
+        let Some(process) = &machine.process else { return Ok(()) };
+        let Some(server) = process.server() else { return Ok(()) };
+        let memory = server.client().memory();
+
+        let before = self.logs.insert(process.incarnation, memory.log()).unwrap_or(0);
+        if memory.log() > before + WITHOUT_COMMANDS {
+            // A follower also has room for the unapplied entries of its leader.
+            let room = budget.log + budget.unapplied;
+            check_share(machine, "a log that still takes commands", before, room)?;
+        }
+        check_share(machine, "forwarded requests", memory.forwarded.used(), budget.requests)?;
+
+        // Each connection keeps the rest of one small read after its turn.
+        let room = budget.requests + world.plan.clients as u64 * SMALL_REQUEST / 2;
+        let (requests, input) = server.client_memory();
+        check_share(machine, "requests", requests.used(), room + old_replies(&world.plan))?;
+        check_share(machine, "buffered input", input as u64, room + CHUNK)
+    }
+}
+
+/// Counts a whole run as one case.
+pub(crate) fn count(world: &World, coverage: &mut Coverage) {
+    let excuse = world.thresholds.budget.is_none().then_some(Excuse::NoBudget);
+    coverage.count(Rule::MemoryShares, excuse);
+}
+
+/// Returns the bytes of the replies that no allowance limits, if the run begins at an old version.
+fn old_replies(plan: &Plan) -> u64 {
+    if plan.upgrade_at.is_none() {
+        return 0;
+    }
+    (plan.clients * READS_WITHOUT_ALLOWANCE * plan.longest_value()) as u64
+}
+
+/// Checks that a server uses at most this much of a share.
+pub(crate) fn check_share(
+    machine: &Machine,
+    share: &str,
+    used: u64,
+    most: u64,
+) -> Result<(), Violation> {
+    if used > most {
+        let why = format!("{} counts {used} for {share}; expected at most {most}", machine.id);
+        return Err(Violation::new(RESOURCES_ARE_BOUNDED, why));
+    }
+    Ok(())
+}

@@ -1,0 +1,68 @@
+//! A removed server learns of its removal, and starts no elections. Nothing excuses the elections.
+
+use crate::address::server_id;
+use crate::coverage::{Coverage, Rule};
+use crate::time::{SECOND, Time};
+use crate::violation::{REMOVED_SERVERS_REST, Violation};
+use crate::world::World;
+
+/// The reasons for which a case is not judged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Excuse {
+    /// The server does not run, or its machine has a fault.
+    Fault,
+    /// The removal or a fault is too recent, or a link is cut.
+    NoTimeToLearn,
+    /// After a restart, the server can learn of its removal only from a server that it knows.
+    KnowsNoMember,
+}
+
+/// The time within which a removed server learns of its removal.
+pub(crate) const LEARNS: Time = 4 * SECOND;
+
+/// Checks a removed server before its machine is turned off.
+pub(crate) fn check(
+    world: &World,
+    number: usize,
+    coverage: &mut Coverage,
+) -> Result<(), Violation> {
+    let id = server_id(number);
+    let started = world.new_elections(number);
+    // The last pre-votes before the removal can lead to one election.
+    if started > 1 {
+        let why = format!("{id} has started {started} elections after its removal");
+        return Err(Violation::new(REMOVED_SERVERS_REST, why));
+    }
+
+    let excuse = excuse(world, number);
+    coverage.count(Rule::Removals, excuse);
+
+    let knows = world.machines[number].status().is_some_and(|status| status.removed.is_some());
+    if excuse.is_none() && !knows {
+        let why = format!("{id} does not know of its removal");
+        return Err(Violation::new(REMOVED_SERVERS_REST, why));
+    }
+    Ok(())
+}
+
+fn excuse(world: &World, number: usize) -> Option<Excuse> {
+    let machine = &world.machines[number];
+    let Some(status) = machine.status() else { return Some(Excuse::Fault) };
+    if machine.fault.is_some() {
+        return Some(Excuse::Fault);
+    }
+    if !has_had_time_to_learn(world, number) {
+        return Some(Excuse::NoTimeToLearn);
+    }
+
+    let known = status.cluster.membership.configuration.members();
+    if !world.placed().any(|member| known.contains(member.id)) {
+        return Some(Excuse::KnowsNoMember);
+    }
+    None
+}
+
+fn has_had_time_to_learn(world: &World, number: usize) -> bool {
+    let since = world.disturbances.last_at().max(world.disturbances.of(number).disturbed_at);
+    world.now > since + LEARNS && world.cuts.is_empty()
+}
