@@ -62,6 +62,7 @@ use formats::Formats;
 use memory::MemoryShares;
 use quota::Quota;
 use reference::Reference;
+use script_times::ScriptTimes;
 use service::Service;
 use single_effects::SingleEffects;
 use slow_links::SlowLinks;
@@ -73,6 +74,7 @@ pub(crate) struct Checks {
     pub(crate) clock_refusals: ClockRefusals,
     pub(crate) formats: Formats,
     pub(crate) memory: MemoryShares,
+    pub(crate) script_times: ScriptTimes,
     pub(crate) service: Service,
     pub(crate) slow_links: SlowLinks,
     pub(crate) stable_leader: StableLeader,
@@ -87,6 +89,7 @@ impl Checks {
             clock_refusals: ClockRefusals::default(),
             formats: Formats::default(),
             memory: MemoryShares::default(),
+            script_times: ScriptTimes::default(),
             service: Service::default(),
             slow_links: SlowLinks::default(),
             stable_leader: StableLeader::default(),

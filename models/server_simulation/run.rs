@@ -221,7 +221,6 @@ impl Simulation {
         let Simulation { world, workload: Workload { recorder, .. }, checks, coverage, .. } = self;
         self.is_undecided = !checks::linearizability::check(world, recorder, coverage)?;
         checks.clock_refusals.check(world, recorder, coverage)?;
-        checks::script_times::check(world, recorder, coverage)?;
         checks::waits::check(world, recorder, coverage)?;
         checks::races::check(world, recorder, &mut checks.reference, coverage)
     }

@@ -178,6 +178,9 @@ impl Simulation {
             world.note_members();
             checks::decisions::check(world, &mut checks.reference, home, &write, coverage)?;
         }
+        for time in workload.recorder.locks.times.drain(..) {
+            checks.script_times.check(&world.machines[home], &time, coverage)?;
+        }
         if is_closed {
             checks::client_connections::check_closed(world, workload, number)?;
         }
@@ -203,6 +206,7 @@ impl Simulation {
         }
 
         world.note_members();
+        checks.script_times.watch(world);
         checks::request_timeouts::check(world, workload, coverage)?;
         checks.service.check(world, workload, coverage)?;
         checks.stable_leader.check(world, coverage)?;
