@@ -220,7 +220,7 @@ impl Simulation {
     pub(crate) fn check_history(&mut self) -> Result<(), Violation> {
         let Simulation { world, workload: Workload { recorder, .. }, checks, coverage, .. } = self;
         self.is_undecided = !checks::linearizability::check(world, recorder, coverage)?;
-        checks.clock_refusals.check(world, recorder, coverage)?;
+        checks.clock_refusals.check(world, coverage)?;
         checks::waits::check(world, recorder, coverage)?;
         checks::races::check(world, recorder, &mut checks.reference, coverage)
     }

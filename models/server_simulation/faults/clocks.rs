@@ -119,7 +119,7 @@ mod tests {
             set_clock_wrong(&mut simulation.world, wrong, offset, end);
             begin(&mut simulation, FaultKind::Kill, absent, 7);
             simulation.run_for(8 * SECOND).expect("no violation");
-            assert!(!simulation.workload.recorder.clock_refusals.is_empty(), "{offset}");
+            assert!(!simulation.checks.clock_refusals.received.is_empty(), "{offset}");
             simulation.run_to_the_end().expect("no violation");
         }
     }

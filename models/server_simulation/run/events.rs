@@ -181,6 +181,9 @@ impl Simulation {
         for time in workload.recorder.locks.times.drain(..) {
             checks.script_times.check(&world.machines[home], &time, coverage)?;
         }
+        for refusal in workload.recorder.clock_refusals.drain(..) {
+            checks.clock_refusals.received.push((home, refusal));
+        }
         if is_closed {
             checks::client_connections::check_closed(world, workload, number)?;
         }

@@ -159,6 +159,14 @@ pub(crate) enum Anomaly {
     WrongRefusal(String),
 }
 
+/// A reply with CLOCKSKEW.
+#[derive(Clone, Copy)]
+pub(crate) struct ClockRefusal {
+    pub(crate) at: Time,
+    /// Whether it answers a script without keys, which a server runs without a leader.
+    pub(crate) is_keyless_script: bool,
+}
+
 /// All requests of a run.
 #[derive(Default)]
 pub(crate) struct Recorder {
@@ -172,8 +180,8 @@ pub(crate) struct Recorder {
     pub(crate) acknowledged: Vec<(String, String)>,
     /// The keys whose only write the quota has refused.
     pub(crate) refused: Vec<String>,
-    /// The times of the replies that have refused a deadline because of the clocks.
-    pub(crate) clock_refusals: Vec<Time>,
+    /// The replies that have refused a command because of the clocks.
+    pub(crate) clock_refusals: Vec<ClockRefusal>,
     next: u64,
     /// The length of the longest value.
     pub(crate) longest: usize,
@@ -385,6 +393,9 @@ impl Recorder {
     /// Checks that an error fits its request. Returns whether the request may still have an effect.
     fn note_error(&mut self, call: &Call, why: &str, now: Time) -> Result<bool, Anomaly> {
         let answered = || format!("{call:?} was answered with {why:?}");
+        let is_keyless_script = matches!(call, Call::Lock(LockCall::ReadTime(_)));
+        let refusal = ClockRefusal { at: now, is_keyless_script };
+
         match (why.split(' ').next().unwrap_or_default(), call) {
             ("OOM", _) if why.contains("'maxmemory'") => match call {
                 Call::Once { key, .. } => self.refused.push(key.clone()),
@@ -400,10 +411,10 @@ impl Recorder {
             // A full log refuses any write.
             ("TRYAGAIN" | "OOM", _) => {}
             ("CLOCKSKEW", Call::Transaction(call)) if self.transactions.sets_deadline(*call) => {
-                self.clock_refusals.push(now);
+                self.clock_refusals.push(refusal);
             }
             ("CLOCKSKEW", Call::Status("OK") | Call::LargeWrite | Call::Lock(_)) => {
-                self.clock_refusals.push(now)
+                self.clock_refusals.push(refusal)
             }
             ("EXECABORT", Call::Transaction(call)) if self.transactions.has_failed_watch(*call) => {
             }
