@@ -6,6 +6,8 @@
 //! Only this module knows the world, the faults, the workload and the checks together. [`events`]
 //! calls them for each event.
 
+#[cfg(test)]
+mod coverage_tests;
 mod events;
 #[cfg(test)]
 mod mixing_tests;
@@ -217,7 +219,7 @@ impl Simulation {
     }
 
     /// Checks everything that the clients have recorded.
-    pub(crate) fn check_history(&mut self) -> Result<(), Violation> {
+    fn check_history(&mut self) -> Result<(), Violation> {
         let Simulation { world, workload: Workload { recorder, .. }, checks, coverage, .. } = self;
         self.is_undecided = !checks::linearizability::check(world, recorder, coverage)?;
         checks.clock_refusals.check(world, coverage)?;

@@ -1,6 +1,7 @@
 //! A fault-free run for tests, which add the faults and changes that they need.
 
 use crate::address::machine_of;
+use crate::coverage::Rule;
 use crate::plan::{Choices, ChosenChanges, Fault, FaultKind, Lateness, Plan};
 use crate::run::Simulation;
 use crate::time::{MILLISECOND, SECOND, Span, Time};
@@ -43,6 +44,13 @@ pub(crate) fn begin(simulation: &mut Simulation, kind: FaultKind, server: usize,
     let fault = Fault { number: 0, at: simulation.world.now, length, kind, server };
     simulation.begin_fault(fault);
     assert_eq!(simulation.world.faults, before + 1, "{fault} is left out");
+}
+
+/// Requires that a rule has judged a case.
+#[track_caller]
+pub(crate) fn assert_judged(simulation: &Simulation, rule: Rule) {
+    let coverage = &simulation.coverage;
+    assert!(coverage.judged(rule) > 0, "{rule:?} has judged no case:\n{coverage}");
 }
 
 /// Submits commands to the leader, without a client.

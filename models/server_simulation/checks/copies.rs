@@ -31,9 +31,10 @@ pub(crate) fn check(world: &World, event: &PeerEvent) -> Result<(), Violation> {
 #[cfg(test)]
 mod tests {
 
+    use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan};
     use crate::run::Simulation;
-    use crate::testing::{begin, calm_plan, started};
+    use crate::testing::{assert_judged, begin, calm_plan, started};
     use crate::time::SECOND;
 
     #[test]
@@ -51,6 +52,7 @@ mod tests {
             std::io::Read::read_to_end(stream, &mut answer).expect("the connection has ended");
             assert!(String::from_utf8_lossy(&answer).contains("two processes run as"));
         }
+        assert_judged(&simulation, Rule::Copies);
     }
 
     #[test]

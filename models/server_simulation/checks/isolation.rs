@@ -45,9 +45,10 @@ fn excuse(machine: &Machine) -> Option<Excuse> {
 #[cfg(test)]
 mod tests {
 
+    use crate::coverage::Rule;
     use crate::plan::{Fault, FaultKind};
     use crate::run::Simulation;
-    use crate::testing::calm_plan;
+    use crate::testing::{assert_judged, calm_plan};
     use crate::time::SECOND;
     use quorate_core::{ServerId, Term};
     use std::path::PathBuf;
@@ -96,5 +97,6 @@ mod tests {
         for machine in 0..3 {
             assert_eq!(leadership(&mut simulation, machine), (term, Some(leader)));
         }
+        assert_judged(&simulation, Rule::Isolation);
     }
 }

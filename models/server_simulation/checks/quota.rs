@@ -89,9 +89,10 @@ pub(crate) fn check_refused_keys(world: &World, recorder: &Recorder) -> Result<(
 mod tests {
 
     use crate::checks::Checks;
+    use crate::coverage::Rule;
     use crate::plan::Plan;
     use crate::run::Simulation;
-    use crate::testing::calm_plan;
+    use crate::testing::{assert_judged, calm_plan};
     use crate::time::SECOND;
     use crate::violation::QUOTA_HOLDS;
 
@@ -105,6 +106,7 @@ mod tests {
             simulation.world.start_all().expect("all servers start");
             let result =
                 simulation.run_until(5 * SECOND).and_then(|()| simulation.run_to_the_end());
+            assert_judged(&simulation, Rule::Quota);
             assert_eq!(result.err().map(|violation| violation.check), expected);
             assert_eq!(simulation.workload.recorder.refused.is_empty(), quota.is_none());
         }

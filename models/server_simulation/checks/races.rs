@@ -35,9 +35,10 @@ pub(crate) fn check(
 mod tests {
 
     use super::check;
+    use crate::coverage::Rule;
     use crate::plan::Plan;
     use crate::run::Simulation;
-    use crate::testing::calm_plan;
+    use crate::testing::{assert_judged, calm_plan};
     use crate::time::SECOND;
 
     #[test]
@@ -48,8 +49,6 @@ mod tests {
         simulation.run_until(3 * SECOND).expect("no violation");
         let Simulation { world, workload, checks, coverage, .. } = &mut simulation;
         assert_eq!(check(world, &workload.recorder, &mut checks.reference, coverage), Ok(()));
-
-        let interleaved = simulation.workload.recorder.races.interleaved_pipelines();
-        assert!(interleaved > 0, "no pipeline has seen a foreign write between two reads");
+        assert_judged(&simulation, Rule::Races);
     }
 }

@@ -132,10 +132,11 @@ mod tests {
 
     use super::{OLD_ADDRESS, REPORTS, check_reports, excuse, reported};
     use crate::address::server_id;
+    use crate::coverage::Rule;
     use crate::faults::rollbacks::AGE;
     use crate::plan::changes::{Change, ChangeKind};
     use crate::plan::{FaultKind, Plan};
-    use crate::testing::{begin, calm_plan, started};
+    use crate::testing::{assert_judged, begin, calm_plan, started};
     use crate::time::SECOND;
     use crate::world::World;
     use quorate_core::ServerId;
@@ -211,5 +212,6 @@ mod tests {
         simulation.run_for(SECOND).expect("no violation");
         assert!(simulation.world.machines[follower].process.is_none(), "it has voted");
         simulation.run_to_the_end().expect("no violation");
+        assert_judged(&simulation, Rule::RollbackReports);
     }
 }

@@ -85,9 +85,10 @@ impl SlowLinks {
 #[cfg(test)]
 mod tests {
 
+    use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan};
     use crate::run::Simulation;
-    use crate::testing::{begin, calm_plan, started};
+    use crate::testing::{assert_judged, begin, calm_plan, started};
     use crate::time::SECOND;
     use crate::workload::LARGE;
     use crate::world::delivery::TIME_PER_BYTE;
@@ -117,5 +118,6 @@ mod tests {
             "the write is a success"
         );
         simulation.run_to_the_end().expect("no violation");
+        assert_judged(&simulation, Rule::SlowLinks);
     }
 }

@@ -154,9 +154,10 @@ impl SnapshotSource for SharedSnapshots {
 
 #[cfg(test)]
 mod tests {
+    use crate::coverage::Rule;
     use crate::plan::Plan;
     use crate::run::Simulation;
-    use crate::testing::{calm_plan, submit};
+    use crate::testing::{assert_judged, calm_plan, submit};
     use crate::time::{SECOND, Time};
     use quorate_kv::{Command, Condition};
 
@@ -241,6 +242,7 @@ mod tests {
             let stores: Vec<_> = stores.collect();
             assert!(stores.iter().all(|(keys, _)| *keys == 200), "{stores:?}");
             if !simulation.world.snapshots.transfers().damages.is_empty() {
+                assert_judged(&simulation, Rule::DamagedSnapshots);
                 damaged += 1;
                 continue;
             }
