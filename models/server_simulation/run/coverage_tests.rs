@@ -2,10 +2,10 @@
 //!
 //! A rule that is missing here has such an assertion in the test of its own fault or load.
 
-use super::Simulation;
+use super::{Simulation, run_with_coverage};
 use crate::coverage::{Coverage, Rule};
 use crate::plan::changes::{Change, ChangeKind};
-use crate::plan::{FaultKind, Plan};
+use crate::plan::{Choices, FaultKind, Plan};
 use crate::testing::{assert_judged, begin, calm_plan, started};
 use crate::time::{SECOND, Span, Time};
 use crate::workload::client::UNREAD;
@@ -125,4 +125,29 @@ fn a_replaced_server_is_judged() {
         simulation.coverage.judged(Rule::Removals) > 0
     };
     assert!((1..=8).any(is_judged));
+}
+
+/// Returns the plan of a seed without the faults that would hit a cluster before it has recovered.
+fn with_spaced_faults(seed: u64) -> Plan {
+    const RECOVERY: Time = 3 * SECOND;
+
+    let mut plan = Plan::new(seed, &Choices::default());
+    for fault in std::mem::take(&mut plan.faults) {
+        if plan.faults.last().is_none_or(|last| fault.at > last.end() + RECOVERY) {
+            plan.faults.push(fault);
+        }
+    }
+    plan
+}
+
+/// Dense faults test safety, but excuse most waits. Spaced ones test the promises of time.
+#[test]
+fn runs_with_spaced_faults_keep_their_promises() {
+    let mut sum = Coverage::default();
+    for seed in 1..=40 {
+        let (outcome, coverage) = run_with_coverage(with_spaced_faults(seed));
+        assert_eq!(outcome.violation, None, "seed {seed}");
+        sum.add(&coverage);
+    }
+    println!("{sum}");
 }
