@@ -68,6 +68,9 @@
 //! all servers. Throughout a run, it checks stores, snapshots and the answers to the operator
 //! against this log.
 //!
+//! Many rules have excuses, such as a recent fault. Each counts the cases that it has judged and
+//! excused, and the command names the rules that have judged none.
+//!
 //! In about one of 16 runs, `quorate_audit` also checks every property of the protocol on every
 //! step. An audit covers at most seven servers, so runs with more new servers have none. It ends
 //! when a disk goes back in time.
@@ -133,6 +136,8 @@ pub use plan::{Choices, ChosenChanges, Fault, Plan};
 #[doc(hidden)]
 pub use run::run_with_coverage;
 pub use run::{Outcome, run};
+#[doc(hidden)]
+pub use series::run_series_with_coverage;
 pub use series::{Failure, Goal, Total, run_series};
 #[doc(hidden)]
 pub use violation::CHECKS;

@@ -3,6 +3,7 @@
 //! A single run uses one thread, so a series runs several at once to use all CPUs. A long series
 //! can stop at any time, and resume later from its [`Total`].
 
+use crate::coverage::Coverage;
 use crate::plan::{Choices, Plan};
 use crate::run::{Outcome, run_unless_stopped};
 use std::collections::BTreeMap;
@@ -63,8 +64,9 @@ impl Goal {
 
 struct State {
     total: Total,
+    coverage: Coverage,
     /// The outcomes that wait for those of smaller seeds. A resumed series repeats their runs.
-    waiting: BTreeMap<u64, Outcome>,
+    waiting: BTreeMap<u64, (Outcome, Coverage)>,
     next: u64,
     failure: Option<Failure>,
 }
@@ -82,23 +84,45 @@ pub fn run_series(
     is_stopped: &(dyn Fn() -> bool + Sync),
     show: &(dyn Fn(&Total) + Sync),
 ) -> (Total, Option<Failure>) {
+    let (total, failure, _) =
+        run_series_with_coverage(choices, total, goal, threads, is_stopped, show);
+    (total, failure)
+}
+
+/// Like [`run_series`], and also returns what the rules have judged in the runs of this call.
+pub fn run_series_with_coverage(
+    choices: &Choices,
+    total: Total,
+    goal: Goal,
+    threads: usize,
+    is_stopped: &(dyn Fn() -> bool + Sync),
+    show: &(dyn Fn(&Total) + Sync),
+) -> (Total, Option<Failure>, Coverage) {
     let next = total.next_seed;
-    let state = Mutex::new(State { total, waiting: BTreeMap::new(), next, failure: None });
+    let state = Mutex::new(State {
+        total,
+        coverage: Coverage::default(),
+        waiting: BTreeMap::new(),
+        next,
+        failure: None,
+    });
     std::thread::scope(|scope| {
         for _ in 0..threads.max(1) {
             scope.spawn(|| {
                 while let Some(seed) = take_seed(&state, goal, is_stopped) {
                     let plan = Plan::new(seed, choices);
-                    let Some((outcome, _)) = run_unless_stopped(plan.clone(), is_stopped) else {
+                    let Some((outcome, cases)) = run_unless_stopped(plan.clone(), is_stopped)
+                    else {
                         break;
                     };
-                    finish(&state, goal, plan, outcome, show);
+                    finish(&state, goal, plan, outcome, cases, show);
                 }
             });
         }
     });
-    let State { total, failure, .. } = state.into_inner().unwrap_or_else(PoisonError::into_inner);
-    (total, failure)
+    let State { total, failure, coverage, .. } =
+        state.into_inner().unwrap_or_else(PoisonError::into_inner);
+    (total, failure, coverage)
 }
 
 /// Returns the next seed, unless the series ends.
@@ -118,18 +142,26 @@ fn take_seed(
     Some(seed)
 }
 
-fn finish(state: &Mutex<State>, goal: Goal, plan: Plan, outcome: Outcome, show: &dyn Fn(&Total)) {
+fn finish(
+    state: &Mutex<State>,
+    goal: Goal,
+    plan: Plan,
+    outcome: Outcome,
+    cases: Coverage,
+    show: &dyn Fn(&Total),
+) {
     let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);
-    let State { total, waiting, failure, .. } = &mut *state;
+    let State { total, coverage, waiting, failure, .. } = &mut *state;
     let seed = plan.seed;
     if outcome.violation.is_some() && failure.as_ref().is_none_or(|other| seed < other.plan.seed) {
         *failure = Some(Failure { plan, outcome: outcome.clone() });
     }
-    waiting.insert(seed, outcome);
+    waiting.insert(seed, (outcome, cases));
     // Other threads may have run beyond the goal, by a distance that depends on their speed.
     while !goal.is_reached(total)
-        && let Some(outcome) = waiting.remove(&total.next_seed)
+        && let Some((outcome, cases)) = waiting.remove(&total.next_seed)
     {
+        coverage.add(&cases);
         total.runs += 1;
         total.simulated += outcome.simulated;
         total.requests += outcome.requests;
@@ -145,7 +177,8 @@ fn finish(state: &Mutex<State>, goal: Goal, plan: Plan, outcome: Outcome, show: 
 #[cfg(test)]
 mod tests {
 
-    use super::{Goal, Total, run_series};
+    use super::{Goal, Total, run_series, run_series_with_coverage};
+    use crate::coverage::Rule;
     use crate::plan::Choices;
     use crate::world::clock::simulated_time;
     use std::time::Duration;
@@ -155,8 +188,10 @@ mod tests {
         let choices = Choices { duration: Some(Duration::from_secs(1)), ..Choices::default() };
         let begin = Total { next_seed: 1, ..Total::default() };
         let goal = Goal::Simulated(Duration::from_millis(1));
-        let (total, failure) = run_series(&choices, begin, goal, 3, &|| false, &|_| ());
+        let (total, failure, coverage) =
+            run_series_with_coverage(&choices, begin, goal, 3, &|| false, &|_| ());
         assert_eq!((total.runs, total.next_seed, failure), (1, 2, None));
+        assert_eq!(coverage.judged(Rule::Linearizability), 1);
     }
 
     #[test]

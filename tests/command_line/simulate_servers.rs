@@ -21,6 +21,17 @@ fn same_seed_prints_the_same_log() {
 }
 
 #[test]
+fn rules_without_a_judged_case_are_named() {
+    let mut session = Session::new("simulate_servers_unjudged");
+    let run = session.run("simulate-servers --seeds 1 --servers 1 --duration 1s --faults none");
+    assert_eq!(run.code, Some(0), "{}", run.stderr);
+
+    // The long tier looks for this label.
+    let (_, rules) = run.stdout.split_once("\n  unjudged ").expect(&run.stdout);
+    assert!(rules.contains("isolation") && !rules.contains("linearizability"), "{rules}");
+}
+
+#[test]
 fn long_run_continues_where_it_stopped() {
     let mut session = Session::new("simulate_servers_progress");
     let mut run = |total: &str| {

@@ -13,7 +13,7 @@ use crate::cli::shell::output_file::{is_stream, must_be_writable, write};
 use crate::cli::shell::terminal::{ProgressLine, print};
 use crate::cli::shell::values::Format;
 use arguments::SimulateServersArguments;
-use quorate_simulation::{Goal, Total, run_series};
+use quorate_simulation::{Goal, Total, run_series_with_coverage};
 use render::Finished;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -58,7 +58,8 @@ pub(crate) fn run(
         }
     };
     let choices = arguments.choices();
-    let (total, failure) = run_series(&choices, begin, goal, arguments.threads, &is_stopped, &show);
+    let (total, failure, coverage) =
+        run_series_with_coverage(&choices, begin, goal, arguments.threads, &is_stopped, &show);
     if let Some(stream) = stream {
         shown.lock().unwrap_or_else(PoisonError::into_inner).1 = progress::write(stream, &total);
     }
@@ -83,7 +84,8 @@ pub(crate) fn run(
     }
     let is_complete =
         total.undecided == 0 && goal.is_reached(&total) && arguments.unknown_messages().is_none();
-    let finished = Finished { arguments, line, begin, total, failure, elapsed, is_complete };
+    let finished =
+        Finished { arguments, line, begin, total, coverage, failure, elapsed, is_complete };
     match arguments.format {
         Format::Human => print(&finished.text())?,
         Format::Json => print(&format!("{:#}\n", finished.json()))?,

@@ -7,7 +7,7 @@ use crate::cli::shell::text::{labelled, seconds, wrapped};
 use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
 use crate::cli::verify::simulate_servers::progress::{happened, replaced, simulated};
 use crate::cli::verify::unknown_messages;
-use quorate_simulation::{ALL_CHECKS, Failure, Plan, Total};
+use quorate_simulation::{ALL_CHECKS, Coverage, Failure, Plan, Total};
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::time::Duration;
@@ -19,6 +19,8 @@ pub(crate) struct Finished<'a> {
     /// The totals of the earlier runs that this one resumes.
     pub(crate) begin: Total,
     pub(crate) total: Total,
+    /// The cases of the new runs. A file of progress does not keep those of earlier ones.
+    pub(crate) coverage: Coverage,
     pub(crate) failure: Option<Failure>,
     pub(crate) elapsed: Duration,
     pub(crate) is_complete: bool,
@@ -95,6 +97,7 @@ impl Finished<'_> {
         if self.total.replacements > 0 {
             out.push_str(&line("replaced", &replaced(&self.total)));
         }
+        out.extend(self.unjudged());
         let new = self.total.simulated.saturating_sub(self.begin.simulated).as_secs_f64();
         let rate = new / self.elapsed.as_secs_f64().max(0.001);
         out.push_str(&line(
@@ -104,6 +107,16 @@ impl Finished<'_> {
         // The command is not wrapped, so that it can be pasted.
         let _ = writeln!(out, "  next       {}", self.next());
         out
+    }
+
+    /// Returns the line with the rules that have held only because they have judged no case.
+    fn unjudged(&self) -> Option<String> {
+        let rules = self.coverage.idle_rules();
+        let has_new_runs = self.total.runs > self.begin.runs;
+        if rules.is_empty() || !has_new_runs || self.failure.is_some() {
+            return None;
+        }
+        Some(line("unjudged", &rules.join(", ")))
     }
 
     /// Returns a command to try next.
