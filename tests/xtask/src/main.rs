@@ -33,6 +33,7 @@ mod readers;
 mod release;
 mod replaced;
 mod reproduce;
+mod simulated_servers;
 mod step;
 mod steps;
 mod tally;

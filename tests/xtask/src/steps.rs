@@ -10,7 +10,7 @@ use crate::step::{Step, Work};
 use crate::tally::Tally;
 use crate::{
     alerts, api, book, coq, course_raft, explorer, mutants, other_systems, previous, proofs,
-    readers, test_programs,
+    readers, simulated_servers, test_programs,
 };
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
@@ -394,11 +394,7 @@ pub(crate) const FULL: &[Step] = &[
             &["shipped"],
         ]),
     },
-    Step {
-        name: "servers",
-        needs: &[CARGO],
-        work: Work::Jobs(&[line(&[QUORATE, "simulate-servers", "--seeds", "500"])]),
-    },
+    Step { name: "servers", needs: &[CARGO], work: Work::Call(simulated_servers::run) },
     Step {
         name: "convergence",
         needs: &[CARGO],
