@@ -5,7 +5,8 @@
 //!
 //! Each file begins with its promise. If the promise has conditions, an enum `Excuse` follows, and
 //! the check counts each case in the [`Coverage`]. A rule that forbids an event has no such events
-//! to count in a correct run. Its cases are the ticks, at which it asks whether it would excuse one.
+//! to count in a correct run. Its cases are the ticks, at which it asks whether it would excuse
+//! one.
 //!
 //! A server that never answers violates no safety property, so many promises are time limits. They
 //! grow with the simulated latencies and packet losses.

@@ -40,22 +40,20 @@ fn holder_of(world: &World, place: usize) -> Option<usize> {
 
 /// Returns whether correct servers must cope with a fault now.
 pub(crate) fn is_tolerable(world: &World, Fault { server, kind, .. }: Fault) -> bool {
-    let is_misconfigured =
-        |machine: &Machine| machine.fault.is_some_and(|fault| fault.kind == FaultKind::OtherPeers);
-    let is_empty = |machine: &Machine| {
-        machine.fault.is_some_and(|fault| fault.kind == FaultKind::ReplacedDisk)
-    };
-    let (machine, founders) = (&world.machines[server], &world.machines[..world.plan.servers]);
+    let has = |machine: &Machine, kind| machine.fault.is_some_and(|fault| fault.kind == kind);
+    let machine = &world.machines[server];
+    let founders = &world.machines[..world.plan.servers];
+
     let is_tolerable = match kind {
         // Two servers with the same misconfiguration would bootstrap a cluster without the
         // others.
         FaultKind::OtherPeers => {
-            !world.machines.iter().any(is_misconfigured)
+            !world.machines.iter().any(|machine| has(machine, kind))
                 || world.machines.iter().any(|machine| machine.has_served)
         }
         // If no server remembers the cluster, the empty ones are right to bootstrap a new one.
         FaultKind::ReplacedDisk => {
-            founders.iter().filter(|machine| !is_empty(machine)).count() != 1
+            founders.iter().filter(|machine| !has(machine, kind)).count() != 1
         }
         FaultKind::RolledBackDisk => {
             world.rollback.is_none() && machine.is_serving && world.places.len() > 1

@@ -176,7 +176,6 @@ fn finish(
 
 #[cfg(test)]
 mod tests {
-
     use super::{Goal, Total, run_series, run_series_with_coverage};
     use crate::coverage::Rule;
     use crate::plan::Choices;

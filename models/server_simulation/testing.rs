@@ -40,7 +40,8 @@ pub(crate) fn started(plan: Plan) -> (Simulation, usize) {
 
 /// Begins a fault of some seconds.
 pub(crate) fn begin(simulation: &mut Simulation, kind: FaultKind, server: usize, seconds: u64) {
-    let (before, length) = (simulation.world.faults, seconds * SECOND);
+    let before = simulation.world.faults;
+    let length = seconds * SECOND;
     let fault = Fault { number: 0, at: simulation.world.now, length, kind, server };
     simulation.begin_fault(fault);
     assert_eq!(simulation.world.faults, before + 1, "{fault} is left out");

@@ -78,7 +78,6 @@ fn excuse(world: &World) -> Option<Excuse> {
 
 #[cfg(test)]
 mod tests {
-
     use crate::plan::{Choices, Plan};
     use crate::run::run;
     use quorate_runtime::versions;

@@ -30,7 +30,6 @@ pub(crate) fn check(world: &World, event: &PeerEvent) -> Result<(), Violation> {
 
 #[cfg(test)]
 mod tests {
-
     use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan};
     use crate::run::Simulation;

@@ -141,7 +141,8 @@ impl Deadlines<'_> {
         ROUNDING + round_trip + gain(MAX_DRIFT + STEPPING_DRIFT, age_at_write + age_at_read)
     }
 
-    /// Returns the error of a deadline from before version 3, in both directions, if it has a bound.
+    /// Returns the error of a deadline from before version 3, in both directions, if it has a
+    /// bound.
     fn old_error(&self, life: Lifetime) -> Option<Time> {
         let plan = &self.world.plan;
         let offsets = 2 * (MAX_OFFSET as Time + 1) * MILLISECOND;
@@ -173,7 +174,6 @@ fn gain(drift: i32, interval: Time) -> Time {
 
 #[cfg(test)]
 mod tests {
-
     use super::Deadlines;
     use crate::testing::calm_plan;
     use crate::time::{MILLISECOND, SECOND, Time};
@@ -200,7 +200,8 @@ mod tests {
 
     #[test]
     fn a_delay_excuses_only_lateness_by_its_size_and_only_from_version_3_on() {
-        let (mut new, mut old) = (cluster(Some(0)), cluster(None));
+        let mut new = cluster(Some(0));
+        let mut old = cluster(None);
         for world in [&mut new, &mut old] {
             world.clocks.note_delay(10 * SECOND..10 * SECOND, 100 * MILLISECOND);
         }

@@ -1,7 +1,7 @@
 //! The driver gives an outcome to each request that it has accepted, even when its queues are full.
 //!
-//! Clients cannot check this. Their server retries a request that the driver has dropped, or lets it
-//! time out, so they see a delay in place of `Busy`.
+//! Clients cannot check this. Their server retries a request that the driver has dropped, or lets
+//! it time out, so they see a delay in place of `Busy`.
 
 use crate::violation::{REQUESTS_END, Violation};
 use crate::world::machine::Machine;

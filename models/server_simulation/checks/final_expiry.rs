@@ -27,7 +27,6 @@ pub(crate) fn check(world: &World, coverage: &mut Coverage) -> Result<(), Violat
 
 #[cfg(test)]
 mod tests {
-
     use crate::run::Simulation;
     use crate::testing::{calm_plan, submit};
     use crate::time::SECOND;

@@ -45,7 +45,6 @@ fn excuse(world: &World) -> Option<Excuse> {
 
 #[cfg(test)]
 mod tests {
-
     use crate::plan::Plan;
     use crate::testing::{calm_plan, started};
     use crate::time::SECOND;

@@ -44,7 +44,6 @@ fn excuse(machine: &Machine) -> Option<Excuse> {
 
 #[cfg(test)]
 mod tests {
-
     use crate::coverage::Rule;
     use crate::plan::{Fault, FaultKind};
     use crate::run::Simulation;

@@ -109,7 +109,6 @@ fn has_reconnected(world: &World) -> bool {
 
 #[cfg(test)]
 mod tests {
-
     use super::{RECONNECTS, check};
     use crate::address::server_id;
     use crate::plan::FaultKind;

@@ -87,7 +87,6 @@ pub(crate) fn check_refused_keys(world: &World, recorder: &Recorder) -> Result<(
 
 #[cfg(test)]
 mod tests {
-
     use crate::checks::Checks;
     use crate::coverage::Rule;
     use crate::plan::Plan;

@@ -11,7 +11,8 @@ use crate::world::World;
 use quorate_kv::resp::Value;
 use quorate_kv::{Query, Reply};
 
-/// Checks the races of a run. The final values come from the reference, which each store must equal.
+/// Checks the races of a run. The final values come from the reference, which each store must
+/// equal.
 pub(crate) fn check(
     world: &World,
     recorder: &Recorder,
@@ -33,7 +34,6 @@ pub(crate) fn check(
 
 #[cfg(test)]
 mod tests {
-
     use super::check;
     use crate::coverage::Rule;
     use crate::plan::Plan;

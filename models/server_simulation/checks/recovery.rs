@@ -47,7 +47,8 @@ pub(crate) fn check_change(world: &World) -> Result<(), Violation> {
     Ok(())
 }
 
-/// Checks that the clients have read back each acknowledged write. The recorder compares the values.
+/// Checks that the clients have read back each acknowledged write. The recorder compares the
+/// values.
 pub(crate) fn check_reads(recorder: &Recorder) -> Result<(), Violation> {
     let read = recorder.compared;
     let all = recorder.acknowledged.len();

@@ -42,12 +42,14 @@ pub(crate) struct Effect {
 pub(crate) struct ReferenceStore {
     pub(crate) store: Store,
     written: Option<(Index, Bytes)>,
-    /// Whether that command is a transaction that has aborted. A script then writes the value again.
+    /// Whether that command is a transaction that has aborted. A script then writes the value
+    /// again.
     has_aborted: bool,
 }
 
 /// Returns whether a script has computed this value of a key: a count, the bytes that a pipeline
-/// appends, or the value of a key which it deletes again. Unlike the values of clients, these repeat.
+/// appends, or the value of a key which it deletes again. Unlike the values of clients, these
+/// repeat.
 fn is_computed(key: &[u8], value: &[u8]) -> bool {
     let is_count = parse_integer(value).is_some_and(|number| number % STRIDE as i64 != 0);
     value.is_empty()

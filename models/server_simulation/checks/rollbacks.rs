@@ -129,7 +129,6 @@ fn rejects_entries(world: &World, rollback: RolledBack) -> bool {
 
 #[cfg(test)]
 mod tests {
-
     use super::{OLD_ADDRESS, REPORTS, check_reports, excuse, reported};
     use crate::address::server_id;
     use crate::coverage::Rule;

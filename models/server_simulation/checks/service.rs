@@ -148,7 +148,8 @@ impl Service {
         self.promise(world, Some(client.home))
     }
 
-    /// Returns the promise of the fastest lasting quorum, to the cluster or to one server's clients.
+    /// Returns the promise of the fastest lasting quorum, to the cluster or to one server's
+    /// clients.
     fn promise(&self, world: &World, home: Option<usize>) -> Result<Time, Excuse> {
         let shortest = world.plan.promise();
         let restarted_at = self.faster_since.max(world.disturbances.leader_hit_at());

@@ -84,7 +84,6 @@ impl SlowLinks {
 
 #[cfg(test)]
 mod tests {
-
     use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan};
     use crate::run::Simulation;
@@ -105,7 +104,8 @@ mod tests {
     #[test]
     fn forwarded_large_write_crosses_two_slow_links_without_an_election() {
         let (mut simulation, leader) = started(Plan { buffer: 256 << 10, ..calm_plan() });
-        let (follower, begun) = ((leader + 1) % 3, simulation.world.now);
+        let follower = (leader + 1) % 3;
+        let begun = simulation.world.now;
         begin(&mut simulation, FaultKind::SlowLinks, follower, 2);
         assert!(simulation.checks.slow_links.was_healthy);
         let is_answered =

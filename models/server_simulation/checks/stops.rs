@@ -10,7 +10,8 @@ use crate::world::machine::Machine;
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Excuse {
-    /// A server must stop when it learns that its settings or its disk are not those of the cluster.
+    /// A server must stop when it learns that its settings or its disk are not those of the
+    /// cluster.
     WrongSettings,
     /// A server must stop when it cannot write to its disk.
     DiskError,

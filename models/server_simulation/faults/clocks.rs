@@ -20,14 +20,16 @@ pub(crate) fn tolerates_wrong_clock(world: &World, machine: usize) -> bool {
 
 pub(crate) fn begin_wrong_clock(world: &mut World, fault: Fault) {
     let random = &mut world.machines[fault.server].random;
-    let (error, is_behind) = (between(random, 100.0, YEAR), random.bool());
+    let error = between(random, 100.0, YEAR);
+    let is_behind = random.bool();
     let offset = if is_behind { -error } else { error } as i64;
     set_clock_wrong(world, fault.server, offset, world.now + fault.length);
 }
 
 /// Sets a system clock as wrong as NTP can correct within the fault.
 pub(crate) fn begin_slew(world: &mut World, Fault { server, length, .. }: Fault) {
-    let (sign, start) = (if world.machines[server].random.bool() { 1 } else { -1 }, world.now);
+    let sign = if world.machines[server].random.bool() { 1 } else { -1 };
+    let start = world.now;
     world.machines[server].around.system_clock.slew = Slew { start, length, sign };
     set_clock_wrong(world, server, -sign * (length / SLEW / MILLISECOND) as i64, start + length);
     // The slew widens the range of each answer, as long as that counts.
@@ -82,7 +84,6 @@ pub(crate) fn end_wrong_clocks(world: &mut World) {
 
 #[cfg(test)]
 mod tests {
-
     use super::{YEAR, set_clock_wrong};
     use crate::plan::{FaultKind, Plan};
     use crate::testing::{begin, calm_plan, started};

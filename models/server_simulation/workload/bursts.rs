@@ -1,7 +1,7 @@
 //! Fills the queues of the servers with bursts of reads, which go directly to their drivers.
 //!
-//! A leader that is cut off also gets a burst of writes. Its log is then longer than the snapshot that
-//! replaces it, which the few writes of clients rarely achieve.
+//! A leader that is cut off also gets a burst of writes. Its log is then longer than the snapshot
+//! that replaces it, which the few writes of clients rarely achieve.
 
 use crate::plan::Fault;
 use crate::time::{MILLISECOND, SECOND, Time};
@@ -65,7 +65,6 @@ pub(crate) fn lengthen_log(world: &mut World, Fault { server, length, .. }: Faul
 
 #[cfg(test)]
 mod tests {
-
     use crate::checks::Checks;
     use crate::plan::{FaultKind, Plan};
     use crate::run::Simulation;
@@ -76,7 +75,8 @@ mod tests {
     fn a_snapshot_replaces_the_longer_log_of_a_leader_that_was_cut_off() {
         let mut simulation = Simulation::new(Plan { rate: 30, ..calm_plan() });
         let store = &mut simulation.world.thresholds.store;
-        (store.min_snapshot_interval, store.max_snapshot_interval) = (100, 400);
+        store.min_snapshot_interval = 100;
+        store.max_snapshot_interval = 400;
         simulation.world.thresholds.limits.kept_entries = 1;
         simulation.checks = Checks::new(&simulation.world.thresholds);
         simulation.world.start_all().expect("all servers start");

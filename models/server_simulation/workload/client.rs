@@ -161,7 +161,8 @@ impl Client {
             self.request(Call::Echo(text.clone()), &["ECHO".into(), text.clone()], now);
         }
         self.flush();
-        (self.silent_since, self.unread) = (Some(now), Vec::new());
+        self.silent_since = Some(now);
+        self.unread = Vec::new();
     }
 
     /// Returns whether the server still holds replies for a silent client, by draining its socket.
@@ -191,7 +192,8 @@ impl Client {
 
     fn take_replies(&mut self, now: Time, recorder: &mut Recorder) -> Result<(), Violation> {
         let unfit = |why: String| Violation::new(REPLIES_FIT_REQUESTS, why);
-        let (mut taken, mut first_sent) = (0, None);
+        let mut taken = 0;
+        let mut first_sent = None;
         while let Some((value, length)) = resp::decode(&self.input[taken..]).map_err(unfit)? {
             taken += length;
             let (call, sent) =
@@ -202,13 +204,16 @@ impl Client {
             if is_in_doubt {
                 self.in_doubt.push(InDoubt { call: call.clone(), sent, waited });
             }
-            (self.replied_at, self.blocked_until) = (now, self.blocked_until.min(now));
+            self.replied_at = now;
+            self.blocked_until = self.blocked_until.min(now);
             // A server answers ECHO and MULTI alone, so that is no sign of a working cluster.
-            let (is_local, is_status) = (call.is_local(), matches!(call, Call::Status(_)));
+            let is_local = call.is_local();
+            let is_status = matches!(call, Call::Status(_));
             // The quota refuses a write by a committed entry, so that reply is such a sign.
             let is_over_quota = matches!(&value, Value::Error(why) if why.contains("'maxmemory'"));
             if (recorder.complete(call, value, now)? || is_over_quota) && !is_local && !is_status {
-                (self.waits_since, self.served_at) = (None, now);
+                self.waits_since = None;
+                self.served_at = now;
             } else if self.waits_since.is_some() && (!is_status || self.pending.is_empty()) {
                 // The wait ends only with a success, so the client must ask again.
                 self.next_at = self.next_at.min(now + RETRY);

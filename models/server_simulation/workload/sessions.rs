@@ -21,8 +21,11 @@ pub(crate) fn open_sessions_regularly(world: &mut World) {
 
 /// Opens about as many sessions at the leader as the cluster keeps.
 pub(crate) fn open_sessions(world: &mut World) {
-    let has_faults = world.now < world.plan.end();
-    let Some(limit) = world.thresholds.sessions.filter(|_| has_faults) else { return };
+    let Some(limit) = world.thresholds.sessions else { return };
+    if world.now >= world.plan.end() {
+        return;
+    }
+
     for number in 0..world.machines.len() {
         let server = world.machines[number].server();
         let client = server.map(|server| server.client());

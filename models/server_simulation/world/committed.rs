@@ -212,7 +212,8 @@ impl Recorder<LogCommand> for Collector {
     }
 
     fn observe(&mut self, state: &State<LogCommand>) {
-        let (mut log, snapshot) = (self.log.lock(), state.log.snapshot());
+        let mut log = self.log.lock();
+        let snapshot = state.log.snapshot();
         log.extend(state);
         log.news.has_new_membership |= replace(&mut self.membership, log.appended) != log.appended;
         if replace(&mut self.snapshot, snapshot.last.index) != snapshot.last.index {

@@ -135,7 +135,8 @@ impl World {
 
     /// Begins a server's attempt to connect to a peer.
     fn dial(&mut self, DialRequest { owner, peer, address, limit }: &DialRequest) {
-        let (owner, peer) = (*owner, *peer);
+        let owner = *owner;
+        let peer = *peer;
         let Owner::Machine(from) = self.owner(owner) else { return };
         let to = machine_at(address).filter(|to| *to < self.machines.len());
         let is_blocked =

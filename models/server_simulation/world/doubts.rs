@@ -72,7 +72,9 @@ impl ClockFaults {
         recovery: Time,
     ) {
         let steps = [wrong.start, wrong.end].map(|step| step..step + recovery);
-        let (period, has_led, is_disturbed) = (wrong.start..wrong.end + REMEMBERED, false, false);
+        let period = wrong.start..wrong.end + REMEMBERED;
+        let has_led = false;
+        let is_disturbed = false;
         self.wrong.push(WrongClock { machine, offset, period, steps, has_led, is_disturbed });
     }
 
@@ -100,7 +102,8 @@ impl ClockFaults {
         let mut doubts: Vec<Doubt> =
             self.delays.iter().chain(&self.late_packets).cloned().collect();
         for wrong in &self.wrong {
-            let (start, width) = (wrong.period.start, wrong.offset.unsigned_abs() * MILLISECOND);
+            let start = wrong.period.start;
+            let width = wrong.offset.unsigned_abs() * MILLISECOND;
             if wrong.has_led {
                 doubts.extend(wrong.steps.clone().map(|period| Doubt { period, width }));
             }

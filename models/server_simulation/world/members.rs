@@ -71,7 +71,8 @@ mod tests {
     }
 
     fn known(index: u64, configuration: Configuration, is_committed: bool) -> ClusterStatus {
-        let (membership, leaving) = (configuration.into(), ServerSet::EMPTY);
+        let membership = configuration.into();
+        let leaving = ServerSet::EMPTY;
         ClusterStatus { membership, index: Index(index), is_committed, leaving }
     }
 

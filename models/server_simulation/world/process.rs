@@ -196,8 +196,8 @@ impl Process {
     ) -> Result<Process, String> {
         let ServerSettings { cluster, addresses, peers, founders, .. } = settings;
         let ServerSettings { create, segment_bytes, thresholds, timing, .. } = settings;
-        let (directory, options) =
-            (Path::new(DIRECTORY), Options { segment_bytes: *segment_bytes });
+        let directory = Path::new(DIRECTORY);
+        let options = Options { segment_bytes: *segment_bytes };
         let owner = Owner { cluster: cluster.clone(), server: id };
         let files = || around.files.clone();
         if *create {
@@ -211,7 +211,8 @@ impl Process {
         let history = history.after(&start, &memberships(&held));
         history.write(&files(), directory).map_err(|why| why.to_string())?;
         let incarnation = random.u64(..);
-        let (addresses, release) = (addresses.clone(), settings.release);
+        let addresses = addresses.clone();
+        let release = settings.release;
         let settings = Settings { cluster, id, addresses, peers, incarnation };
         let mut me = settings.identity(&held).map_err(|why| why.to_string())?;
         if let Some(founders) = founders.clone().filter(|_| !me.has_started()) {
@@ -230,8 +231,10 @@ impl Process {
         let voters = peers.iter().map(|(peer, _)| *peer).chain([id]).collect();
         let configuration = Configuration::new(voters).map_err(|why| why.to_string())?;
         let mut config = Config::new(id, configuration);
-        (config.seed, config.timing) = (Some(random.u64(..)), *timing);
-        (config.limits, config.parameters) = (thresholds.limits, thresholds.parameters);
+        config.seed = Some(random.u64(..));
+        config.timing = *timing;
+        config.limits = thresholds.limits;
+        config.parameters = thresholds.parameters;
         config.hold_version = release == Release::Held;
         if release == Release::Previous {
             config.version = thresholds.old_version;
@@ -326,7 +329,8 @@ impl Process {
 
     /// Tells the threads the time. `unix_time` is the system clock in milliseconds since 1970.
     fn set_time(&mut self, at: Instant, clock: SystemClock, now: Time) {
-        let (unix_time, slew) = (clock.shown(now), clock.slew.at(now));
+        let unix_time = clock.shown(now);
+        let slew = clock.slew.at(now);
         self.peers.set_unix_time(unix_time);
         self.peers.set_slew(slew);
         if let Some(server) = self.server_mut() {
@@ -466,9 +470,12 @@ impl Process {
             return Ok(());
         };
         let (wal, held) = *opened;
-        let (slot, peers) = (Slot::default(), self.peers.peers());
+        let slot = Slot::default();
+        let peers = self.peers.peers();
         let filled = Arc::clone(&slot);
-        let (id, shared, files) = (self.id, around.snapshots.clone(), around.files.clone());
+        let id = self.id;
+        let shared = around.snapshots.clone();
+        let files = around.files.clone();
         let connect: Connect<Packet> = Box::new(move |handlers| {
             let handlers = Arc::clone(filled.get_or_init(|| Arc::new(handlers)));
             shared.add(id, handlers.snapshots.as_ref(), files);
@@ -490,9 +497,11 @@ impl Process {
         };
         let founders = self.peers.me().first_membership().map_err(|why| why.to_string())?;
         self.config.founders = founders;
-        let (config, clients) = (self.config.clone(), self.thresholds.client_settings());
+        let config = self.config.clone();
+        let clients = self.thresholds.client_settings();
         let store = SharedStore::with_thresholds(self.thresholds.store);
-        let (machine, sockets) = (self.thresholds.with_sessions(store), (sockets, address));
+        let machine = self.thresholds.with_sessions(store);
+        let sockets = (sockets, address);
         let server =
             KvServer::start_with(machine, config, clients, environment, sockets, at, observer);
         let mut server = Box::new(server.map_err(|why| why.to_string())?);

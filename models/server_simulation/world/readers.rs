@@ -82,7 +82,8 @@ impl World {
         self.plan.promise_with(self.machines[machine].around.sync.most)
     }
 
-    /// Returns the number of elections that a server has started since its last fault or its removal.
+    /// Returns the number of elections that a server has started since its last fault or its
+    /// removal.
     pub(crate) fn new_elections(&self, machine: usize) -> u64 {
         let before = self.disturbances.of(machine).elections_before;
         self.machines[machine].elections_started().saturating_sub(before)

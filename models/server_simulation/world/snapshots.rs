@@ -75,7 +75,8 @@ impl Transfers {
 
 impl SharedSnapshots {
     pub(crate) fn new(seed: u64) -> SharedSnapshots {
-        let (stores, random) = (BTreeMap::new(), fastrand::Rng::with_seed(seed));
+        let stores = BTreeMap::new();
+        let random = fastrand::Rng::with_seed(seed);
         let transfers = Transfers {
             stores,
             disks: BTreeMap::new(),
@@ -229,7 +230,8 @@ mod tests {
 
     #[test]
     fn follower_catches_up_despite_interruptions_and_damage() {
-        let (mut transfers, mut damaged) = (0, 0);
+        let mut transfers = 0;
+        let mut damaged = 0;
         // The first transfer of the last seed finds a damaged file.
         for seed in [1, 2, 3, 4, 8] {
             let mut simulation = with_follower_behind(seed);

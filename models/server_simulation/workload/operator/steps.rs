@@ -177,7 +177,9 @@ impl Workload {
         let server = machine.process.as_mut().filter(|_| is_reachable);
         let Some(server) = server.and_then(|process| process.server()) else { return };
         let slot = Arc::clone(&operator.answer);
-        let (log, id, asked) = (world.committed.clone(), machine.id, request.clone());
+        let log = world.committed.clone();
+        let id = machine.id;
+        let asked = request.clone();
         let answer = move |result: ChangeResult| {
             if let Ok(progress) = result.clone() {
                 let mut log = log.lock();
