@@ -69,9 +69,12 @@ impl Workload {
             Client::new(number as u64, number % plan.servers, sockets, random, pause)
         };
 
+        let mut recorder = Recorder::for_plan(plan);
+        recorder.races.has_small_transactions = world.thresholds.budget.is_some();
+
         Workload {
             clients: (0..plan.clients).map(client).collect(),
-            recorder: Recorder::for_plan(plan),
+            recorder,
             operator: SimulatedOperator::new(plan.seed),
             has_load: true,
         }

@@ -36,7 +36,7 @@ pub(crate) fn check(
 mod tests {
     use super::check;
     use crate::coverage::Rule;
-    use crate::plan::Plan;
+    use crate::plan::{Choices, Plan};
     use crate::run::Simulation;
     use crate::testing::{assert_judged, calm_plan};
     use crate::time::SECOND;
@@ -50,5 +50,16 @@ mod tests {
         let Simulation { world, workload, checks, coverage, .. } = &mut simulation;
         assert_eq!(check(world, &workload.recorder, &mut checks.reference, coverage), Ok(()));
         assert_judged(&simulation, Rule::Races);
+    }
+
+    #[test]
+    fn the_transactions_of_races_fit_into_the_smallest_budget() {
+        // This seed has 4 kB for requests, and draws a long token for a transaction.
+        let plan = Plan::new(151, &Choices { audit: Some(false), ..Choices::default() });
+        let mut simulation = Simulation::new(plan);
+        assert!(simulation.world.thresholds.budget.is_some_and(|budget| budget.requests < 4_096));
+
+        simulation.world.start_all().expect("all servers start");
+        simulation.run_until(9 * SECOND).expect("no violation");
     }
 }

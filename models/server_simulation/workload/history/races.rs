@@ -86,6 +86,8 @@ pub(crate) struct Races {
     pub(crate) rarity: Option<u8>,
     /// The padding of the longest token, in bytes.
     pub(crate) max_padding: usize,
+    /// Whether the servers have so little memory that they may refuse a transaction above 4 KiB.
+    pub(crate) has_small_transactions: bool,
     history: AppendHistory,
     /// The keys of each epoch. No operation uses those of two.
     epochs: Vec<BTreeSet<String>>,

@@ -25,6 +25,10 @@ const MAX_LIFETIME: u8 = 4;
 /// One of this many races uses that key.
 const EXPIRY_PERIOD: usize = 7;
 
+/// The longest padding with which a transaction stays within the 4 KiB that always fit. A server
+/// counts the capacity of its queue, which can be twice the length.
+const SMALL_PADDING: usize = 1_800;
+
 /// A script for SCRIPT LOAD, and its SHA-1.
 const LOADED: &str = "return 1";
 const DIGEST: &str = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db";
@@ -82,6 +86,9 @@ impl<'a> Draft<'a> {
             1..6 if self.options.has_transactions => Form::Transaction,
             _ => Form::Plain,
         };
+        if form == Form::Transaction {
+            self.fit_padding_into_transaction();
+        }
         if form == Form::Plain {
             keys.iter().for_each(|key| self.add_append(key));
         } else {
@@ -114,6 +121,7 @@ impl<'a> Draft<'a> {
         match self.random.u8(..8) {
             0..4 if self.options.has_scripts => self.add_script(),
             4 if self.options.has_transactions => {
+                self.fit_padding_into_transaction();
                 let steps = self.mixed_steps();
                 self.add(Form::Transaction, steps);
             }
@@ -191,6 +199,12 @@ impl<'a> Draft<'a> {
         }
         steps.push(get(&second));
         steps
+    }
+
+    fn fit_padding_into_transaction(&mut self) {
+        if self.races.has_small_transactions {
+            self.races.padding = self.races.padding.min(SMALL_PADDING);
+        }
     }
 
     /// Returns a step that appends the token of the next operation.
