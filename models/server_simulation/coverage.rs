@@ -46,6 +46,8 @@ pub(crate) enum Rule {
     MemoryShares,
     /// Correct servers stay connected.
     PeerConnections,
+    /// Each step keeps the properties of the protocol.
+    Protocol,
     /// The store keeps the quota of the leader.
     Quota,
     /// A pipeline keeps its order around the write of another client.
@@ -90,6 +92,7 @@ const RULES: &[(Rule, &str)] = &[
     (Rule::Linearizability, "linearizability"),
     (Rule::MemoryShares, "memory shares"),
     (Rule::PeerConnections, "peer connections"),
+    (Rule::Protocol, "protocol audit"),
     (Rule::Quota, "quota"),
     (Rule::Races, "races"),
     (Rule::Removals, "removals"),

@@ -267,6 +267,7 @@ impl Simulation {
     fn check_idle_cluster(&mut self) -> Result<(), Violation> {
         let Simulation { world, workload, checks, coverage, .. } = self;
         checks::memory::count(world, coverage);
+        checks::protocol::count(world, coverage);
         checks::leftovers::check(world)?;
         checks::final_version::check(world, coverage)?;
         checks.check_stores(world, coverage)?;

@@ -9,12 +9,13 @@ use crate::world::World;
 enum Excuse {
     /// A full log also refuses the command that advances the time.
     FullLog,
+    /// FLUSHDB has removed the keys, or no client has written any.
+    EmptyStore,
 }
 
 /// Checks that no key with a deadline is left, seconds after the last one.
 pub(crate) fn check(world: &World, coverage: &mut Coverage) -> Result<(), Violation> {
-    let is_full = world.statuses().any(|status| status.refuses_writes.is_some());
-    let excuse = is_full.then_some(Excuse::FullLog);
+    let excuse = excuse(world);
     coverage.count(Rule::FinalExpiry, excuse);
 
     let count = world.expiring_keys();
@@ -25,10 +26,23 @@ pub(crate) fn check(world: &World, coverage: &mut Coverage) -> Result<(), Violat
     Ok(())
 }
 
+fn excuse(world: &World) -> Option<Excuse> {
+    if world.statuses().any(|status| status.refuses_writes.is_some()) {
+        return Some(Excuse::FullLog);
+    }
+    if world.stores().iter().all(|applied| applied.store.is_empty()) {
+        return Some(Excuse::EmptyStore);
+    }
+    None
+}
+
 #[cfg(test)]
 mod tests {
+    use super::check;
+    use crate::coverage::Rule;
+    use crate::plan::Plan;
     use crate::run::Simulation;
-    use crate::testing::{calm_plan, submit};
+    use crate::testing::{ask, assert_judged, calm_plan, started, submit};
     use crate::time::SECOND;
     use quorate_core::Index;
     use quorate_kv::{Command, Condition, Deadline, Expiry};
@@ -55,6 +69,17 @@ mod tests {
             deadline: Some(Deadline { now: 0, expiry: Expiry::After(number as u64) }),
         });
         submit(simulation, keys);
+    }
+
+    #[test]
+    fn a_key_with_a_deadline_violates_the_rule_until_it_is_removed() {
+        let (mut simulation, leader) = started(Plan { clients: 0, ..calm_plan() });
+        ask(&mut simulation, leader, &["SET lasting a", "SET brief b EX 1"]);
+        assert!(check(&simulation.world, &mut simulation.coverage).is_err());
+
+        simulation.run_for(3 * SECOND).expect("no violation");
+        assert_eq!(check(&simulation.world, &mut simulation.coverage), Ok(()));
+        assert_judged(&simulation, Rule::FinalExpiry);
     }
 
     #[test]

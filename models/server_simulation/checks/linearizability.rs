@@ -22,7 +22,9 @@ pub(crate) fn check(
     let deadlines = Deadlines::new(world);
     let is_decided = recorder.check(&|life| deadlines.errors(life))?;
 
-    deadlines.count(recorder, coverage);
+    if is_decided {
+        deadlines.count(recorder, coverage);
+    }
     coverage.count(Rule::Linearizability, (!is_decided).then_some(Excuse::LongSearch));
     Ok(is_decided)
 }

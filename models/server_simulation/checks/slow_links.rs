@@ -52,7 +52,10 @@ impl SlowLinks {
     ) -> Result<(), Violation> {
         let Some(fault) = world.slow_links else { return Ok(()) };
         let excuse = self.excuse(world, workload, fault);
-        coverage.count(Rule::SlowLinks, excuse);
+        // A single server has no links, so it is no case.
+        if world.places.len() > 1 {
+            coverage.count(Rule::SlowLinks, excuse);
+        }
 
         let term = world.committed.lock().term;
         if excuse.is_none() && term > self.term {

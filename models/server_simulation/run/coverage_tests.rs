@@ -63,7 +63,7 @@ fn the_service_of_a_majority_is_judged_while_a_follower_is_down() {
 
 #[test]
 fn the_end_of_a_calm_run_is_judged() {
-    let mut simulation = Simulation::new(calm_plan());
+    let mut simulation = Simulation::new(Plan { is_audited: true, ..calm_plan() });
     simulation.world.thresholds.budget = Some(Budget::of(1 << 30, None));
     simulation.world.start_all().expect("all servers start");
     simulation.run_until(3 * SECOND).expect("no violation");
@@ -71,9 +71,9 @@ fn the_end_of_a_calm_run_is_judged() {
 
     for rule in [
         Rule::Bystanders,
-        Rule::FinalExpiry,
         Rule::FinalVersion,
         Rule::MemoryShares,
+        Rule::Protocol,
         Rule::StableLeader,
     ] {
         assert_judged(&simulation, rule);
@@ -147,6 +147,7 @@ fn runs_with_spaced_faults_keep_their_promises() {
     for seed in 1..=40 {
         let (outcome, coverage) = run_with_coverage(with_spaced_faults(seed));
         assert_eq!(outcome.violation, None, "seed {seed}");
+        assert!(!outcome.is_undecided, "seed {seed}");
         sum.add(&coverage);
     }
     println!("{sum}");

@@ -232,7 +232,8 @@ impl Simulation {
         }
         let Some(fault) = faults::aim(world, planned) else { return };
         let is_tolerable = faults::is_tolerable(world, fault);
-        if fault.kind == FaultKind::Copy {
+        // The copy of a single server meets no peer, so it is no case.
+        if fault.kind == FaultKind::Copy && world.places.len() > 1 {
             checks::copies::count(is_tolerable, coverage);
         }
         if !is_tolerable {

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 /// One of this many requests begins a race in the usual workload.
 pub(crate) const USUAL_RARITY: u8 = 48;
 
-/// The padding of the longest token, in bytes. It exceeds the reply that a batch of writes carries.
+/// The padding of the longest token, in bytes. A server that is short of memory cuts a batch at it.
 pub(crate) const MAX_PADDING: usize = 5_000;
 
 /// The number of pipelines of reads in a race.
