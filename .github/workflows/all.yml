@@ -10,7 +10,6 @@ permissions:
   contents: read
 
 env:
-  CARGO_INCREMENTAL: 0
   CARGO_TERM_COLOR: always
 
 jobs:
