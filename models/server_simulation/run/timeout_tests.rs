@@ -34,6 +34,17 @@ fn hang_disks(simulation: &mut Simulation, entries: u64) {
     pass(simulation, SECOND / 10);
 }
 
+/// Leaves the leader without room for this time. The commit after that never ends.
+fn fill_log_for(simulation: &mut Simulation, time: Time) {
+    for machine in &mut simulation.world.machines {
+        machine.around.sync = Span::exactly(SECOND + time);
+    }
+    let increment = Command::Add { key: "n".into(), amount: 1 };
+    submit(simulation, (0..MAX_UNCOMMITTED).map(|_| increment.clone()));
+    pass(simulation, SECOND);
+    hang_disks(simulation, 0);
+}
+
 /// Requires that the first command of a pipeline fails within one timeout. Returns its error.
 fn fails_in_time(simulation: &mut Simulation, machine: usize, lines: &[&str]) -> String {
     let sent_at = simulation.world.now;
@@ -46,16 +57,13 @@ fn fails_in_time(simulation: &mut Simulation, machine: usize, lines: &[&str]) ->
 }
 
 #[test]
-fn a_mixed_batch_that_waits_for_the_quota_has_one_timeout() {
-    let (mut simulation, leader) = cluster(1);
-    let server = simulation.world.machines[leader].server();
-    server.expect("it runs").set_max_memory(100_000);
-    hang_disks(&mut simulation, 1);
-
-    // This write does not fit, so it and all behind it wait for the uncommitted one.
-    let large = Command::SetMany(vec![("large".into(), vec![0_u8; 200_000].into())]);
-    submit(&mut simulation, [large].into_iter());
-    fails_in_time(&mut simulation, leader, &["INCR n", "GET n", "INCR n"]);
+fn a_mixed_batch_that_is_refused_late_has_one_timeout() {
+    for servers in [1, 3] {
+        let (mut simulation, leader) = cluster(servers);
+        // The leader refuses the batch after half the timeout, and would accept it soon after.
+        fill_log_for(&mut simulation, TIMEOUT / 2 + SECOND);
+        fails_in_time(&mut simulation, leader, &["INCR n", "GET n", "INCR n"]);
+    }
 }
 
 #[test]
@@ -77,15 +85,8 @@ fn a_batch_that_pauses_before_its_first_reply_has_one_timeout() {
         let (mut simulation, leader) = cluster(3);
         ask(&mut simulation, leader, &[&format!("SET large {}", "v".repeat(300_000))]);
 
-        // The leader looks at the batch only after one slow commit, and the next one takes longer
-        // than the rest of the timeout.
-        for machine in &mut simulation.world.machines {
-            machine.around.sync = Span::exactly(3 * SECOND);
-        }
-        let increment = Command::Add { key: "n".into(), amount: 1 };
-        submit(&mut simulation, (0..MAX_UNCOMMITTED).map(|_| increment.clone()));
-        pass(&mut simulation, SECOND);
-        hang_disks(&mut simulation, 0);
+        // The leader cuts the batch as soon as it has room for it.
+        fill_log_for(&mut simulation, 2 * SECOND);
 
         let home = (leader + distance) % 3;
         fails_in_time(&mut simulation, home, &["GETSET large 1", "GET n", "INCR n"]);
