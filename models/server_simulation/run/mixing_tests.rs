@@ -71,13 +71,16 @@ enum Part {
     AddKey,
     /// A transaction that increments the counter, and reads the value.
     Transaction,
+    /// A write that returns the value.
+    TouchValue,
     Ping,
 }
 
 impl Part {
     const SHORT: [Part; 5] =
         [Part::Increment, Part::ReadCounter, Part::ReadManyKeys, Part::AddKey, Part::Ping];
-    const WITH_VALUE: [Part; 3] = [Part::ReadValue, Part::WriteValue, Part::Transaction];
+    const WITH_VALUE: [Part; 4] =
+        [Part::ReadValue, Part::WriteValue, Part::Transaction, Part::TouchValue];
 
     /// Returns the commands for a connection, at a position in its pipeline.
     fn lines(self, connection: usize, position: usize, length: usize) -> Vec<String> {
@@ -92,6 +95,7 @@ impl Part {
             Part::WriteValue => vec![format!("SET value{connection} {}", padded(&name, length))],
             Part::AddKey => vec![format!("SET {name} {}", padded(&name, ROOM))],
             Part::Transaction => vec!["MULTI".into(), increment, read_value, "EXEC".into()],
+            Part::TouchValue => vec![format!("GETEX value{connection} PERSIST")],
             Part::Ping => vec!["PING".into()],
         }
     }
@@ -114,6 +118,8 @@ struct Case {
     /// The server of each connection, as its distance from the leader.
     homes: Vec<usize>,
     parts: Vec<Part>,
+    /// The pipeline of the first connection, if it differs.
+    first_parts: Option<Vec<Part>>,
 }
 
 /// What a case has led to in one mode.
@@ -136,6 +142,7 @@ impl Case {
             stall: Stall::None,
             homes: vec![1],
             parts: round.repeat(rounds),
+            first_parts: None,
         }
     }
 
@@ -167,6 +174,7 @@ impl Case {
             stall: one_of(random, &[Stall::None, Stall::Process, Stall::Disks]),
             homes: (0..random.usize(1..=3)).map(|_| random.usize(..3)).collect(),
             parts,
+            first_parts: None,
         }
     }
 
@@ -221,7 +229,10 @@ impl Case {
         let mut pipelines = Vec::new();
         for (connection, distance) in self.homes.iter().enumerate() {
             callers.extend(Caller::connect(&mut simulation.world, (leader + distance) % 3));
-            let parts = self.parts.iter().enumerate();
+            let parts = match &self.first_parts {
+                Some(first) if connection == 0 => first.iter().enumerate(),
+                _ => self.parts.iter().enumerate(),
+            };
             let lines = parts.flat_map(|(at, part)| part.lines(connection, at, self.length));
             pipelines.push(lines.collect());
         }
@@ -333,6 +344,22 @@ fn transactions_evict_no_reply_although_their_batch_is_repeated() {
     let transactions = Case::plain(&[Part::Transaction], 28);
     Case { has_memory_limit: true, length: 300_000, stall: Stall::Process, ..transactions }
         .succeeds();
+}
+
+#[test]
+fn values_do_not_pile_up_behind_a_long_batch_of_the_same_stall() {
+    for part in [Part::Transaction, Part::TouchValue] {
+        let case = Case {
+            has_memory_limit: true,
+            old_sessions: OldSessions::OfServers,
+            length: 300_000,
+            stall: Stall::Disks,
+            homes: vec![1, 1],
+            first_parts: Some([Part::Increment, Part::ReadCounter].repeat(40)),
+            ..Case::plain(&[part], 24)
+        };
+        case.succeeds();
+    }
 }
 
 #[test]

@@ -32,7 +32,7 @@ impl World {
                 ..Addresses::default()
             },
             peers: others.map(address).collect(),
-            founders: self.founders.clone().filter(|_| !is_founder),
+            founders: if is_founder { None } else { self.founders.clone() },
             create: false,
             segment_bytes: self.plan.segment_bytes,
             thresholds: self.thresholds.clone(),

@@ -13,10 +13,22 @@ const MAX_EXAMINED: usize = 1000;
 const KEY_REPLY: usize = 24;
 
 impl Command {
-    /// Returns whether the reply can contain values.
+    /// Returns whether the reply can contain values. This decodes nothing, so each envelope counts.
     #[doc(hidden)]
     pub fn may_return_values(&self) -> bool {
         self.version() > versions::PLAIN || self.returned_key().is_some()
+    }
+
+    /// Does the same, but looks at the steps of a transaction, unless they are very many.
+    #[doc(hidden)]
+    pub fn asks_for_values(&self) -> bool {
+        let Some((_, mut steps)) = self.open_head() else { return self.returned_key().is_some() };
+        let has_values = |step: Step| match step {
+            Step::Write(write) => write.returned_key().is_some(),
+            Step::Read(Query::Get(_) | Query::GetMany(_)) | Step::Answered(_) => true,
+            Step::Read(_) | Step::Type(_) | Step::Flush => false,
+        };
+        steps.by_ref().take(MAX_EXAMINED).any(has_values) || steps.next().is_some()
     }
 
     /// Returns an upper bound on the values that the command writes, in bytes, unless they or its
@@ -133,6 +145,7 @@ fn no_reply_exceeds_its_bound_although_the_store_lags() {
         let (bound, size) =
             (lagging.largest_reply(&command, 0, &mut longest), store.apply(&command).size());
         assert!(size <= bound && (size == 0 || command.may_return_values()), "{command:?}");
+        assert!(size == 0 || command.asks_for_values(), "{command:?}");
         tight += usize::from(size > 0 && size == bound);
     }
     assert!(tight > 20, "{tight}");

@@ -4,7 +4,7 @@
 //! to a carried `GET`, to `GETSET` or to `EXEC` contains values, which would outlive their deletion.
 //!
 //! **A stopping thread confirms its replies, unless it knows that none contains a value.** It knows
-//! that if no write has asked for one, or if its server has all these replies.
+//! that if no write has asked for one since the last write that confirmed all earlier replies.
 //!
 //! The thread for scripts needs no confirmation: it reads outside the log, and commits only writes.
 
@@ -23,25 +23,29 @@ pub(super) const UNUSED: Command = Command::Expire { now: 0 };
 /// What a thread knows about the values in its session.
 #[derive(Default)]
 pub(crate) struct KeptValues {
-    /// Whether any write in the session could return values.
+    /// Whether a write whose reply may be unconfirmed has asked for values.
     were_requested: bool,
 }
 
 impl KeptValues {
-    /// Notes a batch that the thread has started.
-    pub(super) fn note(&mut self, requests: &StoreRequests) {
-        if let Requests::Writes(writes) = requests
-            && !self.were_requested
-        {
+    /// Notes a batch that the thread is about to start.
+    pub(super) fn note(&mut self, requests: &StoreRequests, router: &Router<SharedStore>) {
+        let Requests::Writes(writes) = requests else { return };
+        let is_of_thread = matches!(writes.first(), Some(SessionCommand::Always(_)));
+        if is_of_thread && router.next_write_confirms_all() {
+            self.were_requested = false;
+        }
+        if !self.were_requested {
             self.were_requested = writes.iter().any(requests_values);
         }
     }
 
     /// Tries to remove the values, after the last batch of the thread has ended. This blocks.
-    pub(super) fn remove(self, router: Router<SharedStore>) {
-        if self.were_requested && router.may_keep_reply(|reply| reply.size() > 0) {
-            router.confirm_replies(UNUSED, PATIENCE);
+    pub(super) fn remove(self, mut router: Router<SharedStore>) {
+        if self.were_requested {
+            router.retire_session();
         }
+        router.finish(&UNUSED, PATIENCE);
     }
 }
 

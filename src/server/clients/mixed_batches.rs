@@ -1,4 +1,4 @@
-//! Keeps mixed batches from filling the queues of the leader, or the store.
+//! Keeps mixed batches from filling the queues of the leader, the store, or the sessions.
 //!
 //! A batch is *mixed* if it carries reads, or local replies between its writes. It sends requests at
 //! once that would otherwise follow each other. That needs room in the leader's queues. It also
@@ -7,6 +7,15 @@
 //!
 //! **The mixed batches of a server take at most an eighth of either room.** Only a single batch may
 //! take more of the queues. A batch without room runs unmixed.
+//!
+//! A batch is *heavy* if several of its writes return values, as `EXEC` and `GETSET` can. If a stall
+//! leaves it in doubt, it cannot confirm these replies until all earlier batches of its session have
+//! ended, and a mixed one can take a commit for each request. The replies would pile up until the
+//! session evicts some.
+//!
+//! **So a heavy batch is never in flight together with another batch that is mixed.** An unmixed
+//! heavy batch has priority: it proceeds value by value while the mixed ones end, and no new one
+//! starts.
 
 use crate::clients::batch::BatchSize;
 use quorate_runtime::sync::Mutex;
@@ -21,14 +30,41 @@ const REQUEST_GROWTH: u64 = 128;
 /// The divisor of the quota that is left for writes which this server has not applied yet.
 const MARGIN: u64 = 20;
 
-/// The total size of the mixed batches of a server.
-#[derive(Default)]
-pub(super) struct MixedBatches(Arc<Mutex<BatchSize>>);
+/// A batch that needs admission.
+#[derive(Clone, Copy)]
+pub(super) enum Demand {
+    Mixed {
+        size: BatchSize,
+        is_heavy: bool,
+    },
+    /// It is heavy, and not mixed.
+    Heavy,
+}
 
-/// The room of one batch, until this is dropped.
-pub(super) struct MixedRoom {
-    total: Arc<Mutex<BatchSize>>,
-    size: BatchSize,
+/// What some batches have in flight.
+#[derive(Clone, Copy, Default)]
+struct InFlight {
+    mixed: BatchSize,
+    /// The number of heavy batches, including those that proceed value by value.
+    heavy: usize,
+}
+
+/// The mixed and the heavy batches of a server.
+#[derive(Default)]
+pub(super) struct MixedBatches(Arc<Mutex<InFlight>>);
+
+/// Counts one batch as in flight, until this is dropped.
+pub(super) struct BatchRoom {
+    total: Arc<Mutex<InFlight>>,
+    part: InFlight,
+}
+
+/// The answer to a [`Demand`].
+pub(super) struct Admission {
+    /// Whether the batch may start as it is.
+    pub(super) is_whole: bool,
+    /// What the connection must keep until the batch, or its first part, has ended.
+    pub(super) room: Option<BatchRoom>,
 }
 
 /// The size of a server's store and its quota, in bytes. A quota of 0 is none.
@@ -46,48 +82,98 @@ impl StoreUse {
     }
 }
 
-impl MixedBatches {
-    /// Reserves room for a batch.
-    pub(super) fn admit(&self, size: BatchSize, store: StoreUse) -> Option<MixedRoom> {
-        let mut total = self.0.lock();
-        let sum =
-            BatchSize { requests: total.requests + size.requests, bytes: total.bytes + size.bytes };
-        let fits_queues = total.requests == 0 || sum.requests <= MAX_REQUESTS;
-        if !fits_queues || !store.has_room_for(sum) {
-            return None;
-        }
-        *total = sum;
-        Some(MixedRoom { total: Arc::clone(&self.0), size })
+impl InFlight {
+    fn plus(self, part: InFlight) -> InFlight {
+        let requests = self.mixed.requests + part.mixed.requests;
+        let bytes = self.mixed.bytes + part.mixed.bytes;
+        InFlight { mixed: BatchSize { requests, bytes }, heavy: self.heavy + part.heavy }
+    }
+
+    /// Returns whether a mixed batch may join these.
+    fn has_room_for(self, part: InFlight, store: StoreUse) -> bool {
+        let sum = self.plus(part);
+        let is_alone = self.mixed.requests == 0 && self.heavy == 0;
+        let fits_beside_others = sum.mixed.requests <= MAX_REQUESTS && sum.heavy == 0;
+        (is_alone || fits_beside_others) && store.has_room_for(sum.mixed)
     }
 }
 
-impl Drop for MixedRoom {
+impl MixedBatches {
+    /// Decides how a batch starts, and reserves its room.
+    pub(super) fn admit(&self, demand: Demand, store: StoreUse) -> Admission {
+        let mut total = self.0.lock();
+        let (part, is_whole) = match demand {
+            Demand::Mixed { size, is_heavy } => {
+                let part = InFlight { mixed: size, heavy: usize::from(is_heavy) };
+                if !total.has_room_for(part, store) {
+                    return Admission { is_whole: false, room: None };
+                }
+                (part, true)
+            }
+            Demand::Heavy => {
+                (InFlight { heavy: 1, ..InFlight::default() }, total.mixed.requests == 0)
+            }
+        };
+
+        *total = total.plus(part);
+        Admission { is_whole, room: Some(BatchRoom { total: Arc::clone(&self.0), part }) }
+    }
+}
+
+impl Drop for BatchRoom {
     fn drop(&mut self) {
         let mut total = self.total.lock();
-        total.requests -= self.size.requests;
-        total.bytes -= self.size.bytes;
+        total.mixed.requests -= self.part.mixed.requests;
+        total.mixed.bytes -= self.part.mixed.bytes;
+        total.heavy -= self.part.heavy;
     }
 }
 
-#[test]
-fn only_a_single_batch_exceeds_the_limit() {
-    let batches = MixedBatches::default();
-    let unlimited = StoreUse { footprint: 0, quota: 0 };
-    let admit = |requests| batches.admit(BatchSize { requests, bytes: 0 }, unlimited);
-    let rooms = [MAX_REQUESTS - 1, 2, 1, 1].map(admit);
-    assert_eq!(rooms.map(|room| room.is_some()), [true, false, true, false]);
+#[cfg(test)]
+mod tests {
+    use super::{BatchSize, Demand, MAX_REQUESTS, MixedBatches, StoreUse};
 
-    let rooms = [MAX_REQUESTS + 1, 1].map(admit);
-    assert_eq!(rooms.map(|room| room.is_some()), [true, false]);
-}
+    const UNLIMITED: StoreUse = StoreUse { footprint: 0, quota: 0 };
 
-#[test]
-fn batches_share_an_eighth_of_the_room_in_the_store() {
-    let batches = MixedBatches::default();
-    let store = StoreUse { footprint: 150_000, quota: 1_000_000 };
-    for _ in 0..2 {
-        let admit = |bytes| batches.admit(BatchSize { requests: 2, bytes }, store);
-        let rooms = [100_000, 60_000, 60_000, 30_000].map(admit);
-        assert_eq!(rooms.map(|room| room.is_some()), [false, true, false, true]);
+    fn mixed(requests: usize, bytes: usize) -> Demand {
+        Demand::Mixed { size: BatchSize { requests, bytes }, is_heavy: false }
+    }
+
+    /// Returns which of these simultaneous batches start whole, and checks that they free their room.
+    fn whole<const N: usize>(demands: [Demand; N], store: StoreUse) -> [bool; N] {
+        let batches = MixedBatches::default();
+        let [first, second] = [(); 2].map(|()| {
+            let admissions = demands.map(|demand| batches.admit(demand, store));
+            admissions.map(|admission| admission.is_whole)
+        });
+        assert_eq!(first, second);
+        first
+    }
+
+    #[test]
+    fn only_a_single_batch_exceeds_the_limit() {
+        let demands = [MAX_REQUESTS - 1, 2, 1, 1].map(|requests| mixed(requests, 0));
+        assert_eq!(whole(demands, UNLIMITED), [true, false, true, false]);
+        assert_eq!(whole([mixed(MAX_REQUESTS + 1, 0), mixed(1, 0)], UNLIMITED), [true, false]);
+    }
+
+    #[test]
+    fn batches_share_an_eighth_of_the_room_in_the_store() {
+        let store = StoreUse { footprint: 150_000, quota: 1_000_000 };
+        let demands = [100_000, 60_000, 60_000, 30_000].map(|bytes| mixed(2, bytes));
+        assert_eq!(whole(demands, store), [false, true, false, true]);
+    }
+
+    #[test]
+    fn a_heavy_batch_is_never_whole_beside_a_mixed_one() {
+        let light = mixed(2, 0);
+        let heavy = Demand::Heavy;
+        let both = Demand::Mixed { size: BatchSize { requests: 2, bytes: 0 }, is_heavy: true };
+        assert_eq!(whole([both, both, light, heavy], UNLIMITED), [true, false, false, false]);
+        assert_eq!(whole([heavy, both, light, heavy], UNLIMITED), [true, false, false, true]);
+        assert_eq!(
+            whole([light, both, light, heavy, light], UNLIMITED),
+            [true, false, true, false, false]
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! Confirms the last replies of a session that gets no more writes: its thread stops, or has
-//! retired it.
+//! Confirms the last replies of a session that gets no more writes: its thread has retired it, in
+//! order to stop or to use a new one.
 //!
 //! Each write confirms the replies of the batches that have ended before it [Lee15 §3]. So nothing
 //! confirms those of the last ones, and the session would keep them until its eviction.
@@ -16,43 +16,41 @@ use crate::forwarding::packet::{BatchId, Header, Packet, Requests};
 use crate::forwarding::reply_batch::ReplyBatch;
 use crate::forwarding::table::Destination;
 use crate::replicated::Replicated;
-use crate::sessions::{RequestId, SessionCommand};
+use crate::sessions::SessionCommand;
 use quorate_runtime::{Error, ReplySink, ReplySlot};
 use std::sync::Arc;
 use std::time::Duration;
 
 #[doc(hidden)]
 impl<M: Replicated> Router<M> {
-    /// Returns whether the session may keep a reply that `matches`. A reply that this server does
-    /// not have counts too, because a follower may not have applied its write yet.
-    ///
-    /// Blocks while the driver runs a batch.
-    pub fn may_keep_reply(&self, matches: impl Fn(&M::Reply) -> bool) -> bool {
-        let Some(last) = self.session.last_write() else { return false };
-        let mut unconfirmed = last.received + 1..=last.number;
-        let found = self.client.read_machine(|sessions| {
-            unconfirmed.any(|number| {
-                sessions.kept_reply(&RequestId { number, ..last }).is_none_or(&matches)
-            })
-        });
-        found.unwrap_or(true)
+    /// Returns whether the next write in the session confirms all earlier replies.
+    pub fn next_write_confirms_all(&self) -> bool {
+        self.session.is_idle()
     }
 
-    /// Tries once to make the session forget its replies, unless a batch is open. `unused` is never
-    /// executed.
-    ///
-    /// Blocks until the leader has answered, but at most for `patience`.
-    pub fn confirm_replies(mut self, unused: M::Command, patience: Duration) {
-        let Some(id) = self.session.confirmation() else { return };
-        let ended = Arc::new(ReplySlot::default());
-        let signal = Arc::clone(&ended);
-        let replies = ReplyBatch::new(1, None, move |_| signal.put(()));
+    /// Retires the session in which the thread writes.
+    pub fn retire_session(&mut self) {
+        self.session.retire_current();
+    }
 
-        let entry = self.add_confirmation(SessionCommand::Once(id, unused), replies);
+    /// Tries once to confirm each retired session without a batch. `unused` is never executed.
+    ///
+    /// Blocks until the leader has answered the last confirmation, but at most for `patience`.
+    pub fn finish(mut self, unused: &M::Command, patience: Duration) {
+        let mut entries = Vec::new();
+        let mut last_answer = None;
+        while let Some(id) = self.session.take_retired() {
+            let signal = Arc::clone(last_answer.insert(Arc::new(ReplySlot::default())));
+            let replies = ReplyBatch::new(1, None, move |_| signal.put(()));
+            entries
+                .extend(self.add_confirmation(SessionCommand::Once(id, unused.clone()), replies));
+        }
+        let Some(last_answer) = last_answer else { return };
+
         self.may_run_driver = false;
         self.submit();
-        ended.wait(patience);
-        if let Some(entry) = entry {
+        last_answer.wait(patience);
+        for entry in entries {
             self.links.forwarded.remove(entry);
         }
     }
@@ -63,9 +61,7 @@ impl<M: Replicated> Router<M> {
         if let Some(session) = batch.retry.session() {
             self.session.retire(session);
         }
-        for owner in self.session.take_woken() {
-            (self.wake)(owner);
-        }
+        self.wake_waiters();
     }
 
     /// Adds a confirmation of each retired session without a batch to what [`Router::submit`] sends.
@@ -77,6 +73,13 @@ impl<M: Replicated> Router<M> {
             if let Some(entry) = self.add_confirmation(confirmation, ignored) {
                 self.links.forwarded.remove(entry);
             }
+        }
+    }
+
+    /// Wakes the owners of the batches for which the session is ready.
+    pub(super) fn wake_waiters(&mut self) {
+        for owner in self.session.take_woken() {
+            (self.wake)(owner);
         }
     }
 

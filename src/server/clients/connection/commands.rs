@@ -166,7 +166,6 @@ impl<S: Stream> Connection<S> {
     }
 
     /// Gives a command to the pipeline. Returns the reason if the connection must wait.
-    #[inline(always)]
     fn handle(&mut self, command: ParsedCommand, context: &mut LoopContext) -> Option<Pause> {
         match self.pipeline.push(command) {
             Effect::Joined => self.memory.on_joined(),

@@ -249,7 +249,7 @@ impl<S: Stream> Connection<S> {
     pub(super) fn allowance(&mut self, are_writes: bool, context: &LoopContext) -> Option<u64> {
         let share = &context.registry.budget.requests;
         let expected = self.memory.batch.allowance;
-        let is_mixed = are_writes && self.mixed_room.is_some();
+        let is_mixed = are_writes && self.pipeline.is_mixed();
         if !share.is_limited() {
             if is_mixed {
                 return Some(MIXED_ALLOWANCE);

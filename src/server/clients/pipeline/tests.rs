@@ -3,13 +3,13 @@
 //! Each write increments one counter and each read returns it, so a misplaced command changes a
 //! reply. The check reads only the replies, as a client does.
 
-use super::{Effect, LARGE_REPLY, MIXED_ALLOWANCE, Output, Pipeline, State};
+use super::{Demand, Effect, LARGE_REPLY, MIXED_ALLOWANCE, Output, Pipeline, State};
 use crate::clients::batch::{Batch, Outcome, ParsedCommand, StoreRequests};
 use crate::clients::replies::{ErrorCounts, ReplyWriter};
 use fastrand::Rng;
 use quorate_kv::resp::{self, Protocol, Value};
 use quorate_kv::scripts::ScriptCommand;
-use quorate_kv::{ClientRequest, Command, Parsed, Query, Reply, Store, Task};
+use quorate_kv::{ClientRequest, Command, Condition, Parsed, Query, Reply, Store, Task};
 use quorate_peers::forwarding::{
     Requests, RouteError, SessionCommand, SessionReply, USUAL_ALLOWANCE,
 };
@@ -19,6 +19,8 @@ use std::time::Duration;
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Kind {
     Write,
+    /// A write that returns the counter.
+    Touch,
     Once,
     Script,
     Get,
@@ -48,7 +50,7 @@ fn random_kinds(random: &mut Rng) -> Vec<Kind> {
     for _ in 0..random.usize(1..25) {
         let choices: &[Kind] = match random.u8(..5) {
             0 => &[Once, Script, Script, StaleGet, Size, Wait, Hello],
-            _ => &[Write, Write, Get, Get, Echo],
+            _ => &[Write, Write, Touch, Get, Get, Echo],
         };
         let kind = choices[random.usize(..choices.len())];
         let run = if random.u8(..20) == 0 { random.usize(1..80) } else { 1 };
@@ -61,6 +63,12 @@ fn parse(kind: Kind, place: usize, protocol: Protocol) -> ParsedCommand {
     use ClientRequest::Plain;
     let request = match kind {
         Kind::Write => Plain(Parsed::Write(increment())),
+        Kind::Touch => Plain(Parsed::Write(Command::Set {
+            key: "n".into(),
+            value: "0".into(),
+            condition: Condition::IfAbsent,
+            get: true,
+        })),
         Kind::Once => {
             Plain(Parsed::Once { session: 1, number: 1, received: 0, command: increment() })
         }
@@ -160,11 +168,12 @@ impl World {
 
     fn run_batch(&mut self) -> bool {
         let mut is_admitted = false;
-        let admit_mixed = |_| {
-            is_admitted = self.random.u8(..4) > 0;
-            is_admitted
+        let admit = |demand| {
+            let is_whole = self.random.u8(..4) > 0;
+            is_admitted = is_whole && matches!(demand, Demand::Mixed { .. });
+            is_whole
         };
-        match self.pipeline.start(admit_mixed) {
+        match self.pipeline.start(admit) {
             None => return false,
             Some(Batch::Store(requests)) => {
                 assert!(is_admitted || carried_reads(&requests) == 0);
@@ -330,7 +339,7 @@ impl World {
         let mut has_failed = false;
         let mut in_doubt = 0;
         for (place, (&(kind, protocol), reply)) in sent.iter().zip(&self.replies).enumerate() {
-            let is_write = matches!(kind, Kind::Write | Kind::Once | Kind::Script);
+            let is_write = matches!(kind, Kind::Write | Kind::Touch | Kind::Once | Kind::Script);
             let expected = match (kind, &reply.0) {
                 (Kind::Echo | Kind::Hello, _) => echo(place),
                 (_, Value::Error(text)) => {
@@ -341,7 +350,7 @@ impl World {
                     continue;
                 }
                 _ if has_failed => panic!("{place} was executed behind a failure"),
-                _ if is_write => {
+                (Kind::Write | Kind::Once | Kind::Script, _) => {
                     counter += 1;
                     Value::Integer(counter)
                 }
@@ -439,12 +448,16 @@ fn a_read_that_finds_the_log_full_is_asked_outside_it() {
 }
 
 #[test]
-fn only_a_mixed_batch_needs_room() {
+fn only_a_mixed_or_heavy_batch_needs_room() {
     use Kind::*;
     for between in [Get, Echo] {
         let mut pipeline = collect(&[(Write, 2), (between, 1), (Write, 3)]);
         pipeline.start(|_| false);
         assert_eq!(pipeline.unanswered, 2, "{between:?}");
     }
-    collect(&[(Write, 2), (Echo, 1)]).start(|_| panic!("it is not mixed"));
+
+    let mut pipeline = collect(&[(Touch, 1), (Write, 2), (Touch, 2), (Get, 1)]);
+    pipeline.start(|_| false);
+    assert_eq!(pipeline.unanswered, 3);
+    collect(&[(Write, 2), (Touch, 1), (Echo, 1)]).start(|_| panic!("it is neither"));
 }
