@@ -348,17 +348,22 @@ fn transactions_evict_no_reply_although_their_batch_is_repeated() {
 
 #[test]
 fn values_do_not_pile_up_behind_a_long_batch_of_the_same_stall() {
+    let long = [Part::Increment, Part::ReadCounter].repeat(60);
     for part in [Part::Transaction, Part::TouchValue] {
-        let case = Case {
-            has_memory_limit: true,
-            old_sessions: OldSessions::OfServers,
-            length: 300_000,
-            stall: Stall::Disks,
-            homes: vec![1, 1],
-            first_parts: Some([Part::Increment, Part::ReadCounter].repeat(40)),
-            ..Case::plain(&[part], 24)
-        };
-        case.succeeds();
+        let heavy = vec![part; 100];
+        // The server may read either connection first.
+        for [first, second] in [[&long, &heavy], [&heavy, &long]] {
+            let case = Case {
+                has_memory_limit: true,
+                old_sessions: OldSessions::OfServers,
+                length: 100_000,
+                stall: Stall::Disks,
+                homes: vec![1, 1],
+                first_parts: Some(first.clone()),
+                ..Case::plain(second, 1)
+            };
+            case.succeeds();
+        }
     }
 }
 
