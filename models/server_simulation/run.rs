@@ -10,6 +10,8 @@
 mod coverage_tests;
 mod events;
 #[cfg(test)]
+mod full_log_tests;
+#[cfg(test)]
 mod mixing_tests;
 mod overload;
 #[cfg(test)]

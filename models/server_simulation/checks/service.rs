@@ -6,14 +6,12 @@
 
 use crate::address::machine_of;
 use crate::coverage::{Coverage, Rule};
-use crate::plan::FaultKind;
 use crate::time::{MILLISECOND, Time};
 use crate::violation::{Violation, WRITES_CONTINUE};
 use crate::workload::Workload;
 use crate::workload::client::Client;
 use crate::world::World;
 use quorate_core::Index;
-use quorate_runtime::Problem;
 use std::collections::BTreeSet;
 
 /// The reasons for which a case is not judged.
@@ -21,9 +19,6 @@ use std::collections::BTreeSet;
 enum Excuse {
     /// The client's server is cut from a leader that keeps its quorum. Raft relays nothing.
     CutFromLeader,
-    /// The leader's log fills its memory, and its full disk takes no snapshot. It must refuse
-    /// writes to keep its budget.
-    NoRoomAtLeader,
     /// The client reads no replies.
     SilentClient,
     /// The client's server is being removed. The client moves when the change is complete.
@@ -104,7 +99,7 @@ impl Service {
         coverage.count(Rule::ClientService, promise.err());
 
         let counts_from = &mut self.counts_from[number];
-        if promise == Err(Excuse::CutFromLeader) || leader_lacks_room(world) {
+        if promise == Err(Excuse::CutFromLeader) {
             *counts_from = world.now;
         }
         // The promise is that of one write. A script takes several in a row: those of the groups
@@ -150,11 +145,7 @@ impl Service {
         if !world.is_member(client.home) {
             return Err(Excuse::NoMember);
         }
-        let promise = self.promise(world, Some(client.home))?;
-        if leader_lacks_room(world) {
-            return Err(Excuse::NoRoomAtLeader);
-        }
-        Ok(promise)
+        self.promise(world, Some(client.home))
     }
 
     /// Returns the promise of the fastest lasting quorum, to the cluster or to one server's
@@ -189,18 +180,6 @@ impl Service {
 fn outage(what: &str, waited: Time) -> Violation {
     let why = format!("{what} for {} ms, although a majority works", waited / MILLISECOND);
     Violation::new(WRITES_CONTINUE, why)
-}
-
-/// Returns whether the leader's log exceeds its share of the memory, because its disk is too full
-/// for a snapshot.
-fn leader_lacks_room(world: &World) -> bool {
-    let Some(budget) = world.thresholds.budget else { return false };
-    let Some(leader) = world.leader().map(|leader| &world.machines[leader]) else { return false };
-    let Some(client) = leader.server().map(|server| server.client()) else { return false };
-
-    leader.fault.is_some_and(|fault| fault.kind == FaultKind::FullDisk)
-        && client.problems().contains(&Problem::SnapshotFailed)
-        && client.memory().log() >= budget.log
 }
 
 /// Returns the promises that a quorum can have. Its slowest disk decides.
@@ -261,15 +240,14 @@ fn may_stay_leader(world: &World, leader: usize) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{has_quorum, leader_lacks_room};
+    use super::has_quorum;
     use crate::checks::Checks;
     use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan, SLOWEST_SYNC};
     use crate::run::Simulation;
-    use crate::testing::{ask, begin, calm_plan, started};
+    use crate::testing::{begin, calm_plan, started};
     use crate::time::{MILLISECOND, SECOND, Span, Time};
     use crate::workload::history::Call;
-    use quorate_runtime::Budget;
 
     fn has_promise(simulation: &Simulation, home: Option<usize>) -> bool {
         simulation.checks.service.promise(&simulation.world, home).is_ok()
@@ -290,27 +268,6 @@ mod tests {
         begin(&mut simulation, FaultKind::CutLink { peer, is_two_way: true }, leader, 9);
         assert!(!has_quorum(&simulation.world, 0, |_| true));
         simulation.run_to_the_end().expect("no violation");
-    }
-
-    #[test]
-    fn a_leader_without_room_for_a_snapshot_is_excused_only_while_its_log_is_full() {
-        let mut simulation =
-            Simulation::new(Plan { segment_bytes: 1 << 20, rate: 20, ..calm_plan() });
-        let budget = Budget { store: 0, log: 8_000, unapplied: 2_000, ..Budget::of(1 << 30, None) };
-        simulation.world.thresholds.budget = Some(budget);
-        simulation.world.start_all().expect("all servers start");
-        simulation.run_until(3 * SECOND).expect("no violation");
-        let leader = simulation.world.leader().expect("a leader");
-        ask(&mut simulation, leader, &[&format!("SET large {}", "v".repeat(30_000))]);
-        simulation.run_for(SECOND).expect("no violation");
-
-        begin(&mut simulation, FaultKind::FullDisk, leader, 10);
-        assert!(!leader_lacks_room(&simulation.world));
-        simulation.run_for(9 * SECOND).expect("no violation");
-        assert!(leader_lacks_room(&simulation.world));
-
-        simulation.run_for(5 * SECOND).expect("no violation");
-        assert!(simulation.workload.clients.iter().all(|client| client.served_at > 14 * SECOND));
     }
 
     #[test]

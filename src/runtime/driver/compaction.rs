@@ -9,7 +9,7 @@ use crate::inbox::Inbox;
 use crate::machine::StateMachine;
 use crate::snapshots::Attempt;
 use crate::transport::{Delivery, Transport};
-use quorate_core::{Index, Input, LogPosition, Snapshot};
+use quorate_core::{Index, Input, LogPosition, Snapshot, Successor};
 
 impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T, K> {
     /// Advances a snapshot whose job or log record has finished, and compacts the log when that is
@@ -36,6 +36,19 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             let begun = self.timers.now();
             self.step(Input::Compact(index));
             self.snapshots.note_pause(self.timers.now().saturating_sub(begun));
+        }
+    }
+
+    /// Hands over if the log of this leader is full, and its snapshot does not advance.
+    pub(super) fn watch_full_log(&mut self) {
+        let is_full = self.has_filled(Level::Full) || self.is_log_full();
+        let awaited = if is_full { self.snapshots.due() } else { None };
+        let Some(snapshot) = awaited else { return self.stuck_log.on_room() };
+
+        let sync_time = self.slow_disks.best_sync_time();
+        let now = self.timers.now();
+        if let Some(successor) = self.stuck_log.on_waiting(snapshot, &self.state, sync_time, now) {
+            self.step(Input::Transfer(Successor::Server(successor)));
         }
     }
 

@@ -97,7 +97,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
     /// Returns whether this server is the leader and its log has reached the limit. Other servers
     /// answer that they are not the leader.
-    fn is_log_full(&self) -> bool {
+    pub(super) fn is_log_full(&self) -> bool {
         let is_leader = matches!(self.state.role, Role::Leader(_));
         is_leader && self.log_bytes >= self.limits.max_log_bytes
     }

@@ -70,6 +70,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         self.operator.note_heartbeat(&self.state);
         self.detector.note_heartbeat(&self.state, || self.timers.now());
         self.snapshots.note_unreadable(&self.state);
+        self.watch_full_log();
     }
 
     /// Tells the storage that it is idle, or sets the timer again if there were writes.
