@@ -109,7 +109,7 @@ pub(crate) struct AddressBook {
     /// The addresses that have accepted no connection at the last attempt, since the peer has last
     /// connected to this server.
     pub(crate) vacant: BTreeSet<String>,
-    /// The addresses at which the last attempt has failed slowly.
+    /// The addresses at which the last attempt has failed slowly, the oldest failure first.
     slow: Vec<String>,
 }
 
@@ -141,7 +141,11 @@ impl AddressBook {
         }
         let answered = self.answered.as_ref().map(|answer| &answer.address);
         let last_known = self.moved_to.as_ref().or(answered);
-        all.sort_by_key(|address| self.slow.contains(address).then(|| Some(address) != last_known));
+        // The other slow addresses take turns, so none costs two timeouts in a row.
+        all.sort_by_key(|address| {
+            let turn = self.slow.iter().position(|slow| slow == address)?;
+            Some((Some(address) != last_known, turn))
+        });
         all
     }
 
@@ -210,6 +214,14 @@ mod tests {
         assert_eq!(book.candidates(), ["c:1", "a:1", "b:1"]);
         book.note_attempt("a:1", false);
         assert_eq!(book.candidates(), ["a:1", "c:1", "b:1"]);
+    }
+
+    #[test]
+    fn the_address_that_has_just_timed_out_does_not_begin_the_next_round() {
+        let mut book = book(["old:1", "", "new:1"]);
+        book.note_attempt("new:1", true);
+        book.note_attempt("old:1", true);
+        assert_eq!(book.candidates(), ["new:1", "old:1"]);
     }
 
     #[test]
