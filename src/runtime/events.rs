@@ -9,7 +9,7 @@ use quorate_core::{
 };
 
 /// The capacity of the queue.
-const CAPACITY: usize = 256;
+pub(crate) const CAPACITY: usize = 256;
 
 /// A noteworthy event of a server.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,6 +37,15 @@ pub enum ServerEvent {
         /// The reason.
         reason: Refusal,
     },
+}
+
+/// A reason for which the runtime, and not the core, changes the leader.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ElectionCause {
+    /// This follower has given up its leader, whose process has exited.
+    LeaderExited(ServerId),
+    /// This leader hands over to that server, because its full log gets no snapshot.
+    LogIsStuck(ServerId),
 }
 
 /// The events that no thread has taken yet.

@@ -5,7 +5,7 @@
 use crate::cause::{Cause, Stop};
 use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
-use crate::events::{EventQueue, ServerEvent};
+use crate::events::{self, ElectionCause, EventQueue, ServerEvent};
 use crate::leader_view::LeaderView;
 use crate::metrics::Metrics;
 use crate::problem::Problem;
@@ -283,6 +283,7 @@ struct Inner {
     events: EventQueue,
     /// The same events for log messages, which must not take them from the application.
     logged_events: EventQueue,
+    election_causes: Vec<ElectionCause>,
     /// The tasks that wait for the next status.
     watchers: Vec<Waker>,
     /// The problems that the driver has found.
@@ -301,6 +302,7 @@ impl StatusWatch {
             status,
             events: EventQueue::default(),
             logged_events: EventQueue::default(),
+            election_causes: Vec::new(),
             watchers: Vec::new(),
             problems: Vec::new(),
             file_problem: None,
@@ -328,6 +330,18 @@ impl StatusWatch {
 
     pub(crate) fn take_logged_events(&self) -> (Vec<ServerEvent>, u64) {
         self.inner.lock().logged_events.take()
+    }
+
+    /// Adds a cause for the log messages, unless nothing takes them.
+    pub(crate) fn publish_election_cause(&self, cause: ElectionCause) {
+        let election_causes = &mut self.inner.lock().election_causes;
+        if election_causes.len() < events::CAPACITY {
+            election_causes.push(cause);
+        }
+    }
+
+    pub(crate) fn take_election_causes(&self) -> Vec<ElectionCause> {
+        mem::take(&mut self.inner.lock().election_causes)
     }
 
     /// Returns a copy of the problems. That of the files comes first, because it forbids the restart

@@ -83,6 +83,7 @@ const TABLE: &[Row] = &[
         ],
     ),
     row("quorate-forwarding-model", &["quorate-core", "quorate-runtime", "quorate-peers"]),
+    row("quorate-early-election-model", &["quorate-core", "quorate-runtime"]),
     row("quorate-testkit", &["quorate-core", "quorate-runtime", "quorate-peers"]),
     row(
         "quorate-server",
@@ -181,8 +182,14 @@ const TABLE: &[Row] = &[
 ];
 
 /// The only crates that may use the model checker.
-const CHECKERS: &[&str] =
-    &["quorate-search", "quorate-models", "quorate-forwarding-model", "quorate", "quorate-bench"];
+const CHECKERS: &[&str] = &[
+    "quorate-search",
+    "quorate-models",
+    "quorate-forwarding-model",
+    "quorate-early-election-model",
+    "quorate",
+    "quorate-bench",
+];
 
 /// Checks every manifest against the table.
 pub(crate) fn check_members(manifests: &[Manifest]) -> Vec<String> {

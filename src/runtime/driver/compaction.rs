@@ -5,6 +5,7 @@
 use super::Driver;
 use super::memory::Level;
 use crate::clock::Clock;
+use crate::events::ElectionCause;
 use crate::inbox::Inbox;
 use crate::machine::StateMachine;
 use crate::snapshots::Attempt;
@@ -48,6 +49,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         let sync_time = self.slow_disks.best_sync_time();
         let now = self.timers.now();
         if let Some(successor) = self.stuck_log.on_waiting(snapshot, &self.state, sync_time, now) {
+            self.status.publish_election_cause(ElectionCause::LogIsStuck(successor));
             self.step(Input::Transfer(Successor::Server(successor)));
         }
     }

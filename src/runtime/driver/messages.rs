@@ -48,7 +48,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     }
 
     /// Steps the core with a message other than a snapshot.
-    fn step_message(&mut self, envelope: Envelope<M::Command>) {
+    pub(super) fn step_message(&mut self, envelope: Envelope<M::Command>) {
+        if !self.early_election.admits(&envelope, &self.state) {
+            return;
+        }
+
         match self.slow_disks.on_message(&envelope, &self.state) {
             Handling::Step => {}
             Handling::Ignore => return,

@@ -1,13 +1,14 @@
-//! Handles the timers that have fired.
+//! Handles the timers that have fired, and the timeouts that an early election brings forward.
 //!
 //! The election and heartbeat timers become inputs of the core. The other two belong to the
 //! runtime: one expires requests, and one tells the storage that it is idle.
 
 use super::Driver;
 use crate::clock::{Clock, Timer};
+use crate::events::ElectionCause;
 use crate::machine::StateMachine;
 use crate::transport::Transport;
-use quorate_core::Input;
+use quorate_core::{Input, ServerId};
 use std::mem;
 
 impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T, K> {
@@ -27,6 +28,9 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 // keep starting elections.
                 Timer::Election
                     if self.operator.removed.is_some() && !self.state.role.is_leader() => {}
+                Timer::Election if self.early_election.postpones_timeout() => {
+                    self.batch.timers.election = true;
+                }
                 Timer::Election => self.step_election_timeout(),
                 Timer::Heartbeat => self.step_heartbeat(),
                 Timer::Requests => self.expire_requests(),
@@ -36,6 +40,27 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
         // The timeouts themselves restart timers too.
         self.timers.restart(mem::take(&mut self.batch.timers), &self.state);
+    }
+
+    /// Steps the core with the timeouts of an early election, given the peers that have exited.
+    pub(super) fn step_early_election(&mut self, exited: &mut Vec<ServerId>) {
+        // A removed server gets no election timeouts.
+        if self.operator.removed.is_some() {
+            return exited.clear();
+        }
+
+        for peer in exited.drain(..) {
+            if self.early_election.on_exit(peer, self.slow_disks.sync_time(), &self.state) {
+                self.status.publish_election_cause(ElectionCause::LeaderExited(peer));
+                self.step_election_timeout();
+            }
+        }
+        if self.early_election.take_turn(&self.state) {
+            self.step_election_timeout();
+        }
+        if let Some(request) = self.early_election.take_unanswered(&self.state) {
+            self.step_message(request);
+        }
     }
 
     /// Completes expired requests. Those that the core has not seen are refused first. Otherwise, a

@@ -19,6 +19,9 @@ pub(super) const HUNG: u64 = u64::MAX / 1000;
 /// The step of the clocks, and the latency of the network.
 const TICK: u64 = 10;
 
+/// The latency of a distant server.
+pub(super) const DISTANCE: u64 = 30;
+
 /// The faults at one time. Servers are named by their index.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Faults {
@@ -49,8 +52,8 @@ impl Faults {
 /// What the test knows of the clock and the transport of one server.
 struct Shared {
     deadlines: [Option<Duration>; Timer::COUNT],
-    /// The messages that arrive at the next tick.
-    sent: Vec<Envelope<u64>>,
+    /// The messages in flight, each with the time at which it was sent.
+    sent: Vec<(Duration, Envelope<u64>)>,
     transport: MemoryTransport<u64>,
     forwards_to: Option<ServerId>,
 }
@@ -80,7 +83,7 @@ impl Transport for Observed {
     }
 
     fn send(&mut self, messages: &mut Vec<Envelope<u64>>) {
-        self.1.lock().unwrap().sent.append(messages);
+        self.1.lock().unwrap().sent.extend(messages.drain(..).map(|sent| (self.0.now(), sent)));
     }
 
     fn without_entries(whole: &Envelope<u64>) -> Option<Envelope<u64>> {
@@ -152,6 +155,8 @@ pub(super) struct Cluster {
     pub(super) write_interval: u64,
     /// The share of the longest sync that each one takes at least, in percent.
     pub(super) shortest_sync: u64,
+    /// A server whose links have the latency [`DISTANCE`].
+    pub(super) distant: Option<usize>,
     random: fastrand::Rng,
     now: u64,
     /// The time of the last successful write, or of the last call of `begin_measuring`.
@@ -193,6 +198,7 @@ impl Cluster {
             nodes: (1..=count).map(start).collect(),
             write_interval: 50,
             shortest_sync: 100,
+            distant: None,
             random,
             now: 0,
             served_at: 0,
@@ -212,9 +218,15 @@ impl Cluster {
             for (from, node) in self.nodes.iter().enumerate() {
                 node.clock.advance(Duration::from_millis(TICK));
                 let Shared { sent, transport, .. } = &mut *node.shared.lock().unwrap();
-                sent.retain(|sent| faults.delivers([from, sent.to.get() as usize - 1]));
-                transport.send(sent);
-                sent.clear();
+                let ends = |sent: &Envelope<u64>| [from, sent.to.get() as usize - 1];
+                sent.retain(|(_, sent)| faults.delivers(ends(sent)));
+
+                let has_arrived = |(at, sent): &mut (Duration, Envelope<u64>)| {
+                    let is_far = self.distant.is_some_and(|far| ends(sent).contains(&far));
+                    !is_far || node.clock.now() >= *at + Duration::from_millis(DISTANCE)
+                };
+                let arrived = sent.extract_if(.., has_arrived).map(|(_, sent)| sent);
+                transport.send(&mut arrived.collect());
             }
             for index in (0..self.nodes.len()).filter(|index| !faults.down.contains(index)) {
                 self.run_node(index, faults.syncs[index]);
@@ -241,6 +253,13 @@ impl Cluster {
                 self.failed_elections.entry(status.term).or_default().insert(index);
             }
             _ => {}
+        }
+    }
+
+    /// Tells some servers that the process of another one has exited.
+    pub(super) fn report_exit(&self, exited: usize, receivers: impl IntoIterator<Item = usize>) {
+        for receiver in receivers {
+            self.nodes[receiver].client.report_exit(self.status(exited).id);
         }
     }
 

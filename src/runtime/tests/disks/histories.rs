@@ -1,5 +1,5 @@
 //! Checks the promise of `slow_disks.rs` after random histories of slow and hung disks, paused
-//! servers and cut links.
+//! servers and cut links, with and without reports that the leader has exited.
 
 use super::cluster::{Cluster, Faults, HUNG};
 use fastrand::Rng;
@@ -47,9 +47,16 @@ fn fastest_quorum(faults: &Faults) -> Option<u64> {
     quorums.filter(is_connected).filter_map(slowest).min().filter(|sync| *sync < HUNG)
 }
 
+/// Gives most servers the report that the leader has exited, whether or not that is true.
+fn report_exit(random: &mut Rng, cluster: &Cluster) {
+    if let Some((leader, _)) = cluster.leader() {
+        cluster.report_exit(leader, (0..cluster.nodes.len()).filter(|_| random.u8(..5) > 0));
+    }
+}
+
 /// Runs a history, and then faults with a quorum. Checks the promise, and returns whether it needed
-/// the time for split votes.
-fn check(seed: u64) -> bool {
+/// the time for split votes. `on_change` runs whenever the faults change.
+fn check(seed: u64, on_change: fn(&mut Rng, &Cluster)) -> bool {
     let mut random = Rng::with_seed(seed);
     let count = [1, 2, 3, 3, 3, 3, 4, 5, 5, 5][random.usize(..10)];
     // Before version 4, servers with a hung disk also fall silent.
@@ -60,11 +67,13 @@ fn check(seed: u64) -> bool {
     cluster.shortest_sync = [100, 50][random.usize(..2)];
     for _ in 0..random.usize(..4) {
         let faults = draw(&mut random, &cluster);
+        on_change(&mut random, &cluster);
         cluster.run([200, 1000, 3000, 8000][random.usize(..4)], &faults);
     }
     let (faults, sync) = std::iter::repeat_with(|| draw(&mut random, &cluster))
         .find_map(|faults| fastest_quorum(&faults).map(|sync| (faults, sync)))
         .expect("the draws do not end");
+    on_change(&mut random, &cluster);
     cluster.begin_measuring();
     let (promise, split_vote) = (2500 + 15 * sync, 7500 + 4 * sync);
     // Service must also last, so the run continues for twice as long as the outage.
@@ -81,9 +90,18 @@ fn check(seed: u64) -> bool {
     cluster.outage > promise
 }
 
-#[test]
-fn a_write_succeeds_in_the_promised_time() {
-    let late: Vec<u64> = seeds().filter(|seed| check(*seed)).collect();
+fn check_all(on_change: fn(&mut Rng, &Cluster)) {
+    let late: Vec<u64> = seeds().filter(|seed| check(*seed, on_change)).collect();
     println!("split votes have delayed the histories {late:?}");
     assert!(late.len() <= seeds().count().div_ceil(200), "split votes must be rare");
+}
+
+#[test]
+fn a_write_succeeds_in_the_promised_time() {
+    check_all(|_, _| {});
+}
+
+#[test]
+fn early_elections_keep_the_promised_time() {
+    check_all(report_exit);
 }

@@ -1,6 +1,7 @@
 //! Leadership with hung and slow disks. Each case names the rule of `slow_disks.rs` that it needs.
 
 mod cluster;
+mod early_elections;
 mod histories;
 #[allow(dead_code, reason = "the simulated transport needs one function of the real one")]
 #[path = "../../../peers/rewrite.rs"]
