@@ -102,7 +102,7 @@ impl<S: Stream> Accepted<S> {
     ) -> Next {
         self.socket.on_ready(readiness);
         if let Err(error) = self.socket.write() {
-            return self.close(context, error.to_string());
+            return self.on_hang_up(context, error.to_string());
         }
         if !self.socket.can_read {
             return Next::Wait;
@@ -113,7 +113,7 @@ impl<S: Stream> Accepted<S> {
                 false
             }
             Ok(read) => read == ReadResult::End,
-            Err(error) => return self.close(context, error.to_string()),
+            Err(error) => return self.on_hang_up(context, error.to_string()),
         };
         let handled = match self.phase {
             Phase::Greeting => self.greet(context).map_err(|why| self.refuse_hello(&why, context)),
@@ -134,7 +134,7 @@ impl<S: Stream> Accepted<S> {
             }
         };
         match (handled, is_ended) {
-            (_, true) => self.close(context, "closed by the other side".into()),
+            (_, true) => self.on_hang_up(context, "closed by the other side".into()),
             (Ok(()), _) if !self.socket.can_read => Next::Wait,
             _ => Next::Continue,
         }
@@ -175,7 +175,7 @@ impl<S: Stream> Accepted<S> {
     ) -> Result<(), Refusal> {
         let Context { local, peers, now, .. } = context;
         let who = handshake::check_hello(&local.me, hello)?;
-        let Supplement { dialed, reads_packets, .. } = Supplement::of_hello(hello);
+        let Supplement { dialed, reads_packets, exit_hints, .. } = Supplement::of_hello(hello);
         local.me.check_certificate(&who, &self.socket.stream)?;
         let (peer, incarnation) = (who.id(), who.incarnation);
         let announced = reachable(&who.member.addresses.peers, &self.address.to_string());
@@ -219,6 +219,7 @@ impl<S: Stream> Accepted<S> {
                 let supplement = supplement_for(peer, local, peers);
                 self.socket.out = handshake::welcome_with(&local.me, peer, &supplement);
                 self.reverse = reads_packets.then(|| peers.reverse.open(peer));
+                peers.exits().on_hello(peer, exit_hints, self.address.port());
                 context.new_peer = Some(NewPeer { id: peer, incarnation, announced, dialed });
                 context.events.push(Event::Accepted { peer, incarnation });
             }
@@ -373,6 +374,16 @@ impl<S: Stream> Accepted<S> {
         (self.phase, self.reverse) = (Phase::Lingering, None);
         self.deadline = context.now + context.peers.config.timings.linger;
         self.socket.out.extend(bytes);
+    }
+
+    /// Reports that the other side has ended the connection.
+    fn on_hang_up<D: Dial>(&mut self, context: &mut Context<'_, D>, why: String) -> Next {
+        if let Some(peer) = self.peer()
+            && context.peers.exits().on_hang_up(peer)
+        {
+            context.suspect = Some(peer);
+        }
+        self.close(context, why)
     }
 
     /// Reports the end of the connection.

@@ -29,6 +29,10 @@ use std::time::{Duration, Instant};
 /// The delay before the next attempt of a server that was removed from the cluster.
 const AFTER_REMOVAL: Duration = Duration::from_secs(60);
 
+/// The attempts without a backoff after the peer has hung up. A process that exits may close its
+/// listener last, so the first attempt can be reset instead of refused.
+const EXIT_CHECKS: u8 = 2;
+
 /// The state of the connection to one peer, besides the bytes in its [`Output`].
 pub(crate) struct Dialer {
     /// The slot of the connection.
@@ -48,6 +52,8 @@ pub(crate) struct Dialer {
     failed: Vec<String>,
     /// Whether the peer has connected to this server since the current attempt began.
     must_redial: bool,
+    /// The number of rounds that may still begin at once, to see whether the peer has exited.
+    exit_checks: u8,
     /// For each address, the last reported reason of an outage.
     reported: BTreeMap<String, String>,
     /// The peer that has last answered.
@@ -129,6 +135,7 @@ impl Dialer {
             begun: now,
             failed: Vec::new(),
             must_redial: false,
+            exit_checks: 0,
             reported: BTreeMap::new(),
             origin: None,
             overtaking: Vec::new(),
@@ -152,6 +159,15 @@ impl Dialer {
             Phase::Waiting => self.deadline = Some(now),
             Phase::Dialing | Phase::Greeting => self.must_redial = true,
             Phase::Open { .. } => {}
+        }
+    }
+
+    /// Skips the next backoffs, because the peer has hung up. A refusal then shows that it has exited.
+    pub(crate) fn check_for_exit(&mut self, now: Instant) {
+        self.exit_checks = EXIT_CHECKS;
+        if self.phase == Phase::Waiting {
+            self.exit_checks -= 1;
+            self.deadline = Some(now);
         }
     }
 
@@ -243,6 +259,7 @@ impl Dialer {
         context: &mut Context<'_, D>,
         dialed: io::Result<D::Stream>,
     ) {
+        self.note_refusal(peer, context, dialed.as_ref().err());
         match dialed {
             Ok(_) => peer.addresses().vacant.remove(&self.address),
             Err(_) => peer.addresses().vacant.insert(self.address.clone()),
@@ -252,7 +269,9 @@ impl Dialer {
             self.answers = Decoder::new(LIMIT);
             let hello = Hello { from: context.local.me.clone(), to: peer.id };
             let dialed = Some(self.address.clone());
-            let supplement = Supplement { dialed, reads_packets: true, ..Supplement::default() };
+            let exit_hints = context.peers.exits().hints(stream.local_port());
+            let supplement =
+                Supplement { dialed, reads_packets: true, exit_hints, ..Supplement::default() };
             let mut output = peer.output();
             output.begin(stream, hello.encode_with(&supplement));
             output.write()
@@ -263,6 +282,26 @@ impl Dialer {
                 self.deadline = Some(context.now + context.peers.config.timings.handshake);
             }
             Err(error) => self.end(peer, context, error.into()),
+        }
+    }
+
+    /// Notes whether the peer refuses connections. Addresses that it has left say nothing about that.
+    fn note_refusal<D: Dial>(
+        &mut self,
+        peer: &Peer<D::Stream>,
+        context: &Context<'_, D>,
+        error: Option<&io::Error>,
+    ) {
+        let is_here = |answer: &Answer| answer.address == self.address;
+        if error.is_some() && !peer.addresses().answered.as_ref().is_some_and(is_here) {
+            return;
+        }
+
+        let is_refused =
+            error.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
+        context.peers.exits().on_dialed(peer.id, is_refused);
+        if is_refused {
+            self.exit_checks = 0;
         }
     }
 
@@ -371,6 +410,7 @@ impl Dialer {
         self.phase = Phase::Open { since: now, last_progress: now };
         self.deadline = Some(now + timings.keepalive.min(timings.stalled));
         self.reported.clear();
+        self.exit_checks = 0;
         self.sends_clock = who.version.min(context.local.me.version) >= versions::SENT_CLOCKS;
         if let Some(time) = context.local.unix_time.filter(|_| self.sends_clock) {
             output.begin_with_clock(time);
@@ -446,7 +486,10 @@ impl Dialer {
         let mut delay = Duration::ZERO;
         if has_answered || self.must_redial || self.untried(peer, context).is_none() {
             self.failed.clear();
-            delay = self.backoff.next();
+            match self.exit_checks.checked_sub(1) {
+                Some(left) => self.exit_checks = left,
+                None => delay = self.backoff.next(),
+            }
         }
         if context.local.is_removed() {
             delay = AFTER_REMOVAL;

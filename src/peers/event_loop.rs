@@ -28,7 +28,7 @@ use crate::snapshots::SnapshotRequest;
 use crate::socket::{Next, Readiness};
 use crate::turn::{Context, Dial, Messages, NewPeer, Received};
 use quorate_core::{Conflict, ServerId, Stage};
-use quorate_runtime::{ClusterStatus, versions};
+use quorate_runtime::{ClusterStatus, Timing, versions};
 use std::fmt;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -136,6 +136,13 @@ impl<D: Dial> EventLoop<D> {
     #[doc(hidden)]
     pub fn set_overrides(&mut self, overrides: Overrides) {
         self.peers.set_overrides(overrides);
+    }
+
+    /// Announces the election timeouts of this server, which allows early elections. Must precede
+    /// the first turn.
+    #[doc(hidden)]
+    pub fn announce_timeouts(&mut self, timing: Timing) {
+        self.peers.exits().set_timeouts(timing.into());
     }
 
     /// Returns the peers, to which other threads send packets.
@@ -438,6 +445,7 @@ impl<D: Dial> EventLoop<D> {
     fn follow(&mut self, cluster: Arc<ClusterStatus>, now: Instant) {
         self.dialers.follow(&cluster, self.local.me.id(), &self.peers, now);
         self.local.cluster = Some(cluster);
+        self.peers.exits().forget(|peer| self.local.removal_of(peer).is_some());
         for slot in 0..self.accepted.len() {
             let peer = self.accepted[slot].as_ref().and_then(Accepted::peer);
             if let Some(index) = peer.and_then(|peer| self.local.removal_of(peer)) {
@@ -470,7 +478,7 @@ impl<D: Dial> EventLoop<D> {
         let connection = place.as_mut()?;
         let mut context = Context::new(sockets, peers, local, now, buffer, events);
         let next = act(connection, &mut context);
-        let Context { new_peer, newcomer, requested, .. } = context;
+        let Context { new_peer, suspect, newcomer, requested, .. } = context;
         if let Some((last, known)) = requested {
             self.sockets.deregister(&mut connection.socket.stream);
             let stream = place.take().map(|connection| connection.socket.stream);
@@ -486,6 +494,9 @@ impl<D: Dial> EventLoop<D> {
                 self.sockets.deregister(&mut connection.socket.stream);
                 *place = None;
             }
+        }
+        if let Some(dialer) = suspect.and_then(|peer| self.dialers.slot_of(peer)) {
+            self.dial(dialer, now, |dialer, _, _| dialer.check_for_exit(now));
         }
         if let Some((who, addresses)) = newcomer {
             self.begin_probes(addresses, Some(&who), now);

@@ -34,6 +34,7 @@ pub use error::{HandshakeError, Refusal};
 
 use crate::certificates::{certified_name, operator_name};
 use crate::compat::version_0;
+use crate::exits::ExitHints;
 use crate::frame::{self, Decoder, FrameError};
 use crate::socket::Stream;
 use quorate_core::{
@@ -161,6 +162,10 @@ pub(crate) struct Supplement {
     pub(crate) relayed: Vec<(ServerId, String)>,
     /// From the dialer: whether it reads packets; see `reverse_channel`.
     pub(crate) reads_packets: bool,
+    /// From the dialer, unless its release ends the hello before them. They are encoded separately,
+    /// so that the other fields decode without them.
+    #[serde(skip)]
+    pub(crate) exit_hints: Option<ExitHints>,
 }
 
 impl Supplement {
@@ -168,7 +173,8 @@ impl Supplement {
     pub(crate) fn of_hello(payload: &[u8]) -> Supplement {
         let fields = payload.get(4..).unwrap_or_default();
         let both = postcard::take_from_bytes::<(Hello, Supplement)>(fields);
-        both.map(|((_, supplement), _)| supplement).unwrap_or_default()
+        let Ok(((_, supplement), rest)) = both else { return Supplement::default() };
+        Supplement { exit_hints: postcard::from_bytes(rest).ok(), ..supplement }
     }
 
     /// Returns the supplement in the payload of a welcome, or an empty one.
@@ -178,7 +184,10 @@ impl Supplement {
 
     /// Appends the supplement to the payload of a hello, unless it is empty or does not fit.
     fn append_to(&self, mut payload: Vec<u8>) -> Vec<u8> {
-        let fields = postcard::to_extend(self, Vec::new()).unwrap_or_default();
+        let mut fields = postcard::to_extend(self, Vec::new()).unwrap_or_default();
+        if let Some(hints) = &self.exit_hints {
+            fields = postcard::to_extend(hints, fields).unwrap_or_default();
+        }
         if *self != Supplement::default() && payload.len() + fields.len() < LIMIT {
             payload.extend(fields);
         }

@@ -214,6 +214,13 @@ impl MeshThread {
         self.event_loop.set_overrides(overrides);
     }
 
+    /// Announces the election timeouts of this server, which allows early elections. Must precede
+    /// the bootstrap.
+    #[doc(hidden)]
+    pub fn announce_timeouts(&mut self, timing: quorate_runtime::Timing) {
+        self.event_loop.announce_timeouts(timing);
+    }
+
     /// Returns a handle with which another thread can change the overrides later.
     #[doc(hidden)]
     pub fn addressing(&self) -> Addressing {
@@ -430,6 +437,14 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
 
     fn configured(&self, peer: ServerId) -> Option<String> {
         self.sender.configured(peer)
+    }
+
+    fn has_exited(&self, peer: ServerId) -> bool {
+        self.sender.has_exited(peer)
+    }
+
+    fn voter_with_other_timeouts(&self) -> Option<ServerId> {
+        self.sender.voter_with_other_timeouts()
     }
 
     fn is_receiving(&self, peer: ServerId) -> bool {

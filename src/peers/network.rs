@@ -82,6 +82,18 @@ pub trait Network<P>: Send + Sync {
         None
     }
 
+    /// Returns whether the process of a peer seems to have exited, and an early election may follow.
+    #[doc(hidden)]
+    fn has_exited(&self, _peer: ServerId) -> bool {
+        false
+    }
+
+    /// Returns a voter because of which all elections wait for a timeout.
+    #[doc(hidden)]
+    fn voter_with_other_timeouts(&self) -> Option<ServerId> {
+        None
+    }
+
     /// Returns whether a long packet from this peer has begun to arrive.
     fn is_receiving(&self, _peer: ServerId) -> bool {
         false

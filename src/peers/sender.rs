@@ -4,6 +4,7 @@ use crate::addresses::{Announcement, Overrides};
 use crate::certificates::Certificates;
 use crate::clocks::{ClockBounds, ClockReading, Clocks};
 use crate::duplicates::Duplicates;
+use crate::exits::Exits;
 use crate::handshake::Identity;
 use crate::message::PeerMessage;
 use crate::network::{Event, Handlers, Network, PeerStatus};
@@ -29,6 +30,7 @@ pub struct Peers<S> {
     listing: Mutex<Listing>,
     clocks: Mutex<Clocks>,
     duplicates: Mutex<Duplicates>,
+    exits: Mutex<Exits>,
 }
 
 /// The addresses in the log, and those of them that must not be dialed.
@@ -49,6 +51,7 @@ impl<S> Peers<S> {
             listing: Mutex::default(),
             clocks: Mutex::new(Clocks::new(config.me.id())),
             duplicates: Mutex::default(),
+            exits: Mutex::default(),
             config,
         }
     }
@@ -56,6 +59,11 @@ impl<S> Peers<S> {
     /// No code panics or takes another lock while it holds this one.
     pub(crate) fn duplicates(&self) -> Guard<'_, Duplicates> {
         self.duplicates.lock()
+    }
+
+    /// The same holds for this lock.
+    pub(crate) fn exits(&self) -> Guard<'_, Exits> {
+        self.exits.lock()
     }
 
     /// Returns whether a peer has refused this process as a duplicate, and no other one admits it.
@@ -251,6 +259,16 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     fn configured(&self, peer: ServerId) -> Option<String> {
         let named = self.peers.config.peers.iter().find(|(id, _)| *id == peer);
         named.map(|(_, address)| address.clone())
+    }
+
+    fn has_exited(&self, peer: ServerId) -> bool {
+        let Some(cluster) = self.peers.cluster() else { return false };
+        self.peers.exits().has_exited(peer, &cluster.membership.configuration)
+    }
+
+    fn voter_with_other_timeouts(&self) -> Option<ServerId> {
+        let cluster = self.peers.cluster()?;
+        self.peers.exits().voter_with_other_timeouts(&cluster.membership.configuration)
     }
 
     fn is_receiving(&self, peer: ServerId) -> bool {

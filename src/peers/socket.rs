@@ -26,6 +26,12 @@ pub trait Stream: Read + Write + Send + 'static {
         false
     }
 
+    /// Returns the port of this side, if it has one.
+    #[doc(hidden)]
+    fn local_port(&self) -> Option<u16> {
+        None
+    }
+
     /// Returns whether the certificate of the other side has this name. Without certificates, both
     /// sides trust each other.
     fn is_certified_for(&self, _name: &str) -> bool {

@@ -273,6 +273,10 @@ impl Stream for MaybeTlsStream {
         self.has_more
     }
 
+    fn local_port(&self) -> Option<u16> {
+        self.tcp.local_addr().ok().map(|address| address.port())
+    }
+
     fn is_certified_for(&self, name: &str) -> bool {
         let Layer::Tls(tls) = &self.layer else { return matches!(self.layer, Layer::Plain) };
         let certificate = tls.peer_certificates().and_then(|chain| chain.first());

@@ -93,6 +93,8 @@ pub(crate) struct Context<'a, D: Dial> {
     pub(crate) events: &'a mut Vec<Event>,
     /// The peer that has just connected.
     pub(crate) new_peer: Option<NewPeer>,
+    /// The peer that has just hung up, and may have exited.
+    pub(crate) suspect: Option<ServerId>,
     /// A process that waits for its admission, and the addresses at which to look for its original.
     pub(crate) newcomer: Option<(Identity, Vec<String>)>,
     /// The addresses of other members that the dialed peer has relayed.
@@ -120,6 +122,7 @@ impl<'a, D: Dial> Context<'a, D> {
             buffer,
             events,
             new_peer,
+            suspect: None,
             newcomer,
             relayed,
             requested,

@@ -205,7 +205,7 @@ impl<M: Replicated> Replica<M> {
     }
 
     /// Completes all requests, and stops. A leader should call [`Client::hand_over`] first, so that
-    /// the cluster need not wait for an election timeout.
+    /// the cluster has a successor before this server ends.
     ///
     /// # Errors
     /// The server had already stopped, for this reason.

@@ -166,6 +166,7 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
         let mut mesh = MeshThread::announcing(mesh_config, is_advertised, listener)
             .map_err(OpenError::Mesh)?;
         mesh.set_overrides(own_address.overrides());
+        mesh.announce_timeouts(config.timing);
         own_address.keep_searching(mesh.addressing()).map_err(no_mesh)?;
 
         let report = |event: &Event| observer(Progress::Connection(event));

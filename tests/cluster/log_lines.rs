@@ -22,12 +22,25 @@ fn elections_and_connections_are_logged() {
         follower,
         &format!("WARN  n{} lost the connection to {name}: ", follower + 1),
     );
+    cluster.wait_for_line(follower, &format!("the leader {name} has closed its connection and"));
     let (next, term) = cluster.leader_after(term);
     cluster.wait_for_line(next, &format!("n{} leads in term {term},", next + 1));
     cluster.stop(next);
     let lines = cluster.lines(next);
     let last = lines.lines().last().expect("a line");
     assert!(last.ends_with(&format!("INFO  n{} has stopped", next + 1)), "{last}");
+}
+
+#[test]
+fn unequal_election_timeouts_are_logged_once() {
+    let mut cluster = HARNESS.concurrent().start("unequal_timeouts", 3);
+    let unequal = "n3 has other election timeouts or an older release";
+    for (election_max, line) in [("601ms", unequal), ("600ms", "elections can begin early")] {
+        cluster.kill(2);
+        cluster.start_server(2, &["--election-max", election_max]);
+        cluster.wait_for_line(0, line);
+    }
+    assert_eq!(cluster.lines(0).matches(unequal).count(), 1);
 }
 
 #[test]

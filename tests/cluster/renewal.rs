@@ -61,6 +61,40 @@ fn metrics_and_status_follow_a_renewal() {
 }
 
 #[test]
+fn new_certificates_cause_no_early_election_but_a_kill_does() {
+    const EARLY: &str = "the election begins early";
+
+    let mut cluster = HARNESS.concurrent().prepare("renewed_leader", 3, &[]);
+    let issue = |cluster: &Cluster| {
+        let folder = cluster.certify(0..3);
+        for index in 0..3 {
+            let own = folder.join(format!("n{}", index + 1));
+            fs::create_dir_all(cluster.credentials(index)).expect("created");
+            for file in FILES {
+                fs::copy(own.join(file), cluster.credentials(index).join(file)).expect("copied");
+            }
+        }
+    };
+    issue(&cluster);
+    cluster.start_all();
+    let (leader, term) = cluster.leader_after(0);
+
+    issue(&cluster);
+    for index in 0..3 {
+        let mut client = cluster.connect(index);
+        client.request(&["INFO", "restart"]).expect("it reloads its files");
+        cluster.wait_for_line(index, "uses changed certificates");
+        client.request(&["INCR", "renewals"]).expect("it reaches the leader");
+    }
+    assert_eq!(cluster.leader_after(0), (leader, term));
+    assert!((0..3).all(|index| !cluster.lines(index).contains(EARLY)));
+
+    cluster.kill(leader);
+    let (successor, _) = cluster.leader_after(term);
+    cluster.wait_for_line(successor, EARLY);
+}
+
+#[test]
 fn a_server_without_tls_reports_no_expiry() {
     let cluster = HARNESS.concurrent().start("no_expiry", 1);
     let shown = metrics(cluster.http_port(0)).0;

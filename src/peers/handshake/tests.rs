@@ -198,3 +198,28 @@ fn the_release_with_log_format_1_is_named_in_both_directions() {
         assert_eq!(error.contains("log format 1"), is_old, "{error}");
     }
 }
+
+/// Each release with peer protocol 1 decodes a prefix of the payload, and ignores the rest. That is
+/// the hello in release 59e9f2e, and the hello with four further fields from 3afe2dd0 to 0.1.4.
+#[test]
+fn earlier_releases_accept_a_hello_with_exit_hints() {
+    type ReleasedSupplement = (Option<String>, bool, Vec<(ServerId, String)>, bool);
+
+    let hello = Hello { from: identity(1), to: server(2) };
+    let dialed = Some("there:1".to_owned());
+    let old = Supplement { dialed: dialed.clone(), reads_packets: true, ..Supplement::default() };
+    let hints = ExitHints { port: Some(300), timeouts: quorate_runtime::Timing::default().into() };
+    let new = Supplement { exit_hints: Some(hints), ..old.clone() };
+    let [short, long] = [&old, &new].map(|fields| fields.append_to(hello.payload(Versions::OURS)));
+
+    assert_eq!(Hello::decode(&long), Ok(hello));
+    let decoded = postcard::take_from_bytes::<(Hello, ReleasedSupplement)>(&long[4..]);
+    let ((_, released), rest) = decoded.expect("a prefix");
+    assert_eq!(released, (dialed, false, Vec::new(), true));
+    assert_eq!(rest, b"\x01\xac\x02\x00\x80\xa3\xc3\x47\x00\x80\xc6\x86\x8f\x01");
+    assert_eq!(long, [&short, rest].concat());
+
+    assert_eq!(Supplement::of_hello(&short), old);
+    assert_eq!(Supplement::of_hello(&long), new);
+    assert_eq!(Supplement::of_hello(&[&long[..], b"of a later release"].concat()), new);
+}

@@ -2,7 +2,7 @@
 
 use super::{RateLimit, names};
 use quorate_core::{AbstractAction, Refusal, StepDown};
-use quorate_runtime::ServerEvent;
+use quorate_runtime::{ElectionCause, ServerEvent};
 use std::time::{Duration, Instant};
 
 /// The minimum interval between log lines about refused messages.
@@ -25,6 +25,22 @@ impl EventLog {
         events.iter().for_each(|event| log_event(event, &self.refusals));
         if lost > 0 {
             tracing::warn!(lost, "some events were lost");
+        }
+    }
+}
+
+/// Logs why the runtime changes the leader.
+pub fn log_election_causes(causes: &[ElectionCause]) {
+    for cause in causes {
+        match cause {
+            ElectionCause::LeaderExited(leader) => tracing::info!(
+                "the leader {leader} has closed its connection and refuses new ones, so the \
+                 election begins early"
+            ),
+            ElectionCause::LogIsStuck(successor) => tracing::warn!(
+                "hands over to {successor}: the log is full, and its snapshot does not advance; \
+                 check the disk"
+            ),
         }
     }
 }

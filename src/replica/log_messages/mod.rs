@@ -11,7 +11,7 @@ mod refusals;
 
 pub(crate) use connections::connection_log;
 pub use connections::{log_connection, log_opened, progress_log};
-pub use elections::EventLog;
+pub use elections::{EventLog, log_election_causes};
 pub use monitor::{Monitor, POLL};
 pub use rate_limit::RateLimit;
 pub use refusals::RefusalLog;
@@ -61,7 +61,9 @@ impl Watch {
             loop {
                 let is_ended = stopped.wait_for(POLL).is_err();
                 let ((events, lost), status) = (client.take_logged_events(), client.status());
+                log_election_causes(&client.take_election_causes());
                 log.write(&events, lost);
+                monitor.note_other_timeouts(links.voter_with_other_timeouts());
                 let duplicates = links.duplicates(Instant::now());
                 if !monitor.update(&status, &client.problems(), &duplicates) {
                     return;

@@ -1,6 +1,7 @@
 //! Logs what the status of a server reveals: problems, the size of its log, snapshots and slow writes.
 
 use super::membership::MembershipLog;
+use quorate_core::ServerId;
 use quorate_runtime::{LogState, Problem, SnapshotProgress, SnapshotStatus, Status};
 use std::time::{Duration, Instant};
 
@@ -19,6 +20,8 @@ pub struct Monitor {
     membership: MembershipLog,
     /// The texts of the current problems. Each is logged once, when it begins.
     problems: Vec<String>,
+    /// Whether a voter has other election timeouts than this server.
+    has_other_timeouts: bool,
 }
 
 impl Monitor {
@@ -28,7 +31,30 @@ impl Monitor {
         membership.update(&status.cluster);
         // The server runs already, so its present status may hold a snapshot that has just arrived.
         let (disk, snapshots) = (Disk::new(Instant::now()), Snapshots::default());
-        Monitor { log_state: LogState::Ok, disk, snapshots, membership, problems: Vec::new() }
+        Monitor {
+            log_state: LogState::Ok,
+            disk,
+            snapshots,
+            membership,
+            problems: Vec::new(),
+            has_other_timeouts: false,
+        }
+    }
+
+    /// Logs when a voter begins to prevent early elections, and when none does any more.
+    pub fn note_other_timeouts(&mut self, voter: Option<ServerId>) {
+        if self.has_other_timeouts == voter.is_some() {
+            return;
+        }
+        self.has_other_timeouts = voter.is_some();
+
+        match voter {
+            Some(voter) => tracing::info!(
+                "{voter} has other election timeouts or an older release, so each election waits \
+                 for a timeout"
+            ),
+            None => tracing::info!("the election timeouts are equal, so elections can begin early"),
+        }
     }
 
     /// Logs the changes since the last call, given the problems of the runtime and the texts of

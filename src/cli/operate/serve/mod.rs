@@ -171,7 +171,7 @@ fn serve(
     let ports = Ports::open(settings, &mut credentials)?;
     let addresses = ports.addresses();
     let (peers_at, clients_at) = (addresses.peers.clone(), addresses.clients.clone());
-    let config = arguments.replica(identity, first, &clients);
+    let config = Config { timing: runtime.timing, ..arguments.replica(identity, first, &clients) };
     // Reading a long log takes time, during which a liveness probe must succeed.
     let http = ports.http.map(|listener| Http::start(listener, &clients)).transpose();
     let http = http.map_err(|error| no_thread(&error))?;

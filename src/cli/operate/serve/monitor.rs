@@ -7,7 +7,7 @@ use crate::cli::operate::serve::settings::MaxMemory;
 use memory::MemoryMonitor;
 use quorate_core::ServerId;
 use quorate_peers::network;
-use quorate_replica::log_messages::{EventLog, Monitor, POLL, log_connection};
+use quorate_replica::log_messages::{EventLog, Monitor, POLL, log_connection, log_election_causes};
 use quorate_runtime::Client;
 use quorate_server::{Health, KvServer, Machine, Port, Strangers};
 use std::collections::BTreeMap;
@@ -26,6 +26,7 @@ pub(crate) fn log_events(client: Client<Machine>) -> io::Result<JoinHandle<()>> 
     let log = move || {
         let log = EventLog::default();
         while let Some((events, lost)) = client.wait_events() {
+            log_election_causes(&client.take_election_causes());
             log.write(&events, lost);
         }
     };
@@ -54,6 +55,9 @@ pub(crate) fn watch(node: &KvServer, max_memory: MaxMemory, stop: &Receiver<()>)
         if !monitor.update(&status, &health.runtime, &health.other_problems()) {
             return;
         }
+        // A cause may have led to no event.
+        log_election_causes(&node.client().take_election_causes());
+        monitor.note_other_timeouts(node.links().voter_with_other_timeouts());
         fast_clocks.update(&health, Instant::now());
         clock.update(watcher.clock_behind(), Instant::now());
         if let Some(memory) = &mut memory {

@@ -1,7 +1,7 @@
 //! What a replica tells its operator.
 
 use crate::application::{Counter, Data, Older};
-use crate::{block_on, configs, id, open_all};
+use crate::{block_on, configs, find, id, open_all};
 use quorate_replica::{Problem, Replica};
 use quorate_support::wait_until;
 use std::fs::{self, File};
@@ -43,6 +43,7 @@ fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
     logs("`StateMachine::snapshot_rule`");
     assert_eq!(hoarding.client().status().snapshot.last.index.0, 0, "the default rule stays");
     drop(hoarding);
+    an_early_election_is_logged(logs);
     // A program that ends right after a failure still learns its cause.
     let failing = open_all::<Counter>(&crate::configs("fatal", 1)).remove(0);
     assert!(failing.write(Data::Fatal).is_err());
@@ -64,4 +65,23 @@ fn errors_name_the_settings_of_a_program() {
     configs[0].create = true;
     open_all::<Counter>(&configs)[0].write(Data::Text("new".into())).expect("it leads");
     assert!(error(&configs[0]).contains("the file is intact, but another program"));
+}
+
+/// A part of the test above, because a process has only one subscriber.
+fn an_early_election_is_logged(logs: impl Fn(&str)) {
+    let mut configs = configs("early", 3);
+    for config in &mut configs {
+        // Even on a busy machine, the followers still rely on their leader when it stops.
+        config.timing.election_min = Duration::from_millis(1500);
+        config.timing.election_max = Duration::from_secs(2);
+    }
+    let mut replicas = open_all::<Counter>(&configs);
+    for replica in &replicas {
+        replica.write(Data::Text("before".into())).expect("it reaches the leader");
+    }
+
+    let leader = find(&replicas, true);
+    replicas.remove(leader).shutdown().expect("it has run");
+    logs(&format!("the leader n{} has closed its connection and refuses new ones", leader + 1));
+    replicas[0].write(Data::Text("after".into())).expect("it reaches the next leader");
 }
