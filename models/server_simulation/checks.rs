@@ -21,6 +21,7 @@ pub(crate) mod damaged_snapshots;
 pub(crate) mod deadlines;
 pub(crate) mod decisions;
 pub(crate) mod dropped_requests;
+pub(crate) mod early_elections;
 pub(crate) mod final_expiry;
 pub(crate) mod final_version;
 pub(crate) mod formats;
@@ -59,6 +60,7 @@ use crate::world::World;
 use crate::world::claims::{Claim, DatedClaim};
 use crate::world::committed::CommittedLog;
 use clock_refusals::ClockRefusals;
+use early_elections::EarlyElections;
 use formats::Formats;
 use memory::MemoryShares;
 use quota::Quota;
@@ -73,6 +75,7 @@ use stable_leader::StableLeader;
 pub(crate) struct Checks {
     pub(crate) reference: Reference,
     pub(crate) clock_refusals: ClockRefusals,
+    pub(crate) early_elections: EarlyElections,
     pub(crate) formats: Formats,
     pub(crate) memory: MemoryShares,
     pub(crate) script_times: ScriptTimes,
@@ -88,6 +91,7 @@ impl Checks {
         Checks {
             reference: Reference::new(thresholds),
             clock_refusals: ClockRefusals::default(),
+            early_elections: EarlyElections::default(),
             formats: Formats::default(),
             memory: MemoryShares::default(),
             script_times: ScriptTimes::default(),

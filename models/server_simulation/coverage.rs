@@ -28,6 +28,8 @@ pub(crate) enum Rule {
     DamagedSnapshots,
     /// A write is in doubt only after the request timeout.
     Decisions,
+    /// A leader whose process is killed has a successor before any timer expires.
+    EarlyElections,
     /// No key expires before its deadline.
     EarlyExpiry,
     /// Only a change of a watched key aborts a transaction.
@@ -83,6 +85,7 @@ const RULES: &[(Rule, &str)] = &[
     (Rule::DamagedLogs, "damaged logs"),
     (Rule::DamagedSnapshots, "damaged snapshots"),
     (Rule::Decisions, "writes in doubt"),
+    (Rule::EarlyElections, "early elections"),
     (Rule::EarlyExpiry, "early expiry"),
     (Rule::ExactWatches, "exact watches"),
     (Rule::FinalExpiry, "final expiry"),

@@ -7,6 +7,7 @@
 pub(crate) mod clocks;
 pub(crate) mod copies;
 pub(crate) mod disks;
+mod false_exits;
 pub(crate) mod links;
 pub(crate) mod machines;
 pub(crate) mod rollbacks;
@@ -65,6 +66,7 @@ pub(crate) fn is_tolerable(world: &World, Fault { server, kind, .. }: Fault) -> 
         }
         FaultKind::CutLink { peer, .. } => return peer != server,
         FaultKind::SlowLinks => return world.slow_links.is_none(),
+        FaultKind::FalseExit { .. } => return true,
         FaultKind::WrongClock | FaultKind::SlewedClock => {
             return tolerates_wrong_clock(world, server);
         }
@@ -86,6 +88,9 @@ pub(crate) fn begin(world: &mut World, fault: Fault) {
         FaultKind::WrongClock => clocks::begin_wrong_clock(world, fault),
         FaultKind::SlewedClock => clocks::begin_slew(world, fault),
         FaultKind::Copy => copies::begin_copy(world, fault),
+        FaultKind::FalseExit { reaches_all } => {
+            false_exits::report(world, fault.server, reaches_all)
+        }
         _ => machines::begin_fault(world, fault),
     }
 }

@@ -8,6 +8,8 @@
 
 #[cfg(test)]
 mod coverage_tests;
+#[cfg(test)]
+mod early_election_tests;
 mod events;
 #[cfg(test)]
 mod full_log_tests;

@@ -25,7 +25,14 @@ pub(crate) fn calm_plan() -> Plan {
     };
     let fast = Span { least: 50_000, most: 200_000 };
     let plan = Plan { has_low_thresholds: false, upgrade_at: None, ..Plan::new(1, &choices) };
-    Plan { latency: fast, sync: fast, loss: 0, lateness: Lateness::NONE, ..plan }
+    Plan {
+        latency: fast,
+        sync: fast,
+        loss: 0,
+        has_proxies: false,
+        lateness: Lateness::NONE,
+        ..plan
+    }
 }
 
 /// Starts a cluster, and returns it when it has run for a few seconds, with its leader's machine.

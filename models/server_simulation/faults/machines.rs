@@ -26,6 +26,11 @@ pub(crate) fn begin_fault(world: &mut World, fault: Fault) {
     match kind {
         FaultKind::ReplacedDisk if !machine.has_served => world.kill(server),
         FaultKind::Kill | FaultKind::DamagedDisk | FaultKind::NewAddress => world.kill(server),
+        FaultKind::SilentKill => {
+            machine.is_off = true;
+            world.network.wires().vanish(server);
+            world.kill(server);
+        }
         FaultKind::PowerFailure => lose_power(world, server),
         FaultKind::Hang => machine.is_hanging = true,
         FaultKind::Stutter => begin_stutter(world, fault),
@@ -62,6 +67,7 @@ pub(crate) fn begin_fault(world: &mut World, fault: Fault) {
         | FaultKind::WrongClock
         | FaultKind::SlewedClock
         | FaultKind::Copy
+        | FaultKind::FalseExit { .. }
         | FaultKind::CutLink { .. } => {
             unreachable!("{fault} has no machine")
         }

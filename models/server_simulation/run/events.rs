@@ -93,7 +93,7 @@ impl Simulation {
     }
 
     /// Runs each server and client with an event, and sends the bytes that they have written.
-    fn settle(&mut self) -> Result<(), Violation> {
+    pub(super) fn settle(&mut self) -> Result<(), Violation> {
         while let Some(owner) = self.world.next_woken() {
             match owner {
                 Owner::Machine(machine) => self.run_machine(machine)?,
@@ -116,7 +116,7 @@ impl Simulation {
 
     /// Runs a machine until its server waits, and checks what that server has done.
     fn run_machine(&mut self, number: usize) -> Result<(), Violation> {
-        let Simulation { world, checks, .. } = self;
+        let Simulation { world, checks, coverage, .. } = self;
         let Some(result) = world.run_process(number) else { return Ok(()) };
 
         let machine = &world.machines[number];
@@ -138,6 +138,7 @@ impl Simulation {
         }
 
         checks.memory.check(world, number)?;
+        checks.early_elections.check(world, coverage)?;
         checks::rollbacks::check_match_index(world, number)?;
         faults::rollbacks::kill_before_promise(world, number);
         checks.clock_refusals.watch(world, number);
@@ -240,8 +241,10 @@ impl Simulation {
             return;
         }
 
-        if fault.kind == FaultKind::SlowLinks {
-            checks.slow_links.watch(world, workload);
+        match fault.kind {
+            FaultKind::SlowLinks => checks.slow_links.watch(world, workload),
+            FaultKind::Kill => checks.early_elections.watch(world, fault.server, coverage),
+            _ => {}
         }
         faults::begin(world, fault);
 

@@ -8,7 +8,7 @@ use crate::address::{CLIENTS, ip, machine_at};
 use crate::plan::RETRANSMISSION;
 use crate::time::{SECOND, Span, Time};
 use crate::world::machine::Machine;
-use crate::world::network::{DialRequest, Direction};
+use crate::world::network::{DialRequest, Direction, LOCAL_PORT, PROXY_PORT};
 use crate::world::{Event, Owner, World};
 use std::io::ErrorKind;
 
@@ -162,9 +162,13 @@ impl World {
             |machine: &Machine| machine.process.is_some() && Some(machine.address().as_str()) == to;
         let is_there = self.machines.iter().position(listens);
         let dialed = match is_there {
+            Some(to) if self.rejected.contains(&[from, to]) => {
+                Err(ErrorKind::ConnectionRefused.into())
+            }
             Some(to) => {
                 let [ours, theirs] = self.network.connect([from, to]);
-                let address = (ip(from), 50_000).into();
+                let port = if self.plan.has_proxies { PROXY_PORT } else { LOCAL_PORT };
+                let address = (ip(from), port).into();
                 if let Some(process) = &mut self.machines[to].process {
                     process.messages.accepted.push((theirs, address));
                 }

@@ -18,6 +18,11 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+/// The port from which servers connect.
+pub(crate) const LOCAL_PORT: u16 = 50_000;
+/// The port that their peers see instead behind a proxy.
+pub(crate) const PROXY_PORT: u16 = 40_000;
+
 /// One direction of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Direction {
@@ -405,6 +410,10 @@ impl Stream for SimulatedStream {
 
     fn end_writing(&mut self) {
         self.network.wires().end(self.connection, self.side);
+    }
+
+    fn local_port(&self) -> Option<u16> {
+        Some(LOCAL_PORT)
     }
 }
 

@@ -228,6 +228,9 @@ impl Process {
         let shown = around.shown(now);
         let mut peers_loop = EventLoop::new(config, sockets, around.instants.at(shown))?;
         peers_loop.set_overrides(history.overrides);
+        if release != Release::Previous {
+            peers_loop.announce_timeouts(*timing);
+        }
         let voters = peers.iter().map(|(peer, _)| *peer).chain([id]).collect();
         let configuration = Configuration::new(voters).map_err(|why| why.to_string())?;
         let mut config = Config::new(id, configuration);
