@@ -3,10 +3,11 @@
 //! Each binary has its own three servers. A ratio compares the two samples of one pair, which other
 //! programs on the machine disturb alike.
 
-use super::failover::{Fault, measure_once};
+use super::failover::{Fault, measure_once, measure_restart};
 use super::load::{
     Data, Operation, SMALL, Until, fill_pipelined, retry, run, run_at, swap_pipelined,
 };
+use super::pairs::alternate;
 use super::report::{median, range, title};
 use super::servers::{Options, Servers};
 use super::usage::{MIB, settle};
@@ -64,19 +65,6 @@ pub(super) fn parse(arguments: &[String]) -> Result<(Programs, Vec<Part>), Strin
     });
     let parts = if names.is_empty() { PARTS.into() } else { parts.collect::<Result<_, _>>()? };
     Ok(([program(old)?, program(new)?], parts))
-}
-
-/// Samples the sides 0 and 1 in pairs. Each pair begins with the side that ended the previous one.
-pub(super) fn alternate<T>(
-    pairs: usize,
-    mut sample: impl FnMut(usize) -> Result<T, String>,
-) -> Result<Vec<[T; 2]>, String> {
-    let pair = |number: usize| {
-        let first = number % 2;
-        let (one, other) = (sample(first)?, sample(1 - first)?);
-        Ok(if first == 0 { [one, other] } else { [other, one] })
-    };
-    (0..pairs).map(pair).collect()
 }
 
 fn start(programs: &Programs, directory: &Path) -> Result<[Servers; 2], String> {
@@ -184,9 +172,19 @@ fn limited(programs: &Programs, directory: &Path) -> Result<(), String> {
 }
 
 fn failover(programs: &Programs, directory: &Path) -> Result<(), String> {
+    let milliseconds = |time: &Duration| time.as_secs_f64() * 1e3;
+    for (name, fault) in
+        [("killed", Fault::Kill), ("hangs", Fault::Hang), ("cut off", Fault::CutOff)]
+    {
+        let options = Options { has_proxies: fault == Fault::CutOff, ..Options::default() };
+        let mut clusters = start_with(programs, options, &directory.join(name))?;
+        let pairs = alternate(FAILOVER_PAIRS, |side| measure_once(&mut clusters[side], fault))?;
+        println!("{}", line(&format!("failover, leader {name}: ms"), &pairs, milliseconds));
+    }
+
     let mut clusters = start(programs, directory)?;
-    let pairs = alternate(FAILOVER_PAIRS, |side| measure_once(&mut clusters[side], Fault::Kill))?;
-    println!("{}", line("failover, leader killed: ms", &pairs, |time| time.as_secs_f64() * 1e3));
+    let pairs = alternate(FAILOVER_PAIRS, |side| measure_restart(&mut clusters[side]))?;
+    println!("{}", line("longest pause, leader restarted: ms", &pairs, milliseconds));
     Ok(())
 }
 

@@ -4,9 +4,13 @@
 //! reply, and reconnects after an error or 1 s without a reply. The time runs from the fault to the
 //! first acknowledgement of a write that was sent after the fault. It contains the election, and
 //! the time for which servers send their clients to the old leader.
+//!
+//! etcd does not answer a write that it has forwarded to a dead leader. So its client at one follower
+//! sends another write every 5 ms, without waiting for the earlier ones.
 
 use super::connections::{Connections, Reply, Transport};
-use super::servers::{Options, Servers};
+use super::pairs::alternate;
+use super::servers::{Options, Servers, System};
 use crate::figure::{Figure, Goal};
 use crate::summary::Summary;
 use quorate_kv::resp::Value;
@@ -16,7 +20,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// The number of faults in each measurement.
-const FAULTS: usize = 10;
+const FAULTS: usize = 21;
 const RECONNECT_AFTER: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// The maximum time without a write.
@@ -40,9 +44,10 @@ pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     let short_timeouts = Options { has_short_timeouts: true, ..default };
     let proxies = Options { has_proxies: true, ..default };
     let cases = [
-        ("leader killed", Fault::Kill, default, 400.0),
-        ("leader killed, short timeouts", Fault::Kill, short_timeouts, 150.0),
+        ("leader killed", Fault::Kill, default, 30.0),
+        ("leader killed behind proxies", Fault::Kill, proxies, 400.0),
         ("leader hangs", Fault::Hang, default, 400.0),
+        ("leader hangs, short timeouts", Fault::Hang, short_timeouts, 150.0),
         ("leader cut off", Fault::CutOff, proxies, 400.0),
     ];
     for (name, fault, options, target) in cases {
@@ -69,11 +74,70 @@ pub(crate) fn measure(directory: &Path, summary: &mut Summary) {
     let figure =
         measure().map(|rounds| vec![Figure { name: name.into(), rounds, unit: "ms", goal }]);
     summary.add(name, figure);
+
+    eprintln!("-- failover, in turns with etcd: {FAULTS} times");
+    summary.add("failover of etcd", compare_with_etcd(&directory.join("pairs")));
+}
+
+/// Kills the leaders of both systems in alternating pairs.
+fn compare_with_etcd(directory: &Path) -> Result<Vec<Figure>, String> {
+    let mut etcd =
+        Servers::start(Options { system: System::Etcd, ..Options::default() }, directory)?;
+    let mut ours = Servers::start(Options::default(), directory)?;
+    let pairs = alternate(FAULTS, |side| match side {
+        0 => kill_etcd(&mut etcd),
+        _ => measure_once(&mut ours, Fault::Kill),
+    })?;
+
+    let times = Figure {
+        name: "failover of etcd, leader killed".into(),
+        rounds: pairs.iter().map(|[etcd, _]| etcd.as_secs_f64() * 1e3).collect(),
+        unit: "ms",
+        goal: None,
+    };
+    let ratios = Figure {
+        name: "failover, leader killed, relative to etcd".into(),
+        rounds: pairs.iter().map(|[etcd, ours]| ours.div_duration_f64(*etcd)).collect(),
+        unit: "x",
+        goal: Some(Goal::at_most(0.2).by_median()),
+    };
+    Ok(vec![times, ratios])
+}
+
+/// Kills the leader of etcd, and starts it again after the next acknowledged write.
+fn kill_etcd(servers: &mut Servers) -> Result<Duration, String> {
+    let leader = servers.leader()?.index;
+    let mut follower = servers.connect_at(1, 1)?;
+    let mut sent = 0;
+    // Only the replies to the writes of this call count.
+    let mut write = || {
+        let first = sent;
+        let begun = Instant::now();
+        while begun.elapsed() < TIMEOUT {
+            follower.request(sent, &[b"SET", b"k", b"v"])?;
+            sent += 1;
+            let mut replies = Vec::new();
+            follower.poll(POLL_INTERVAL, &mut replies)?;
+            if replies.iter().any(|reply| reply.connection >= first && reply.value.is_ok()) {
+                return Ok(());
+            }
+        }
+        Err(format!("etcd has acknowledged no write in {} s", TIMEOUT.as_secs()))
+    };
+    (0..WARM_UP).try_for_each(|_| write())?;
+
+    let start = Instant::now();
+    servers.cluster.kill(leader);
+    write()?;
+    let time = start.elapsed();
+
+    servers.restart_etcd(leader)?;
+    Ok(time)
 }
 
 /// Restarts the leader in an orderly way. Returns the longest time without an acknowledged write,
 /// until the server has caught up. No write may be in doubt.
-fn measure_restart(servers: &mut Servers) -> Result<Duration, String> {
+pub(super) fn measure_restart(servers: &mut Servers) -> Result<Duration, String> {
     let leader = servers.leader()?.index;
     let mut writers = Writers::start(servers)?;
     for _ in 0..WARM_UP {

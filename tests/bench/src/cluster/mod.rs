@@ -20,6 +20,7 @@ mod grpc;
 mod limit;
 mod load;
 pub(crate) mod mixed;
+mod pairs;
 mod report;
 mod rounds;
 pub(crate) mod scripts;

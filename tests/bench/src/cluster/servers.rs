@@ -123,7 +123,9 @@ impl Servers {
             System::Quorate => {
                 (0..count).try_for_each(|index| servers.start_server(index, &["--init"]))?;
             }
-            System::Etcd => start_etcd(&mut servers.cluster)?,
+            System::Etcd => {
+                (0..count).try_for_each(|index| start_etcd(&mut servers.cluster, index))?
+            }
             System::Redis => start_redis(&mut servers.cluster)?,
         }
         servers.leader()?;
@@ -142,6 +144,18 @@ impl Servers {
         let committed = self.commit_index()?;
         let has_applied = || self.cluster.has_applied(index, committed).then_some(());
         self.cluster.try_wait("the server has caught up", has_applied)
+    }
+
+    /// Starts a killed server of etcd, and waits until it has answered a linearizable read.
+    pub(super) fn restart_etcd(&mut self, index: usize) -> Result<(), String> {
+        start_etcd(&mut self.cluster, index)?;
+        self.cluster.try_wait("etcd has caught up", || {
+            let mut client = Etcd::connect(self.cluster.ports[index].clients).ok()?;
+            let mut replies = Vec::new();
+            client.request(0, &[b"GET", b"k"]).ok()?;
+            client.poll(Duration::from_secs(1), &mut replies).ok()?;
+            replies.pop()?.value.ok().map(drop)
+        })
     }
 
     /// Starts a new server, and waits until it has joined the cluster. Returns its index.
@@ -260,20 +274,19 @@ fn certify(cluster: &Cluster) -> Result<Certificates, String> {
     Ok(certificates)
 }
 
-/// Bootstraps a cluster of etcd. By default, a write is durable on a majority before the reply.
-fn start_etcd(cluster: &mut Cluster) -> Result<(), String> {
+/// Starts a server of etcd. By default, a write is durable on a majority before the reply.
+fn start_etcd(cluster: &mut Cluster, index: usize) -> Result<(), String> {
     let url = |port: u16| format!("http://127.0.0.1:{port}");
     let member = |index: usize| format!("n{}={}", index + 1, url(cluster.ports[index].peers));
     let members = (0..cluster.ports.len()).map(member).collect::<Vec<_>>().join(",");
-    (0..cluster.ports.len()).try_for_each(|index| {
-        let [peers, clients] = [cluster.ports[index].peers, cluster.ports[index].clients].map(url);
-        let mut command = killed_with_parent(&cluster.program);
-        command.args(["--name", &format!("n{}", index + 1), "--initial-cluster", &members]);
-        command.args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers]);
-        command.args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients]);
-        command.arg("--data-dir").arg(cluster.data(index));
-        cluster.try_start(index, command.args(ETCD_OPTIONS.split(' ')))
-    })
+
+    let [peers, clients] = [cluster.ports[index].peers, cluster.ports[index].clients].map(url);
+    let mut command = killed_with_parent(&cluster.program);
+    command.args(["--name", &format!("n{}", index + 1), "--initial-cluster", &members]);
+    command.args(["--listen-peer-urls", &peers, "--initial-advertise-peer-urls", &peers]);
+    command.args(["--listen-client-urls", &clients, "--advertise-client-urls", &clients]);
+    command.arg("--data-dir").arg(cluster.data(index));
+    cluster.try_start(index, command.args(ETCD_OPTIONS.split(' ')))
 }
 
 /// Starts Redis without snapshots. It makes each write durable before the reply.

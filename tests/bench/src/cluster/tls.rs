@@ -4,8 +4,8 @@
 //! the machine disturb both alike. Clients run on the same cores, and their part of the
 //! encryption counts, too.
 
-use super::compare::alternate;
 use super::load::{Operation, SMALL, Sample, Until, fill, run};
+use super::pairs::alternate;
 use super::servers::{Options, Servers};
 use crate::figure::{Figure, Goal};
 use crate::summary::Summary;
