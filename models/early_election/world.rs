@@ -148,14 +148,12 @@ impl World {
     fn receive(&mut self, envelope: Envelope<u8>) {
         let to = envelope.to;
         let Survivor { state, election } = self.survivor(to);
-        if !election.admits(&envelope, state) {
-            return;
-        }
         // Rule 1 of the runtime's `slow_disks`.
         if matches!(envelope.message, Message::RequestPreVote { .. }) && waits_for_disk(state) {
-            return;
+            election.postpone(envelope, state);
+        } else if let Some(envelope) = election.admit(envelope, state) {
+            self.step(to, Input::Receive(envelope));
         }
-        self.step(to, Input::Receive(envelope));
     }
 
     /// Gives the core an election timeout, unless the same rule forbids that.

@@ -23,7 +23,7 @@
 //! With five or more voters, a majority need not include the highest rank. Rules 3 to 5 then make a
 //! second candidate rare, but not impossible.
 //!
-//! To the core, these rules are early timeouts, and lost or repeated messages. They cannot affect
+//! To the core, these rules are early timeouts, and lost or delayed messages. They cannot affect
 //! safety.
 
 use crate::config::Timing;
@@ -88,7 +88,7 @@ impl Rank {
     }
 }
 
-impl<C: Clone> EarlyElection<C> {
+impl<C> EarlyElection<C> {
     /// Creates the state of a server that has no report.
     pub fn new(timing: Timing, has_pre_vote: bool) -> EarlyElection<C> {
         EarlyElection {
@@ -115,8 +115,7 @@ impl<C: Clone> EarlyElection<C> {
     /// up its leader, for which the core must get an election timeout next.
     pub fn on_exit(&mut self, peer: ServerId, sync_time: Duration, state: &State<C>) -> bool {
         self.forget_outdated(state);
-        let relies_on_leader = state.role.follower().is_some_and(Follower::hears_leader);
-        let follows_it = relies_on_leader && state.leader_of_term() == Some(peer);
+        let follows_it = relies_on_leader(state) && state.leader_of_term() == Some(peer);
         let is_voter = state.configuration().has_voter(state.id);
         if !(self.has_pre_vote && follows_it && is_voter) {
             return false;
@@ -140,27 +139,33 @@ impl<C: Clone> EarlyElection<C> {
         self.now < self.yields_until
     }
 
-    /// Applies rules 2 to 5 to a message. Returns whether the core gets it.
-    pub fn admits(&mut self, envelope: &Envelope<C>, state: &State<C>) -> bool {
+    /// Applies rules 2 to 5 to a message. Returns it if the core gets it now.
+    pub fn admit(&mut self, envelope: Envelope<C>, state: &State<C>) -> Option<Envelope<C>> {
         self.forget_outdated(state);
-        match envelope.message {
-            Message::RequestPreVote { last } => {
-                let rank = Rank::new(envelope.from, last, state.current_term);
-                if !can_vote(state) && envelope.term == state.current_term {
-                    self.keep_if_highest(envelope, rank);
-                }
-
-                let Some(contest) = &mut self.contest else { return true };
-                if state.current_term > contest.term {
-                    return false;
-                }
+        let is_admitted = match (&envelope.message, &mut self.contest) {
+            (Message::RequestPreVote { .. }, _) if relies_on_leader(state) => {
+                // The core would ignore it.
+                self.postpone(envelope, state);
+                return None;
+            }
+            (Message::RequestPreVote { last }, Some(contest)) => {
+                let rank = Rank::new(envelope.from, *last, contest.term);
                 contest.highest = contest.highest.max(rank);
-                rank == contest.highest
+                rank == contest.highest && state.current_term == contest.term
             }
-            Message::PreVoteGranted { .. } => {
-                self.contest.as_ref().is_none_or(|contest| contest.own == contest.highest)
-            }
+            (Message::PreVoteGranted { .. }, Some(contest)) => contest.own == contest.highest,
             _ => true,
+        };
+        is_admitted.then_some(envelope)
+    }
+
+    /// Takes a message that the core does not get now, and keeps it if rule 2 may need it.
+    pub fn postpone(&mut self, envelope: Envelope<C>, state: &State<C>) {
+        let Message::RequestPreVote { last } = envelope.message else { return };
+        let rank = Rank::new(envelope.from, last, state.current_term);
+        let is_highest = self.unanswered.as_ref().is_none_or(|earlier| earlier.rank < rank);
+        if is_highest && envelope.term == state.current_term {
+            self.unanswered = Some(Unanswered { request: envelope, rank, arrived_at: self.now });
         }
     }
 
@@ -183,13 +188,6 @@ impl<C: Clone> EarlyElection<C> {
         self.unanswered.take().map(|unanswered| unanswered.request)
     }
 
-    fn keep_if_highest(&mut self, request: &Envelope<C>, rank: Rank) {
-        if self.unanswered.as_ref().is_none_or(|earlier| earlier.rank < rank) {
-            let request = request.clone();
-            self.unanswered = Some(Unanswered { request, rank, arrived_at: self.now });
-        }
-    }
-
     /// Ends the contest if the server has a leader again, and drops a request of an earlier term.
     fn forget_outdated(&mut self, state: &State<C>) {
         if has_leader(state) {
@@ -197,6 +195,10 @@ impl<C: Clone> EarlyElection<C> {
         }
         self.unanswered.take_if(|unanswered| unanswered.request.term < state.current_term);
     }
+}
+
+fn relies_on_leader<C>(state: &State<C>) -> bool {
+    state.role.follower().is_some_and(Follower::hears_leader)
 }
 
 /// Returns whether a server can grant pre-votes and ask for them.

@@ -1,6 +1,6 @@
 //! Steps the core with messages from peers.
 //!
-//! The driver may drop a message, or step the core with a copy that has no entries.
+//! The driver may drop or delay a message, or step the core with a copy that has no entries.
 
 use super::Driver;
 use crate::clock::Clock;
@@ -49,15 +49,12 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
     /// Steps the core with a message other than a snapshot.
     pub(super) fn step_message(&mut self, envelope: Envelope<M::Command>) {
-        if !self.early_election.admits(&envelope, &self.state) {
-            return;
-        }
-
         match self.slow_disks.on_message(&envelope, &self.state) {
             Handling::Step => {}
-            Handling::Ignore => return,
+            Handling::Ignore => return self.early_election.postpone(envelope, &self.state),
             Handling::StepAfterTimeout => self.step(Input::ElectionTimeout),
         }
+        let Some(envelope) = self.early_election.admit(envelope, &self.state) else { return };
 
         if matches!(envelope.message, Message::VoteGranted) {
             self.timers.note_vote();
