@@ -8,8 +8,8 @@
 //! advances causes no transfer.
 //!
 //! The leader cannot know whether its successor has room. So leadership goes around in the order of
-//! the ids, and a server passes it on only once a minute, unless it saves a snapshot in between. If
-//! all disks are full, each server thus causes one transfer a minute, which leaves no write in doubt.
+//! the ids, and a server tries each successor once a minute, unless it saves a snapshot in between.
+//! That bounds the transfers if all disks are full. They leave no write in doubt.
 
 use crate::config::Timing;
 use quorate_core::{Index, ServerId, State, Term};
@@ -19,7 +19,7 @@ use std::time::Duration;
 const PATIENCE_IN_TIMEOUTS: u32 = 4;
 const PATIENCE_IN_SYNCS: u32 = 8;
 
-/// The time between two transfers for the same snapshot.
+/// The time between two transfers to one server for the same snapshot.
 const PAUSE: Duration = Duration::from_secs(60);
 
 /// The snapshot that would make room in the log.
@@ -40,17 +40,23 @@ struct Standstill {
     since: Duration,
 }
 
+/// A transfer that this server has begun.
+struct Transfer {
+    successor: ServerId,
+    cause: Standstill,
+    at: Duration,
+}
+
 /// Follows the snapshot of a leader with a full log.
 pub(crate) struct StuckLog {
     timing: Timing,
     standstill: Option<Standstill>,
-    /// The cause and the time of the last transfer.
-    last_transfer: Option<(Standstill, Duration)>,
+    transfers: Vec<Transfer>,
 }
 
 impl StuckLog {
     pub(crate) fn new(timing: Timing) -> StuckLog {
-        StuckLog { timing, standstill: None, last_transfer: None }
+        StuckLog { timing, standstill: None, transfers: Vec::new() }
     }
 
     /// Notes that the log waits for no snapshot.
@@ -77,32 +83,30 @@ impl StuckLog {
             return None;
         }
 
-        // A transfer in this term was aborted, and does not count.
-        if let Some((cause, at)) = self.last_transfer
-            && cause.term < term
-            && cause.snapshot.after == snapshot.after
-            && now < at + PAUSE
-        {
+        // Reads would wait during a transfer that cannot end at once.
+        let leader = state.role.leader()?;
+        if leader.successor.is_some() || !leader.writes.is_empty() {
             return None;
         }
 
-        let successor = successor(state)?;
-        self.last_transfer = Some((standstill, now));
+        // A transfer in this term was aborted, and does not count.
+        self.transfers.retain(|Transfer { cause, at, .. }| {
+            cause.term < term && cause.snapshot.after == snapshot.after && now < *at + PAUSE
+        });
+        let successor = successor(state, &self.transfers)?;
+        self.transfers.push(Transfer { successor, cause: standstill, at: now });
         Some(successor)
     }
 }
 
-/// Returns the next voter that can take over at once. Reads would wait during a longer transfer.
-fn successor<C>(state: &State<C>) -> Option<ServerId> {
+/// Returns the next voter that has caught up, and has not had its turn.
+fn successor<C>(state: &State<C>, earlier: &[Transfer]) -> Option<ServerId> {
     let leader = state.role.leader()?;
-    if leader.successor.is_some() || !leader.writes.is_empty() {
-        return None;
-    }
-
+    let is_untried = |voter: &ServerId| earlier.iter().all(|transfer| transfer.successor != *voter);
     let is_ready = |voter: &ServerId| {
         let stored = leader.progress_of(*voter).map(|progress| progress.match_index);
         leader.recently_heard.contains(*voter) && stored == Some(state.log.last_index())
     };
-    let ready = state.configuration().voters().iter().filter(is_ready);
+    let ready = state.configuration().voters().iter().filter(is_untried).filter(is_ready);
     ready.min_by_key(|voter| (*voter < state.id, *voter))
 }

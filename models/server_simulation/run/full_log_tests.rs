@@ -66,15 +66,15 @@ fn a_leader_hands_over_if_its_disk_hangs_during_the_snapshot() {
 }
 
 #[test]
-fn each_server_hands_over_once_a_minute_if_all_disks_are_full() {
+fn each_server_tries_each_successor_once_a_minute_if_all_disks_are_full() {
     let (mut simulation, leader) = cluster(3);
     let before = term(&simulation);
     (0..3).for_each(|disk| begin(&mut simulation, FaultKind::FullDisk, disk, 100));
     fill_log(&mut simulation, leader);
 
     pass(&mut simulation, 55 * SECOND);
-    assert_eq!(term(&simulation), before + 3);
-    assert_eq!(ask(&mut simulation, leader, &["STRLEN large"]), [Value::Integer(30_000)]);
-    pass(&mut simulation, 15 * SECOND);
     assert_eq!(term(&simulation), before + 6);
+    assert_eq!(ask(&mut simulation, leader, &["STRLEN large"]), [Value::Integer(30_000)]);
+    pass(&mut simulation, 25 * SECOND);
+    assert_eq!(term(&simulation), before + 12);
 }
