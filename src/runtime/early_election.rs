@@ -17,7 +17,8 @@
 //! 5. **A server that has entered the next term neither grants pre-votes nor asks for them.**
 //! 6. **A slow or distant server claims no rank.** Its *handicap* is the time of its last sync, or the
 //!    time by which a request has preceded its report. It follows rule 2, but asks only at its first
-//!    random timeout after that time. So it wins no more often than in a timed election.
+//!    random timeout after that time. So it wins no more often than in a timed election. As always,
+//!    the core asks at once if it gets the request of a server with a shorter log.
 //! 7. **The ranks count for one election timeout.** If the highest one fails, the timers elect another.
 //!
 //! With five or more voters, a majority need not include the highest rank. Rules 3 to 5 then make a
@@ -122,13 +123,18 @@ impl<C> EarlyElection<C> {
         }
 
         self.ends_at = self.now + self.election_min;
-        let asked_at = self.unanswered.as_ref().map_or(self.now, |request| request.arrived_at);
-        let handicap = sync_time.max(self.now.saturating_sub(asked_at));
+        let term = state.current_term;
+        let own = Rank::new(state.id, state.log.last_position(), term);
+        let lateness = match &self.unanswered {
+            // A server with a shorter log may have lost its leader long before the exit.
+            Some(rival) if rival.rank.last >= own.last => self.now.saturating_sub(rival.arrived_at),
+            _ => Duration::ZERO,
+        };
+
+        let handicap = sync_time.max(lateness);
         if handicap >= self.election_min / HANDICAP_DIVISOR {
             self.yields_until = self.ends_at.min(self.now + handicap);
         } else {
-            let term = state.current_term;
-            let own = Rank::new(state.id, state.log.last_position(), term);
             self.contest = Some(Contest { term, own, highest: own, must_ask: true });
         }
         true

@@ -21,6 +21,8 @@ enum Excuse {
     SlowCluster,
     /// A server has a fault, or may not have reconnected after one.
     Unhealthy,
+    /// The requests after a false report make their receivers seem distant, for an election timeout.
+    FalseReport,
     /// Another fault has begun during the election, or the old leader has returned.
     Disturbed,
 }
@@ -39,6 +41,7 @@ const RECONNECTS: Time = 3 * SECOND / 2;
 #[derive(Default)]
 pub(crate) struct EarlyElections {
     kill: Option<Kill>,
+    false_report_at: Time,
 }
 
 #[derive(Clone, Copy)]
@@ -51,6 +54,10 @@ struct Kill {
 }
 
 impl EarlyElections {
+    pub(crate) fn note_false_report(&mut self, now: Time) {
+        self.false_report_at = now;
+    }
+
     /// Notes that the process of a machine is about to be killed.
     pub(crate) fn watch(&mut self, world: &World, machine: usize, coverage: &mut Coverage) {
         if world.leader() != Some(machine) {
@@ -61,6 +68,9 @@ impl EarlyElections {
         let voters = status.cluster.membership.configuration.all_voters().len();
         if let Some(excuse) = excuse(world, voters) {
             return coverage.count(Rule::EarlyElections, Some(excuse));
+        }
+        if world.now < self.false_report_at + 2 * LIMIT {
+            return coverage.count(Rule::EarlyElections, Some(Excuse::FalseReport));
         }
         self.kill =
             Some(Kill { machine, term: status.term, at: world.now, faults: world.faults + 1 });

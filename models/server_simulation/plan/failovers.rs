@@ -12,16 +12,18 @@ pub(super) fn has_proxies(seed: u64) -> bool {
     fastrand::Rng::with_seed(seed ^ 0x8ebc_6af0_9c88_c6e3).bool()
 }
 
-/// Draws kills of the leader, and false reports of its exit.
-pub(super) fn faults(seed: u64, servers: usize) -> Vec<Fault> {
+/// Draws kills of the leader, and false reports of its exit. They follow the other `aimed` faults,
+/// whose effects they would excuse.
+pub(super) fn faults(seed: u64, servers: usize, aimed: &[Fault]) -> Vec<Fault> {
     if servers == 1 || has_proxies(seed) {
         return Vec::new();
     }
 
     let mut random = fastrand::Rng::with_seed(seed ^ 0x5899_65cc_7537_4cc3);
     let reaches_all = random.bool();
+    let free_from = aimed.iter().map(Fault::end).max().unwrap_or(0);
     let draw = |kind| {
-        let at = random.u64(SECOND..12 * SECOND);
+        let at = free_from + random.u64(SECOND..10 * SECOND);
         let length = match kind {
             FaultKind::FalseExit { .. } => 0,
             // The old leader returns during the election.

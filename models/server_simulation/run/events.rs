@@ -243,6 +243,7 @@ impl Simulation {
 
         match fault.kind {
             FaultKind::SlowLinks => checks.slow_links.watch(world, workload),
+            FaultKind::FalseExit { .. } => checks.early_elections.note_false_report(world.now),
             FaultKind::Kill => checks.early_elections.watch(world, fault.server, coverage),
             _ => {}
         }

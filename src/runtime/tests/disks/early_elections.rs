@@ -97,6 +97,19 @@ fn the_lot_prefers_no_server() {
     }
 }
 
+#[test]
+fn the_requests_of_a_cut_off_server_do_not_split_the_vote() {
+    let faults = Faults::of(&[0; 5]).cut(0, 4);
+    for seed in 0..10 {
+        let mut cluster = Cluster::start(5, seed, |_| {});
+        cluster.run(1000, &faults);
+        replace_leader(&mut cluster, &faults, Election::Early);
+
+        let elections = |server| cluster.status(server).metrics.elections_started;
+        assert_eq!((1..5).map(elections).sum::<u64>(), 1, "seed {seed}");
+    }
+}
+
 /// Rule 7.
 #[test]
 fn timers_finish_the_election_if_the_highest_rank_fails() {
