@@ -25,6 +25,8 @@ pub(super) const UNUSED: Command = Command::Expire { now: 0 };
 pub(crate) struct KeptValues {
     /// Whether a write whose reply may be unconfirmed has asked for values.
     were_requested: bool,
+    /// Whether any write of the thread has.
+    were_ever_requested: bool,
 }
 
 impl KeptValues {
@@ -37,7 +39,13 @@ impl KeptValues {
         }
         if !self.were_requested {
             self.were_requested = writes.iter().any(requests_values);
+            self.were_ever_requested |= self.were_requested;
         }
+    }
+
+    /// Notes that a write has failed, and so may have confirmed nothing.
+    pub(super) fn on_failed_write(&mut self) {
+        self.were_requested = self.were_ever_requested;
     }
 
     /// Tries to remove the values, after the last batch of the thread has ended. This blocks.

@@ -15,7 +15,7 @@
 //!
 //! **So a heavy batch is never in flight together with another batch that is mixed.** An unmixed
 //! heavy batch has priority: it proceeds value by value while the mixed ones end, and no new one
-//! starts.
+//! starts beside its parts.
 
 use crate::clients::batch::BatchSize;
 use quorate_runtime::sync::Mutex;
@@ -57,6 +57,7 @@ pub(super) struct MixedBatches(Arc<Mutex<InFlight>>);
 pub(super) struct BatchRoom {
     total: Arc<Mutex<InFlight>>,
     part: InFlight,
+    is_paused: bool,
 }
 
 /// The answer to a [`Demand`].
@@ -116,16 +117,46 @@ impl MixedBatches {
         };
 
         *total = total.plus(part);
-        Admission { is_whole, room: Some(BatchRoom { total: Arc::clone(&self.0), part }) }
+        Admission {
+            is_whole,
+            room: Some(BatchRoom { total: Arc::clone(&self.0), part, is_paused: false }),
+        }
+    }
+}
+
+impl BatchRoom {
+    /// Frees the room of a mixed batch that pauses without doubt. Its client may read slowly, and
+    /// must not hold up the heavy batches of others.
+    pub(super) fn pause(&mut self) {
+        if self.part.mixed.requests > 0 {
+            self.release();
+        }
+    }
+
+    /// Takes the room again. Returns `false` if the rest of the batch must run unmixed.
+    pub(super) fn resume(&mut self, store: StoreUse) -> bool {
+        let mut total = self.total.lock();
+        if self.is_paused && total.has_room_for(self.part, store) {
+            *total = total.plus(self.part);
+            self.is_paused = false;
+        }
+        !self.is_paused
+    }
+
+    fn release(&mut self) {
+        if std::mem::replace(&mut self.is_paused, true) {
+            return;
+        }
+        let mut total = self.total.lock();
+        total.mixed.requests -= self.part.mixed.requests;
+        total.mixed.bytes -= self.part.mixed.bytes;
+        total.heavy -= self.part.heavy;
     }
 }
 
 impl Drop for BatchRoom {
     fn drop(&mut self) {
-        let mut total = self.total.lock();
-        total.mixed.requests -= self.part.mixed.requests;
-        total.mixed.bytes -= self.part.mixed.bytes;
-        total.heavy -= self.part.heavy;
+        self.release();
     }
 }
 
@@ -162,6 +193,19 @@ mod tests {
         let store = StoreUse { footprint: 150_000, quota: 1_000_000 };
         let demands = [100_000, 60_000, 60_000, 30_000].map(|bytes| mixed(2, bytes));
         assert_eq!(whole(demands, store), [false, true, false, true]);
+    }
+
+    #[test]
+    fn a_mixed_batch_that_pauses_holds_up_no_heavy_one() {
+        let batches = MixedBatches::default();
+        let mut room = batches.admit(mixed(2, 0), UNLIMITED).room.expect("it is alone");
+        room.pause();
+        let heavy = batches.admit(Demand::Heavy, UNLIMITED);
+        assert!(heavy.is_whole && !room.resume(UNLIMITED));
+
+        drop(heavy);
+        assert!(room.resume(UNLIMITED));
+        assert!(!batches.admit(Demand::Heavy, UNLIMITED).is_whole);
     }
 
     #[test]
