@@ -22,7 +22,8 @@ fn writes_wait_in_order_for_a_snapshot_and_are_refused_in_time() {
     assert_eq!((written, cluster.status(0).refuses_writes), (12, Some(Error::Busy)));
     assert_eq!(cluster.ask([Operation::Read(false)]), [Ok(12)]);
     cluster.nodes[0].clock.advance(Timing::default().request_timeout / 2);
-    assert_eq!(cluster.ask([2, 4].map(Operation::Write)), [Err(Error::Busy)]);
+    // At a heartbeat, the leader would hand over by now.
+    assert_eq!(cluster.submit([2, 4].map(Operation::Write)), [Err(Error::Busy)]);
     cluster.nodes[0].is_job_stalled = false;
     assert_eq!([cluster.run(), cluster.fire(0, Timer::Heartbeat)].concat(), [Ok(14), Ok(18)]);
     assert!(cluster.nodes[0].client.memory().log() < 6 * WEIGHT);

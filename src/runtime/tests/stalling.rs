@@ -184,10 +184,18 @@ impl Cluster {
         &mut self,
         operations: [Operation<Sum>; N],
     ) -> Vec<Result<u64, Error>> {
+        [self.submit(operations), self.fire(0, Timer::Heartbeat)].concat()
+    }
+
+    /// Does the same without a heartbeat.
+    pub(crate) fn submit<const N: usize>(
+        &mut self,
+        operations: [Operation<Sum>; N],
+    ) -> Vec<Result<u64, Error>> {
         let sink: Arc<dyn ReplySink<u64>> = self.outcomes.clone();
         let request = |operation| Request::<Sum> { operation, sink: Arc::clone(&sink), tag: 0 };
         self.nodes[0].client.submit(&mut Vec::from(operations.map(request))).expect("room");
-        [self.run(), self.fire(0, Timer::Heartbeat)].concat()
+        self.run()
     }
 
     /// Sets the endless command of each server.
