@@ -19,6 +19,9 @@ use std::collections::BTreeSet;
 enum Excuse {
     /// The client's server is cut from a leader that keeps its quorum. Raft relays nothing.
     CutFromLeader,
+    /// The request timeout is too short for the leader's disk, which is too fast for a step-down.
+    /// The guide demands a longer one.
+    TimeoutTooShort,
     /// The client reads no replies.
     SilentClient,
     /// The client's server is being removed. The client moves when the change is complete.
@@ -33,6 +36,9 @@ enum Excuse {
 
 /// Requests expire unless their timeout exceeds this number of syncs.
 const SYNCS_PER_REQUEST: Time = 4;
+
+/// A leader may stay unless one sync spans two of its election timeouts.
+const DEPOSING_SYNC: Time = 600 * MILLISECOND;
 
 /// Follows the waits of clients and entries.
 #[derive(Default)]
@@ -99,7 +105,7 @@ impl Service {
         coverage.count(Rule::ClientService, promise.err());
 
         let counts_from = &mut self.counts_from[number];
-        if promise == Err(Excuse::CutFromLeader) {
+        if promise == Err(Excuse::CutFromLeader) || is_timeout_too_short(world) {
             *counts_from = world.now;
         }
         // The promise is that of one write. A script takes several in a row: those of the groups
@@ -145,7 +151,11 @@ impl Service {
         if !world.is_member(client.home) {
             return Err(Excuse::NoMember);
         }
-        self.promise(world, Some(client.home))
+        let promise = self.promise(world, Some(client.home))?;
+        if is_timeout_too_short(world) {
+            return Err(Excuse::TimeoutTooShort);
+        }
+        Ok(promise)
     }
 
     /// Returns the promise of the fastest lasting quorum, to the cluster or to one server's
@@ -180,6 +190,13 @@ impl Service {
 fn outage(what: &str, waited: Time) -> Violation {
     let why = format!("{what} for {} ms, although a majority works", waited / MILLISECOND);
     Violation::new(WRITES_CONTINUE, why)
+}
+
+/// Returns whether requests can expire at a leader that has no reason to step down.
+fn is_timeout_too_short(world: &World) -> bool {
+    let Some(leader) = world.leader() else { return false };
+    let sync = world.machines[leader].around.sync;
+    SYNCS_PER_REQUEST * sync.most >= world.plan.request_timeout && sync.least < DEPOSING_SYNC
 }
 
 /// Returns the promises that a quorum can have. Its slowest disk decides.
@@ -240,7 +257,7 @@ fn may_stay_leader(world: &World, leader: usize) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::has_quorum;
+    use super::{has_quorum, is_timeout_too_short};
     use crate::checks::Checks;
     use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan, SLOWEST_SYNC};
@@ -268,6 +285,22 @@ mod tests {
         begin(&mut simulation, FaultKind::CutLink { peer, is_two_way: true }, leader, 9);
         assert!(!has_quorum(&simulation.world, 0, |_| true));
         simulation.run_to_the_end().expect("no violation");
+    }
+
+    #[test]
+    fn a_short_request_timeout_excuses_only_a_leader_that_may_stay() {
+        let plan = Plan { request_timeout: 200 * MILLISECOND, rate: 40, ..calm_plan() };
+        let (mut simulation, leader) = started(plan);
+        assert!(!is_timeout_too_short(&simulation.world));
+
+        simulation.world.machines[leader].around.sync = Span::exactly(280 * MILLISECOND);
+        simulation.run_for(6 * SECOND).expect("no violation");
+        assert_eq!(simulation.world.leader(), Some(leader));
+
+        simulation.world.machines[leader].around.sync = Span::exactly(700 * MILLISECOND);
+        assert!(!is_timeout_too_short(&simulation.world));
+        simulation.run_for(3 * SECOND).expect("no violation");
+        assert_ne!(simulation.world.leader(), Some(leader));
     }
 
     #[test]
