@@ -116,10 +116,13 @@ fn a_follower_that_has_just_connected_checks_for_an_exit_without_a_backoff() {
     let follower = (leader + 1) % 3;
     simulation.world.kill(follower);
     simulation.world.start(follower, false).expect("it starts");
-    pass(&mut simulation, SECOND / 4);
+    // Its first attempts fail, so its backoff grows.
+    simulation.world.rejected.push([follower, leader]);
+    pass(&mut simulation, SECOND / 10);
+    simulation.world.rejected.clear();
+    pass(&mut simulation, 2 * SECOND / 5);
 
-    let shortest_backoff = 5 * MILLISECOND;
-    assert!(failover_time(&mut simulation) < shortest_backoff);
+    assert!(failover_time(&mut simulation) < EARLY);
 }
 
 #[test]
