@@ -25,7 +25,7 @@ use crate::checks::removals::LEARNS;
 use crate::checks::request_timeouts::REQUEST_DELAY;
 use crate::coverage::Coverage;
 use crate::faults;
-use crate::plan::Plan;
+use crate::plan::{Fault, FaultKind, Plan};
 use crate::time::{SECOND, Time};
 use crate::violation::Violation;
 use crate::workload::client::Client;
@@ -146,6 +146,7 @@ impl Simulation {
         self.await_idle_cluster()?;
         self.check_idle_cluster()?;
         self.run_overload()?;
+        self.kill_last_leader()?;
 
         self.world.machines.iter_mut().for_each(|machine| machine.process = None);
         checks::log_sizes::check(&self.world)
@@ -278,6 +279,20 @@ impl Simulation {
         checks::stores::check_caught_up(world)?;
         checks::quota::check_refused_keys(world, &workload.recorder)?;
         checks::final_expiry::check(world, coverage)
+    }
+
+    /// Kills the leader of the healthy cluster. Other faults excuse most earlier kills, whereas this
+    /// one shows that no history of connections and addresses hides an exit.
+    fn kill_last_leader(&mut self) -> Result<(), Violation> {
+        let Simulation { world, checks, coverage, .. } = self;
+        let Some(server) = world.leader() else { return Ok(()) };
+        checks.early_elections.watch(world, server, coverage);
+
+        let number = world.plan.faults.len();
+        let fault = Fault { number, at: world.now, length: SECOND, kind: FaultKind::Kill, server };
+        faults::machines::begin_fault(world, fault);
+        self.settle()?;
+        self.run_for(SECOND / 2)
     }
 
     fn outcome(&self, violation: Option<Violation>) -> Outcome {

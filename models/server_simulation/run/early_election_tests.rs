@@ -135,9 +135,9 @@ fn early_elections_keep_locks_single_effects_and_the_audit() {
         begin(&mut simulation, FaultKind::Kill, leader, 1);
         pass(&mut simulation, 3 * SECOND);
     }
-    simulation.run_to_the_end().expect("no violation");
-
     assert_eq!(simulation.coverage.judged(Rule::EarlyElections), kills);
+
+    simulation.run_to_the_end().expect("no violation");
     for rule in [Rule::EarlyExpiry, Rule::Linearizability, Rule::Protocol] {
         assert_judged(&simulation, rule);
     }
