@@ -182,6 +182,24 @@ enum Stage {
 /// The handlers of the network, which the server provides at its start.
 type Slot = Arc<OnceLock<Arc<Handlers<Packet>>>>;
 
+/// Returns the configuration of a server's runtime.
+fn runtime_config(id: ServerId, settings: &ServerSettings, seed: u64) -> Result<Config, String> {
+    let ServerSettings { peers, thresholds, timing, release, .. } = settings;
+    let voters = peers.iter().map(|(peer, _)| *peer).chain([id]).collect();
+    let configuration = Configuration::new(voters).map_err(|why| why.to_string())?;
+
+    let mut config = Config::new(id, configuration);
+    config.seed = Some(seed);
+    config.timing = *timing;
+    config.limits = thresholds.limits;
+    config.parameters = thresholds.parameters;
+    config.hold_version = *release == Release::Held;
+    if *release == Release::Previous {
+        config.version = thresholds.old_version;
+    }
+    Ok(config)
+}
+
 impl Process {
     /// Starts a server: opens its log, and compares it with the settings.
     ///
@@ -213,8 +231,8 @@ impl Process {
         let incarnation = random.u64(..);
         let addresses = addresses.clone();
         let release = settings.release;
-        let settings = Settings { cluster, id, addresses, peers, incarnation };
-        let mut me = settings.identity(&held).map_err(|why| why.to_string())?;
+        let own = Settings { cluster, id, addresses, peers, incarnation };
+        let mut me = own.identity(&held).map_err(|why| why.to_string())?;
         if let Some(founders) = founders.clone().filter(|_| !me.has_started()) {
             // As if a member of the cluster had answered the request to join.
             for stage in [Joining::Recorded(founders.clone()), Joining::Started(founders)] {
@@ -231,17 +249,7 @@ impl Process {
         if release != Release::Previous {
             peers_loop.announce_timeouts(*timing);
         }
-        let voters = peers.iter().map(|(peer, _)| *peer).chain([id]).collect();
-        let configuration = Configuration::new(voters).map_err(|why| why.to_string())?;
-        let mut config = Config::new(id, configuration);
-        config.seed = Some(random.u64(..));
-        config.timing = *timing;
-        config.limits = thresholds.limits;
-        config.parameters = thresholds.parameters;
-        config.hold_version = release == Release::Held;
-        if release == Release::Previous {
-            config.version = thresholds.old_version;
-        }
+        let config = runtime_config(id, settings, random.u64(..))?;
         Ok(Process {
             id,
             stage: Stage::Bootstrapping(Box::new((wal, held))),
