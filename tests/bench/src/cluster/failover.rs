@@ -144,11 +144,11 @@ pub(super) fn measure_restart(servers: &mut Servers) -> Result<Duration, String>
         writers.write_after(Instant::now())?;
     }
     writers.in_doubt = 0;
-    let (mut last, mut longest) = (Instant::now(), Duration::ZERO);
+    // No client writes while this thread starts or asks a server, so that time does not count.
+    let mut longest = Duration::ZERO;
     let mut write = |writers: &mut Writers| -> Result<(), String> {
-        let now = writers.write_after(Instant::now())?;
-        longest = longest.max(now - last);
-        last = now;
+        let begun = Instant::now();
+        longest = longest.max(writers.write_after(begun)? - begun);
         Ok(())
     };
     signal(Signal::TERM, servers.cluster.pid(leader));
