@@ -4,8 +4,8 @@
 //! greatest id has led term 1, and stays down. Each survivor has its last entry, lacks it, or is
 //! still writing it.
 //!
-//! Links keep their order and lose nothing. No time passes, so no timer expires, and no server has a
-//! handicap. Followers acknowledge nothing, so the search does not look at commits. The models of
+//! Links keep their order and lose nothing. No time passes, so no timer expires, and no server has
+//! a handicap. Followers acknowledge nothing, so the search does not look at commits. The models of
 //! the core allow any timeout and any loss, and so cover the safety of all other runs.
 
 mod world;

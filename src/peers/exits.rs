@@ -1,4 +1,5 @@
-//! Recognises that the process of a peer has exited, so that its followers need no election timeout.
+//! Recognises that the process of a peer has exited, so that its followers need no election
+//! timeout.
 //!
 //! **The rule: a peer has exited if it has ended its connection to this server, that connection had
 //! no proxy, and the address at which the peer has last answered refuses a new one.** Each part is

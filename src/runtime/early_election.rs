@@ -1,25 +1,27 @@
 //! Elects a new leader at once when the process of the old one has exited, as a pure state machine.
 //!
-//! **The promise: if all survivors of three or four voters take part, and the old leader stays down,
-//! one server stands and leads, in one term and without a timer. Reports at no more than half of the
-//! voters start no term.** `models/early_election` checks that with the real core.
+//! **The promise: if all survivors of three or four voters take part, and the old leader stays
+//! down, one server stands and leads, in one term and without a timer. Reports at no more than half
+//! of the voters start no term.** `models/early_election` checks that with the real core.
 //!
 //! The transport reports the exit, and can be wrong. So each follower acts only on its own report,
 //! and Pre-Vote still protects a leader that a majority hears. All followers would now ask for
 //! pre-votes at the same time, and split the vote. A *rank* therefore replaces the random timeout:
 //! the later log ranks higher, and a lot decides among equal logs.
 //!
-//! 1. **A voter gives up its leader at the report, and asks for pre-votes once its disk has finished.**
-//! 2. **It then answers the highest request that has come too early,** before its report or during a
-//!    write. Otherwise, the other server would wait for a timer to ask again.
+//! 1. **A voter gives up its leader at the report, and asks for pre-votes once its disk has
+//!    finished.**
+//! 2. **It then answers the highest request that has come too early,** before its report or during
+//!    a write. Otherwise, the other server would wait for a timer to ask again.
 //! 3. **A server grants a pre-vote only to the highest rank that it knows.**
 //! 4. **A server that knows a higher rank ignores the pre-votes for itself.**
 //! 5. **A server that has entered the next term neither grants pre-votes nor asks for them.**
-//! 6. **A slow or distant server claims no rank.** Its *handicap* is the time of its last sync, or the
-//!    time by which a request has preceded its report. It follows rule 2, but asks only at its first
-//!    random timeout after that time. So it wins no more often than in a timed election. As always,
-//!    the core asks at once if it gets the request of a server with a shorter log.
-//! 7. **The ranks count for one election timeout.** If the highest one fails, the timers elect another.
+//! 6. **A slow or distant server claims no rank.** Its *handicap* is the time of its last sync, or
+//!    the time by which a request has preceded its report. It follows rule 2, but asks only at its
+//!    first random timeout after that time. So it wins no more often than in a timed election. As
+//!    always, the core asks at once if it gets the request of a server with a shorter log.
+//! 7. **The ranks count for one election timeout.** If the highest one fails, the timers elect
+//!    another.
 //!
 //! With five or more voters, a majority need not include the highest rank. Rules 3 to 5 then make a
 //! second candidate rare, but not impossible.
@@ -175,8 +177,8 @@ impl<C> EarlyElection<C> {
         }
     }
 
-    /// Applies rule 1, after all other inputs. Returns whether the server asks for pre-votes now, for
-    /// which the core must get an election timeout next.
+    /// Applies rules 1 and 5, after all other inputs. Returns whether the server asks for pre-votes
+    /// now, for which the core must get an election timeout next.
     pub fn take_turn(&mut self, state: &State<C>) -> bool {
         self.forget_outdated(state);
         let Some(contest) = &mut self.contest else { return false };
@@ -186,7 +188,8 @@ impl<C> EarlyElection<C> {
         mem::take(&mut contest.must_ask)
     }
 
-    /// Applies rule 2, after that. Returns a request that the server must handle as if it arrived now.
+    /// Applies rule 2, after that. Returns a request that the server must handle as if it arrived
+    /// now.
     pub fn take_unanswered(&mut self, state: &State<C>) -> Option<Envelope<C>> {
         if self.now >= self.ends_at || !can_vote(state) {
             return None;

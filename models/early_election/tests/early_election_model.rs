@@ -1,5 +1,5 @@
-//! Searches for the promise of the early election, and runs of five voters for the rules that smaller
-//! clusters do not need.
+//! Searches for the promise of the early election, and runs of five voters for the rules that
+//! smaller clusters do not need.
 
 use quorate_core::{Configuration, LogPosition, ServerId, Term};
 use quorate_early_election_model::{Action, Bounds, LastEntry, World};

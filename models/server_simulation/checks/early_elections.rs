@@ -21,7 +21,8 @@ enum Excuse {
     SlowCluster,
     /// A server has a fault, or may not have reconnected after one.
     Unhealthy,
-    /// The requests after a false report make their receivers seem distant, for an election timeout.
+    /// The requests after a false report make their receivers seem distant, for an election
+    /// timeout.
     FalseReport,
     /// Another fault has begun during the election, or the old leader has returned.
     Disturbed,

@@ -1,8 +1,8 @@
 //! Plans the faults for both kinds of election: the early one, and the one by timers.
 //!
 //! Random faults rarely kill the leader of a healthy cluster, so these aim at it. Early elections
-//! must not displace the timed ones. So half of the runs have proxies, which hide each exit, and the
-//! others also kill a leader silently.
+//! must not displace the timed ones. So half of the runs have proxies, which hide each exit, and
+//! the others also kill a leader silently.
 
 use super::{Fault, FaultKind, LEADER};
 use crate::time::{MILLISECOND, SECOND};
