@@ -77,6 +77,13 @@ impl<C> Disk<C> {
         self.inner.content.lock().writes_until_failure = Some(count);
     }
 
+    /// Lets all writes hang while `action` runs, which must not use this disk.
+    #[doc(hidden)]
+    pub fn hang_during(&self, action: impl FnOnce()) {
+        let _locked = self.inner.content.lock();
+        action();
+    }
+
     /// Returns the number of durable entries.
     pub fn entries(&self) -> usize {
         self.inner.content.lock().entries()

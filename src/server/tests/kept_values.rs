@@ -4,6 +4,7 @@ use crate::common::{Cluster, Connection, pipeline, wait_until};
 use quorate_kv::resp::Value;
 use quorate_runtime::{Client, StateMachine, versions};
 use quorate_server::Machine;
+use std::thread;
 use std::time::{Duration, Instant};
 
 const SECRET: &str = "a-value-that-must-disappear";
@@ -67,10 +68,10 @@ fn assert_gone_after_restart(mut cluster: Cluster, server: usize) {
     }
 }
 
-/// Stops a server in much less time than a request or a leader needs to time out.
-fn assert_stops_promptly(cluster: &mut Cluster, server: usize) {
+/// Requires that a stop takes much less time than a request or a leader needs to time out.
+fn assert_prompt(stop: impl FnOnce()) {
     let begun = Instant::now();
-    cluster.stop_server(server);
+    stop();
     assert!(begun.elapsed() < Duration::from_secs(4), "{:?}", begun.elapsed());
 }
 
@@ -127,15 +128,21 @@ fn a_follower_whose_writes_return_no_values_stops_without_an_entry() {
     assert_eq!(await_replication(&cluster), before);
 }
 
+/// The server has no followers, because their readiness probes are reads, and a pending read rightly
+/// delays a shutdown.
 #[test]
-fn a_leader_without_a_majority_stops_promptly() {
-    let (mut cluster, leader) = start(3);
-    read_secret(&cluster, leader);
-    cluster.stop_server((leader + 1) % 3);
-    cluster.stop_server((leader + 2) % 3);
+fn a_leader_that_cannot_commit_stops_promptly() {
+    let (mut cluster, only) = start(1);
+    read_secret(&cluster, only);
+    let client = runtime(&cluster, only).clone();
+    let disk = cluster.disks[only].clone();
 
-    let client = runtime(&cluster, leader).clone();
-    assert_stops_promptly(&mut cluster, leader);
+    thread::scope(|scope| {
+        disk.hang_during(|| {
+            scope.spawn(|| cluster.stop_server(only));
+            assert_prompt(|| wait_until("the driver stops", || client.stop_cause().is_some()));
+        });
+    });
     let status = client.status();
     assert_eq!(status.last_index.0 - status.last_applied.0, 2, "both threads have tried");
 }
@@ -147,5 +154,5 @@ fn a_follower_without_a_majority_stops_promptly() {
     read_secret(&cluster, follower);
     cluster.stop_server((leader + 2) % 3);
     cluster.stop_server(leader);
-    assert_stops_promptly(&mut cluster, follower);
+    assert_prompt(|| cluster.stop_server(follower));
 }
