@@ -11,6 +11,7 @@ use crate::violation::{Violation, WRITES_CONTINUE};
 use crate::workload::Workload;
 use crate::workload::client::Client;
 use crate::world::World;
+use crate::world::machine::Machine;
 use quorate_core::Index;
 use std::collections::BTreeSet;
 
@@ -22,6 +23,8 @@ enum Excuse {
     /// The request timeout is too short for the leader's disk, which is too fast for a step-down.
     /// The guide demands a longer one.
     TimeoutTooShort,
+    /// The same for a store at its quota, where the guide demands more time for each client.
+    TimeoutTooShortAtQuota,
     /// The client reads no replies.
     SilentClient,
     /// The client's server is being removed. The client moves when the change is complete.
@@ -37,8 +40,17 @@ enum Excuse {
 /// Requests expire unless their timeout exceeds this number of syncs.
 const SYNCS_PER_REQUEST: Time = 4;
 
-/// A leader may stay unless one sync spans two of its election timeouts.
+/// At the quota, a write that may not fit waits until all earlier ones are applied, and holds back
+/// all later ones. So each other client can cost a request this number of syncs.
+const SYNCS_PER_CLIENT_AT_QUOTA: Time = 2;
+
+/// A store with less room, in bytes, is at its quota: two dozen new keys in flight fill that.
+const LITTLE_ROOM: u64 = 4096;
+
+/// A leader may stay unless one sync spans two of its election timeouts, and three syncs of its
+/// followers.
 const DEPOSING_SYNC: Time = 600 * MILLISECOND;
+const DEPOSING_FACTOR: Time = 3;
 
 /// Follows the waits of clients and entries.
 #[derive(Default)]
@@ -105,7 +117,7 @@ impl Service {
         coverage.count(Rule::ClientService, promise.err());
 
         let counts_from = &mut self.counts_from[number];
-        if promise == Err(Excuse::CutFromLeader) || is_timeout_too_short(world) {
+        if promise == Err(Excuse::CutFromLeader) || short_timeout(world).is_some() {
             *counts_from = world.now;
         }
         // The promise is that of one write. A script takes several in a row: those of the groups
@@ -152,10 +164,7 @@ impl Service {
             return Err(Excuse::NoMember);
         }
         let promise = self.promise(world, Some(client.home))?;
-        if is_timeout_too_short(world) {
-            return Err(Excuse::TimeoutTooShort);
-        }
-        Ok(promise)
+        short_timeout(world).map_or(Ok(promise), Err)
     }
 
     /// Returns the promise of the fastest lasting quorum, to the cluster or to one server's
@@ -192,11 +201,33 @@ fn outage(what: &str, waited: Time) -> Violation {
     Violation::new(WRITES_CONTINUE, why)
 }
 
-/// Returns whether requests can expire at a leader that has no reason to step down.
-fn is_timeout_too_short(world: &World) -> bool {
-    let Some(leader) = world.leader() else { return false };
-    let sync = world.machines[leader].around.sync;
-    SYNCS_PER_REQUEST * sync.most >= world.plan.request_timeout && sync.least < DEPOSING_SYNC
+/// Returns the excuse if requests can expire at a leader that has no reason to step down.
+fn short_timeout(world: &World) -> Option<Excuse> {
+    let leader = &world.machines[world.leader()?];
+    let sync = leader.around.sync;
+    if sync.least >= DEPOSING_SYNC + DEPOSING_FACTOR * world.plan.sync.most {
+        return None;
+    }
+
+    let expires_within = |syncs: Time| syncs * sync.most >= world.plan.request_timeout;
+    if expires_within(SYNCS_PER_REQUEST) {
+        return Some(Excuse::TimeoutTooShort);
+    }
+    if expires_within(syncs_at_quota(world.plan.clients)) && is_at_quota(world, leader) {
+        return Some(Excuse::TimeoutTooShortAtQuota);
+    }
+    None
+}
+
+/// Returns the number of syncs that a request can take at the quota.
+fn syncs_at_quota(clients: usize) -> Time {
+    let others = clients.saturating_sub(1) as Time;
+    SYNCS_PER_REQUEST + SYNCS_PER_CLIENT_AT_QUOTA * others
+}
+
+fn is_at_quota(world: &World, machine: &Machine) -> bool {
+    let Some(quota) = world.thresholds.quota_of(machine.id) else { return false };
+    machine.server().is_some_and(|server| server.store().footprint() + LITTLE_ROOM > quota)
 }
 
 /// Returns the promises that a quorum can have. Its slowest disk decides.
@@ -257,13 +288,14 @@ fn may_stay_leader(world: &World, leader: usize) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{has_quorum, is_timeout_too_short};
+    use super::{Excuse, has_quorum, short_timeout, syncs_at_quota};
     use crate::checks::Checks;
     use crate::coverage::Rule;
     use crate::plan::{FaultKind, Plan, SLOWEST_SYNC};
     use crate::run::Simulation;
-    use crate::testing::{begin, calm_plan, started};
+    use crate::testing::{ask, begin, calm_plan, exchange, started};
     use crate::time::{MILLISECOND, SECOND, Span, Time};
+    use crate::workload::caller::Caller;
     use crate::workload::history::Call;
 
     fn has_promise(simulation: &Simulation, home: Option<usize>) -> bool {
@@ -291,16 +323,47 @@ mod tests {
     fn a_short_request_timeout_excuses_only_a_leader_that_may_stay() {
         let plan = Plan { request_timeout: 200 * MILLISECOND, rate: 40, ..calm_plan() };
         let (mut simulation, leader) = started(plan);
-        assert!(!is_timeout_too_short(&simulation.world));
+        assert_eq!(short_timeout(&simulation.world), None);
 
         simulation.world.machines[leader].around.sync = Span::exactly(280 * MILLISECOND);
         simulation.run_for(6 * SECOND).expect("no violation");
         assert_eq!(simulation.world.leader(), Some(leader));
 
         simulation.world.machines[leader].around.sync = Span::exactly(700 * MILLISECOND);
-        assert!(!is_timeout_too_short(&simulation.world));
+        assert_eq!(short_timeout(&simulation.world), None);
         simulation.run_for(3 * SECOND).expect("no violation");
         assert_ne!(simulation.world.leader(), Some(leader));
+    }
+
+    #[test]
+    fn only_a_store_at_its_quota_needs_syncs_for_each_client() {
+        const CLIENTS: usize = 12;
+        const SYNC: Time = 100 * MILLISECOND;
+        let at_quota = (1_000, Some(Excuse::TimeoutTooShortAtQuota), 5..=syncs_at_quota(CLIENTS));
+        for (quota, excuse, expected_syncs) in [at_quota, (1_000_000, None, 1..=4)] {
+            let sync = Span::exactly(SYNC);
+            let plan = Plan { sync, clients: CLIENTS, request_timeout: 2 * SECOND, ..calm_plan() };
+            let mut simulation = Simulation::new(plan);
+            simulation.world.thresholds.quota = Some(quota);
+            simulation.checks = Checks::new(&simulation.world.thresholds);
+            simulation.workload.has_load = false;
+            simulation.world.start_all().expect("all servers start");
+            simulation.run_until(5 * SECOND).expect("no violation");
+            let leader = simulation.world.leader().expect("a leader");
+            ask(&mut simulation, leader, &["DEL other"]);
+            assert_eq!(short_timeout(&simulation.world), excuse);
+
+            // Each large write waits for the deletion before it, which might make room.
+            let pair = [vec!["DEL other".into()], vec![format!("SET large {}", "x".repeat(3_000))]];
+            let pipelines: Vec<_> = pair.iter().cycle().take(CLIENTS).cloned().collect();
+            let connect = |_| Caller::connect(&mut simulation.world, leader).expect("it runs");
+            let mut callers: Vec<_> = (0..CLIENTS).map(connect).collect();
+            let begun = simulation.world.now;
+            exchange(&mut simulation, &mut callers, &pipelines);
+
+            let syncs = (simulation.world.now - begun) / SYNC;
+            assert!(expected_syncs.contains(&syncs), "{syncs} syncs with a quota of {quota}");
+        }
     }
 
     #[test]

@@ -5,7 +5,8 @@ use crate::world::World;
 
 /// Gives the report to all other servers, or to at most half of the cluster.
 ///
-/// The latter must cause no election. So it is no disturbance, and excuses nothing.
+/// The latter must cause no election. So it is no disturbance: it excuses only the early election
+/// after a kill that follows at once.
 pub(super) fn report(world: &mut World, leader: usize, reaches_all: bool) {
     let mut receivers = world.places.clone();
     receivers.retain(|machine| *machine != leader);
