@@ -24,6 +24,29 @@ fn values_have_a_notation() {
     assert_eq!(AbstractAction::BumpTerm { server: id(1), term: Term(1) }.name(), "bump_term");
 }
 
+/// Returns a log with the terms 1, 2, 3 and 4, whose snapshot has the first two entries.
+fn compacted_log() -> Log<u8> {
+    let entry = |term| Entry { term: Term(term), payload: Payload::NoOp };
+    let mut log: Log<u8> = (1..=4).map(entry).collect();
+    log.compact(Index(2));
+    log
+}
+
+#[test]
+fn only_the_last_entry_of_a_snapshot_has_a_term() {
+    let log = compacted_log();
+    let terms = [0, 1, 2, 3, 4, 5].map(|index| log.term_at(Index(index)));
+    assert_eq!(terms, [None, None, Some(Term(2)), Some(Term(3)), Some(Term(4)), None]);
+}
+
+#[test]
+fn entries_keep_their_indices_after_a_snapshot() {
+    let log = compacted_log();
+    let positions = || log.indexed_entries().map(|(index, entry)| (index.0, entry.term.0));
+    assert_eq!(Vec::from_iter(positions()), [(3, 3), (4, 4)]);
+    assert_eq!(Vec::from_iter(positions().rev()), [(4, 4), (3, 3)]);
+}
+
 #[test]
 fn sets_intersect_and_list_their_subsets() {
     assert_eq!(set(&[1, 2]).intersection(set(&[2, 3])), set(&[2]));
