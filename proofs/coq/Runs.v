@@ -199,6 +199,10 @@ Proof.
   - by_inspection.
 Qed.
 
+(** Contradictory claims would make the theorem about the core empty. *)
+Lemma claims_can_hold : claims (at_step 7).
+Proof. split; formula_holds. all: try (exists 1; intuition lia). all: firstorder lia. Qed.
+
 End OfTheCore.
 
 (** * A retry *)
