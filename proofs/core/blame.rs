@@ -16,7 +16,8 @@ pub(crate) fn check_names(program: &Program, harness: &[PathBuf]) -> Result<(), 
         !exists && !matches!(path.name, "open" | "seal")
     };
     let replaced = program.replacements.values().map(|replacement| replacement.name);
-    let names = replaced.chain(program.loops.keys().copied());
+    let proved = program.contracts.iter().map(|contract| contract.function);
+    let names = replaced.chain(proved).chain(program.loops.keys().copied());
     let Some(name) = names.filter(is_missing).min() else { return Ok(()) };
 
     let places = mentions(name, harness).join(", ");
@@ -34,7 +35,8 @@ fn mentions(name: &'static str, harness: &[PathBuf]) -> Vec<String> {
     for file in harness {
         let text = quorate_text::read(file, MAX_SOURCE_BYTES).unwrap_or_default();
         for (number, line) in (1..).zip(text.lines()) {
-            if forms.iter().any(|form| line.contains(form)) {
+            let is_proved = line.starts_with("#[proves(") && line.contains(name);
+            if is_proved || forms.iter().any(|form| line.contains(form)) {
                 places.push(format!("{}:{number}", file.display()));
             }
         }

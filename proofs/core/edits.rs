@@ -368,4 +368,72 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
         "self.acknowledge(round.next());",
         "",
     ],
+    [
+        "fail_a_write_like_a_read",
+        "receive.StaleTerm",
+        "step.rs",
+        "Outcome::Unknown",
+        "Outcome::ReadFailed(None)",
+        "",
+    ],
+    [
+        "jump_to_the_last_round",
+        "input.Read",
+        "read.rs",
+        "leader.round = leader.round.next();",
+        "$0 if leader.progress.is_empty() { leader.round = crate::Round(u64::MAX); }",
+        "",
+    ],
+    [
+        "jump_to_the_last_index",
+        "input.Propose",
+        "proposal.rs",
+        "self.append_as_leader(entries);",
+        "if self.state.role.leader().is_some_and(|leader| leader.progress.is_empty()) { \
+         let last = crate::LogPosition { term, index: crate::Index(u64::MAX) }; \
+         self.state.log = crate::Log::from(crate::Snapshot { last, membership: None }); } $0",
+        "",
+    ],
+    [
+        "drop_the_log_at_an_equal_snapshot",
+        "log.begin_with",
+        "log.rs",
+        "let replaced = self.entries.remove_first(",
+        "if self.get(snapshot.last.index).is_none() { \
+         return core::mem::replace(self, Log::from(snapshot)).into_parts(); } $0",
+        "",
+    ],
+    [
+        "call_a_durable_membership_committed",
+        "api_of_memberships",
+        "state.rs",
+        "self.log.last_membership_index() <= self.commit_index",
+        "self.log.last_membership_index() <= self.durable.index",
+        "",
+    ],
+    [
+        "settle_on_the_outgoing_voters",
+        "api_of_configuration",
+        "configuration.rs",
+        "pub const fn settled(&self) -> Configuration {",
+        "pub fn settled(&self) -> Configuration { if self.is_joint() { return \
+         Configuration { voters: self.outgoing, outgoing: ServerSet::EMPTY, ..*self }; }",
+        "",
+    ],
+    [
+        "encode_only_three_servers",
+        "encoded_set",
+        "types.rs",
+        " set.iter().collect()",
+        " set.iter().take(3).collect()",
+        "",
+    ],
+    [
+        "go_back_by_two_indices",
+        "api_of_numbers",
+        "types.rs",
+        "Index(self.0.saturating_sub(1))",
+        "Index(self.0.saturating_sub(2))",
+        "",
+    ],
 ];

@@ -18,6 +18,7 @@
 //! | attribute | meaning |
 //! |---|---|
 //! | `#[step]`, `#[step(Enum)]`, `#[step(actions)]` | one step, or one for each variant or abstract action |
+//! | `#[proves("Log::get, Log::after")]` | on a step: its goals are the contracts of these public functions. See [`interface`] |
 //! | `#[replaces("Log::replace_after")]` | on a function: it is called instead. On a type alias: `any` makes this type instead, and `T::open` and `T::seal` convert |
 //! | `#[looping("Step::replicate_to")]` | returns the `Loop` for each loop of this function. `local("name")` returns a variable of it |
 //! | `#![reads("../peers/rewrite.rs")]` | the executor reads this file, which uses the core, like a file of the core |
@@ -29,6 +30,7 @@
 //! | `any::<T>()`, `named::<T>("name")` | a fresh value; the same value at each call. `T` can be `int`, `nat`, a sort of `replication.epr`, or `Map<Keys.., Value>` |
 //! | `forall(f)`, `exists(f)`, `map(f)`, `list(len, base, f)` | a formula, map or list from a closure. The base of a list only shapes quantifiers |
 //! | `know("tags", f)`, `reveal("tags")` | adds a hypothesis; gives hypotheses the tag `facts` |
+//! | `note_given("name", "functions")`, `require_steps("steps")` | check the reason for a hypothesis. Steps use the forms of `harness/trusted/assumptions.rs` instead of these and `know` |
 //! | `goal_from("name", f, ["tags", ..])` | a goal, and the hypotheses for each attempt. `tag:ground` omits those with quantifiers. Afterwards `f` has the tag `name` |
 //! | `stop()`, `refuse("what", "remedy")`, `show(x)` | ends the path; fails the proof; prints a value |
 //! | `forget(&mut x, "a.*.b", new)`, `only(places, f)` | copies this part from `new`, and returns its place; proves that `f` changes nothing else |
@@ -38,6 +40,7 @@
 //! | `same`, `is_constant`, `is_absent`, `is_wide`, `is_option`, `borrows`, `entails` | constant answers about the form of a value, or about the hypotheses |
 
 pub mod executor;
+pub mod interface;
 pub mod proof;
 pub mod prover;
 pub mod scope;

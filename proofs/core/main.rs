@@ -1,14 +1,15 @@
 //! The command that proves the core.
 
 mod blame;
+mod coverage;
 mod edits;
 mod mutations;
 
 use clap::Parser;
-use quorate_core_proof::executor::{ItemKind, Program, Settings, Solver, Step};
+use quorate_core_proof::executor::{Program, Settings, Solver, Step};
 use quorate_core_proof::proof::{Options, Outcome, harness_files, prove};
-use quorate_core_proof::scope;
-use std::collections::{BTreeMap, BTreeSet};
+use quorate_core_proof::{interface, scope};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Mutex;
@@ -31,6 +32,9 @@ struct Arguments {
     /// Lists the steps
     #[arg(long)]
     list: bool,
+    /// Lists the public functions of the core that have no contract
+    #[arg(long, conflicts_with_all = ["steps", "list", "mutations"])]
+    unproved: bool,
     /// After the proof, tries all mutations of the core in models/mutants, or the named ones
     #[arg(long, value_name = "NAME", num_args = 0.., conflicts_with = "steps")]
     mutations: Option<Vec<String>>,
@@ -86,6 +90,10 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
         steps.iter().for_each(|step| println!("{}", step.name));
         return Ok(ExitCode::SUCCESS);
     }
+    if arguments.unproved {
+        interface::unproved(program).iter().for_each(|function| println!("{function}"));
+        return Ok(ExitCode::SUCCESS);
+    }
     for folder in arguments.cache.iter().chain(&arguments.keep) {
         std::fs::create_dir_all(folder)
             .map_err(|error| format!("{}: {error}", folder.display()))?;
@@ -122,7 +130,8 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
             program.steps.len()
         );
     } else {
-        print_coverage(program, &outcomes);
+        interface::check_contracts(program, &outcomes)?;
+        coverage::print(program, &outcomes);
         let cached = if options.settings.cache.is_some() { ", and stored answers" } else { "" };
         println!(
             "PROVED: {} refines replication.epr and clients.epr (z3 {version}, seed {}{cached}).",
@@ -142,11 +151,7 @@ fn read(file: &Path) -> Result<String, String> {
 fn select(program: &'static Program, names: &[String]) -> Result<Vec<&'static Step>, String> {
     let mut steps: Vec<&Step> = program.steps.iter().filter(|_| names.is_empty()).collect();
     for name in names {
-        let mut named = program
-            .steps
-            .iter()
-            .filter(|step| step.name == *name || step.function.name == name)
-            .peekable();
+        let mut named = program.steps.iter().filter(|step| step.is_named(name)).peekable();
         named.peek().ok_or(format!("there is no step {name:?}. --list names the steps."))?;
         let new: Vec<&Step> =
             named.filter(|step| steps.iter().all(|other| other.name != step.name)).collect();
@@ -187,41 +192,4 @@ fn print_step(step: &Step, outcome: &Outcome) {
     println!("{:<40}{:>5} paths{:>6} goals  {verdict}", step.name, outcome.paths, outcome.goals);
     outcome.failures.iter().for_each(|failure| print!("{}", failure.report));
     outcome.refusal.iter().for_each(|why| println!("  step {}: refused: {why}", step.name));
-}
-
-fn print_coverage(program: &Program, outcomes: &[Outcome]) {
-    let functions: BTreeSet<&str> =
-        program.core.values().filter(|x| x.kind == ItemKind::Function).map(|x| x.name).collect();
-    let executed: BTreeSet<&str> = outcomes
-        .iter()
-        .flat_map(|x| &x.executed)
-        .copied()
-        .filter(|x| functions.contains(x))
-        .collect();
-    let replaced: BTreeSet<&str> = outcomes
-        .iter()
-        .flat_map(|x| &x.replaced)
-        .copied()
-        .filter(|x| functions.contains(x))
-        .collect();
-    let (paths, goals) = outcomes.iter().fold((0, 0), |sum, x| (sum.0 + x.paths, sum.1 + x.goals));
-    println!(
-        "\n{} steps, {paths} paths, {goals} goals. Executed {} functions of the core.",
-        outcomes.len(),
-        executed.len()
-    );
-    println!(
-        "Replaced by the harness, and not read: {}.",
-        replaced.difference(&executed).copied().collect::<Vec<_>>().join(", ")
-    );
-    let others = functions
-        .iter()
-        .filter(|x| !executed.contains(*x) && !replaced.contains(*x) && !x.ends_with("::fmt"));
-    println!(
-        "Never called by a step, and not read: {}.",
-        others.copied().collect::<Vec<_>>().join(", ")
-    );
-    println!("Assumed: the core gets no value from {}.", scope::EXCLUDED.replace(' ', ", "));
-    println!("Assumed: each delivered message states a true fact.");
-    println!("proofs/core/README.md lists the other assumptions.");
 }

@@ -64,6 +64,8 @@ pub struct Outcome {
     pub executed: BTreeSet<&'static str>,
     /// The functions whose replacement ran.
     pub replaced: BTreeSet<&'static str>,
+    /// The names of the unproved assumptions.
+    pub given: BTreeSet<&'static str>,
     prover: Prover,
 }
 
@@ -83,6 +85,7 @@ impl Outcome {
         self.paths += 1;
         self.executed.extend(&path.executed);
         self.replaced.extend(&path.replaced);
+        self.given.extend(&path.given);
         for goal in &path.goals {
             self.goals += 1;
             if self.failures.iter().any(|failure| failure.goal == goal.name) {

@@ -1,9 +1,11 @@
-//! Checks the files of the core's proof: the coupling has the names of the specification, and the
-//! files that are not trusted assume nothing.
+//! Checks the files of the core's proof: the coupling has the names of the specification, the
+//! files that are not trusted assume nothing, and the others give a reason for each assumption.
 
 use crate::source::{File, Workspace};
 use quorate_specification::COUPLING;
+use std::collections::BTreeSet;
 
+const HARNESS: &str = "proofs/core/harness/";
 const TRUSTED: &str = "proofs/core/harness/trusted/";
 const CHECKED: &str = "proofs/core/harness/checked/";
 
@@ -21,7 +23,8 @@ const RESTATED: [(&str, &[&str]); 6] = [
 ];
 
 /// The built-in functions that assume something, change something, or name a symbol.
-const RESERVED: &str = "assume know stop forget place only local body read unread named";
+const RESERVED: &str =
+    "assume know defined defined_as stop forget place only local body read unread named";
 
 /// The built-in functions that depend on the form of a value. A predicate must mean the same where
 /// it is proved and where it is assumed, so only hints may call them.
@@ -34,6 +37,16 @@ const HINTS: [&str; 3] = ["fn lemma", "fn bound_of(", "fn numbers_in("];
 /// The trusted functions that are mere definitions, so that any file may call them.
 const DEFINITIONS: &str = "memory numbered is_log last_of sealed has_configuration voter has count \
                            size are_most is_command is_proposed request_at";
+
+/// The functions that add a hypothesis or end a path, with the only files that may call them.
+const RESTRICTED: [(&str, &[&str]); 6] = [
+    ("assume", &[]),
+    ("stop", &[]),
+    ("know", &["prelude.rs", "trusted/assumptions.rs"]),
+    ("note_given", &["trusted/assumptions.rs"]),
+    ("defined", &["prelude.rs", "library.rs", "trusted/contracts.rs"]),
+    ("defined_as", &["prelude.rs", "library.rs"]),
+];
 
 fn files(folder: &str) -> Vec<&'static File> {
     Workspace::get().rust.iter().filter(|file| file.path.starts_with(folder)).collect()
@@ -86,6 +99,35 @@ fn check_assumes_nothing(file: &File) -> Vec<String> {
         }));
     }
     complaints
+}
+
+/// Checks that a file of the harness assumes nothing without a reason.
+fn check_reasons(file: &File) -> Vec<String> {
+    let short = file.path.trim_start_matches(HARNESS);
+    let mut complaints = Vec::new();
+    for (line, code) in (1..).zip(file.code.lines()) {
+        for (name, allowed) in RESTRICTED {
+            if is_called(code, name) && !allowed.contains(&short) {
+                let remedy = "use `given` or `proved_by`";
+                complaints.push(format!("{}:{line}: `{name}` has no reason; {remedy}", file.path));
+            }
+        }
+    }
+    complaints
+}
+
+/// Returns the names of the unproved assumptions in the harness.
+fn given_names() -> BTreeSet<&'static str> {
+    let mut names = BTreeSet::new();
+    for file in files(HARNESS).into_iter().filter(|file| !file.path.ends_with("assumptions.rs")) {
+        for call in ["given(", "given_as("] {
+            for arguments in file.text.split(call).skip(1) {
+                let literal = arguments.trim_start().strip_prefix('"').expect("a literal name");
+                names.extend(literal.split('"').next());
+            }
+        }
+    }
+    names
 }
 
 /// Checks that the auxiliary variables are unbounded integers. Each step assumes that a variable of
@@ -148,4 +190,20 @@ fn assumptions_in_checked_files_are_found() {
     assert_eq!(count("fn lemmas() {\n    same(a, b)\n}\nfn holds() {\n    same(a, b)\n}"), 1);
     let count = |text| check_witness_types(&File::new("x.rs", text)).len();
     assert_eq!(count("struct A {\n    a: Map<int, Index>,\n    b: int,\n}\nfn f(a: u64) {}"), 1);
+}
+
+#[test]
+fn each_hypothesis_has_a_reason() {
+    crate::expect_none(&files(HARNESS).into_iter().flat_map(check_reasons).collect::<Vec<_>>());
+    for text in ["assume(x)", "know(tags, x)", "stop()", "defined(x)"] {
+        assert_eq!(check_reasons(&File::new("trusted/steps.rs", text)).len(), 1, "{text}");
+    }
+}
+
+#[test]
+fn the_readme_explains_exactly_the_unproved_assumptions() {
+    let readme = include_str!("../../proofs/core/README.md");
+    let table = readme.lines().skip_while(|line| !line.starts_with("| name | assumption |"));
+    let rows = table.skip(2).map_while(|row| row.split('|').nth(1));
+    assert_eq!(given_names(), rows.map(str::trim).collect());
 }

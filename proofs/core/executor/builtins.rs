@@ -18,6 +18,8 @@ impl Machine<'_> {
             ("know", [Text(tags), formula]) => {
                 self.know(tags.split(',').map(str::trim).collect(), formula.formula()?);
             }
+            ("note_given", [Text(name), Text(harmless)]) => self.note_given(name, harmless)?,
+            ("require_steps", [Text(names)]) => self.require_steps(names)?,
             ("goal_from", [Text(name), formula, Items(attempts)]) => {
                 let formula = formula.formula()?;
                 let attempts: Vec<Name> = attempts.iter().map(text).collect::<Run<_>>()?;

@@ -7,7 +7,9 @@ use super::machine::Machine;
 use super::merging::Stores;
 use super::program::Step;
 use super::refusal::Remedy;
-use super::syntax::{Closure, Code, Function, ItemPath, Kind, NO_VARIANT, Parameter, Type};
+use super::syntax::{
+    At, Closure, Code, Function, ItemKind, ItemPath, Kind, NO_VARIANT, Parameter, Type,
+};
 use super::term::{Name, Term};
 use super::value::{Binding, Captured, Moment, Run, Stop, Value, refuse, refuse_at};
 use std::mem;
@@ -274,6 +276,10 @@ impl Machine<'_> {
             arguments.clear();
         } else if function.is_core && function.name.ends_with("from") {
             self.check_conversion(function, &arguments)?;
+        }
+        let is_core_function = function.is_core && function.kind == ItemKind::Function;
+        if is_core_function && self.at_in_core == At::default() {
+            self.entered.insert(function.name);
         }
         if self.trace && (function.is_core || function.public) {
             self.path.executed.insert(function.name);

@@ -27,13 +27,8 @@ impl Value {
             (Value::Ref(place), _) => place.get()?.equals(other, caller),
             (_, Value::Ref(place)) => self.equals(&place.get()?, caller),
 
-            // The equality of an uninterpreted sort need not be that of the type that it models,
-            // so the core must not use it.
-            (Value::Scalar { term, .. }, _)
-                if caller == Caller::Harness || matches!(term.sort(), INT | BOOL) =>
-            {
-                Ok(term.equals(other.term_of_sort(term.sort())?))
-            }
+            _ if caller == Caller::Core && self.is_opaque() => refuse_model(),
+            (Value::Scalar { term, .. }, _) => Ok(term.equals(other.term_of_sort(term.sort())?)),
             (Value::Text(left), Value::Text(right)) => Ok(Term::Bool(left == right)),
 
             (Value::Data { shape, .. }, _) if shape.name == "Iter" => refuse_ranges(),
@@ -78,12 +73,24 @@ impl Value {
         match (self, other) {
             (Value::Ref(place), _) => place.get()?.is_less(other, caller),
             (_, Value::Ref(place)) => self.is_less(&place.get()?, caller),
+            _ if self.is_opaque() => refuse_model(),
             (Value::Scalar { .. }, _) => Ok(self.integer()?.below(other.integer()?)),
             (Value::Data { shape, .. }, _) if shape.name == "Iter" => refuse_ranges(),
             _ if let Some(operands) = Operands::of(self, other) => operands.are_ascending(caller),
             _ => refuse(format!("the order of {}", self.type_name()), Remedy::COMPARE),
         }
     }
+
+    /// Returns whether this is an element of an uninterpreted sort.
+    fn is_opaque(&self) -> bool {
+        matches!(self, Value::Scalar { term, .. } if !matches!(term.sort(), INT | BOOL))
+    }
+}
+
+/// Refuses to compare models. The equality of an uninterpreted sort need not be that of the type
+/// that it stands for.
+fn refuse_model() -> Run<Term> {
+    refuse("a comparison of a whole configuration or payload", Remedy::MODEL)
 }
 
 /// Refuses to compare ranges. The library keeps only their items, so `3..3` would equal `4..4`.

@@ -2,13 +2,14 @@
 
 use super::lower::{Lowered, Lowering, SourceFile, attribute, lists, name};
 use super::names::{BUILTINS, RESERVED};
-use super::program::{Model, Program, Replacement, StepFamily};
+use super::program::{Contract, LIBRARY, Model, Program, Replacement, StepFamily};
 use super::refusal::{Refusal, Remedy};
 use super::syntax::{
     Field, Function, ItemKind, ItemPath, NO_VARIANT, Parameter, Pattern, Shape, Type,
 };
 use super::term::{Name, intern};
 use std::mem;
+use syn::spanned::Spanned;
 use syn::{ImplItem, Item};
 
 /// The traits that the core may implement by hand. None is called implicitly.
@@ -19,6 +20,7 @@ struct Roles {
     steps: Vec<Name>,
     loops: Vec<Name>,
     replaced: Vec<Name>,
+    proved: Vec<Name>,
 }
 
 impl Roles {
@@ -27,11 +29,12 @@ impl Roles {
             steps: attribute(attributes, "step"),
             loops: attribute(attributes, "looping"),
             replaced: attribute(attributes, "replaces"),
+            proved: attribute(attributes, "proves"),
         }
     }
 
     fn is_empty(&self) -> bool {
-        self.steps.is_empty() && self.loops.is_empty() && self.replaced.is_empty()
+        [&self.steps, &self.loops, &self.replaced, &self.proved].into_iter().all(Vec::is_empty)
     }
 }
 
@@ -53,6 +56,7 @@ impl Program {
     /// Adds an item at the top level of a file.
     fn item(&mut self, item: &Item, lowering: &mut Lowering) -> Lowered<()> {
         lowering.owner = "";
+        lowering.implementation = None;
         match item {
             Item::ExternCrate(import) if import.ident == "alloc" && import.rename.is_none() => {}
             // `survey` checks that an import gives no item another name.
@@ -137,7 +141,9 @@ impl Program {
     ) -> Lowered<()> {
         let generics = generics.type_params().map(|parameter| name(&parameter.ident)).collect();
         let at = lowering.is_core.then(|| lowering.at(identifier));
-        let mut shape = Shape { name: lowering.owner, at, generics, ..Shape::default() };
+        let is_of_harness = !lowering.is_core && lowering.file != LIBRARY;
+        let mut shape =
+            Shape { name: lowering.owner, at, is_of_harness, generics, ..Shape::default() };
 
         for (variant, fields) in variants {
             shape.variants.push(variant);
@@ -172,6 +178,11 @@ impl Program {
             return lowering.refuse(&block.self_ty, "this implementation", Remedy::DERIVE);
         }
 
+        if let Some((_, path, _)) = &block.trait_ {
+            let ty = block.self_ty.span().source_text().unwrap_or_default();
+            let implemented = path.span().source_text().unwrap_or_default();
+            lowering.implementation = Some(intern(&format!("<{ty} as {implemented}>")));
+        }
         for item in &block.items {
             match item {
                 ImplItem::Fn(syn::ImplItemFn { attrs, vis, sig, block, .. }) => {
@@ -252,6 +263,9 @@ impl Program {
         for cases in roles.steps {
             self.step_families.push(StepFamily { function, cases });
         }
+        for name in roles.proved.into_iter().flat_map(|names| names.split(", ")) {
+            self.contracts.push(Contract { function: name, steps: function });
+        }
         for name in roles.loops {
             if let Some(other) = self.loops.insert(name, function) {
                 return Err(other);
@@ -274,11 +288,17 @@ impl Program {
         mut function: Function,
         lowering: &mut Lowering,
     ) -> Lowered<&'static Function> {
-        let path = ItemPath { owner: lowering.owner, name: name(identifier) };
+        // The conversions to different lists need different names. Only the harness can call them.
+        let owner = match lowering.implementation {
+            Some(qualified) if lowering.owner == "Vec" && identifier == "from" => qualified,
+            _ => lowering.owner,
+        };
+        let path = ItemPath { owner, name: name(identifier) };
         function.name = path.text();
         function.at = lowering.at(identifier);
         function.is_core = lowering.is_core;
         function.public = matches!(visibility, syn::Visibility::Public(_));
+        function.is_exported = function.public || lowering.implementation.is_some();
         function.statements = mem::take(&mut lowering.statements);
         function.variables = mem::take(&mut lowering.variables);
 
@@ -297,7 +317,7 @@ impl Program {
             if !function.is_core {
                 return Err(refusal);
             }
-            // The core may have several, such as `Vec::from`, as long as no step calls them.
+            // The core may have several, such as `ServerId::fmt`, as long as no step calls them.
             function.kind = ItemKind::Duplicate;
             function.body = Some(Err(refusal));
         }

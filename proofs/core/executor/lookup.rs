@@ -3,15 +3,13 @@
 //! No lookup needs a module or an import, because `names` and `items` allow each name one meaning.
 
 use super::machine::{Machine, Switch};
+use super::program::LIBRARY;
 use super::refusal::Remedy;
 use super::syntax::{Field, Function, ItemKind, ItemPath, NO_VARIANT, Shape};
 use super::term::Name;
 use super::value::{Binding, Run, UNDECLARED, Value, Variable, refuse, refuse_at};
 use std::mem;
 use std::rc::Rc;
-
-/// The file of the harness that models Rust's library.
-const LIBRARY: &str = "harness/library.rs";
 
 /// The functions of the harness that a lookup can find.
 #[derive(Clone, Copy, PartialEq)]

@@ -66,6 +66,8 @@ pub(super) struct Lowering {
     pub modules: Vec<Name>,
     /// The meaning of `Self`.
     pub owner: Name,
+    /// The current implementation of a trait, in the form `<Type as Trait>`.
+    pub implementation: Option<Name>,
     /// The statements of the current item so far.
     pub statements: Vec<At>,
     /// The variables that it has bound so far.

@@ -82,6 +82,8 @@ pub struct Path {
     pub executed: BTreeSet<Name>,
     /// The functions whose replacement ran.
     pub replaced: BTreeSet<Name>,
+    /// The names of the unproved assumptions.
+    pub given: BTreeSet<Name>,
 }
 
 /// The state of a depth-first search over the sides of branches.
@@ -183,6 +185,8 @@ pub struct Machine<'a> {
     pub(super) frame: usize,
     /// The function whose code runs. For a closure, it is the one in which that is written.
     pub(super) function: &'static Function,
+    /// The functions of the core that the harness has called, unless the core had called it.
+    pub(super) entered: BTreeSet<Name>,
     /// The statics that the path has used.
     pub(super) statics: Vec<Binding>,
     /// The surroundings of the latest loop with an invariant.
@@ -248,6 +252,7 @@ impl<'a> Machine<'a> {
             variables: Vec::new(),
             frame: 0,
             function: &OUTSIDE,
+            entered: BTreeSet::new(),
             statics: Vec::new(),
             loop_scope: None,
             switches: Vec::new(),

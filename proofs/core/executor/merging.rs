@@ -113,7 +113,9 @@ impl Machine<'_> {
         let mut next = Some(Choices::default());
         while let Some(choices) = next {
             self.choices = choices;
-            // The cases exclude each other, so they can share the names of fresh values.
+            // The cases exclude each other, so they can share the names of fresh values. Their
+            // hypotheses are guarded, except for the range of a symbol. That is printed with its
+            // declaration, so two ranges for one name are two declarations, which z3 refuses.
             self.fresh_values = fresh_before;
             let case = self.run_case(stores, run);
             fresh_after = fresh_after.max(self.fresh_values);

@@ -44,11 +44,12 @@
 //! | What is a value? | `term`, `value`, `lambda`, `comparison`, `types` |
 //! | Do the paths cover each run? | `machine`, `merging`, `stores` |
 //! | What does the code mean? | `evaluate`, `control`, `patterns`, `loops`, `lookup`, `calls` |
-//! | What can the harness state? | `builtins`, `operations`, `protocol` |
+//! | What can the harness state? | `builtins`, `assumptions`, `operations`, `protocol` |
 //! | What does z3 get? | `script`, `solver` |
 
 #![allow(clippy::disallowed_types, reason = "variables are cells, and no order depends on a hash")]
 
+mod assumptions;
 mod builtins;
 mod calls;
 mod comparison;

@@ -26,7 +26,7 @@ pub(super) const BUILTINS: &str = "any named know goal_from reveal read unread s
     forget only merging body is_read entails local default_like forall exists map list field claim \
     initial parameters guards successor updates ite sum negative quotient product length base \
     window joined same is_constant is_absent borrows is_wide pending text variant with_variant \
-    is_option";
+    is_option note_given require_steps";
 
 /// The methods of traits. Rust can prefer them to an inherent method of the same name.
 const TRAIT_METHODS: &str = "clone clone_from eq ne lt le gt ge cmp partial_cmp min max clamp into \

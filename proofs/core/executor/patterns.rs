@@ -80,6 +80,11 @@ impl Machine<'_> {
 
     /// Refuses a pattern that names no variant of the value. It may be a constant that matches.
     fn refuse_pattern(&self, path: ItemPath, value: &Value) -> Run<bool> {
+        // rustc accepts no such pattern, so it stems from the translation of `?`.
+        if path.name == "Some" && value.type_name() == "Result" {
+            return refuse("`?` on a `Result`", Remedy::ERROR);
+        }
+
         let what = format!("the pattern `{}` for {}", path.name, value.type_name());
         if self.is_for_core() {
             refuse(what, Remedy::PATTERN)

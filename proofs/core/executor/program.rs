@@ -16,6 +16,9 @@ use syn::Item;
 /// The size of the largest source file.
 pub const MAX_SOURCE_BYTES: u64 = 1 << 20;
 
+/// The file of the harness that models Rust's library.
+pub(super) const LIBRARY: &str = "harness/library.rs";
+
 /// One case of the induction.
 #[derive(Debug)]
 pub struct Step {
@@ -25,6 +28,21 @@ pub struct Step {
     pub function: &'static Function,
     /// The name of a variant or of an abstract action.
     pub argument: Option<Name>,
+}
+
+impl Step {
+    /// Returns whether this is the name of the step, or of its family.
+    pub fn is_named(&self, name: &str) -> bool {
+        self.name == name || self.function.name == name
+    }
+}
+
+/// One name in an attribute `proves`.
+pub struct Contract {
+    /// A function of the core.
+    pub function: Name,
+    /// The function of the steps whose goals state its result.
+    pub steps: &'static Function,
 }
 
 /// An attribute `step`, which `linking` expands once all enums are known.
@@ -66,6 +84,8 @@ pub struct Program {
     pub aliases: FxHashMap<Name, Type>,
     /// The cases of the induction.
     pub steps: Vec<Step>,
+    /// The functions whose results a step proves.
+    pub contracts: Vec<Contract>,
     pub(super) step_families: Vec<StepFamily>,
     pub(super) models: Vec<Model>,
     /// The uninterpreted sorts.
@@ -84,6 +104,7 @@ impl Program {
             shapes: FxHashMap::default(),
             aliases: FxHashMap::default(),
             steps: Vec::new(),
+            contracts: Vec::new(),
             step_families: Vec::new(),
             models: Vec::new(),
             sorts: Vec::new(),

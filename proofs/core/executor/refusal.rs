@@ -102,6 +102,9 @@ remedies! {
         `let mut indices: [Index; 3] =`, and add to a list with `push`"
     CONTRACT "Use the parameters of its contract in proofs/core/harness/trusted, or change that too"
     HARNESS "Change the harness to fit the core; see proofs/core/lib.rs for its language"
+    ASSUMPTION "State it before the core runs, or prove it in a step"
+    ERROR "Write a `match` on the result, and `return` its error"
+    MODEL "Compare its parts, such as the sets of servers in a configuration, or use `matches!`"
     SOLVER "Use a z3 that runs; --solver names one"
 }
 

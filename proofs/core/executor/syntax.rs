@@ -102,6 +102,8 @@ pub struct Shape {
     pub name: Name,
     /// The declaration, if it is in the core.
     pub at: Option<At>,
+    /// Whether the harness declares it, other than as a model of Rust's library.
+    pub is_of_harness: bool,
     /// The type parameters.
     pub generics: Vec<Name>,
     /// The variants in the order of their declaration. A struct has one, with an empty name.
@@ -137,6 +139,7 @@ impl Shape {
                 at: None,
             };
             std::array::from_fn(|size| Shape {
+                is_of_harness: false,
                 name: "()",
                 at: None,
                 generics: vec![],
@@ -196,6 +199,8 @@ pub struct Function {
     pub is_core: bool,
     /// Whether it is `pub`. The public functions of the harness model Rust's library.
     pub public: bool,
+    /// Whether it is `pub`, or belongs to a trait.
+    pub is_exported: bool,
     /// Whether the executor does not try to merge the paths of a call.
     pub splits: bool,
     /// Whether it has the attribute `replaces`.

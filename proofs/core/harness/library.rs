@@ -574,7 +574,7 @@ fn first_best(iterator: Iter, is_as_good: _) -> _ {
     }
     let (items, k) = (dense(iterator), any::<nat>());
     let is_best = || each(items, |item| is_as_good(items[k], item));
-    assume(length(items) <= 0 || k < length(items) && is_best());
+    defined(length(items) <= 0 || k < length(items) && is_best());
     items.get(ite(0 < length(items), k, 0))
 }
 
@@ -600,10 +600,10 @@ fn prefix(tests: _) -> usize {
         return length(tests);
     }
     let count = any::<nat>();
-    assume(length(tests) < 0 || count <= length(tests));
-    know("facts, search", below(tests, count, |k| tests[k]));
-    know("probe", implies(0 <= PROBE && PROBE < count, tests[PROBE]));
-    assume(length(tests) <= count || !tests[count]);
+    defined(length(tests) < 0 || count <= length(tests));
+    defined_as("facts, search", below(tests, count, |k| tests[k]));
+    defined_as("probe", implies(0 <= PROBE && PROBE < count, tests[PROBE]));
+    defined(length(tests) <= count || !tests[count]);
     count
 }
 
@@ -644,10 +644,10 @@ fn items_of(iterator: _, counts: bool) -> _ {
     let (len, at, rank) = (any::<nat>(), any::<Map<int, int>>(), any::<Map<int, int>>());
     let is_item = |k| 0 <= k && k < len;
     let is_used = |i| 0 <= i && i < length(slots) && slots[i].is_some();
-    assume(forall(|k| implies(is_item(k), is_used(at(k)))));
-    assume(below(slots, length(slots), |i| {
+    defined(forall(|k| implies(is_item(k), is_used(at(k)))));
+    defined(below(slots, length(slots), |i| {
         implies(is_used(i), is_item(rank(i)) && at(rank(i)) == i)
     }));
-    assume(forall(|j, k| implies(is_item(j) && is_item(k) && j < k, at(j) < at(k))));
+    defined(forall(|j, k| implies(is_item(j) && is_item(k) && j < k, at(j) < at(k))));
     list(len, 0, |k| item(at(k)))
 }

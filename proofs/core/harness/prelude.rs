@@ -12,15 +12,22 @@ fn out_of_scope(name: _) -> _ {
     refuse(text("a loop without the variable `", name, "`"), "Write its `let` before the loop")
 }
 
-fn assume(formula: bool) {
-    know("facts, path", formula);
+/// The tags of a hypothesis that most goals see.
+const USUAL_TAGS: &str = "facts, path";
+
+/// Gives fresh symbols their meaning. Some values of them must satisfy the formula in each state.
+fn defined(formula: bool) {
+    defined_as(USUAL_TAGS, formula);
+}
+fn defined_as(tags: &str, formula: bool) {
+    know(tags, formula);
 }
 fn goal(name: _, formula: bool) {
     goal_from(name, formula, ["facts"]);
 }
 fn lemma(name: _, formula: bool, attempts: _) {
     goal_from(name, formula, attempts);
-    assume(formula);
+    know(USUAL_TAGS, formula);
 }
 fn place(whole: &mut _, part: _) -> _ {
     (whole, part)

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Returns the exit code and the output of the command, in the root of the workspace.
-fn run(arguments: &[&str]) -> (i32, String) {
+pub(crate) fn run(arguments: &[&str]) -> (i32, String) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-core-proof"));
     let output = command.current_dir(root).args(arguments).output().unwrap();
@@ -13,17 +13,40 @@ fn run(arguments: &[&str]) -> (i32, String) {
 
 /// Runs one step on a copy of the core in which a text of a file is replaced.
 pub(crate) fn run_edited(step: &str, file: &str, old: &str, new: &str) -> (i32, String) {
+    let copy = edited_core(&format!("{step}-{file}"), &[[file, old, new]]);
+    run(&["--first", "--core", &copy, step])
+}
+
+/// Returns the folder of a copy of the core. Each edit has a file, its old text and the new one.
+pub(crate) fn edited_core(name: &str, edits: &[[&str; 3]]) -> String {
     let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src/core");
-    let folder = format!("edited-{step}-{file}");
-    let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(folder);
+    let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("edited-{name}"));
     std::fs::create_dir_all(&copy).unwrap();
     for entry in core.read_dir().unwrap().flatten().filter(|entry| entry.path().is_file()) {
         std::fs::copy(entry.path(), copy.join(entry.file_name())).unwrap();
     }
-    let text = quorate_text::read(&core.join(file), 1 << 20).unwrap();
-    assert!(text.contains(old), "{file} has no `{old}`");
-    std::fs::write(copy.join(file), text.replace(old, new)).unwrap();
-    run(&["--first", "--core", copy.to_str().unwrap(), step])
+
+    for [file, old, new] in edits {
+        let text = quorate_text::read(&copy.join(file), 1 << 20).unwrap();
+        assert!(text.contains(old), "{file} has no `{old}`");
+        std::fs::write(copy.join(file), text.replace(old, new)).unwrap();
+    }
+    copy.display().to_string()
+}
+
+#[test]
+#[ignore = "needs z3, and the unchanged core"]
+fn replies_cannot_evade_their_goals_through_an_alias() {
+    let collected = "let outcome = Outcome::NotLeader(None); self.effects.reply = leader.writes\
+        .iter().map(|write| crate::Reply { request: write.request, outcome }).collect(); \
+        for write in &leader.writes {";
+    let edits = [
+        ["effects.rs", "pub reply: Vec<Reply>,", "pub reply: Answers,"],
+        ["effects.rs", "impl<C> Effects<C>", "pub type Answers = Vec<Reply>; impl<C> Effects<C>"],
+        ["step.rs", "for write in &leader.writes {", collected],
+    ];
+    let (code, output) = run(&["--core", &edited_core("alias", &edits), "receive.StaleTerm"]);
+    assert!(code == 2 && output.contains("or a list of effects"), "{output}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use quorate_core_proof::{executor, proof};
 mod blame;
 mod command;
 mod generated;
+mod interface;
 mod makers;
 mod names;
 mod programs;

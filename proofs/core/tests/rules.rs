@@ -35,11 +35,9 @@ fn unknown_and_misleading_forms_are_refused_with_their_line() {
 fn only_true_goals_are_proved() {
     let program = with_harness(&|_| Ok(source("tests/samples.rs")), &["tests/harness/goals.rs"]);
     let program = program.unwrap();
-    let settings = Settings { program: "z3".into(), seed: 0, cache: None };
-    let options = Options { settings, first: false, keep: None, threads: 1 };
     let mut failures = Vec::new();
     for step in &program.steps {
-        let outcome = prove(program, step, &options);
+        let outcome = prove(program, step, &options());
         assert_eq!(outcome.refusal, None, "{}", step.name);
         failures.extend(outcome.failures.into_iter().map(|failure| failure.goal));
     }
@@ -50,4 +48,29 @@ fn only_true_goals_are_proved() {
     let mut expected: Vec<&str> = named.chain(implicit).collect();
     expected.sort_unstable();
     assert_eq!(failures, expected);
+}
+
+#[test]
+#[ignore = "needs z3"]
+fn a_hypothesis_needs_its_reason() {
+    let core = "fn double(number: u64) -> u64 { number.saturating_mul(2) }";
+    let harness = ["harness/trusted/assumptions.rs", "tests/harness/reasons.rs"];
+    let program = with_harness(&|_| Ok(core.into()), &harness).unwrap();
+    let [early, refused @ ..] = &program.steps[..] else { panic!("no steps") };
+
+    let outcome = prove(program, early, &options());
+    assert!(outcome.is_proved(), "{:?}", outcome.refusal);
+    assert_eq!(outcome.given, ["small"].into());
+
+    let reasons = ["after `double` has run", "no step `missing`", "already declared"];
+    assert_eq!(refused.len(), reasons.len());
+    for (step, reason) in refused.iter().zip(reasons) {
+        let refusal = prove(program, step, &options()).refusal.unwrap_or_default();
+        assert!(refusal.contains(reason), "{}: {refusal}", step.name);
+    }
+}
+
+fn options() -> Options {
+    let settings = Settings { program: "z3".into(), seed: 0, cache: None };
+    Options { settings, first: false, keep: None, threads: 1 }
 }

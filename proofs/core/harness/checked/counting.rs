@@ -6,12 +6,45 @@ fn is_sorted(set: ServerSet) -> bool {
 }
 
 /// The invariant of each configuration.
-fn validity(Configuration { voters, outgoing, .. }: _) -> _ {
+fn validity(Configuration { voters, outgoing, learners }: _) -> _ {
+    let all_voters = size(voters) + count(outgoing, |v| !has(voters, v));
     [
         ("sizes", 0 < size(voters) && voters.0[0] == 0 && outgoing.0[0] == 0),
         ("sorted", is_sorted(voters) && is_sorted(outgoing)),
-        ("union", size(voters) + count(outgoing, |v| !has(voters, v)) <= voters.0.len()),
+        ("union", all_voters <= voters.0.len()),
+        ("learners", is_sorted(learners) && all_voters + size(learners) <= voters.0.len()),
     ]
+}
+
+/// A valid configuration has a free slot for a voter, and one for a learner.
+fn lemma_of_room(c: _) {
+    goal_from(
+        "one server",
+        has_room(c.voters) && has_room(c.learners),
+        ["sizes, sorted, learners"],
+    );
+}
+
+fn has_room(set: ServerSet) -> bool {
+    is_sorted(set) && set.0[0] == 0
+}
+
+/// Restates the contract of `insert` for one server, which spares the solver all pairs of slots.
+fn lemma_of_inserted(old: ServerSet, added: int, new: ServerSet, server: int) {
+    let holds = has(new, server) == (has(old, server) || server == added);
+    goal_from("one server", implies(has_room(old), holds), ["path"]);
+}
+
+/// Does the same for the contract of `from_iter`.
+fn lemmas_of_collected(slots: _, set: ServerSet, server: int) {
+    let is_listed = !each(slots, |slot| slot != Some(ServerId(server)));
+    let attempts = ["origins, the bound is exact, the used slots are a bound"];
+    for held in set.0 {
+        goal_from("one server", implies(held != 0 && held == server, is_listed), attempts);
+    }
+    if same(slots.len(), ServerSet::CAPACITY) {
+        goal_from("one server", implies(is_listed, has(set, server)), ["collected", "facts"]);
+    }
 }
 
 /// Restates for voters that a set has the first of two chained sets. This spares the solver the
@@ -46,6 +79,11 @@ fn has_first(slots: _, bound: _, end: int, set: ServerSet) -> bool {
     implies(bound(end) <= set.0.len(), below(slots, end, is_held))
 }
 
+/// Returns whether a bound that covers all slots also bounds the size of their set.
+fn is_within(slots: _, bound: _, end: int, set: ServerSet) -> bool {
+    implies(end == slots.len(), size(set) <= bound(end))
+}
+
 /// The invariant of the loop in `from_iter`, after k rounds.
 fn has_collected(slots: _, bound: _, end: int, k: int, set: ServerSet) -> bool {
     let is_bounded = implies(k <= end, size(set) <= bound(k));
@@ -61,11 +99,22 @@ fn has_only(slots: _, set: ServerSet) -> bool {
 /// Returns a bound for `is_bound`, and its end. It is exact for these voters and another set.
 fn bound_of(slots: _, voters: ServerSet) -> _ {
     let half = ServerSet::CAPACITY;
-    if !same(field(slots[0], "Some.0"), ServerId(voters.0[0])) {
+    let begins_with_voters = same(field(slots[0], "Some.0"), ServerId(voters.0[0]));
+    let adds_learners = is_read("Configuration") && same(slots.len(), half + half);
+    if !begins_with_voters && !adds_learners {
         return (|k| k, min(half, slots.len()));
     }
+
     let first = move |end| ServerSet(numbers_in(slots, 0, min(end, half)));
     let second = move |end| ServerSet(numbers_in(slots, half, max(end - half, 0)));
+    if !begins_with_voters {
+        let used = move |end| size(first(end)) + size(second(end));
+        lemma("the used slots are a bound", is_bound(slots, used, slots.len()), [""]);
+        let attempts = ["the bound is exact, bounded, learners"];
+        lemma("all members fit", used(slots.len()) <= half, attempts);
+        return (used, slots.len());
+    }
+
     let exact = move |end| size(first(end)) + count(second(end), |v| !has(first(half), v));
     lemma("the bound is exact", is_bound(slots, exact, slots.len()), [""]);
     lemma("all voters fit", exact(slots.len()) <= half, ["union"]);
@@ -79,6 +128,12 @@ fn numbers_in(slots: _, from: int, len: int) -> _ {
 fn lemmas_of_members(c: _, members: ServerSet) {
     for v in joined(c.voters.0, c.outgoing.0) {
         lemma("each voter is a member", v == 0 || has(members, v), ["facts"]);
+    }
+}
+
+fn lemmas_of_learners(c: _, members: ServerSet) {
+    for v in c.learners.0 {
+        lemma("each learner is a member", v == 0 || has(members, v), ["facts"]);
     }
 }
 

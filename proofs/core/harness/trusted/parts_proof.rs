@@ -59,7 +59,8 @@ fn log_parts(name: _) {
     read("LogParts*");
     let (at, to) = (named::<usize>("at"), named::<usize>("to"));
     let mut model = Parts { items: concatenated(STORED) };
-    assume(is_in_parts(STORED) && model.items.len() <= LONGEST);
+    proved_by("log_parts", is_in_parts(STORED));
+    given("short logs", model.items.len() <= LONGEST);
     let agrees = |holds| goal("the parts behave like a list", holds);
     match name {
         "starting_at" => {

@@ -140,6 +140,10 @@ fn proved_successor(Move { action, arguments, witnesses, logs }: Move) -> Abstra
             goal_from(text(action, ": ", name), holds, attempts_of_guards(action));
         }
     }
+    if !same(a.last, next.last) {
+        let holds = next.last(K) <= max(a.last(K), memory(WORLD.state).last) + 1;
+        goal_from("an abstract log skips no index", holds, ["facts:ground", "facts"]);
+    }
     lemmas_of_action(a, action, arguments);
     next
 }

@@ -1,6 +1,10 @@
 //! Goals that test the rules of proof. Exactly those fail that begin with `not`, or that a comment
 //! names. A goal is a hypothesis afterwards, so each of them has a path of its own.
 
+fn assume(formula: bool) {
+    know(USUAL_TAGS, formula);
+}
+
 #[splits]
 fn aside(check: _) {
     if any::<bool>() {
