@@ -5,7 +5,8 @@ use quorate_core::{Parameters, RequestId, ServerId};
 use quorate_models::Stopper;
 use quorate_models::simulation::minimise::{minimise, minimise_until, minimise_with};
 use quorate_models::simulation::{
-    Checks, Failure, Faults, Plan, SimulationResult, Summary, run_episode, simulate,
+    Checks, Failure, Faults, Plan, Settings, SimulationResult, Summary, run_episode, simulate,
+    simulate_with_settings,
 };
 use quorate_specification::custom::Properties;
 use quorate_specification::recovery::{RECOVERABILITY, recover};
@@ -290,5 +291,23 @@ fn many_episodes_send_reads_and_writes_to_a_deposed_leader() {
     for name in ["read_at_old_leader", "write_at_old_leader"] {
         let episodes = reached.iter().filter(|goal| goal.name == name).count();
         assert!(episodes >= 5, "{name} in {episodes} of 100 episodes");
+    }
+}
+
+#[test]
+fn rare_inputs_break_no_property_and_respect_the_faults() {
+    let custom = Properties::default();
+    let mut settings = Settings::new(None, &custom);
+    settings.has_rare_inputs = true;
+
+    for faults in [Faults::ALL, Faults::NONE, Faults { duplication: true, ..Faults::NONE }] {
+        let plan = Plan { faults, ..plan(3, 1, 2_500) };
+        let stopper = Stopper::default();
+        let result =
+            simulate_with_settings(&plan, 0..plan.episodes(), 1, &stopper, settings, &mut |_| ());
+        assert!(result.is_complete(&plan), "{}", result.failure.expect("a failure"));
+        for kind in ActionKind::all().filter(|kind| !faults.offer(*kind)) {
+            assert_eq!(result.summary.fired[kind as usize], 0, "{kind:?}");
+        }
     }
 }

@@ -3,9 +3,10 @@
 use super::Plan;
 use super::isolation::Isolations;
 use super::late_messages::LateMessages;
+use super::old_replies::OldReplies;
 use super::takeover::Takeovers;
 use quorate_cluster::{Action, ActionKind, Changes, Choices, Cluster, Envelope, Network, Setup};
-use quorate_core::{Index, RequestId, Role, ServerId, Successor};
+use quorate_core::{Configuration, Index, RequestId, Role, ServerId, ServerSet, Successor};
 use quorate_specification::assumptions::add_unrefused;
 
 /// The relative frequencies of the kinds of actions.
@@ -58,6 +59,10 @@ pub(super) struct Chooser {
     isolations: Option<Isolations>,
     /// The messages that are held back, if the episode has any.
     late_messages: Option<LateMessages>,
+    /// The replies that are repeated, if the episode has any.
+    old_replies: Option<OldReplies>,
+    /// Whether operators also request configurations that are not near the current one.
+    requests_any_configuration: bool,
     takeovers: Takeovers,
     /// The number of chosen actions.
     chosen: u64,
@@ -66,12 +71,19 @@ pub(super) struct Chooser {
 }
 
 impl Chooser {
-    pub(super) fn new(plan: &Plan, setup: Setup, random: &mut fastrand::Rng) -> Chooser {
+    pub(super) fn new(
+        plan: &Plan,
+        setup: Setup,
+        has_rare_inputs: bool,
+        random: &mut fastrand::Rng,
+    ) -> Chooser {
         // 0 is not a valid id. In that case no disk hangs.
         let hanging_disk = ServerId::new(random.u8(0..=plan.servers).into());
         let isolates = plan.faults.partitions && plan.servers > 1 && random.bool();
         let isolations = isolates.then(|| Isolations::new(random));
-        let has_late_messages = !isolates && random.bool();
+        // An episode without rare inputs draws no number for them, so that each seed keeps its runs.
+        let has_late_messages = !has_rare_inputs && !isolates && random.bool();
+        let has_old_replies = has_rare_inputs && plan.faults.duplication && random.bool();
 
         let mut sum = 0;
         let mut sums = Vec::with_capacity(WEIGHTS.len());
@@ -95,6 +107,8 @@ impl Chooser {
             hanging_disk,
             isolations,
             late_messages: has_late_messages.then(|| LateMessages::new(plan.faults)),
+            old_replies: has_old_replies.then(|| OldReplies::new(plan.faults, random)),
+            requests_any_configuration: has_rare_inputs,
             takeovers: Takeovers::new(plan.faults),
             chosen: 0,
             enabled: Vec::new(),
@@ -117,8 +131,16 @@ impl Chooser {
         {
             return action;
         }
+        if let Some(old_replies) = &mut self.old_replies
+            && let Some(action) = old_replies.next_action(&self.setup.parameters, cluster)
+        {
+            return action;
+        }
+        let is_held_back = |message: &Envelope| {
+            self.old_replies.as_ref().is_some_and(|old| old.holds_back(message, &cluster.network))
+        };
         if let Some(isolations) = &mut self.isolations
-            && let Some(action) = isolations.next_action(cluster, random)
+            && let Some(action) = isolations.next_action(cluster, &is_held_back, random)
         {
             return action;
         }
@@ -149,6 +171,9 @@ impl Chooser {
         {
             return None;
         }
+        if let Some(old_replies) = &mut self.old_replies {
+            return old_replies.intercept(action, cluster, random);
+        }
         match &mut self.late_messages {
             Some(late_messages) => late_messages.intercept(action, cluster, random),
             None => Some(action),
@@ -165,6 +190,11 @@ impl Chooser {
         // There are many messages and writes, so these kinds do not list all actions.
         let network = &cluster.network;
         match kind {
+            // The kept copies would crowd out the other messages.
+            ActionKind::Deliver if let Some(old) = &self.old_replies => {
+                let fresh = network.arriving().filter(|message| !old.holds_back(message, network));
+                random.choice(Vec::from_iter(fresh)).cloned().map(Action::Deliver)
+            }
             ActionKind::Deliver => arriving(network, random).map(Action::Deliver),
             ActionKind::Duplicate => arriving(network, random).map(Action::Duplicate),
             ActionKind::Drop => in_flight(network, random).map(Action::Drop),
@@ -189,8 +219,11 @@ impl Chooser {
                 cluster.enabled_actions(&choices, &mut self.enabled);
                 add_unrefused(&self.setup, &choices, cluster, &mut self.enabled);
                 self.filter(kind, cluster, random);
-                let count = self.enabled.len();
-                (count > 0).then(|| vary(self.enabled.swap_remove(random.usize(..count)), random))
+                if self.enabled.is_empty() {
+                    return None;
+                }
+                let action = self.enabled.swap_remove(random.usize(..self.enabled.len()));
+                Some(self.vary(action, cluster, random))
             }
         }
     }
@@ -234,21 +267,38 @@ impl Chooser {
             _ => {}
         }
     }
+
+    /// Sometimes turns an action into a form that the exhaustive check leaves out: a proposal with
+    /// several commands, a transfer to any successor, or a change to any configuration.
+    fn vary(&self, action: Action, cluster: &Cluster, random: &mut fastrand::Rng) -> Action {
+        match action {
+            Action::Propose { server, requests } if random.u8(..4) == 0 => {
+                let requests = (requests[0].0..).take(random.usize(2..=3)).map(RequestId).collect();
+                Action::Propose { server, requests }
+            }
+            Action::Transfer { server, .. } if random.u8(..4) == 0 => {
+                Action::Transfer { server, successor: Successor::Any }
+            }
+            Action::Change { server, next }
+                if self.requests_any_configuration && random.u8(..4) == 0 =>
+            {
+                Action::Change { server, next: any_configuration(cluster, random).unwrap_or(next) }
+            }
+            other => other,
+        }
+    }
 }
 
-/// Sometimes turns an action into a form that the exhaustive check leaves out: a proposal with
-/// several commands, or a transfer to any successor.
-fn vary(action: Action, random: &mut fastrand::Rng) -> Action {
-    match action {
-        Action::Propose { server, requests } if random.u8(..4) == 0 => {
-            let requests = (requests[0].0..).take(random.usize(2..=3)).map(RequestId).collect();
-            Action::Propose { server, requests }
+/// Returns a configuration with random voters, unless there is none. The other servers are learners.
+fn any_configuration(cluster: &Cluster, random: &mut fastrand::Rng) -> Option<Configuration> {
+    let all: ServerSet = cluster.servers.iter().map(|server| server.state.id).collect();
+    let mut voters = ServerSet::EMPTY;
+    for server in all.iter() {
+        if random.bool() {
+            voters.insert(server);
         }
-        Action::Transfer { server, .. } if random.u8(..4) == 0 => {
-            Action::Transfer { server, successor: Successor::Any }
-        }
-        other => other,
     }
+    Configuration::try_from((voters, ServerSet::EMPTY, all)).ok()
 }
 
 /// Returns a snapshot of one server. It ends at any applied entry, so the log may keep earlier
@@ -272,4 +322,53 @@ fn arriving(network: &Network, random: &mut fastrand::Rng) -> Option<Envelope> {
     }
     let arriving: Vec<&Envelope> = network.arriving().collect();
     (!arriving.is_empty()).then(|| arriving[random.usize(..arriving.len())].clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::simulation::{Checks, Faults, episode_setup};
+
+    /// Returns whether some episodes have an action that satisfies a predicate before it happens.
+    fn occurs(
+        has_rare_inputs: bool,
+        is_wanted: impl Fn(&Chooser, &Cluster, &Action) -> bool,
+    ) -> bool {
+        let faults = Faults::ALL;
+        let plan =
+            Plan { servers: 4, seed: 1, actions: 1, episode: 1, faults, checks: Checks::Steps };
+        (0..20).any(|number| {
+            let setup = episode_setup(&plan, number);
+            let mut random = fastrand::Rng::with_seed(number);
+            let mut chooser = Chooser::new(&plan, setup, has_rare_inputs, &mut random);
+            let mut cluster = Cluster::new(&setup);
+            (0..1_000).any(|_| {
+                let action = chooser.choose(&cluster, &[], &mut random);
+                let is_found = is_wanted(&chooser, &cluster, &action);
+                cluster.perform(&setup.parameters, &action).expect("it is enabled");
+                is_found
+            })
+        })
+    }
+
+    #[test]
+    fn only_rare_inputs_have_distant_configurations() {
+        let is_distant = |_: &Chooser, cluster: &Cluster, action: &Action| {
+            let Action::Change { server, next } = action else { return false };
+            !cluster.server(*server).expect("it exists").state.configuration().is_near(next)
+        };
+        assert!(occurs(true, is_distant) && !occurs(false, is_distant));
+    }
+
+    #[test]
+    fn a_kept_reply_lasts_until_its_receiver_leads_again() {
+        assert!(occurs(true, |chooser, cluster, _| {
+            let Some(old) = &chooser.old_replies else { return false };
+            cluster.network.in_flight.keys().any(|reply| {
+                let receiver = &cluster.server(reply.to).expect("it exists").state;
+                let leads_again = receiver.role.is_leader() && reply.term < receiver.current_term;
+                leads_again && old.holds_back(reply, &cluster.network)
+            })
+        }));
+    }
 }

@@ -28,12 +28,15 @@ pub struct Settings<'a> {
     /// Whether to skip Raft's own rules, the refinement and the recovery, which a safe variant of the
     /// protocol may break.
     pub is_end_to_end: bool,
+    /// Whether operators request any configuration, and old replies return to later leaders. These
+    /// episodes complement the usual ones, which find other bugs sooner.
+    pub has_rare_inputs: bool,
 }
 
 impl<'a> Settings<'a> {
     /// Returns the parameters of a simulation with random voters and all built-in properties.
     pub fn new(extra_check: Option<&'a dyn ExtraCheck>, custom: &'a Properties) -> Settings<'a> {
-        Settings { voters: None, extra_check, custom, is_end_to_end: false }
+        Settings { voters: None, extra_check, custom, is_end_to_end: false, has_rare_inputs: false }
     }
 }
 
@@ -70,7 +73,7 @@ pub(super) fn run_episode_while(
     let mut random = generator(plan, number);
     let mut setup = random_setup(plan.servers, &mut random);
     setup.voters = settings.voters.unwrap_or(setup.voters);
-    let mut chooser = Chooser::new(plan, setup, &mut random);
+    let mut chooser = Chooser::new(plan, setup, settings.has_rare_inputs, &mut random);
     let mut episode = Episode { known, ..Episode::begin(setup, plan.checks, settings) };
     let mut run = || {
         settings.custom.must_be_safety()?;

@@ -8,7 +8,7 @@
 //! Election timers behave almost like real ones in these episodes: they expire soon without a leader,
 //! and rarely with one. So an episode has many failovers, and its leaders get work done.
 
-use quorate_cluster::{Action, Cluster, State};
+use quorate_cluster::{Action, Cluster, Envelope, State};
 use quorate_core::{ServerId, ServerSet};
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -50,6 +50,7 @@ impl Isolations {
     pub(super) fn next_action(
         &mut self,
         cluster: &Cluster,
+        is_held_back: &dyn Fn(&Envelope) -> bool,
         random: &mut fastrand::Rng,
     ) -> Option<Action> {
         if self.pending.is_empty() {
@@ -58,7 +59,9 @@ impl Isolations {
                 Some(leader) if random.u32(..self.mean_delay(leader)) == 0 => {
                     self.isolate(leader, cluster, random);
                 }
-                None if is_idle(cluster) && random.bool() => self.start_election(cluster, random),
+                None if is_idle(cluster, is_held_back) && random.bool() => {
+                    self.start_election(cluster, random);
+                }
                 _ => {}
             }
         }
@@ -145,7 +148,7 @@ impl Isolations {
 }
 
 /// Returns whether no message can arrive, and no write is pending.
-fn is_idle(cluster: &Cluster) -> bool {
+fn is_idle(cluster: &Cluster, is_held_back: &dyn Fn(&Envelope) -> bool) -> bool {
     let is_writing = cluster.servers.iter().any(|server| !server.disk.pending_writes.is_empty());
-    !is_writing && cluster.network.arriving().next().is_none()
+    !is_writing && cluster.network.arriving().all(is_held_back)
 }

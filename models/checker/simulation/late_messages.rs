@@ -5,8 +5,9 @@
 //! So an episode draws a [`Pace`] for each kind of message to each server. Rare kinds are then late
 //! as often as heartbeats, and a retransmission is as late as its original.
 //!
-//! Servers ignore messages of earlier terms, so these episodes have long terms. And an entry has the
-//! fewest copies just after its commit, so their restarts and snapshots prefer that moment.
+//! These episodes have long terms, so that a late message still belongs to the current one. Those
+//! with [old replies](super::old_replies) cover earlier terms. An entry has the fewest copies just
+//! after its commit, so restarts and snapshots prefer that moment.
 
 use super::Faults;
 use quorate_cluster::{Action, Cluster, Command, Envelope, Server};

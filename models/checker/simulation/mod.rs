@@ -9,8 +9,8 @@
 //!
 //! # Reading order
 //! `plan` (the parameters), `choose` (the next action), `isolation` (deposed leaders),
-//! `late_messages`, `takeover` (wrong commits), `episode` (the checks), `summary`, `run` (the
-//! threads), `minimise` and `origins` (shorter failures).
+//! `late_messages`, `old_replies`, `takeover` (wrong commits), `episode` (the checks), `summary`,
+//! `run` (the threads), `minimise` and `origins` (shorter failures).
 
 mod choose;
 mod compat;
@@ -19,6 +19,7 @@ mod isolation;
 mod late_messages;
 #[doc(hidden)]
 pub mod minimise;
+mod old_replies;
 mod origins;
 mod plan;
 mod run;

@@ -31,6 +31,9 @@ pub(crate) struct SimulateArguments {
     /// Faults to inject: all, none, or a list such as crashes,loss
     #[arg(long, value_name = "LIST", value_parser = faults, default_value = "all")]
     faults: Faults,
+    /// Run other episodes, with requests for any configuration, and old replies at later leaders
+    #[arg(long)]
+    pub(crate) rare_inputs: bool,
     /// What to check after each action: the step, the step and its refinement, or every property
     #[arg(long, value_parser = one_of(Checks::ALL.map(|checks| (checks.name(), checks))), default_value = "all")]
     checks: Checks,

@@ -40,6 +40,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     let mut settings = Settings::new(extra_check, custom);
     settings.voters = arguments.voters;
     settings.is_end_to_end = arguments.property.is_end_to_end();
+    settings.has_rare_inputs = arguments.rare_inputs;
     let begun = Instant::now();
     let (outcome, is_complete) = execute(arguments, &stopper, settings);
     let elapsed = begun.elapsed();

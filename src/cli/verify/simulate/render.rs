@@ -106,6 +106,9 @@ impl Finished<'_> {
         let servers = count(plan.servers.into(), "server");
         let faults = faults_in_words(plan.faults);
         out.push_str(&line("cluster", &format!("{servers}, seed {}; faults: {faults}", plan.seed)));
+        if self.arguments.rare_inputs {
+            out.push_str(&line("inputs", "also rare ones, as far as the faults allow them"));
+        }
         out.push_str(&line("voters", &self.voters_in_words()));
         out.push_str(&line("checked", checks_in_words(self.arguments)));
         if self.outcome.failure.is_none() {
@@ -245,6 +248,7 @@ impl Finished<'_> {
             "seed": plan.seed,
             "episode": plan.episode,
             "faults": plan.faults.names(),
+            "rare_inputs": self.arguments.rare_inputs,
             "checks": plan.checks.name(),
             "property": self.arguments.property.name(),
             "invariant": invariants::json(self.custom, violation.is_some()),
