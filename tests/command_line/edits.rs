@@ -40,7 +40,8 @@ fn whole_rounds_pass_without_a_claim_of_safety() {
     let line = "ci --property end-to-end --rounds 1";
     let run = run_in(&session.directory, in_github_actions(), line);
     assert_eq!(run.code, Some(0), "{}{}", run.stdout, run.stderr);
-    for expected in ["\nPASSED 1 round: no violation found", "cargo prove-core"] {
+    let rules = "\n  own rules  9 short checks found no violation";
+    for expected in ["\nPASSED 1 round: no violation found", "cargo prove-core", rules] {
         assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
     }
     for unwanted in ["safe", "EXHAUSTED", "::warning", "seed-2"] {

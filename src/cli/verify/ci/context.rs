@@ -51,6 +51,8 @@ pub(crate) struct Context {
     pub(crate) begun: Instant,
     /// The part of the budget that was left at the beginning.
     pub(crate) limit: Duration,
+    /// The number of states at which the search of a model stops.
+    pub(crate) max_states: Option<u64>,
     pub(crate) threads: usize,
     pub(crate) custom: Properties,
     pub(crate) option: String,
@@ -72,6 +74,7 @@ impl Context {
             name: name.into(),
             begun: Instant::now(),
             limit,
+            max_states: None,
             threads,
             custom,
             option,

@@ -27,6 +27,7 @@ pub(crate) enum Warnings {
 pub(crate) fn report(
     outcomes: &[Outcome],
     summary: &str,
+    remark: &str,
     warnings: Warnings,
 ) -> Result<(), Failure> {
     if env::var_os("GITHUB_ACTIONS").is_some() {
@@ -37,8 +38,9 @@ pub(crate) fn report(
         })?;
     }
     let Some(file) = env::var_os("GITHUB_STEP_SUMMARY") else { return Ok(()) };
+    let text = markdown(outcomes, summary, remark);
     let written = File::options().create(true).append(true).open(&file);
-    let written = written.and_then(|mut out| out.write_all(markdown(outcomes, summary).as_bytes()));
+    let written = written.and_then(|mut out| out.write_all(text.as_bytes()));
     written.map_err(|error| {
         Failure::new(Exit::CannotWrite, format_args!("{}: {error}", file.to_string_lossy()))
     })
@@ -91,8 +93,12 @@ pub(crate) fn annotations(outcomes: &[Outcome]) -> String {
 }
 
 /// Returns the summary of the job. The details come first, because the table can be long.
-fn markdown(outcomes: &[Outcome], summary: &str) -> String {
+fn markdown(outcomes: &[Outcome], summary: &str, remark: &str) -> String {
     let mut out = format!("### quorate: {summary}\n");
+    if !remark.is_empty() {
+        let _ = write!(out, "\n```\n{remark}```\n");
+    }
+
     let has_details =
         |outcome: &&Outcome| outcome.has_details() || outcome.name == Outcome::UNCHECKED;
     for outcome in outcomes.iter().filter(has_details) {

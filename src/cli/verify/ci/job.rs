@@ -26,7 +26,7 @@ enum Work {
         servers: u8,
         states: u64,
     },
-    Simulation,
+    Simulation(Simulation),
     #[cfg(feature = "servers")]
     Servers(std::ops::Range<u64>),
     Model(&'static Named),
@@ -59,8 +59,9 @@ const FIRST: &[&str] = &[
     "servers",
 ];
 
-const SIMULATION: Simulation =
-    Simulation { servers: 5, seed: 1, actions: 200_000, is_end_to_end: false };
+/// The cheap ones among them that find the most violations of Raft's own rules.
+const SHORT: &[&str] =
+    &["small", "pair", "inductive", "inductive-4", "pre-vote-4", "shipped-small", "learners"];
 
 /// The checks besides the named models.
 const OTHERS: &[Job] = &[
@@ -84,7 +85,7 @@ const OTHERS: &[Job] = &[
         cost: 500,
         work: Work::Adapted("reads --sync whole-queue --max-term 1 --elections 1 --max-log 1"),
     },
-    Job { name: "simulation", cost: 3_000, work: Work::Simulation },
+    Job { name: "simulation", cost: 3_000, work: Work::Simulation(Simulation::new(5, 1, 200_000)) },
     #[cfg(feature = "servers")]
     Job { name: "servers", cost: 15_000, work: Work::Servers(1..41) },
 ];
@@ -115,17 +116,44 @@ impl Job {
         jobs
     }
 
+    /// Returns checks that together take seconds. Those whose violations are real runs come first.
+    pub(crate) fn short() -> Vec<Job> {
+        let mut jobs = Job::all();
+        jobs.retain(|job| SHORT.contains(&job.name));
+        for (name, servers) in [("rare-inputs-3", 3), ("rare-inputs-5", 5)] {
+            let simulation = Simulation::new(servers, 1, 50_000).with_rare_inputs();
+            jobs.push(Job { name, cost: 1_000, work: Work::Simulation(simulation) });
+        }
+        jobs.sort_by_key(Job::is_inductive);
+        jobs
+    }
+
+    /// Returns the check with these arguments of `quorate check`.
+    #[cfg(test)]
+    pub(crate) fn adapted(words: &'static str) -> Job {
+        Job { name: words, cost: 0, work: Work::Adapted(words) }
+    }
+
+    /// Returns whether the check begins in states that no run may reach.
+    pub(crate) fn is_inductive(&self) -> bool {
+        matches!(self.work, Work::Inductive { .. })
+    }
+
     /// Runs the check for at most this time.
     pub(crate) fn run(&self, limit: Duration, request: &Request, stopper: &Stopper) -> Outcome {
-        let context = Context::new(self.name, limit, request, stopper);
+        self.run_in(&Context::new(self.name, limit, request, stopper))
+    }
+
+    /// Runs the check within the limits of a context.
+    pub(crate) fn run_in(&self, context: &Context) -> Outcome {
         let outcome = match &self.work {
-            Work::Inductive { servers, states } => run_inductive(*servers, *states, &context),
-            Work::Simulation => SIMULATION.run(&context),
+            Work::Inductive { servers, states } => run_inductive(*servers, *states, context),
+            Work::Simulation(simulation) => simulation.run(context),
             #[cfg(feature = "servers")]
-            Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, &context),
-            Work::Model(named) => model::run(named, &context),
-            Work::Adapted(words) => model::run_adapted(words, &context),
-            Work::Liveness(words) => model::run_liveness(words, &context),
+            Work::Servers(seeds) => crate::cli::verify::ci::servers::run(seeds, context),
+            Work::Model(named) => model::run(named, context),
+            Work::Adapted(words) => model::run_adapted(words, context),
+            Work::Liveness(words) => model::run_liveness(words, context),
         };
         context.finish(outcome)
     }

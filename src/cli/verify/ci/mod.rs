@@ -11,6 +11,7 @@ mod job;
 mod junit;
 mod model;
 mod outcome;
+mod own_rules;
 mod page;
 #[cfg(feature = "servers")]
 mod servers;
@@ -72,12 +73,14 @@ const MAX_ROUNDS: u64 = 40;
 struct Results {
     outcomes: Vec<Outcome>,
     exit: Exit,
+    /// What a pass of the sweep says about Raft's own rules, or an empty string.
+    remark: String,
 }
 
 impl Results {
     /// Lets the worst outcome decide.
     fn of(outcomes: Vec<Outcome>) -> Results {
-        Results { exit: exit(&outcomes), outcomes }
+        Results { exit: exit(&outcomes), outcomes, remark: String::new() }
     }
 }
 
@@ -104,7 +107,7 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
 
     let request = Request { threads: arguments.threads, custom, option: files.option() };
     let budget = Budget::begin(arguments.budget, interrupt::stopper()?);
-    let Results { outcomes, exit } = if is_end_to_end {
+    let Results { outcomes, exit, remark } = if is_end_to_end {
         judge_edit(&request, &budget, arguments.rounds, line)?
     } else {
         Results::of(run_all_checks(&request, &budget)?)
@@ -124,7 +127,7 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
         Exit::Holds => Warnings::OnlyVacuous,
         _ => Warnings::OneForAll,
     };
-    github::report(&outcomes, &summary, warnings)?;
+    github::report(&outcomes, &summary, &remark, warnings)?;
     if let Some(violated) = violated {
         write(&arguments.html, &page::html(violated))?;
         print(&format!("the counterexample is in {}\n", shown(&arguments.html)))?;
@@ -220,16 +223,31 @@ fn judge_edit(
         None if exit(&outcomes) == Exit::Holds => ("EXHAUSTED".to_owned(), Exit::Holds),
         _ => ("INCOMPLETE".to_owned(), Exit::Incomplete),
     };
+
+    let mut remark = String::new();
+    if exit == Exit::Holds {
+        match own_rules::search(&Job::short(), budget) {
+            Ok(found) => remark = found.lines(),
+            Err(harm) => {
+                table.add(&harm)?;
+                outcomes.push(*harm);
+                print_details(&outcomes)?;
+                return Ok(Results::of(outcomes));
+            }
+        }
+    }
+
     let protocol = invariants::checked_protocol(&request.custom);
     let time = seconds(budget.begun.elapsed());
     let verdict = format!("{verdict}: no violation found{protocol} in {time}");
     print(&format!("\n{}", sweep::report::coverage(&sweep, &verdict)))?;
     print(&sweep::report::proof())?;
+    print(&remark)?;
     if end == End::Stopped && budget.left().is_zero() {
         let minutes = budget.total.as_secs().saturating_mul(4).div_ceil(60).max(1);
         print(&format!("  next       {}\n", line.with("--budget", &format!("{minutes}m"))))?;
     }
-    Ok(Results { outcomes, exit })
+    Ok(Results { outcomes, exit, remark })
 }
 
 /// Returns the failure of a core that lacks these services.

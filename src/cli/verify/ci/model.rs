@@ -29,7 +29,7 @@ pub(super) fn run(model: &Named, context: &Context) -> Outcome {
     let check = ModelCheck::named(model).engine(Engine::Fastest).properties(&context.custom);
     let search = if check.chosen_engine() == Engine::Covering { " --search covering" } else { "" };
     let command = format!("{QUORATE} check {}{}{search}", model.name, context.option);
-    run_check(check.without_temporal(), None, &command, context)
+    run_check(check.without_temporal(), context.max_states, &command, context)
 }
 
 /// Checks a model without liveness, with these arguments of `quorate check`.
@@ -37,7 +37,12 @@ pub(super) fn run_adapted(words: &str, context: &Context) -> Outcome {
     let arguments = CheckArguments::of(words);
     let check = arguments.check(arguments.model().expect("a named model"));
     let command = format!("{QUORATE} check {words}{}", context.option);
-    run_check(check.properties(&context.custom).without_temporal(), None, &command, context)
+    run_check(
+        check.properties(&context.custom).without_temporal(),
+        context.max_states,
+        &command,
+        context,
+    )
 }
 
 /// Checks Convergence and the temporal formulas, with these arguments of `quorate check`.

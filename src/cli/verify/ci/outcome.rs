@@ -33,6 +33,8 @@ pub(crate) struct Outcome {
     pub(crate) property: Option<&'static str>,
     /// The counterexample as a scenario, or an empty string.
     pub(crate) script: String,
+    /// The command that repeats the violation, or an empty string.
+    pub(crate) again: String,
     /// The goals that a simulation or a search of the sweep has reached.
     pub(crate) reached: Vec<&'static str>,
 }
@@ -60,6 +62,7 @@ impl Outcome {
             details,
             property: None,
             script,
+            again: String::new(),
             reached: Vec::new(),
         }
     }
@@ -122,7 +125,11 @@ impl Outcome {
         };
         let details = format!("{reason}  next       {next}\n");
         let property = Some(found.property);
-        Outcome { property, ..Outcome::new(Kind::Failed, verdict, states, details) }
+        Outcome {
+            property,
+            again: next.to_owned(),
+            ..Outcome::new(Kind::Failed, verdict, states, details)
+        }
     }
 
     /// Returns the outcome of a violation whose counterexample is a scenario.

@@ -23,11 +23,25 @@ pub(super) struct Simulation {
     pub(super) seed: u64,
     pub(super) actions: u64,
     pub(super) is_end_to_end: bool,
+    pub(super) has_rare_inputs: bool,
 }
 
 impl Simulation {
+    /// Returns a simulation of the usual episodes, with all properties.
+    pub(super) const fn new(servers: u8, seed: u64, actions: u64) -> Simulation {
+        Simulation { servers, seed, actions, is_end_to_end: false, has_rare_inputs: false }
+    }
+
+    pub(super) const fn end_to_end(self) -> Simulation {
+        Simulation { is_end_to_end: true, ..self }
+    }
+
+    pub(super) const fn with_rare_inputs(self) -> Simulation {
+        Simulation { has_rare_inputs: true, ..self }
+    }
+
     pub(super) fn run(self, context: &Context) -> Outcome {
-        let Simulation { servers, seed, actions, is_end_to_end } = self;
+        let Simulation { servers, seed, actions, is_end_to_end, has_rare_inputs } = self;
         let plan = Plan {
             servers,
             seed,
@@ -39,6 +53,7 @@ impl Simulation {
         let custom = context.custom.without_temporal();
         let mut settings = Settings::new(None, &custom);
         settings.is_end_to_end = is_end_to_end;
+        settings.has_rare_inputs = has_rare_inputs;
 
         let Context { threads, stopper, .. } = context;
         let watch = &mut |done| context.watch(done);
@@ -74,10 +89,13 @@ impl Simulation {
         let script = minimal.script_with(settings.custom);
 
         let Simulation { servers, seed, actions, .. } = self;
-        let next = format!(
+        let mut next = format!(
             "{QUORATE} simulate --servers {servers} --seed {seed} --steps {actions} --only {}{}",
             failure.episode, context.option
         );
+        if self.has_rare_inputs {
+            next.push_str(" --rare-inputs");
+        }
         if !self.is_end_to_end {
             return Outcome::of_script(&minimal.violation, done, &next, script);
         }

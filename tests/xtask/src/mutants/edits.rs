@@ -30,10 +30,20 @@ const SAFE_UNITS: u32 = 15;
 /// The time in units above which the summary names a refutation.
 const SLOW_UNITS: f64 = 10.0;
 
+/// The mutations that harm clients only beyond the bounds of the check in their header.
+const HARMFUL_BEYOND_THEIR_CHECK: [&str; 5] = [
+    "accept_distant_configurations",
+    "count_learners",
+    "forget_the_configuration_before_a_truncated_one",
+    "make_a_snapshot_without_the_configuration",
+    "use_a_configuration_once_it_is_committed",
+];
+
 /// Returns whether a patch is known to harm clients.
 pub(super) fn is_harmful(patch: &Patch) -> bool {
     let expected = patch.end_to_end.as_ref().map(|end_to_end| &end_to_end.expected);
     matches!(expected, Some(EndToEndExpected::Killed(_)))
+        || HARMFUL_BEYOND_THEIR_CHECK.contains(&patch.name.as_str())
 }
 
 /// Returns whether a variant is meant to be safe. A lease is safe only if timers are ordered, which
@@ -146,4 +156,12 @@ fn the_summary_has_the_median_and_the_slow_edits() {
     let times = times.map(|(seconds, name)| (Duration::from_secs(seconds), name));
     let expected = "3 refuted in a median of 1.5 U, where U is 2.0 s\nslow took 15 U\n";
     assert_eq!(summary(times.into(), Duration::from_secs(2)), expected);
+}
+
+#[test]
+fn each_listed_mutation_exists_and_counts_as_harmful() {
+    let patches = super::read_with_variants().unwrap();
+    for name in HARMFUL_BEYOND_THEIR_CHECK {
+        assert!(patches.iter().any(|patch| patch.name == name && is_harmful(patch)), "{name}");
+    }
 }

@@ -43,8 +43,7 @@ const SIMULATED_SERVERS: [u8; 3] = [3, 4, 5];
 const MIN_ACTIONS: u64 = 100_000;
 
 /// The simulation that runs before all other checks.
-const FIRST_SIMULATION: Simulation =
-    Simulation { servers: 3, seed: 0, actions: 50_000, is_end_to_end: true };
+const FIRST_SIMULATION: Simulation = Simulation::new(3, 0, 50_000).end_to_end();
 
 /// Why a sweep has ended.
 #[derive(PartialEq, Eq, Debug)]
@@ -175,7 +174,12 @@ impl Sweep {
         let actions = MIN_ACTIONS.max(states / 2);
         let seed = u64::from(round) + 1;
         for servers in SIMULATED_SERVERS {
-            tasks.push(Task::Simulate(Simulation { servers, seed, actions, is_end_to_end: true }));
+            tasks.push(Task::Simulate(Simulation::new(servers, seed, actions).end_to_end()));
+        }
+        // Episodes with rare inputs cost more, and aim at fewer kinds of bugs.
+        for servers in SIMULATED_SERVERS {
+            let simulation = Simulation::new(servers, seed, actions / 2).end_to_end();
+            tasks.push(Task::Simulate(simulation.with_rare_inputs()));
         }
         tasks.extend(named);
         tasks
@@ -207,8 +211,9 @@ impl Sweep {
                 outcome.insert(context.finish(searched.outcome))
             }
             Task::Simulate(simulation) => {
-                let Simulation { servers, seed, .. } = simulation;
-                let context = begin(&format!("simulation-{servers}/seed-{seed}"));
+                let Simulation { servers, seed, has_rare_inputs, .. } = simulation;
+                let kind = if has_rare_inputs { "rare-inputs" } else { "simulation" };
+                let context = begin(&format!("{kind}-{servers}/seed-{seed}"));
                 let outcome = simulation.run(&context);
 
                 self.services.note(&outcome, &[]);
