@@ -193,24 +193,29 @@ impl Authority {
         parameters.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         // By default, all certificates of one key would have the same serial number.
         parameters.serial_number = Some(random_id().into());
-        let certify = |pair: &KeyPair| {
-            let signed = parameters.self_signed(pair).map_err(|error| failed(&key, &error))?;
-            write(&certificate, &signed.pem())
-        };
+
+        // The key is written first, so an interrupted run never leaves a certificate without it.
         if !key.exists() {
+            if certificate.exists() {
+                let remedy = "put it back; if it is lost, see \"Replace the CA\" in the guide";
+                let message = format!("{}: the key of ca.crt is missing; {remedy}", shown(&key));
+                return Err(Failure::new(Exit::NoInput, message));
+            }
             create(folder)?;
             let new = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
                 .map_err(|error| failed(&key, &error))?;
-            certify(&new)?;
             write(&key, &new.serialize_pem())?;
+            warn_of_earlier_authority(folder);
         }
+
         let read = |file: &Path| AUTHORITY_FILE.read_lossy(file);
         let pair = KeyPair::from_pem(&read(&key)?).map_err(|error| {
             let expected = "expected a private key in PEM format; try another directory";
             Failure::new(Exit::BadData, format_args!("{}: {error}; {expected}", key.display()))
         })?;
         if !certificate.exists() {
-            certify(&pair)?;
+            let signed = parameters.self_signed(&pair).map_err(|error| failed(&key, &error))?;
+            write(&certificate, &signed.pem())?;
         }
         let pem = read(&certificate)?;
         let expiry = expiry(pem.as_bytes()).ok_or_else(|| {
@@ -258,6 +263,20 @@ impl Authority {
             .iter()
             .zip(contents)
             .try_for_each(|(file, content)| write(&folder.join(file), content))
+    }
+}
+
+/// Warns if the folders beside that of a new authority have certificates. This is no error, because
+/// it is how an authority is replaced.
+fn warn_of_earlier_authority(folder: &Path) {
+    let Ok(siblings) = fs::read_dir(folder.with_file_name(".")) else { return };
+    if siblings.flatten().any(|sibling| sibling.path().join("tls.crt").exists()) {
+        note(&format!(
+            "quorate: warning: {} is a new CA, which the servers and clients of the earlier one \
+             refuse; for a renewal, put the earlier folder back in its place, and repeat the \
+             command; otherwise follow \"Replace the CA\" in the guide",
+            shown(folder)
+        ));
     }
 }
 
