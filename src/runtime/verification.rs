@@ -6,12 +6,16 @@
 
 use crate::machine::StateMachine;
 use crate::sync::panic_text;
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::panic::catch_unwind;
 use std::{error, fmt};
 
 /// The length of the longest data that is verified. A larger state must not be in memory twice.
 const MAX_VERIFIED_BYTES: usize = 16 << 20;
+
+/// The length of the data in each piece of a snapshot file or a backup. No read crosses the end of
+/// a piece. This is part of the format.
+pub const SNAPSHOT_PIECE: usize = 1 << 20;
 
 /// The result of reading a saved state back.
 #[derive(Debug)]
@@ -54,12 +58,28 @@ pub fn write_and_verify<M: StateMachine>(
     let Some(copy) = tee.copy else { return Ok(Verification::Skipped) };
 
     // The new instance is dropped inside, because its destructor may panic too.
-    let why = match catch_unwind(|| M::read(&mut copy.as_slice()).map(drop)) {
+    let why = match catch_unwind(|| M::read(&mut Pieces { rest: &copy, offset: 0 }).map(drop)) {
         Ok(Ok(())) => return Ok(Verification::Passed),
         Ok(Err(error)) => error.to_string(),
         Err(panic) => format!("it panicked: {}", panic_text(panic.as_ref())),
     };
     Ok(Verification::Failed(VerificationError(why)))
+}
+
+/// A reader that returns its data in the same pieces as a file, so that a state machine which
+/// ignores short reads fails here exactly if it would fail there.
+struct Pieces<'a> {
+    rest: &'a [u8],
+    offset: usize,
+}
+
+impl Read for Pieces<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let length = buffer.len().min(SNAPSHOT_PIECE - self.offset % SNAPSHOT_PIECE);
+        let count = self.rest.read(&mut buffer[..length])?;
+        self.offset += count;
+        Ok(count)
+    }
 }
 
 /// A writer that keeps a copy of its data, until that exceeds [`MAX_VERIFIED_BYTES`].

@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 const MAGIC: [u8; 12] = *b"QUORSNAP\x01\0\0\0";
 
 /// The length of the data in a piece, in bytes.
-const PIECE: usize = 1 << 20;
+const PIECE: usize = quorate_runtime::SNAPSHOT_PIECE;
 
 /// How far ahead of the reader the disk reads, in bytes.
 const READ_AHEAD: u64 = 8 << 20;

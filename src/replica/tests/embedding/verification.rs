@@ -117,6 +117,53 @@ fn data_is_verified_up_to_the_limit_and_always_written_whole() {
     assert!(matches!(verify(LIMIT + 1), Verification::Skipped));
 }
 
+/// A state machine that expects all its data from a single call of `read`. A command sets the
+/// length of that data.
+#[derive(Default)]
+struct Hasty(usize);
+
+impl StateMachine for Hasty {
+    type Command = usize;
+    type Query = ();
+    type Reply = ();
+
+    fn apply(&mut self, _: Index, length: &usize) {
+        self.0 = *length;
+    }
+
+    fn query(&self, (): &()) {}
+
+    fn verifies_snapshots() -> bool {
+        true
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        let data = [vec![0; self.0], b"end".to_vec()].concat();
+        Some(Box::new(move |out| out.write_all(&data)))
+    }
+
+    fn read(data: &mut dyn Read) -> io::Result<Hasty> {
+        let mut buffer = vec![0; LIMIT];
+        let count = data.read(&mut buffer)?;
+        let zeros = buffer[..count].strip_suffix(b"end").ok_or(io::ErrorKind::UnexpectedEof)?;
+        Ok(Hasty(zeros.len()))
+    }
+}
+
+#[test]
+fn a_backup_is_verified_in_the_pieces_that_a_restore_reads() {
+    let replica = open_all::<Hasty>(&configs("pieces", 1)).remove(0);
+    let path = folder("pieces").join("backup");
+
+    replica.write(1_000_000).expect("it leads");
+    block_on(replica.handle().backup(&path)).expect("it fits into one piece");
+    replica.write(1_100_000).expect("it leads");
+    let result = block_on(replica.handle().backup(&path));
+    assert!(matches!(result, Err(HandleError::Refused(_))), "{result:?}");
+
+    Replica::<Hasty>::restore(&configs("pieces_restored", 1)[0], &path).expect("it was verified");
+}
+
 static IS_REFILLED: AtomicBool = AtomicBool::new(false);
 
 /// A state machine whose `read` has a side effect.
