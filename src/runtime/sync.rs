@@ -14,6 +14,7 @@
 #[cfg(quorate_loom)]
 use loom::{sync as primitives, thread as explored};
 use std::any::Any;
+use std::cell::Cell;
 use std::io;
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -29,8 +30,8 @@ pub mod thread {
     pub use std::thread::{Builder, JoinHandle, available_parallelism, sleep};
 }
 
-/// The nice value of a background thread, from 0 to 19. On a busy CPU, such a thread gets about a
-/// tenth of the time of a normal one.
+/// What a background thread adds to the nice value that it has inherited. On a busy CPU, it then
+/// gets about a tenth of the time of the other threads.
 #[cfg(target_os = "linux")]
 const NICENESS: i32 = 10;
 
@@ -269,15 +270,30 @@ pub fn spawn(name: String, body: impl FnOnce() + Send + 'static) -> io::Result<T
     explored::Builder::new().name(name).spawn(body).map(Thread)
 }
 
+thread_local! {
+    /// Whether this thread works in the background. Its nice value does not tell that, because the
+    /// whole process may have the greatest one.
+    static HAS_LOW_PRIORITY: Cell<bool> = const { Cell::new(false) };
+}
+
 /// Lowers the priority of the current thread, so that its work barely delays requests.
-pub(crate) fn lower_priority() {
+#[doc(hidden)]
+pub fn lower_priority() {
+    HAS_LOW_PRIORITY.set(true);
+
     // On Linux, the nice value is per thread. On other systems, it is per process.
     #[cfg(target_os = "linux")]
     {
         // If this fails, requests wait a little longer.
-        let _ = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICENESS);
+        let _ = rustix::process::nice(NICENESS);
         std::thread::yield_now();
     }
+}
+
+/// Returns whether the current thread has called [`lower_priority`].
+#[doc(hidden)]
+pub fn has_low_priority() -> bool {
+    HAS_LOW_PRIORITY.get()
 }
 
 /// Returns the message of a panic.

@@ -262,7 +262,7 @@ impl Files for RealFiles {
     }
 
     fn rest(&self, begun: Instant) {
-        if has_low_priority() {
+        if quorate_runtime::sync::has_low_priority() {
             thread::sleep(begun.elapsed().min(LONGEST_REST));
         }
     }
@@ -280,19 +280,6 @@ impl Files for RealFiles {
             Err(_) => run().map(|()| None),
         }
     }
-}
-
-/// Returns whether the current thread has a lower priority than others.
-#[cfg(target_os = "linux")]
-fn has_low_priority() -> bool {
-    use rustix::{process::getpriority_process, thread::gettid};
-    getpriority_process(Some(gettid())).is_ok_and(|niceness| niceness > 0)
-}
-
-/// Other systems have no per-thread priorities, so no thread takes precedence.
-#[cfg(not(target_os = "linux"))]
-fn has_low_priority() -> bool {
-    true
 }
 
 /// Turns direct I/O on or off for a file. Returns whether the setting has changed.
@@ -391,4 +378,29 @@ pub fn write_all<F: Files>(
         }
     }
     Ok(())
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_background_thread_yields_the_cpu_and_the_disk_at_any_nice_value() {
+    use quorate_runtime::sync::{has_low_priority, lower_priority};
+    use rustix::process::{getpriority_process, setpriority_process};
+
+    let check = |wanted| {
+        // Without the privilege for a lower value, the thread keeps that of the process.
+        let _ = setpriority_process(None, wanted);
+        let before = getpriority_process(None).expect("a nice value");
+        assert!(!has_low_priority());
+
+        lower_priority();
+        assert_eq!(getpriority_process(None), Ok((before + 10).min(19)));
+        let worked = Duration::from_millis(5);
+        let begun = Instant::now();
+        RealFiles.rest(begun - worked);
+        assert!(begun.elapsed() >= worked, "no rest at {before}");
+    };
+    for wanted in [-10, 0, 5, 19] {
+        let thread = thread::Builder::new().spawn(move || check(wanted)).expect("a thread");
+        thread.join().expect("no panic");
+    }
 }

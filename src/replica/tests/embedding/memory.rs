@@ -57,9 +57,12 @@ fn freezes_after<const MEBIBYTES: usize>(
     for _ in 0..mebibytes / 4 {
         replica.write("x".repeat(4 * MIB)).expect("it leads");
     }
-    wait_until("no snapshot is under way", || {
-        replica.client().status().snapshot.progress.is_none()
-    });
+
+    // A snapshot has a low priority, so on a busy machine only each step of it has a time limit.
+    let progress = || replica.client().status().snapshot.progress;
+    while let Some(last) = progress() {
+        wait_until("the snapshot makes progress", || progress() != Some(last));
+    }
     machine.freezes.load(Ordering::SeqCst)
 }
 
