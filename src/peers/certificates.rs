@@ -77,11 +77,15 @@ pub struct Certificates {
 
 #[derive(Debug)]
 struct Loaded {
+    /// The number of loads that have changed anything, including this one.
+    number: u64,
     /// The content of [`FILES`].
     files: [Vec<u8>; 3],
     identity: Identity,
     /// The time at which the certificate was found to be valid.
     verified: UnixTime,
+    /// Whether peers accept the certificate from the side that connects.
+    has_client_auth: bool,
     /// Computed at the first use, because most loads only test the files.
     expiries: OnceLock<Expiries>,
     /// For connections to servers.
@@ -129,8 +133,9 @@ impl Certificates {
         let identity = Identity::parse(&files).map_err(|(file, why)| at(file, why))?;
         let now = UnixTime::now();
         identity.check(name, now).map_err(|why| at(1, why))?;
-        let loaded =
-            identity.configure(files, now).map_err(|error| at(2, pem::invalid_key(error)))?;
+        let loaded = identity
+            .configure(self.loads() + 1, files, now)
+            .map_err(|error| at(2, pem::invalid_key(error)))?;
         *self.loaded.write() = Some(Arc::new(loaded));
         Ok(true)
     }
@@ -138,6 +143,19 @@ impl Certificates {
     /// Returns whether connections use TLS.
     pub fn are_loaded(&self) -> bool {
         self.loaded().is_some()
+    }
+
+    /// Returns the number of loads that have changed anything.
+    #[doc(hidden)]
+    pub fn loads(&self) -> u64 {
+        self.loaded().map_or(0, |loaded| loaded.number)
+    }
+
+    /// Returns whether the certificate is valid only for accepting connections. That suffices for a
+    /// server without peers, so `load` does not refuse it.
+    #[doc(hidden)]
+    pub fn lack_client_auth(&self) -> bool {
+        self.loaded().is_some_and(|loaded| !loaded.has_client_auth)
     }
 
     /// Returns whether the certificate will be invalid after this time.
@@ -259,7 +277,12 @@ impl Identity {
     }
 
     /// Returns the configurations of all kinds of connections.
-    fn configure(self, files: [Vec<u8>; 3], verified: UnixTime) -> Result<Loaded, Error> {
+    fn configure(
+        self,
+        number: u64,
+        files: [Vec<u8>; 3],
+        verified: UnixTime,
+    ) -> Result<Loaded, Error> {
         let Identity { authority, chain, key } = &self;
         let (provider, versions) = (Arc::new(provider()), [&TLS13]);
         let dial = ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -275,15 +298,20 @@ impl Identity {
             Arc::clone(&provider),
         );
         let verifier = verifier.build().map_err(|error| Error::General(error.to_string()))?;
+        let has_client_auth = chain.split_first().is_some_and(|(own, intermediates)| {
+            verifier.verify_client_cert(own, intermediates, verified).is_ok()
+        });
         let peers = accept()?.with_client_cert_verifier(verifier);
         let peers = peers.with_single_cert(chain.clone(), key.clone_key())?;
         let clients = accept()?.with_no_client_auth();
         let clients = clients.with_single_cert(chain.clone(), key.clone_key())?;
         let (dial, peers, clients) = (Arc::new(dial), Arc::new(peers), Arc::new(clients));
         Ok(Loaded {
+            number,
             files,
             identity: self,
             verified,
+            has_client_auth,
             expiries: OnceLock::new(),
             dial,
             peers,

@@ -4,15 +4,16 @@
 //! intermediate certificate counts, but neither an unrelated authority nor a certificate whose
 //! renewal is in the same file.
 
+use rustls::RootCertStore;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, SignatureVerificationAlgorithm, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, Error, RootCertStore};
 use std::collections::BTreeMap;
 use std::time::Duration;
+use yasna::tags::TAG_UTCTIME;
 
 /// The expiry of the certificates in use, in seconds since the Unix epoch. A time is absent without
-/// TLS, or if it cannot be read, as in a certificate of X.509 version 1.
+/// TLS, or if it cannot be read.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Expiries {
     /// The last second in which `tls.crt` is valid, with its intermediate certificates.
@@ -84,16 +85,28 @@ fn root_store(certificates: &[CertificateDer<'_>]) -> RootCertStore {
 
 /// Returns the end of the validity period of a certificate.
 ///
-/// rustls has no accessor for it. But a verification checks the dates first, and its error names
-/// the end. No certificate is valid after the year 9999.
+/// rustls has no accessor for it, and does not parse each root that it trusts. So this reads the
+/// field itself (RFC 5280 §4.1).
 pub(crate) fn not_after(certificate: &CertificateDer<'_>) -> Option<UnixTime> {
-    let parsed = ParsedCertificate::try_from(certificate).ok()?;
-    let never = UnixTime::since_unix_epoch(Duration::from_secs(1 << 40));
-    let no_roots = RootCertStore::empty();
-    match verify_server_cert_signed_by_trust_anchor(&parsed, &no_roots, &[], never, &[]) {
-        Err(Error::InvalidCertificate(CertificateError::ExpiredContext { not_after, .. })) => {
-            Some(not_after)
-        }
-        _ => None,
-    }
+    /// The tag of the version, which a certificate of version 1 omits.
+    const VERSION: u8 = 0xa0;
+
+    let signed = elements(elements(certificate)?.first()?)?;
+    let first = usize::from(signed.first()?.starts_with(&[VERSION]));
+    let [_serial, _algorithm, _issuer, validity, ..] = &signed[first..] else { return None };
+    let [_not_before, not_after] = &elements(validity)?[..] else { return None };
+
+    let end = yasna::parse_der(not_after, |time| {
+        Ok(match time.lookahead_tag()? {
+            TAG_UTCTIME => time.read_utctime()?.datetime().unix_timestamp(),
+            _ => time.read_generalized_time()?.datetime().unix_timestamp(),
+        })
+    });
+    let seconds = u64::try_from(end.ok()?).ok()?;
+    Some(UnixTime::since_unix_epoch(Duration::from_secs(seconds)))
+}
+
+/// Splits the DER encoding of a sequence into those of its elements.
+fn elements(sequence: &[u8]) -> Option<Vec<Vec<u8>>> {
+    yasna::parse_der(sequence, |all| all.collect_sequence_of(|element| element.read_der())).ok()
 }

@@ -29,6 +29,9 @@ pub struct Config {
     /// then add this server ([`Replica::change`](crate::Replica::change)).
     pub join: Option<String>,
     /// The certificates of this server. Without them, connections are in plain text.
+    ///
+    /// The replica logs a warning before they expire, but reloads them only when the program calls
+    /// [`Certificates::load`] on a clone.
     pub certificates: Certificates,
     /// The time limits of the protocol and of requests.
     pub timing: Timing,

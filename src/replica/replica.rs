@@ -9,6 +9,7 @@ use crate::operator::{Operation, Operator};
 use crate::rescue::{self, Damage, RescueError, RescueReport};
 use crate::startup::{Connected, Startup};
 use quorate_core::{Addresses, ServerId};
+use quorate_peers::certificates::Certificates;
 use quorate_peers::forwarding::{
     PeerLinks, Replicated, RequestError, RouteError, Router, Sessions,
 };
@@ -60,7 +61,11 @@ impl<M: Replicated> Replica<M> {
             clock: SystemClock::new(),
             recorder: None,
         };
-        Replica::start(runtime, parts).map_err(OpenError::Start)
+        let start = || -> Result<Handle<M>, StartError> {
+            let server = LinkedServer::start(runtime, parts, None)?;
+            Ok(Handle::start(server, config.certificates.clone())?)
+        };
+        Ok(Replica { handle: start().map_err(OpenError::Start)? })
     }
 
     /// Starts a replica from its parts.
@@ -93,7 +98,8 @@ impl<M: Replicated> Replica<M> {
         S: Storage<Command = CommandOf<M>>,
         K: Clock,
     {
-        Ok(Replica { handle: Handle::start(LinkedServer::start(config, parts, proposer)?)? })
+        let server = LinkedServer::start(config, parts, proposer)?;
+        Ok(Replica { handle: Handle::start(server, Certificates::default())? })
     }
 
     /// Creates the log of an initial member of a new cluster, from a file of [`Handle::backup`]

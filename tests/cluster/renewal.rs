@@ -4,6 +4,7 @@ use crate::harness::{HARNESS, run};
 use crate::observe::metrics;
 use quorate_peers::certificates::{Certificates, FILES, expiry};
 use quorate_support::{Cluster, TIMEOUT, wait_until};
+use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 use std::fs;
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -64,22 +65,10 @@ fn metrics_and_status_follow_a_renewal() {
 fn new_certificates_cause_no_early_election_but_a_kill_does() {
     const EARLY: &str = "the election begins early";
 
-    let mut cluster = HARNESS.concurrent().prepare("renewed_leader", 3, &[]);
-    let issue = |cluster: &Cluster| {
-        let folder = cluster.certify(0..3);
-        for index in 0..3 {
-            let own = folder.join(format!("n{}", index + 1));
-            fs::create_dir_all(cluster.credentials(index)).expect("created");
-            for file in FILES {
-                fs::copy(own.join(file), cluster.credentials(index).join(file)).expect("copied");
-            }
-        }
-    };
-    issue(&cluster);
-    cluster.start_all();
+    let (mut cluster, _) = start_with_tls("renewed_leader", 3);
     let (leader, term) = cluster.leader_after(0);
 
-    issue(&cluster);
+    install_new_certificates(&cluster);
     for index in 0..3 {
         let mut client = cluster.connect(index);
         client.request(&["INFO", "restart"]).expect("it reloads its files");
@@ -92,6 +81,108 @@ fn new_certificates_cause_no_early_election_but_a_kill_does() {
     cluster.kill(leader);
     let (successor, _) = cluster.leader_after(term);
     cluster.wait_for_line(successor, EARLY);
+}
+
+#[test]
+fn a_renewal_never_replaces_the_ca_silently() {
+    let folder = HARNESS.directory("lost_authority");
+    let issue = || {
+        let mut command = HARNESS.command();
+        command.arg("certificates").arg(&folder).args(["--cluster=test", "1=::1"]);
+        let output = command.output().expect("started");
+        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    let files = || {
+        let names = ["authority/ca.crt", "authority/ca.key", "operator/tls.crt", "n1/ca.crt"];
+        names.map(|name| fs::read(folder.join(name)).ok())
+    };
+    assert_eq!(issue(), (Some(0), String::new()));
+
+    fs::remove_file(folder.join("authority/ca.key")).expect("it exists");
+    let before = files();
+    let (code, message) = issue();
+    assert!(code == Some(66) && message.contains("the key of ca.crt is missing"), "{message}");
+    assert_eq!(files(), before);
+
+    fs::remove_dir_all(folder.join("authority")).expect("it exists");
+    let (code, message) = issue();
+    assert!(code == Some(0) && message.contains("is a new CA"), "{message}");
+    assert_eq!(issue(), (Some(0), String::new()));
+}
+
+/// Starts servers with TLS, but without users. Also returns the folder of all certificates.
+fn start_with_tls(name: &str, count: usize) -> (Cluster, PathBuf) {
+    let mut cluster = HARNESS.concurrent().prepare(name, count, &[]);
+    let folder = install_new_certificates(&cluster);
+    cluster.start_all();
+    (cluster, folder)
+}
+
+fn install_new_certificates(cluster: &Cluster) -> PathBuf {
+    let servers = 0..cluster.ports.len();
+    let folder = cluster.certify(servers.clone());
+    for index in servers {
+        let own = folder.join(format!("n{}", index + 1));
+        fs::create_dir_all(cluster.credentials(index)).expect("created");
+        for file in FILES {
+            fs::copy(own.join(file), cluster.credentials(index).join(file)).expect("copied");
+        }
+    }
+    folder
+}
+
+/// Returns a certificate for the key of n1 that allows only `serverAuth`.
+fn without_client_auth(folder: &Path) -> String {
+    let key = |file| {
+        KeyPair::from_pem(&fs::read_to_string(folder.join(file)).expect("issued")).expect("a key")
+    };
+    let mut authority = CertificateParams::default();
+    authority.distinguished_name.push(DnType::CommonName, "quorate");
+    let issuer = Issuer::new(authority, key("authority/ca.key"));
+
+    let names = ["n1.test.quorate.internal", "quorate.internal"].map(String::from);
+    let mut own = CertificateParams::new(names).expect("valid names");
+    own.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    own.signed_by(&key("n1/tls.key"), &issuer).expect("signed").pem()
+}
+
+#[test]
+fn a_certificate_without_client_auth_is_a_problem_only_with_peers() {
+    for (servers, problems) in [(1, 0.0), (2, 1.0)] {
+        let (cluster, folder) = start_with_tls(&format!("client_auth_{servers}"), servers);
+        let gauge = |name: &str| metrics(cluster.http_port(0)).0[name].samples[0].value;
+        let reload = || cluster.connect(0).request(&["INFO", "restart"]).expect("it answers");
+        wait_until("it is ready", || gauge("quorate_ready") > 0.0);
+
+        let file = cluster.credentials(0).join("tls.crt");
+        fs::write(&file, without_client_auth(&folder)).expect("written");
+        reload();
+        cluster.wait_for_line(0, "uses changed certificates");
+        wait_until("the problems are counted", || gauge("quorate_problems") == problems);
+        wait_until("it stays ready", || gauge("quorate_ready") > 0.0);
+        if servers > 1 {
+            cluster.wait_for_line(0, "does not allow clientAuth");
+        }
+
+        fs::copy(folder.join("n1/tls.crt"), file).expect("copied");
+        reload();
+        wait_until("the problem ends", || gauge("quorate_problems") == 0.0);
+    }
+}
+
+#[test]
+fn a_backup_without_credentials_asks_for_them() {
+    let (cluster, folder) = start_with_tls("backup_without_credentials", 1);
+    let mut command = HARNESS.command();
+    command.args(["backup", &cluster.ports[0].clients.to_string(), "test.backup"]);
+    command.current_dir(&cluster.directory);
+    cluster.leader_after(0);
+
+    let output = command.output().expect("started");
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(message.contains("QUORATE_CREDENTIALS") && !message.contains("move"), "{message}");
+    let output = command.env("QUORATE_CREDENTIALS", folder.join("operator")).output();
+    assert!(output.as_ref().is_ok_and(|output| output.status.success()), "{output:?}");
 }
 
 #[test]

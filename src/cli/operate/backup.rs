@@ -78,6 +78,7 @@ pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exi
     let (mut attempt, mut others) = (1, Vec::new());
     let state = loop {
         let named = Contact::with_member(&address)?;
+        require_certificate(&named)?;
         match fetch(&named, &mut others) {
             Ok(state) => break state,
             Err(why) if attempt == ATTEMPTS => return Err(failure(&named, &why)),
@@ -93,6 +94,19 @@ pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exi
         print(&report)?;
     }
     Ok(Exit::Holds)
+}
+
+/// Fails if the server uses TLS, and the operator has no certificate. The client port may accept
+/// plain text, but the data comes from the peer port.
+fn require_certificate(named: &Contact) -> Result<(), Failure> {
+    let uses_tls = named.facts.get("certificate_expiry").is_some();
+    let has_none = OperatorCredentials::get().is_ok_and(|own| !own.certificates.are_loaded());
+    if uses_tls && has_none {
+        let remedy = "set QUORATE_CREDENTIALS to the folder operator of quorate certificates";
+        let why = format!("the servers send their data only over TLS; {remedy}");
+        return Err(no_answer(&named.address, &why));
+    }
+    Ok(())
 }
 
 /// Explains why there is no backup. A peer port refuses by closing the connection, so the only

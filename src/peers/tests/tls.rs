@@ -6,7 +6,7 @@ use quorate_peers::certificates::{
 };
 use quorate_peers::mesh::Mesh;
 use quorate_peers::snapshots::fetch_state;
-use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CustomExtension, DnType, IsCa, Issuer, KeyPair};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -297,6 +297,27 @@ fn only_the_dates_on_which_a_certificate_depends_count() {
             expected,
             "{case}"
         );
+    }
+}
+
+#[test]
+fn a_root_with_a_critical_extension_that_rustls_ignores_has_its_date() {
+    const INHIBIT_ANY_POLICY: [u64; 4] = [2, 5, 29, 54];
+    /// A date from 2050 on has another encoding.
+    const IN_2065: u64 = 3_000_000_000;
+
+    let [mut top, issuing] = ["root", "issuing"].map(Holder::authority);
+    let mut extension = CustomExtension::from_oid_content(&INHIBIT_ANY_POLICY, vec![2, 1, 0]);
+    extension.set_criticality(true);
+    top.parameters.custom_extensions.push(extension);
+
+    let holder = Holder::server();
+    for end in [unix_time() + DAY.as_secs(), IN_2065] {
+        let trusted =
+            top.certificate(&top.issuer(), end) + &issuing.certificate(&top.issuer(), end + 1);
+        let own = holder.certificate(&issuing.issuer(), end);
+        let loaded = holder.load(&Authority::new("policies").folder, &trusted, &own);
+        assert_eq!(loaded.expect("valid files").expiries().authority, Some(end));
     }
 }
 

@@ -20,6 +20,7 @@ use changes::Changes;
 use dispatcher::{Call, DispatcherThread, Inbox, shut_down};
 use queue::Request;
 use quorate_core::Index;
+use quorate_peers::certificates::Certificates;
 use quorate_peers::encoding::{MAX_REQUEST, read_back};
 use quorate_peers::forwarding::{PeerLinks, Replicated, RouteError, Router, Sessions};
 use quorate_peers::weigh;
@@ -225,10 +226,14 @@ impl<M: Replicated> Handle<M> {
 /// What a replica needs for its blocking calls.
 impl<M: Replicated> Handle<M> {
     /// Takes over a server, and starts the threads for its requests and its log messages.
-    pub(crate) fn start(server: LinkedServer<M>) -> io::Result<Handle<M>> {
+    pub(crate) fn start(
+        server: LinkedServer<M>,
+        certificates: Certificates,
+    ) -> io::Result<Handle<M>> {
         let (client, links) = (server.client().clone(), Arc::clone(server.links()));
         changes::serve(client.clone(), &links);
-        let (timeout, monitor) = (server.timeout(), Watch::start(client.clone(), &links)?);
+        let timeout = server.timeout();
+        let monitor = Watch::start(client.clone(), &links, certificates)?;
         let catch_ups = Arc::new(CatchUps::new(client.clone(), server.router(|_| {})));
         let (mailbox, thread) = dispatcher::start(server, monitor)?;
         Ok(Handle(Arc::new(Shared {

@@ -2,6 +2,7 @@
 //!
 //! Elections and connections arrive as events. Everything else is polled.
 
+mod certificates;
 mod connections;
 mod elections;
 mod membership;
@@ -9,6 +10,7 @@ mod monitor;
 mod rate_limit;
 mod refusals;
 
+pub use certificates::{CertificateReminder, missing_client_auth, near_expiry};
 pub(crate) use connections::connection_log;
 pub use connections::{log_connection, log_opened, progress_log};
 pub use elections::{EventLog, log_election_causes};
@@ -17,6 +19,7 @@ pub use rate_limit::RateLimit;
 pub use refusals::RefusalLog;
 
 use quorate_core::ServerId;
+use quorate_peers::certificates::Certificates;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_runtime::mailbox::StopSignal;
 use quorate_runtime::sync::thread::{self, JoinHandle};
@@ -50,6 +53,7 @@ impl Watch {
     pub(crate) fn start<M: Replicated>(
         client: Client<M>,
         links: &Arc<PeerLinks<M>>,
+        certificates: Certificates,
     ) -> io::Result<Watch> {
         let stop = Arc::new(StopSignal::new());
         let stopped = Arc::clone(&stop);
@@ -58,6 +62,8 @@ impl Watch {
             let _entered = span(client.status().id).entered();
             let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
             let mut may_warn = M::snapshot_rule() == SnapshotRule::DiskLimit;
+            let mut expiry = CertificateReminder::default();
+            let mut usage = CertificateReminder::default();
             loop {
                 let is_ended = stopped.wait_for(POLL).is_err();
                 let ((events, lost), status) = (client.take_logged_events(), client.status());
@@ -68,6 +74,10 @@ impl Watch {
                 if !monitor.update(&status, &client.problems(), &duplicates) {
                     return;
                 }
+
+                let now = Instant::now();
+                expiry.update(&certificates, now, near_expiry);
+                usage.update(&certificates, now, |own| missing_client_auth(own, &status));
                 if may_warn && client.memory().log() > SNAPSHOT_INTERVAL {
                     may_warn = false;
                     tracing::warn!("{LONG_HISTORY}");

@@ -3,6 +3,7 @@
 
 #![allow(dead_code, reason = "no test calls `main`, because its ports are fixed")]
 
+mod certificates;
 mod leader_task;
 mod program;
 mod version_2;

@@ -2,12 +2,13 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::ServerId;
-use quorate_peers::certificates::{Certificates, Expiries, certified_name};
+use quorate_peers::certificates::{Certificates, certified_name};
+use quorate_replica::log_messages::{CertificateReminder, near_expiry};
 use quorate_server::Users;
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 /// The name of the users file.
 pub(crate) const USERS: &str = "users";
@@ -18,8 +19,6 @@ const MAX_USERS_BYTES: u64 = 16 << 20;
 const INTERVAL: Duration = Duration::from_secs(5);
 /// The same while they cannot be used.
 const SHORT_INTERVAL: Duration = Duration::from_secs(1);
-/// The interval between warnings about an expiring certificate.
-const REMINDER: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A server's certificates and users, and the directory that holds them.
 pub(crate) struct Credentials {
@@ -39,8 +38,7 @@ pub(crate) struct Credentials {
     problem: Option<(String, bool)>,
     /// The reason why the next start would refuse the files, and whether it has been found twice.
     refusal: Option<(String, bool)>,
-    /// The time of the last warning about an expiry.
-    reminded: Option<Instant>,
+    reminder: CertificateReminder,
 }
 
 impl Credentials {
@@ -52,7 +50,7 @@ impl Credentials {
     ) -> Result<Credentials, Failure> {
         let name = certified_name(id, cluster);
         let mut credentials = Credentials::read(folder.cloned(), name, is_insecure)?;
-        credentials.remind(Instant::now());
+        credentials.reminder.update(&credentials.certificates, Instant::now(), near_expiry);
         Ok(credentials)
     }
 
@@ -68,7 +66,7 @@ impl Credentials {
             compared: Instant::now(),
             problem: None,
             refusal: None,
-            reminded: None,
+            reminder: CertificateReminder::default(),
         };
         let loaded = credentials.load();
         loaded.map_err(|why| Failure::new(Exit::NoInput, format_args!("credentials: {why}")))?;
@@ -162,7 +160,7 @@ impl Credentials {
         match self.load() {
             Ok(false) => self.problem = None,
             Ok(true) => {
-                (self.problem, self.reminded) = (None, None);
+                self.problem = None;
                 tracing::info!("uses changed certificates or users");
             }
             Err(why) => match &mut self.problem {
@@ -175,30 +173,6 @@ impl Credentials {
                 problem => *problem = Some((why, false)),
             },
         }
-        self.remind(now);
-    }
-
-    /// Warns once a day if the certificate or its authority expires soon.
-    fn remind(&mut self, now: Instant) {
-        if self.reminded.is_some_and(|last| now.saturating_duration_since(last) < REMINDER) {
-            return;
-        }
-        let today = SystemTime::now();
-        if let Some(end) =
-            self.certificates.authority_expiry().filter(|end| *end < today + Expiries::NOTICE)
-        {
-            self.reminded = Some(now);
-            let state = if end < today { "has expired" } else { "expires within 30 days" };
-            tracing::warn!(
-                "the authority in ca.crt {state}, and most clients refuse an expired one; renew it: \
-                 remove authority/ca.crt, repeat quorate certificates, and give the new files to all \
-                 servers and clients"
-            );
-        } else if self.certificates.expire_within(Expiries::NOTICE) {
-            self.reminded = Some(now);
-            let has_expired = self.certificates.expire_within(Duration::ZERO);
-            let state = if has_expired { "has expired" } else { "ends within 30 days" };
-            tracing::warn!("the certificate {state}; try quorate help certificates");
-        }
+        self.reminder.update(&self.certificates, now, near_expiry);
     }
 }

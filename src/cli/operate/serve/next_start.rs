@@ -9,7 +9,7 @@ use crate::cli::operate::serve::credentials::Credentials;
 use quorate_core::LogId;
 use quorate_peers::forwarding::PeerLinks;
 use quorate_replica::address_history::AddressHistory;
-use quorate_replica::log_messages::POLL;
+use quorate_replica::log_messages::{POLL, missing_client_auth};
 use quorate_replica::rehearsal::{Reunion, rehearse};
 use quorate_runtime::Client;
 use quorate_server::{KvServer, Machine, NextStart, Rehearsal, with_options};
@@ -62,8 +62,16 @@ impl Keeper {
                 let rehearsal = self.rehearse();
                 self.findings.publish(request, rehearsal);
             }
-            self.findings.set_refusal(self.credentials.lasting_refusal().map(refused));
+            self.findings.set_refusal(self.refusal());
             thread::sleep(POLL);
+        }
+    }
+
+    /// Returns the reason why the next start would refuse the files, or the peers would refuse it.
+    fn refusal(&self) -> Option<String> {
+        match self.credentials.lasting_refusal() {
+            Some(why) => Some(refused(why)),
+            None => missing_client_auth(&self.credentials.certificates, &self.client.status()),
         }
     }
 

@@ -4,9 +4,10 @@ use crate::application::{Counter, Data, Older};
 use crate::{block_on, configs, find, id, open_all};
 use quorate_replica::{Problem, Replica};
 use quorate_support::wait_until;
+use rcgen::{CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, KeyPair};
 use std::fs::{self, File};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 #[test]
 fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
@@ -44,13 +45,14 @@ fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
     assert_eq!(hoarding.client().status().snapshot.last.index.0, 0, "the default rule stays");
     drop(hoarding);
     an_early_election_is_logged(logs);
+    certificates_that_will_fail_are_logged(logs);
     // A program that ends right after a failure still learns its cause.
     let failing = open_all::<Counter>(&crate::configs("fatal", 1)).remove(0);
     assert!(failing.write(Data::Fatal).is_err());
     drop(failing);
     let text = fs::read_to_string(&path).expect("readable");
     assert!(text.contains("has stopped by itself: it panicked: fatal"), "{text}");
-    assert_eq!(text.matches("snapshot_rule").count(), 1);
+    assert_eq!(text.matches("`StateMachine::snapshot_rule`").count(), 1);
 }
 
 #[test]
@@ -84,4 +86,33 @@ fn an_early_election_is_logged(logs: impl Fn(&str)) {
     replicas.remove(leader).shutdown().expect("it has run");
     logs(&format!("the leader n{} has closed its connection and refuses new ones", leader + 1));
     replicas[0].write(Data::Text("after".into())).expect("it reaches the next leader");
+}
+
+/// Another part of that test.
+fn certificates_that_will_fail_are_logged(logs: impl Fn(&str)) {
+    let configs = configs("expiring", 2);
+    let key = KeyPair::generate().expect("a key");
+    let authority =
+        CertifiedIssuer::self_signed(CertificateParams::default(), &key).expect("signed");
+    let load = |server: usize, usages: Vec<ExtendedKeyUsagePurpose>| {
+        let name = format!("{}.expiring.quorate.internal", configs[server].id);
+        let mut own = CertificateParams::new([name, "quorate.internal".into()]).expect("names");
+        own.not_after = (SystemTime::now() + Duration::from_secs(3_600)).into();
+        own.extended_key_usages = usages;
+        let own = own.signed_by(&key, &authority).expect("signed");
+
+        let folder = crate::folder("expiring_certificates");
+        fs::create_dir_all(&folder).expect("writable");
+        fs::write(folder.join("ca.crt"), authority.pem()).expect("writable");
+        fs::write(folder.join("tls.crt"), own.pem()).expect("writable");
+        fs::write(folder.join("tls.key"), key.serialize_pem()).expect("writable");
+        assert_eq!(configs[server].certificates.load(&folder, None), Ok(true));
+    };
+
+    load(0, Vec::new());
+    load(1, Vec::new());
+    let _replicas = open_all::<Counter>(&configs);
+    logs("the certificate ends within 30 days");
+    load(0, vec![ExtendedKeyUsagePurpose::ServerAuth]);
+    logs("tls.crt does not allow clientAuth");
 }
