@@ -87,10 +87,15 @@ groups:
           description: Delete keys, or give the servers more memory and a larger --max-memory.
 
       # Certificates that were issued together expire together, so a majority does not help.
+      # Scrapes fail after the expiry, so the last value counts while the server is a target.
       - alert: QuorateTlsAboutToFail
         expr: |
           quorate_certificate_expiry_timestamp_seconds - time() < 7 * 86400
           or quorate_ca_expiry_timestamp_seconds - time() < 7 * 86400
+          or (
+            last_over_time(quorate_certificate_expiry_timestamp_seconds[7d]) - time() < 7 * 86400
+            or last_over_time(quorate_ca_expiry_timestamp_seconds[7d]) - time() < 7 * 86400
+          ) and on (job, instance) up == 0
         for: 5m
         labels: { severity: critical }
         annotations:

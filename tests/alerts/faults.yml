@@ -362,3 +362,28 @@ tests:
           - { labels: '{alertname="QuorateTlsAboutToFail", job="quorate-a", instance="db2"}', value: 1 }
           - { labels: '{alertname="QuorateTlsAboutToFail", job="quorate-a", instance="db3"}', value: 1 }
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: QuorateTlsAboutToFail outlasts the expiry, but not the target
+    interval: 1m
+    input_series:
+      # At minute 10, a certificate or a CA expires, and the scrapes fail. db3 is removed at minute 15. db4 is merely down.
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db1"}', values: 600x9 stale }
+      - { series: 'quorate_ca_expiry_timestamp_seconds{job="quorate-a", instance="db2"}', values: 600x9 stale }
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db3"}', values: 600x9 stale }
+      - { series: 'quorate_certificate_expiry_timestamp_seconds{job="quorate-a", instance="db4"}', values: 31536000x9 stale }
+      - { series: 'up{job="quorate-a", instance="db1"}', values: 1x9 0x30 }
+      - { series: 'up{job="quorate-a", instance="db2"}', values: 1x9 0x30 }
+      - { series: 'up{job="quorate-a", instance="db3"}', values: 1x9 0x4 stale }
+      - { series: 'up{job="quorate-a", instance="db4"}', values: 1x9 0x30 }
+    promql_expr_test:
+      - expr: &expired count by (instance) (ALERTS{alertname="QuorateTlsAboutToFail", alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{instance="db1"}', value: 1 }
+          - { labels: '{instance="db2"}', value: 1 }
+          - { labels: '{instance="db3"}', value: 1 }
+      - expr: *expired
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{instance="db1"}', value: 1 }
+          - { labels: '{instance="db2"}', value: 1 }
