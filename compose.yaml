@@ -1,5 +1,5 @@
 # Three servers on one machine, without TLS or a login: only this machine reaches their ports.
-# src/guide/run_as_a_service.md shows how to start, back up, repair and restore them.
+# src/guide/run_as_a_service.md shows how to start, back up, upgrade, repair and restore them.
 # The variables come from the file .env. Keep that file: it says which volumes hold the data.
 
 x-server: &server
@@ -21,7 +21,7 @@ services:
     <<: *server
     command: >-
       serve --id=${SERVER1_ID:-1} --peer-advertise=server1 --join=server2:7379
-      --cluster=orders --data=/data/log --init-if-empty --insecure
+      --cluster=orders --data=/data/log --init-if-empty --insecure ${SERVE_OPTIONS:-}
       --peer=1=server1:7379 --peer=2=server2:7379 --peer=3=server3:7379
       --peer-listen=0.0.0.0:7379 --client-listen=0.0.0.0:6379 --http-listen=0.0.0.0:8080
     ports: ["127.0.0.1:${PORT_PREFIX:-}6379:6379", "127.0.0.1:${PORT_PREFIX:-}8080:8080"]
@@ -31,7 +31,7 @@ services:
     <<: *server
     command: >-
       serve --id=${SERVER2_ID:-2} --peer-advertise=server2 --join=server3:7379
-      --cluster=orders --data=/data/log --init-if-empty --insecure
+      --cluster=orders --data=/data/log --init-if-empty --insecure ${SERVE_OPTIONS:-}
       --peer=1=server1:7379 --peer=2=server2:7379 --peer=3=server3:7379
       --peer-listen=0.0.0.0:7379 --client-listen=0.0.0.0:6379 --http-listen=0.0.0.0:8080
     ports: ["127.0.0.1:${PORT_PREFIX:-}6380:6379", "127.0.0.1:${PORT_PREFIX:-}8081:8080"]
@@ -41,7 +41,7 @@ services:
     <<: *server
     command: >-
       serve --id=${SERVER3_ID:-3} --peer-advertise=server3 --join=server1:7379
-      --cluster=orders --data=/data/log --init-if-empty --insecure
+      --cluster=orders --data=/data/log --init-if-empty --insecure ${SERVE_OPTIONS:-}
       --peer=1=server1:7379 --peer=2=server2:7379 --peer=3=server3:7379
       --peer-listen=0.0.0.0:7379 --client-listen=0.0.0.0:6379 --http-listen=0.0.0.0:8080
     ports: ["127.0.0.1:${PORT_PREFIX:-}6381:6379", "127.0.0.1:${PORT_PREFIX:-}8082:8080"]

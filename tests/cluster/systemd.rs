@@ -101,14 +101,15 @@ impl Machines {
         self.0.try_start(machine, &mut command).expect("started");
     }
 
-    /// Restarts a server, which must end in a way that the unit does not restart.
+    /// Restarts a server, which must end at once. The unit retries only if a file is missing or not
+    /// yet valid.
     fn must_stay_down(&mut self, machine: usize, code: i32, reason: &str) {
         self.restart(machine);
         let status = self.0.servers[machine].take().expect("it was started").wait();
         let lines = self.0.lines(machine);
         assert_eq!(status.code(), Some(code), "{lines}");
         assert!(lines.lines().last().is_some_and(|line| line.contains(reason)), "{lines}");
-        assert!(unit("RestartPreventExitStatus").contains(&code.to_string()));
+        assert_eq!(unit("RestartPreventExitStatus").contains(&code.to_string()), code != 66);
     }
 
     fn lose_disk(&mut self, machine: usize) {
@@ -132,6 +133,12 @@ impl Machines {
     }
 }
 
+#[test]
+fn the_recipe_creates_the_user_of_the_unit() {
+    let words = Vec::from_iter(block("systemd", "sh").split_whitespace());
+    assert!(matches!(words[..], ["useradd", .., user] if user == unit("User")), "{words:?}");
+}
+
 /// Turns the example of an initial member into a cluster of one server.
 const ALONE: [(&str, &str); 1] = [("peer =", "# peer =")];
 
@@ -152,7 +159,7 @@ fn the_unit_serves_a_cluster_through_replacements_a_restore_and_growth() {
     }
 
     machines.lose_disk(2);
-    machines.must_stay_down(2, 66, "contains no log");
+    (0..2).for_each(|_| machines.must_stay_down(2, 66, "contains no log"));
     machines.follow("Replace a server", 2, &[]);
     machines.restart(2);
     machines.must_have_the_order(2);

@@ -7,6 +7,7 @@
 use super::docker::{Docker, Project, SERVICES};
 use crate::harness::HARNESS;
 use crate::systemd::block;
+use quorate_support::wait_for;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -59,7 +60,7 @@ fn recipe(heading: &str) -> &'static str {
     block(heading, "sh")
 }
 
-/// Checks that Compose accepts a clone, and finds the same ids, volumes and ports as the stand-in.
+/// Checks that Compose accepts a clone, and finds the same options, volumes and ports as the stand-in.
 fn compose_must_agree(clone: &Path) {
     let output = Command::new("docker-compose").arg("config").current_dir(clone).output();
     let output = output.expect("started");
@@ -69,9 +70,9 @@ fn compose_must_agree(clone: &Path) {
 
     let project = Project::read(clone, None);
     for service in SERVICES {
-        let id = project.arguments(service)[1];
         let ports = project.ports(service);
-        for word in [id, project.volume(service), &ports[0], &ports[1]] {
+        let options = project.arguments(service).into_iter().filter(|word| !word.contains(':'));
+        for word in options.chain([project.volume(service), &ports[0], &ports[1]]) {
             assert!(words.contains(&word), "no {word} in {resolved}");
         }
     }
@@ -88,10 +89,36 @@ fn services_restart_and_are_replaced_and_restored() {
     operator.run("redis-cli SET greeting original");
     operator.must_fail(recipe("Back up the containers"), "orders.backup");
 
+    // Jobs may still use the recipe of earlier releases.
+    operator.run("docker compose run --rm -T server1 backup server1:6379 - > piped.backup");
+
+    an_upgrade_rolls_and_can_go_back(&mut operator);
     a_replacement_keeps_the_old_log(&mut operator);
     a_drill_leaves_production_alone(&mut operator);
     a_restore_happens_once(&mut operator);
     a_restore_can_be_undone_and_redone(&mut operator);
+}
+
+fn an_upgrade_rolls_and_can_go_back(operator: &mut Operator) {
+    let upgrade = recipe("Upgrade the containers");
+    let roll = |operator: &mut Operator, release: &str, holds_version: bool| {
+        wait_for(|| operator.docker.shell(&operator.clone, upgrade));
+        for definition in operator.docker.definitions() {
+            assert!(definition.starts_with(release), "{definition}");
+            assert_eq!(definition.contains("--hold-version"), holds_version);
+        }
+        operator.expect("original");
+    };
+    operator.run("printf new > release; echo SERVE_OPTIONS=--hold-version >> .env");
+    compose_must_agree(&operator.clone);
+    roll(operator, "new", true);
+
+    // While a server is down, the recipe stops no other one.
+    operator.run("docker compose rm --stop --force server2; printf old > release; rm .env");
+    operator.must_fail(upgrade, "n2");
+    assert!(operator.docker.definitions().iter().all(|running| running.starts_with("new")));
+    operator.run("docker compose up --build --wait server2");
+    roll(operator, "old", false);
 }
 
 fn a_replacement_keeps_the_old_log(operator: &mut Operator) {

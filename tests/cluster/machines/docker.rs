@@ -2,7 +2,8 @@
 //!
 //! A container is a process in a network namespace, and a volume is a directory. As in Docker, each
 //! project has its own containers and network, while all projects share the volumes and the
-//! published ports. No image is built, so the servers have neither its user nor a memory limit.
+//! published ports. An image is only a label: the text of the file `release` in its clone. So the
+//! servers have neither its user nor a memory limit.
 
 use super::run;
 use super::stateful_set::WITH_HOSTS;
@@ -37,6 +38,8 @@ redis-cli() { ask redis-cli "$@"; }
 pub(super) struct Project {
     name: String,
     file: String,
+    /// The label of the image that a build would make.
+    release: String,
 }
 
 impl Project {
@@ -55,7 +58,8 @@ impl Project {
             let value = variables.get(name).unwrap_or(&default);
             file = file.replace(&format!("${{{variable}}}"), value);
         }
-        Project { name: variables["COMPOSE_PROJECT_NAME"].to_owned(), file }
+        let release = fs::read_to_string(clone.join("release")).unwrap_or_default();
+        Project { name: variables["COMPOSE_PROJECT_NAME"].to_owned(), file, release }
     }
 
     /// Returns the part of the file from a service on.
@@ -92,6 +96,8 @@ fn between<'a>(text: &'a str, before: &str, after: &str) -> &'a str {
 
 /// A running service.
 struct Container {
+    /// The label of its image, and its arguments.
+    definition: String,
     ports: Vec<String>,
     _server: Process,
 }
@@ -109,6 +115,8 @@ pub(super) struct Docker {
     directory: PathBuf,
     /// The projects that have a network.
     networks: Vec<String>,
+    /// The label of the image for each container.
+    images: BTreeMap<String, String>,
     running: BTreeMap<String, Container>,
 }
 
@@ -119,11 +127,21 @@ impl Docker {
             hosts += &format!("10.2.0.{number} {service}\n");
         }
         fs::write(directory.join("hosts"), hosts).expect("written");
-        Docker { directory, networks: Vec::new(), running: BTreeMap::new() }
+        Docker {
+            directory,
+            networks: Vec::new(),
+            images: BTreeMap::new(),
+            running: BTreeMap::new(),
+        }
     }
 
     pub(super) fn volume(&self, name: &str) -> PathBuf {
         self.directory.join("volumes").join(name)
+    }
+
+    /// Returns the label of the image and the arguments of each running container.
+    pub(super) fn definitions(&self) -> Vec<&str> {
+        self.running.values().map(|container| container.definition.as_str()).collect()
     }
 
     /// Runs a script in a folder. Returns its output as the error if it fails.
@@ -178,14 +196,13 @@ impl Docker {
     fn compose(&mut self, project: &Project, words: &[&str]) -> Answer {
         self.create_network(project);
         match *words {
-            ["up", "--detach"] => self.up(project),
-            ["up", "--wait"] => {
-                self.up(project);
-                let check: Vec<&str> =
-                    between(&project.file, "test: [CMD, ", "]").split(", ").collect();
-                for service in SERVICES {
-                    self.execute(&project.container(service), &check);
-                }
+            ["build"] => self.build(project, &SERVICES),
+            ["up", "--detach"] => self.up(project, &SERVICES),
+            ["up", "--wait"] => self.up_and_wait(project, &SERVICES),
+            ["up", "--wait", service] => self.up_and_wait(project, &[service]),
+            ["up", "--build", "--wait", service] => {
+                self.build(project, &[service]);
+                self.up_and_wait(project, &[service]);
             }
             ["down"] => self.running.retain(|name, _| !name.starts_with(&project.container(""))),
             ["rm", "--stop", "--force", service] => {
@@ -197,12 +214,22 @@ impl Docker {
                 }
                 self.execute(&project.container(service), command);
             }
-            ["run", "--rm", "-T", service, ref arguments @ ..] => {
-                let command = [&["quorate"], arguments].concat();
+            ["run", "--rm", "--user", _, "--volume", mount, service, ref arguments @ ..] => {
+                let (outside, inside) = mount.rsplit_once(':').expect("two paths");
+                let outside = Path::new(outside).strip_prefix(&self.directory).expect("a clone");
+                let mounted = |word: &&str| word.replace(inside, &outside.to_string_lossy());
+                let arguments = Vec::from_iter(arguments.iter().map(mounted));
+                let mut command = vec!["quorate"];
+                command.extend(arguments.iter().map(String::as_str));
                 return Answer::Run(self.with_volume(project, ONE_OFF, service, &command));
             }
             ["run", "--rm", "--entrypoint", program, service, ref arguments @ ..] => {
                 let command = [&[program], arguments].concat();
+                return Answer::Run(self.with_volume(project, ONE_OFF, service, &command));
+            }
+            ["run", "--rm", "-T", service, ref arguments @ ..]
+            | ["run", "--rm", service, ref arguments @ ..] => {
+                let command = [&["quorate"], arguments].concat();
                 return Answer::Run(self.with_volume(project, ONE_OFF, service, &command));
             }
             _ => panic!("an unknown command: docker compose {words:?}"),
@@ -230,13 +257,34 @@ impl Docker {
         }
     }
 
-    /// Starts the services that do not run.
-    fn up(&mut self, project: &Project) {
-        for service in SERVICES {
+    fn build(&mut self, project: &Project, services: &[&str]) {
+        for service in services {
+            self.images.insert(project.container(service), project.release.clone());
+        }
+    }
+
+    fn up_and_wait(&mut self, project: &Project, services: &[&str]) {
+        self.up(project, services);
+        let check: Vec<&str> = between(&project.file, "test: [CMD, ", "]").split(", ").collect();
+        for service in services {
+            self.execute(&project.container(service), &check);
+        }
+    }
+
+    /// Starts the services that do not run, and replaces those whose image or arguments have
+    /// changed. Like Compose, it builds only the images that are missing.
+    fn up(&mut self, project: &Project, services: &[&str]) {
+        let mut replaced = 0;
+        for service in services {
             let name = project.container(service);
-            if self.running.contains_key(&name) {
+            let image = self.images.entry(name.clone()).or_insert_with(|| project.release.clone());
+            let definition = format!("{image} {}", project.arguments(service).join(" "));
+            if self.running.get(&name).is_some_and(|old| old.definition == definition) {
                 continue;
             }
+            replaced += usize::from(self.running.remove(&name).is_some());
+            assert!(replaced <= 1, "a majority stops at once");
+
             let ports = project.ports(service);
             let mut published = self.running.values().flat_map(|container| &container.ports);
             assert!(!published.any(|port| ports.contains(port)), "one of {ports:?} is in use");
@@ -248,7 +296,7 @@ impl Docker {
             let mut command = Command::new("sh");
             command.args(["-c", &line]).stdin(Stdio::null()).stderr(log);
             let server = Process(command.spawn().expect("started"));
-            self.running.insert(name, Container { ports, _server: server });
+            self.running.insert(name, Container { definition, ports, _server: server });
         }
     }
 
