@@ -177,8 +177,9 @@ impl Sweep {
             tasks.push(Task::Simulate(Simulation::new(servers, seed, actions).end_to_end()));
         }
         // Episodes with rare inputs cost more, and aim at fewer kinds of bugs.
+        let rare_actions = (actions / 4).max(MIN_ACTIONS / 2);
         for servers in SIMULATED_SERVERS {
-            let simulation = Simulation::new(servers, seed, actions / 2).end_to_end();
+            let simulation = Simulation::new(servers, seed, rare_actions).end_to_end();
             tasks.push(Task::Simulate(simulation.with_rare_inputs()));
         }
         tasks.extend(named);
