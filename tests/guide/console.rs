@@ -1,7 +1,8 @@
 //! Runs the commands in the `console` blocks of the manual and the README.
 //!
 //! Each command must print the [quoted](crate::quotation) lines below it, and exit with the code of
-//! the verdict among them. Commands that need a cluster or much time belong in other blocks.
+//! the verdict among them. Commands that need [a cluster](crate::sessions) or much time belong in
+//! other blocks.
 //! A `tla` block that begins with the comment `\* NAME.tla` is a file for the commands.
 //!
 //! A line `^C` interrupts the command once it has printed the lines above. A short time limit

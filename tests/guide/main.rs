@@ -8,3 +8,4 @@ mod links;
 mod page;
 mod pictures;
 mod quotation;
+mod sessions;
