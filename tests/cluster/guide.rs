@@ -95,7 +95,7 @@ fn commands_of_the_guide_change_the_membership() {
 
 #[test]
 fn the_guide_states_the_replication_window() {
-    let page = include_str!("../../src/guide/run_a_cluster.md").replace(',', "").replace('\n', " ");
+    let page = include_str!("../../src/guide/tune_timers.md").replace(',', "").replace('\n', " ");
     let Parameters { batch, window, .. } = Parameters::default();
     for claim in [
         format!("at most {} entries per round trip", window * batch),

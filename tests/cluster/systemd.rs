@@ -9,11 +9,16 @@ use quorate_support::{Cluster, wait_for, wait_until};
 use std::fs;
 use std::process::Stdio;
 
-const PAGE: &str = include_str!("../../src/guide/run_as_a_service.md");
+/// The pages for all service managers. The headings of their recipes differ.
+const PAGES: &str = concat!(
+    include_str!("../../src/guide/run_as_a_service.md"),
+    include_str!("../../src/guide/run_with_docker.md"),
+    include_str!("../../src/guide/run_on_kubernetes.md"),
+);
 
-/// Returns the first block of a language after a heading of the page.
+/// Returns the first block of a language after a heading of these pages.
 pub(crate) fn block(heading: &str, language: &str) -> &'static str {
-    let (_, section) = PAGE.split_once(&format!("# {heading}\n")).expect("the heading");
+    let (_, section) = PAGES.split_once(&format!("# {heading}\n")).expect("the heading");
     let (_, rest) = section.split_once(&format!("```{language}\n")).expect("a block");
     rest.split_once("```").expect("its end").0
 }

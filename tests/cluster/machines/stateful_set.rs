@@ -12,7 +12,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-const PAGE: &str = include_str!("../../../src/guide/run_as_a_service.md");
+const PAGE: &str = include_str!("../../../src/guide/run_on_kubernetes.md");
 
 /// Runs its arguments with the file `hosts`.
 pub(super) const WITH_HOSTS: [&str; 6] =
@@ -41,7 +41,8 @@ impl Pods {
         let directory = HARNESS.directory("stateful_set");
         fs::create_dir(directory.join("secrets")).expect("created");
         fs::write(directory.join("hosts"), "").expect("written");
-        fs::write(directory.join("quorate.yaml"), block("Kubernetes", "yaml")).expect("written");
+        fs::write(directory.join("quorate.yaml"), block("Run on Kubernetes", "yaml"))
+            .expect("written");
         Pods { directory, arguments: Vec::new(), processes: Vec::new() }
     }
 
@@ -220,7 +221,7 @@ impl Pods {
 fn pods_move_and_are_replaced_restored_and_added() {
     let mut pods = Pods::new();
     pods.schedule([1, 2, 3, 11, 12]);
-    pods.follow("Kubernetes");
+    pods.follow("Run on Kubernetes");
     pods.follow("Start the pods");
     pods.redis("quorate", "SET counter 1", "OK");
     pods.expect(1);
@@ -257,7 +258,7 @@ fn pods_move_and_are_replaced_restored_and_added() {
 fn repeated_and_failed_recipes_neither_delete_a_volume_nor_permit_a_bootstrap() {
     let directory = HARNESS.directory("stateful_set_mistakes");
     let manifest = directory.join("quorate.yaml");
-    fs::write(&manifest, block("Kubernetes", "yaml")).expect("written");
+    fs::write(&manifest, block("Run on Kubernetes", "yaml")).expect("written");
 
     let deletes =
         |failing| dry_run(&directory, "Replace the disk of a pod", failing).contains("delete pvc");
