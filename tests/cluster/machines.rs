@@ -21,11 +21,14 @@ use std::time::Instant;
 /// Copies files to the folder of a machine, as `scp -r FOLDER HOST:NAME` does.
 const SCP: &str = "#!/bin/sh\ncp -r \"$2\" \"$MACHINES/${3%%:*}/${3##*:}\"\n";
 
-const PAGE: &str = include_str!("../../src/guide/run_a_cluster.md");
+const PAGES: &str = concat!(
+    include_str!("../../src/guide/run_a_cluster.md"),
+    include_str!("../../src/guide/back_up_and_restore.md"),
+);
 
 /// Returns the `sh` blocks in a section of the page, with one command on each line.
 fn blocks(heading: &str) -> Vec<String> {
-    let (_, rest) = PAGE.split_once(&format!("# {heading}\n")).expect("the heading");
+    let (_, rest) = PAGES.split_once(&format!("# {heading}\n")).expect("the heading");
     let (section, _) = rest.split_once("\n#").expect("another heading");
     let blocks = section.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
     blocks.map(|block| block.replace("\\\n", "")).collect()

@@ -5,7 +5,7 @@
 //! for nothing, and the check searches again without that reduction.
 //!
 //! The tests are in `quorate_specification::assumptions`, `fast::step_tests` and
-//! `fast::dropped_messages`. `ASSURANCE.md` lists the assumptions of all engines.
+//! `fast::dropped_messages`. `models/ASSUMPTIONS.md` lists the assumptions of all engines.
 
 use crate::{Bounds, Witness};
 use core::fmt;
