@@ -395,6 +395,14 @@ pub(crate) const EDITS: &[[&str; 6]] = &[
         "",
     ],
     [
+        "refuse_a_snapshot_at_the_last_index",
+        "snapshot_at",
+        "log.rs",
+        "let term = self.term_at(index)?;",
+        "let term = self.term_at(index).filter(|_| index < self.last_index())?;",
+        "",
+    ],
+    [
         "drop_the_log_at_an_equal_snapshot",
         "log.begin_with",
         "log.rs",

@@ -10,6 +10,7 @@ mod makers;
 mod names;
 mod programs;
 mod remedies;
+mod rewrites;
 mod rules;
 mod samples;
 mod seeding;

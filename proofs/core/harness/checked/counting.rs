@@ -36,14 +36,19 @@ fn lemma_of_inserted(old: ServerSet, added: int, new: ServerSet, server: int) {
 }
 
 /// Does the same for the contract of `from_iter`.
-fn lemmas_of_collected(slots: _, set: ServerSet, server: int) {
+fn lemmas_of_collected(slots: _, end: int, set: ServerSet, server: int) {
     let is_listed = !each(slots, |slot| slot != Some(ServerId(server)));
     let attempts = ["origins, the bound is exact, the used slots are a bound"];
     for held in set.0 {
         goal_from("one server", implies(held != 0 && held == server, is_listed), attempts);
     }
-    if same(slots.len(), ServerSet::CAPACITY) {
-        goal_from("one server", implies(is_listed, has(set, server)), ["collected", "facts"]);
+    if same(slots.len(), end) {
+        let attempts = [
+            "collected, the bound is exact, all voters fit",
+            "collected, the used slots are a bound, all members fit",
+            "facts",
+        ];
+        goal_from("one server", implies(is_listed, has(set, server)), attempts);
     }
 }
 
@@ -100,8 +105,9 @@ fn has_only(slots: _, set: ServerSet) -> bool {
 fn bound_of(slots: _, voters: ServerSet) -> _ {
     let half = ServerSet::CAPACITY;
     let begins_with_voters = same(field(slots[0], "Some.0"), ServerId(voters.0[0]));
-    let adds_learners = is_read("Configuration") && same(slots.len(), half + half);
-    if !begins_with_voters && !adds_learners {
+    let is_chain = same(slots.len(), half + half) || same(slots.len(), half + 1);
+    let adds_members = is_read("Configuration") && is_chain;
+    if !begins_with_voters && !adds_members {
         return (|k| k, min(half, slots.len()));
     }
 
@@ -110,7 +116,7 @@ fn bound_of(slots: _, voters: ServerSet) -> _ {
     if !begins_with_voters {
         let used = move |end| size(first(end)) + size(second(end));
         lemma("the used slots are a bound", is_bound(slots, used, slots.len()), [""]);
-        let attempts = ["the bound is exact, bounded, learners"];
+        let attempts = ["the bound is exact, bounded, learners", "one server"];
         lemma("all members fit", used(slots.len()) <= half, attempts);
         return (used, slots.len());
     }
