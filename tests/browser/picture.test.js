@@ -58,13 +58,13 @@ const distancesOfVote = (page, key) => page.evaluate((key) => {
 
 test("a laptop shows the picture and three logs throughout a failover", async () => {
   const page = await openFailover(0, { viewport: LAPTOP });
-  const steps = await page.evaluate(() => Array.from({ length: 73 }, () => {
+  const steps = await page.evaluate(() => Array.from({ length: 74 }, () => {
     document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "ArrowRight", bubbles: true }));
     const view = document.getElementById("cluster").getBoundingClientRect();
     const boxes = [...document.querySelectorAll("#picture, .servers .entry")].map((one) => one.getBoundingClientRect());
     return boxes.every(({ top, bottom }) => top >= view.top && bottom <= view.bottom);
   }));
-  await atStep(page, 73);
+  await atStep(page, 74);
   assert.equal(steps.indexOf(false), -1);
 });
 

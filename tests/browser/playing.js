@@ -60,4 +60,8 @@ export async function failOver(page) {
   const output = execFileSync(QUORATE, ["replay", await download.path()], { encoding: "utf8" });
   assert.match(output, /n1 +follower +2 +\[1:noop\] +\[1:c1\] +\[2:noop\] +\[2:c2\]/);
   assert.match(output, /^HOLDS/m);
+
+  const afterStart = output.split("n1 starts again")[1];
+  assert.match(afterStart, /n1 has rejected.*AppendRejected.*2:noop,2:c2/s);
+  assert.doesNotMatch(afterStart, /Vote/);
 }

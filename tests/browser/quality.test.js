@@ -35,7 +35,7 @@ test("the page fits a width of 390 pixels", async () => {
   }));
   assert.deepEqual(sizes.filter(([, excess]) => excess > 0), []);
   await page.locator(".step[aria-current]").click();
-  await page.locator('[data-action="election_timeout n1"]').click();
+  await page.locator('[data-action="election_timeout n2"]').click();
   await atStep(page, 79, 79);
 });
 

@@ -47,8 +47,8 @@ pub(crate) struct Moment {
     pub(crate) action: String,
     servers: Vec<ServerFrame>,
     cuts: Vec<(String, String)>,
-    /// The servers that have crashed so far.
-    crashed: Vec<String>,
+    /// The servers that have not acted since their crash, and so count as down.
+    stopped: Vec<String>,
 }
 
 impl Moment {
@@ -59,11 +59,15 @@ impl Moment {
             servers.push(server.unwrap_or_else(|| before.expect("a frame").servers[place].clone()));
         }
         let action = frame.action.unwrap_or_default();
-        let mut crashed = before.map(|before| before.crashed.clone()).unwrap_or_default();
-        if let ["crash", id, _] = action.split(' ').collect::<Vec<_>>()[..] {
-            crashed.push(id.to_owned());
+        let mut stopped = before.map(|before| before.stopped.clone()).unwrap_or_default();
+        match action.split([' ', '>', '@']).collect::<Vec<_>>()[..] {
+            ["crash", id, ..] => stopped.push(id.to_owned()),
+            ["election_timeout", id] | ["deliver", _, id, ..] => {
+                stopped.retain(|other| other != id);
+            }
+            _ => {}
         }
-        Moment { action, servers, cuts: frame.cuts, crashed }
+        Moment { action, servers, cuts: frame.cuts, stopped }
     }
 
     /// Returns the horizontal centre of a server.
@@ -148,7 +152,7 @@ impl Drawing {
         let path = format!("M{start} {y}H{end}M{barb} {}L{end} {y}L{barb} {}", y - 4, y + 4);
         self.elements.push(format!(r#"<path class="arrow t{term}" d="{path}"/>"#));
 
-        let main_fields = ["last=", "entries=", "match="];
+        let main_fields = ["last=", "entries=", "match=", "hint="];
         let is_main = |word: &&&str| main_fields.iter().any(|field| word.starts_with(field));
         let field = words.iter().find(is_main).unwrap_or(&"");
         // The label stands beside the sender, where it crosses no lane.
@@ -162,7 +166,7 @@ impl Drawing {
         for server in &moment.servers {
             let ServerFrame { id, term, .. } = server;
             let is_cut_off = moment.is_cut_off(id);
-            let is_down = is_cut_off && moment.crashed.contains(id);
+            let is_down = moment.stopped.contains(id);
             let role = if is_down { "down" } else { server.role };
             let remark = if is_cut_off && !is_down { ", cut off" } else { "" };
 

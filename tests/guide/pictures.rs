@@ -63,7 +63,7 @@ fn figure_8() -> String {
 }
 
 /// Returns the names and the contents of all pictures.
-fn pictures() -> [(&'static str, String); 6] {
+fn pictures() -> [(&'static str, String); 7] {
     let failover = Story::named("failover");
     let cut_off = Story::named("leader_cut_off");
     [
@@ -71,6 +71,7 @@ fn pictures() -> [(&'static str, String); 6] {
         ("write", failover.sequence("propose n1", "deliver n2>n1@1 AppendAccepted")),
         ("heartbeat", failover.sequence("heartbeat_timeout n1", "deliver n3>n1@1 AppendAccepted")),
         ("failover", failover.sequence("crash n1", "deliver n3>n2@2 AppendAccepted")),
+        ("repair", failover.sequence("heartbeat_timeout n2", "deliver n1>n2@2 AppendAccepted")),
         ("split_brain", cut_off.sequence("propose n1", "deliver n3>n2@2 AppendAccepted")),
         ("figure_8", figure_8()),
     ]

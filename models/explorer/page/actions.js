@@ -1,6 +1,7 @@
 // Buttons for the possible actions. An action without a special place gets a plain button, so the
 // page offers every action that the core lists.
 
+import { ifPossible } from "quorate/choices";
 import { h } from "quorate/elements";
 import { parseAction } from "quorate/notation";
 
@@ -19,7 +20,7 @@ export class Actions {
       "data-action": action,
       "data-key": action,
       title: action,
-      onclick: () => this.perform(action),
+      onclick: () => this.perform(ifPossible(action)),
       ...attributes,
     }, children);
   }

@@ -19,6 +19,17 @@ const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (docume
 export const commentAt = (frames, step) =>
   frames.findLast(({ note }, place) => place <= step && note)?.note;
 
+/**
+ * Returns the paragraphs below the title of a run, which are its caption until the first comment.
+ * A label says that they do not describe the current step. A run with a comment on its first step
+ * needs no introduction.
+ * @param {import("quorate/frames").Run} run
+ */
+export function introductionOf({ about, frames }) {
+  const paragraphs = about.slice(1);
+  return paragraphs.length > 0 && !frames[1]?.note ? `About this run: ${paragraphs.join(" ")}` : undefined;
+}
+
 /** The caption: the current comment in large type, and one line of details. */
 export class Caption {
   constructor() {
@@ -30,13 +41,14 @@ export class Caption {
   }
 
   /**
-   * Shows the caption of a step. On a phone, a run without comments has one only while it plays.
+   * Shows the caption of a step. On a phone, a run without any text has one only while it plays.
    * @param {Frame[]} frames
    * @param {number} step
-   * @param {{ isPlaying: boolean, rest?: { state: string, advice: string } }} player
+   * @param {{ isPlaying: boolean, rest?: { state: string, advice: string }, introduction?: string }} player
    */
-  show(frames, step, { isPlaying, rest }) {
-    const longest = frames.reduce((most, { note }) => (note && note.length > most.length ? note : most), "");
+  show(frames, step, { isPlaying, rest, introduction }) {
+    const longest = frames.reduce((most, { note }) => (note && note.length > most.length ? note : most),
+      introduction ?? "");
     element("caption").classList.toggle("uncommented", !longest && !isPlaying);
     element("caption").classList.toggle("wordy", longest.length > LONG_COMMENT);
     this.detail.classList.toggle("advice", rest !== undefined);
@@ -46,7 +58,7 @@ export class Caption {
     const { subject, event, detail } = change ?? describeAction(action ?? "start");
     const invitation = isPlaying ? "" : "Press Play, or go through the run step by step.";
     const failure = violated.length > 0 ? "A check fails at this step." : undefined;
-    const comment = rest?.state ?? commentAt(frames, step) ?? failure ?? invitation;
+    const comment = rest?.state ?? commentAt(frames, step) ?? failure ?? introduction ?? invitation;
     // Screen readers announce each assignment.
     if (this.comment.textContent !== comment) this.comment.textContent = comment;
     const details = detail ? ` (${detail})` : "";

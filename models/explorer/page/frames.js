@@ -17,7 +17,7 @@ import { parseAction } from "quorate/notation";
  * @property {{ index: number, term: number }} snapshot
  * @property {ArrayLike<{ term: number } | undefined>} log The entries, at their index minus one.
  * @property {Configuration} configuration
- * @property {{ id: string }[]} peers The followers of a leader.
+ * @property {{ id: string, matched: number }[]} peers The followers of a leader.
  * @property {unknown[]} writes The pending writes.
  * @property {string[]} can The possible actions.
  * @property {string} line The server in the notation.
@@ -34,15 +34,18 @@ import { parseAction } from "quorate/notation";
  * @property {{ server: string }[]} waiting The requests without a reply.
  * @property {Message[]} messages
  * @property {[string, string][]} cuts
+ * @property {[string, string][]} [networkCuts] While a server is down, the cuts that are not part of a stop.
  * @property {string[]} can The possible actions of the network.
  * @property {[string, string][]} violated
  * @property {[string, string][]} [marks] The marks of a counterexample to liveness.
  */
 
 /**
- * @typedef {{ heading: string[], frames: Frame[] }} Run
+ * @typedef {{ heading: string[], about: string[], frames: Frame[] }} Run
  * @typedef {{ verb: string, lines: string[] }} Command The lines of a scenario behind a button.
- * @typedef {(...lines: string[]) => unknown} Perform Continues the run with lines of a scenario.
+ * @typedef {(frame: Frame) => Command | undefined} CommandAt Returns a command, if it is possible.
+ * @typedef {(frame: Frame) => string[]} Choice Returns the lines that continue the run after a frame.
+ * @typedef {(choice: Choice) => unknown} Perform Continues the run.
  */
 
 /**

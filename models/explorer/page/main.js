@@ -1,6 +1,7 @@
 // The page: a run, the current step, and the commands of the user.
 
 import { commentAt } from "quorate/caption";
+import { CompactRows } from "quorate/compact_rows";
 import { ask } from "quorate/core";
 import { h, replaceChildren } from "quorate/elements";
 import { History } from "quorate/history";
@@ -46,11 +47,13 @@ class Page {
     /** The last command. Commands run one after another. */
     this.running = Promise.resolve();
     this.picture = new Picture(this.isServed);
+    this.compactRows = new CompactRows();
     this.player = new Player(this);
   }
 
   /** Shows a run. `packed` is its scenario in the address, and empty for the first run. */
   show(run, packed, step) {
+    if (!this.run) this.compactRows.resetFor(run);
     this.run = run;
     this.packed = packed;
     this.step = Math.min(step ?? openingStep(run), run.frames.length - 1);
@@ -70,7 +73,7 @@ class Page {
     const { run, step, data } = this;
     const frame = run.frames[step];
     const last = run.frames.length - 1;
-    const perform = this.isServed ? (...actions) => this.perform(...actions) : null;
+    const perform = this.isServed ? (choice) => this.perform(choice) : null;
     const properties = [...checkedFormulas(run), ...data.properties];
     this.history.moveTo(step);
     replaceChildren(element("moves"), moves(step, last, (target) => this.goTo(target)));
@@ -105,10 +108,12 @@ class Page {
     this.addressTimer = setTimeout(write, ADDRESS_DELAY);
   }
 
-  /** Performs actions after the current step. Later steps are replaced. */
-  perform(...actions) {
+  /** Performs a choice after the current step. Later steps are replaced. */
+  perform(choice) {
     return this.attempt(async () => {
       const { run, step } = this;
+      const actions = choice(run.frames[step]);
+      if (actions.length === 0) return;
       const hasCaption = this.player.isPlaying || commentAt(run.frames, step);
       const all = keepStopped(run.frames[step], actions);
       const lines = hasCaption ? narrated(run, step, all) : all;
@@ -126,7 +131,10 @@ class Page {
   /** Opens a scenario. */
   open(text, step = 0) {
     this.player.pause();
-    return this.attempt(() => this.push(text, step));
+    return this.attempt(async () => {
+      await this.push(text, step);
+      this.compactRows.resetFor(this.run);
+    });
   }
 
   /** Returns the run of a scenario, and the scenario in the form of the address. */

@@ -19,7 +19,11 @@ export function narrated(run, step, actions) {
   if (actions[0].startsWith("#")) return actions;
   const sentences = [describeOutcome(run.frames, step), describeEvent(run, step, actions)];
   const comment = sentences.filter(Boolean).join(" ");
-  return comment ? [`# ${comment}`, ...actions] : actions;
+  if (comment) return [`# ${comment}`, ...actions];
+
+  // The current comment was written for the steps that these actions replace.
+  const isBranch = step < run.frames.length - 1;
+  return isBranch ? ["# Your action has replaced the later steps.", ...actions] : actions;
 }
 
 /**
@@ -33,7 +37,7 @@ function describeOutcome(frames, step) {
 }
 
 /**
- * Describes actions, unless they are routine, such as a delivery.
+ * Describes actions, unless they are routine, like most deliveries.
  * @param {Run} run
  * @param {number} step The step before the actions.
  * @param {string[]} actions
@@ -45,12 +49,13 @@ function describeEvent(run, step, actions) {
   const isLeader = frame.servers.some(({ id, role }) => id === server && role === "leader");
   const hasStopped = frame.servers.some(({ role }) => role === "down");
   const refusal = isLeader ? "" : ", which is not the leader and refuses it";
-  /** @type {Record<string, string>} */
+  /** @type {Record<string, string | undefined>} */
   const sentences = {
     election_timeout: isLeader
       ? `${server} checks whether a majority still answers. If not, it steps down.`
       : describeTimeout(run, step, server),
     heartbeat_timeout: `The leader ${server} sends heartbeats.`,
+    deliver: describeRepair(frame, actions[0]),
     propose: `A client sends a write to ${server}${refusal}.`,
     read: `A client sends a read to ${server}${refusal}.`,
     crash: `${server} crashes, and restarts from its disk as a follower.`,
@@ -63,6 +68,20 @@ function describeEvent(run, step, actions) {
     compact: `${server} replaces the beginning of its log by a snapshot.`,
   };
   return sentences[verb];
+}
+
+/**
+ * Describes the delivery of a rejection to a leader, unless the rejection is out of date.
+ * @param {Frame} frame The cluster before the delivery.
+ * @param {string} action
+ */
+function describeRepair(frame, action) {
+  const rejection = /AppendRejected previous=(\d+)/.exec(action);
+  const { from, to, term } = parseAction(action);
+  const leader = frame.servers.find((server) => server.id === to && server.term === term);
+  const follower = leader?.peers.find(({ id }) => id === from);
+  if (!rejection || !follower || follower.matched >= Number(rejection[1])) return undefined;
+  return `${from} has rejected an AppendEntries that did not match its log. The leader ${to} repairs that log.`;
 }
 
 /**

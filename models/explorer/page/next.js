@@ -1,5 +1,6 @@
 // What to do next: the invitation of an empty run, and the next action of any run.
 
+import { ifPossible } from "quorate/choices";
 import { h } from "quorate/elements";
 import { describeAction } from "quorate/notation";
 import { scheduledAction } from "quorate/scheduler";
@@ -16,7 +17,7 @@ import { revealActingServer } from "quorate/stage";
  * @property {{ play: () => void }} player
  * @property {(text: string) => Promise<unknown>} open
  * @property {(step: number) => void} goTo
- * @property {(action: string) => unknown} perform
+ * @property {import("quorate/frames").Perform} perform
  */
 
 /** The story that plays as soon as the user chooses it. */
@@ -73,7 +74,7 @@ export function nextAction(page) {
   const { subject, event, detail } = frames[step + 1]?.change ?? describeAction(action);
   const onclick = async () => {
     if (recorded) page.goTo(step + 1);
-    else await page.perform(action);
+    else await page.perform(ifPossible(action));
     revealActingServer();
   };
   return h("button", { "data-key": "next action", title: action, onclick },

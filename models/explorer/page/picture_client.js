@@ -71,18 +71,25 @@ export function drawClientLinks(frame, layout) {
 }
 
 /**
- * Draws the client as the button that sends a write to the newest leader.
+ * Returns the command that sends a write to the newest leader.
+ * @param {Frame} frame
+ */
+function writeCommand(frame) {
+  const [leader] = frame.servers.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
+  const write = leader?.can.find((action) => action.startsWith("propose "));
+  return write ? { verb: "Send a write from", lines: [write] } : undefined;
+}
+
+/**
+ * Draws the client as the button for that command.
  * @param {Frame} frame
  * @param {Layout} layout
  * @param {import("quorate/frames").Perform | null} perform
  */
 export function drawClient(frame, layout, perform) {
-  const [leader] = frame.servers.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
-  const write = leader?.can.find((action) => action.startsWith("propose "));
-  const command = write ? { verb: "Send a write from", lines: [write] } : undefined;
   const outcome = replies(frame).at(-1)?.replace(REPLY, "$1") ?? (frame.waiting.length > 0 ? "waiting" : "");
 
-  const client = control("client", "the client", command, perform);
+  const client = control("client", "the client", writeCommand, frame, perform);
   client.append(svg("g", { class: "client", transform: translation(layout.client) },
     svg("rect", { class: "click-area", x: -28, y: -18, width: 56, height: 56, rx: 8 }),
     svg("path", { d: "M-15-12h30v21h-30zM-20 14h40M-9-6l5 4-5 4M0 3h7" }),

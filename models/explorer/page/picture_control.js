@@ -1,23 +1,24 @@
 // Makes a part of the picture a button for the pointer, the keyboard and screen readers.
 
+import { linesOf } from "quorate/choices";
 import { svg } from "quorate/elements";
 
 /**
  * Returns an empty group with a description. It is a button if its command can be performed.
  * @param {string} key Identifies the group between steps, so that it keeps the focus.
  * @param {string} description
- * @param {import("quorate/frames").Command | undefined} command
+ * @param {import("quorate/frames").CommandAt} commandAt
+ * @param {import("quorate/frames").Frame} frame
  * @param {import("quorate/frames").Perform | null} perform
  * @returns {SVGElement}
  */
-export function control(key, description, command, perform) {
+export function control(key, description, commandAt, frame, perform) {
+  const command = commandAt(frame);
   if (!command || !perform) return svg("g", { "data-key": key, role: "img" }, svg("title", {}, description));
 
-  const onclick = () => perform(...command.lines);
+  const onclick = () => perform(linesOf(commandAt));
   const onkeydown = (/** @type {KeyboardEvent} */ event) => {
     if (event.key !== "Enter" && event.key !== " ") return;
-    // Elsewhere, the space bar plays and pauses.
-    event.stopPropagation();
     event.preventDefault();
     if (!event.repeat) onclick();
   };

@@ -93,7 +93,7 @@ export function drawLinks(frame, layout, perform) {
 
     const { state, shapes } = appearance(link, frame, layout);
     const description = `the link between ${from} and ${to} (${state})`;
-    const group = control(`link ${from} ${to}`, description, cutOrHeal(frame, from, to), perform);
+    const group = control(`link ${from} ${to}`, description, (now) => cutOrHeal(now, from, to), frame, perform);
     group.append(clickArea(route), ...shapes);
     return group;
   });

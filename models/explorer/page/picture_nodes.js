@@ -86,7 +86,7 @@ export function drawServer(server, frame, layout) {
 export function drawNode(server, frame, layout, perform) {
   const { id, term } = server;
   const description = `${id} (${roleName(server, frame)}, term ${term})`;
-  const node = control(`node ${id}`, description, stopOrStart(server, frame), perform);
+  const node = control(`node ${id}`, description, (now) => stopOrStart(now, id), frame, perform);
   const style = `halo ${termClass(term)}${id === actingServer(frame) ? " active" : ""}`;
   node.append(
     svg("circle", { class: style, r: RADIUS + 8, transform: placement(id, layout) }),

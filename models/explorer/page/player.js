@@ -3,7 +3,7 @@
 // The player shows the recorded steps of a run. After the last one, it appends the actions that the
 // scheduler chooses. Once the cluster is at rest, the player waits for an action of the user.
 
-import { Caption } from "quorate/caption";
+import { Caption, introductionOf } from "quorate/caption";
 import { h } from "quorate/elements";
 import { describeRest, narrated } from "quorate/narration";
 import { parseAction } from "quorate/notation";
@@ -19,6 +19,8 @@ import { revealActingServer } from "quorate/stage";
  * @property {Run} run
  * @property {number} step
  * @property {boolean} isServed
+ * @property {boolean} isForeign Whether the run is the trace of another implementation.
+ * @property {import("quorate/compact_rows").CompactRows} compactRows
  * @property {import("quorate/picture").Picture} picture
  * @property {Promise<unknown>} running The last command of the user.
  * @property {(step: number) => void} moveTo
@@ -43,6 +45,9 @@ const READING_TIME = 25;
 
 const SPEEDS = [0.5, 1, 2, 4, 8];
 
+/** The elements that the space bar can operate. */
+const CONTROLS = 'button, select, summary, [role="button"]';
+
 export class Player {
   /** @param {Page} page */
   constructor(page) {
@@ -50,6 +55,8 @@ export class Player {
     this.isPlaying = false;
     /** Whether the user holds down a pointer or the space bar. */
     this.isPressed = false;
+    /** Whether the focus is where a click has left it, and not where the keyboard has put it. */
+    this.isFocusFromPointer = false;
     /** @type {ReturnType<typeof setTimeout> | undefined} */
     this.timer = undefined;
     this.caption = new Caption();
@@ -70,21 +77,35 @@ export class Player {
     addEventListener("pointerdown", ({ button, target }) => {
       // The list of a select, like a context menu, swallows the release.
       this.isPressed = button === 0 && !(target instanceof HTMLSelectElement);
+      this.isFocusFromPointer = true;
     });
     for (const release of ["pointerup", "pointercancel", "keyup", "blur"]) {
       addEventListener(release, () => { this.isPressed = false; });
     }
     addEventListener("keydown", (event) => {
+      if (event.key === "Tab" || event.key === "Enter") this.isFocusFromPointer = false;
       const hasModifier = event.ctrlKey || event.metaKey || event.altKey || event.shiftKey;
-      if (event.key !== " " || hasModifier || !this.page.run) return;
-      // On a control, the space bar keeps its usual meaning.
-      if (event.target instanceof Element && event.target.closest("button, select, summary")) {
-        this.isPressed = !(event.target instanceof HTMLSelectElement);
-        return;
-      }
-      event.preventDefault();
-      if (!event.repeat) this.toggle();
-    });
+      if (event.key === " " && !hasModifier && this.page.run) this.handleSpace(event);
+    }, { capture: true });
+  }
+
+  /**
+   * Plays or pauses, unless the user has reached a control with the keyboard.
+   * @param {KeyboardEvent} event
+   */
+  handleSpace(event) {
+    /** @type {HTMLElement | SVGElement | null} */
+    const control = event.target instanceof Element ? event.target.closest(CONTROLS) : null;
+    if (control && !this.isFocusFromPointer) {
+      this.isPressed = !(control instanceof HTMLSelectElement);
+      return;
+    }
+
+    event.preventDefault();
+    event.stopPropagation();
+    // A button that keeps the focus could take the release of the key as a click.
+    control?.blur();
+    if (!event.repeat) this.toggle();
   }
 
   toggle() {
@@ -96,6 +117,7 @@ export class Player {
   play() {
     if (this.isAtEnd() && !this.canContinue()) this.page.moveTo(0);
     this.isPlaying = true;
+    this.page.compactRows.set(true);
     this.update();
   }
 
@@ -111,7 +133,8 @@ export class Player {
     const next = this.isPlaying ? this.nextAction() : undefined;
     const isAtRest = this.isPlaying && !next && this.canContinue();
     const rest = isAtRest ? describeRest(run) : undefined;
-    this.caption.show(run.frames, step, { isPlaying: this.isPlaying, rest });
+    const introduction = this.page.isForeign ? undefined : introductionOf(run);
+    this.caption.show(run.frames, step, { isPlaying: this.isPlaying, rest, introduction });
     this.button.textContent = this.isPlaying ? "Pause" : "Play";
     document.body.classList.toggle("playing", this.isPlaying);
     // While the run plays, screen readers announce the captions, and not every step.

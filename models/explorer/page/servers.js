@@ -1,6 +1,7 @@
 // The table of servers. Logs are aligned by index, and each action is offered where it happens.
 
 import { Actions } from "quorate/actions";
+import { ifPossible } from "quorate/choices";
 import { h, spaced, termClass } from "quorate/elements";
 import { foldedList } from "quorate/fold";
 import { earlierCell, hasEarlierEntries, logCells, visiblePlaces } from "quorate/log";
@@ -127,7 +128,7 @@ function faultMenu(server, frame, perform) {
     return verb === "cut" && (from === id || to === id);
   });
   const isolate = cuts.length > 0 && h("button", {
-    "data-key": `isolate ${id}`, title: cuts.join("\n"), onclick: () => perform(...cuts),
+    "data-key": `isolate ${id}`, title: cuts.join("\n"), onclick: () => perform(ifPossible(...cuts)),
   }, "Cut all connections");
   if (crashes.length + wipes.length === 0 && !isolate) return null;
   return menu("Faults", { "data-key": `faults ${id}` }, crashes, isolate, wipes);

@@ -33,7 +33,7 @@ export function commands(page) {
     h("button", {
       "data-key": "settle",
       title: "settle: syncs all writes and delivers all messages, until none is left",
-      onclick: () => page.perform("settle"),
+      onclick: () => page.perform(() => ["settle"]),
     }, "Settle"),
   ];
   return [
