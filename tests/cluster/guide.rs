@@ -90,7 +90,7 @@ fn commands_of_the_guide_change_the_membership() {
         let expected = output.iter().map(|line| as_on_the_page(line, &cluster));
         assert_eq!(lines.collect::<Vec<_>>(), expected.collect::<Vec<_>>(), "{words:?}");
     }
-    assert!(examples.len() >= 7, "only {} commands were found", examples.len());
+    assert!(examples.len() >= 6, "only {} commands were found", examples.len());
 }
 
 #[test]

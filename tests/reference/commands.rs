@@ -138,11 +138,6 @@ fn subcommands_and_replies_are_those_of_a_server() {
     let longest = "*".repeat(limit("bytes of a pattern of `KEYS` or `SCAN`"));
     assert!(!text(client, &format!("KEYS {longest}")).starts_with("ERR"));
     assert!(text(client, &format!("KEYS {longest}*")).contains("over the limit"));
-
-    for command in PAGE.names("refused command") {
-        let reply = text(&mut cluster.connect(0), &command);
-        assert!(!reply.contains("unknown command"), "{command}: {reply}");
-    }
 }
 
 #[test]

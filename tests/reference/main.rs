@@ -12,6 +12,7 @@ mod fields;
 mod formats;
 mod help;
 mod http;
+mod memory;
 mod page;
 mod reports;
 mod scenarios;

@@ -20,7 +20,9 @@ impl Page {
     pub(crate) fn rows(self, title: &str) -> Vec<Row> {
         let header = format!("| {title} |");
         let tables = self.0.split("\n\n").map(str::trim).filter(|text| text.starts_with(&header));
-        tables.flat_map(|table| table.lines().skip(2)).map(cells).collect()
+        let rows: Vec<Row> = tables.flat_map(|table| table.lines().skip(2)).map(cells).collect();
+        assert!(!rows.is_empty(), "no table begins with `{header}`");
+        rows
     }
 
     /// Returns the code spans in the first column of these tables.

@@ -28,7 +28,7 @@ fn keep_loading(config: &Config, folder: PathBuf, interval: Duration) -> Result<
 }
 
 #[test]
-fn a_running_replica_gets_renewed_certificates() {
+fn the_settings_of_a_replica_get_renewed_certificates() {
     let config = config("renewed");
     let folder = config.data.with_extension("certs");
     let issue = |days| {
