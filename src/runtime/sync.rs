@@ -14,7 +14,6 @@
 #[cfg(quorate_loom)]
 use loom::{sync as primitives, thread as explored};
 use std::any::Any;
-use std::cell::Cell;
 use std::io;
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -273,13 +272,13 @@ pub fn spawn(name: String, body: impl FnOnce() + Send + 'static) -> io::Result<T
 thread_local! {
     /// Whether this thread works in the background. Its nice value does not tell that, because the
     /// whole process may have the greatest one.
-    static HAS_LOW_PRIORITY: Cell<bool> = const { Cell::new(false) };
+    static HAS_LOW_PRIORITY: AtomicBool = const { AtomicBool::new(false) };
 }
 
 /// Lowers the priority of the current thread, so that its work barely delays requests.
 #[doc(hidden)]
 pub fn lower_priority() {
-    HAS_LOW_PRIORITY.set(true);
+    HAS_LOW_PRIORITY.with(|is_low| is_low.store(true, Ordering::Relaxed));
 
     // On Linux, the nice value is per thread. On other systems, it is per process.
     #[cfg(target_os = "linux")]
@@ -293,7 +292,7 @@ pub fn lower_priority() {
 /// Returns whether the current thread has called [`lower_priority`].
 #[doc(hidden)]
 pub fn has_low_priority() -> bool {
-    HAS_LOW_PRIORITY.get()
+    HAS_LOW_PRIORITY.with(|is_low| is_low.load(Ordering::Relaxed))
 }
 
 /// Returns the message of a panic.

@@ -42,6 +42,12 @@ fn suggested_command_finds_the_violation_again() {
 }
 
 #[test]
+fn suggested_command_keeps_the_rare_inputs() {
+    let line = "simulate --faults wipes,duplication --steps 50000 --rare-inputs";
+    Session::new("simulate_rare_again").must_find_again(line);
+}
+
+#[test]
 fn wrong_arguments_are_refused() {
     let mut session = Session::new("simulate_errors");
     session.must_refuse(&[
