@@ -99,7 +99,7 @@ pub(crate) fn run(arguments: &BackupArguments, line: &CommandLine) -> Result<Exi
 /// Fails if the server uses TLS, and the operator has no certificate. The client port may accept
 /// plain text, but the data comes from the peer port.
 fn require_certificate(named: &Contact) -> Result<(), Failure> {
-    let uses_tls = named.facts.get("certificate_expiry").is_some();
+    let uses_tls = named.facts.contains_key("certificate_expiry");
     let has_none = OperatorCredentials::get().is_ok_and(|own| !own.certificates.are_loaded());
     if uses_tls && has_none {
         let remedy = "set QUORATE_CREDENTIALS to the folder operator of quorate certificates";
