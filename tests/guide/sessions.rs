@@ -13,7 +13,9 @@
 use crate::page::Page;
 use crate::quotation;
 use quorate_kv::resp::{self, Value};
-use quorate_support::{Client, Cluster, Harness, TIMEOUT, shell, try_wait_for, wait_for};
+use quorate_support::{
+    Client, Cluster, Harness, ONE_LEADER, TIMEOUT, shell, try_wait_for, wait_for,
+};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -69,7 +71,7 @@ struct Servers {
 
 impl Servers {
     fn start(name: &str, count: usize) -> Servers {
-        let cluster = HARNESS.concurrent().start(name, count);
+        let cluster = HARNESS.concurrent().start_with(name, count, &ONE_LEADER);
         let mut addresses = Vec::new();
         for (index, ports) in cluster.ports.iter().enumerate() {
             let http = cluster.http_port(index);
