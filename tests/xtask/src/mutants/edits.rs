@@ -27,9 +27,6 @@ const HARMFUL_ROUNDS: u32 = 7;
 /// leads to a new state, as with `follower_reads`.
 const SAFE_UNITS: u32 = 15;
 
-/// The time in units above which the summary names a refutation.
-const SLOW_UNITS: f64 = 10.0;
-
 /// The mutations that harm clients only beyond the bounds of the check in their header.
 const HARMFUL_BEYOND_THEIR_CHECK: [&str; 5] = [
     "accept_distant_configurations",
@@ -131,7 +128,7 @@ impl Judge<'_> {
     }
 }
 
-/// Returns the median of the times to a refutation, and the edits that took long.
+/// Returns the median of the times to a refutation, and then each time, the shortest first.
 pub(super) fn summary(mut times: Vec<(Duration, &str)>, unit: Duration) -> String {
     times.sort();
     let Some((median, _)) = times.get(times.len() / 2) else { return String::new() };
@@ -143,18 +140,19 @@ pub(super) fn summary(mut times: Vec<(Duration, &str)>, unit: Duration) -> Strin
     );
     for (time, name) in times {
         let units = time.div_duration_f64(unit);
-        if units > SLOW_UNITS {
-            out.push_str(&format!("{name} took {units:.0} U\n"));
-        }
+        out.push_str(&format!("{name} took {units:.1} U\n"));
     }
     out
 }
 
 #[test]
-fn the_summary_has_the_median_and_the_slow_edits() {
+fn the_summary_has_the_median_and_the_time_of_each_edit() {
     let times = [(30, "slow"), (1, "quick"), (3, "middle")];
     let times = times.map(|(seconds, name)| (Duration::from_secs(seconds), name));
-    let expected = "3 refuted in a median of 1.5 U, where U is 2.0 s\nslow took 15 U\n";
+    let expected = "3 refuted in a median of 1.5 U, where U is 2.0 s\n\
+        quick took 0.5 U\n\
+        middle took 1.5 U\n\
+        slow took 15.0 U\n";
     assert_eq!(summary(times.into(), Duration::from_secs(2)), expected);
 }
 
