@@ -3,7 +3,13 @@
 //! Each command must print the [quoted](crate::quotation) lines below it, and exit with the code of
 //! the verdict among them. Commands that need [a cluster](crate::sessions) or much time belong in
 //! other blocks.
-//! A `tla` block that begins with the comment `\* NAME.tla` is a file for the commands.
+//!
+//! `$ echo $?` and a number state the exit code of the command above, which then needs no verdict.
+//! If the page shows no output for such a command, it must print nothing.
+//!
+//! A block that begins with its name in a comment, such as `\* NAME.tla`, is a [file](FILES) for the
+//! commands. All pages share one directory, and a command runs only once, however often they show
+//! it. So a name must have the same content on all pages.
 //!
 //! A line `^C` interrupts the command once it has printed the lines above. A short time limit
 //! would end the command before those lines on a slow machine.
@@ -23,6 +29,13 @@ const PROGRAMS: [&str; 3] = ["quorate ", "cargo quorate ", "cargo run --release 
 /// The line with which a terminal shows Ctrl-C.
 const INTERRUPT: &str = "^C";
 
+/// The command that prints the exit code of the previous one.
+const ECHO_CODE: &str = "echo $?";
+
+/// The kinds of files that a page can show: how a comment begins, and how the name ends.
+const FILES: [(&str, &str); 4] =
+    [("\\* ", ".tla"), ("\\* ", ".cfg"), ("# ", ".toml"), ("; ", ".edn")];
+
 /// The verdicts of unsuccessful commands, with their exit codes. The first one that occurs counts.
 const FAILURES: [(&str, i32); 5] =
     [("VIOLATED", 1), ("VACUOUS", 1), ("COUNT CHANGED", 1), ("INCOMPLETE", 2), ("NOT RUN", 2)];
@@ -31,6 +44,8 @@ const FAILURES: [(&str, i32); 5] =
 struct Example<'a> {
     arguments: &'a str,
     shown: Vec<&'a str>,
+    /// The exit code, if the page states it.
+    code: Option<i32>,
 }
 
 /// The result of a command.
@@ -43,26 +58,44 @@ struct Run {
 fn examples(page: &Page) -> Vec<Example<'_>> {
     let blocks = page.blocks().into_iter().filter(|block| block.language == "console");
     let mut examples: Vec<Example<'_>> = Vec::new();
-    for line in blocks.flat_map(|block| block.lines) {
+    let mut lines = blocks.flat_map(|block| block.lines);
+    while let Some(line) = lines.next() {
         let Some(command) = line.strip_prefix("$ ") else {
             examples.last_mut().expect("a command before its output").shown.push(line);
             continue;
         };
+        if command == ECHO_CODE {
+            let code = lines.next().and_then(|line| line.parse::<i32>().ok());
+            assert!(code.is_some(), "{}: expected a number after {line}", page.name);
+            examples.last_mut().expect("a command before its exit code").code = code;
+            continue;
+        }
+
         let arguments = PROGRAMS.iter().find_map(|program| command.strip_prefix(program));
         let arguments = arguments.unwrap_or_else(|| panic!("{}: cannot run {line}", page.name));
-        examples.push(Example { arguments, shown: Vec::new() });
+        examples.push(Example { arguments, shown: Vec::new(), code: None });
     }
     examples
 }
 
-/// Writes the files that a page shows.
-fn write_files(page: &Page, directory: &Path) {
-    for block in page.blocks().into_iter().filter(|block| block.language == "tla") {
-        let name = block.lines.first().and_then(|line| line.strip_prefix("\\* "));
-        if let Some(name) = name.filter(|name| name.ends_with(".tla")) {
-            fs::write(directory.join(name), block.lines.join("\n")).expect("a folder");
+/// Returns the name of a file, if the line is a comment with nothing else.
+fn file_name(line: &str) -> Option<&str> {
+    let (comment, _) = FILES.into_iter().find(|&(_, extension)| line.ends_with(extension))?;
+    line.strip_prefix(comment).filter(|name| !name.contains([' ', '/']))
+}
+
+/// Returns the content of each file that the pages show.
+fn files(pages: &[Page]) -> Result<BTreeMap<&str, String>, String> {
+    let mut files = BTreeMap::new();
+    for block in pages.iter().flat_map(Page::blocks) {
+        let Some(name) = block.lines.first().copied().and_then(file_name) else { continue };
+        let content = block.lines.join("\n");
+        let earlier = files.insert(name, content.clone());
+        if earlier.is_some_and(|earlier| earlier != content) {
+            return Err(format!("two different files are named {name}"));
         }
     }
+    Ok(files)
 }
 
 fn run(example: &Example<'_>, directory: &Path) -> Run {
@@ -105,17 +138,27 @@ fn reproducible<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     lines.filter(|line| !line.starts_with("  took ") && !is_progress(line)).collect()
 }
 
+/// Returns the exit code of the verdict among these lines.
+fn verdict_code(lines: &[&str]) -> i32 {
+    let is_shown = |verdict: &str| lines.iter().any(|line| line.contains(verdict));
+    let failure = FAILURES.into_iter().find(|&(verdict, _)| is_shown(verdict));
+    failure.map_or(0, |(_, code)| code)
+}
+
 impl Example<'_> {
     fn compare(&self, run: &Run) -> Result<(), String> {
         let shown = reproducible(self.shown.iter().copied());
-        if shown.iter().all(|line| ["", "..."].contains(&line.trim())) {
-            return Err("the page shows no output".into());
+        let printed = reproducible(run.output.lines());
+        if self.code.is_none() && shown.iter().all(|line| ["", "..."].contains(&line.trim())) {
+            return Err("the page shows neither output nor an exit code".into());
         }
-        quotation::compare(&shown, &reproducible(run.output.lines()))
+        if shown.iter().all(|line| line.trim().is_empty()) && !printed.is_empty() {
+            return Err("the page implies that the command prints nothing".into());
+        }
+        quotation::compare(&shown, &printed)
             .map_err(|passage| format!("the output lacks these lines:\n{passage}"))?;
-        let is_shown = |verdict| shown.iter().any(|line| line.contains(verdict));
-        let code = FAILURES.iter().find(|(verdict, _)| is_shown(*verdict));
-        let code = code.map_or(0, |(_, code)| *code);
+
+        let code = self.code.unwrap_or_else(|| verdict_code(&shown));
         match run.code == Some(code) {
             true => Ok(()),
             false => Err(format!("the page implies exit code {code}, not {:?}", run.code)),
@@ -131,11 +174,13 @@ fn commands_print_what_the_pages_show() {
     fs::create_dir_all(&directory).expect("a folder for saved runs");
     let mut pages = Page::all();
     pages.push(Page { name: "the top-level README".into(), text: read("README.md") });
-    // A command that several pages show runs once.
+    for (name, content) in files(&pages).expect("one content for each name") {
+        fs::write(directory.join(name), content).expect("a folder");
+    }
+
     let mut runs = BTreeMap::new();
     let mut complaints = Vec::new();
     for page in &pages {
-        write_files(page, &directory);
         for example in examples(page) {
             let arguments = example.arguments;
             let run = runs.entry(arguments).or_insert_with(|| run(&example, &directory));
@@ -153,7 +198,7 @@ fn commands_print_what_the_pages_show() {
 fn other_verdicts_counts_and_exit_codes_are_found() {
     let output = "VIOLATED after 3 steps\n  took       0.2 s\n";
     let agrees = |shown: &[&str], code| {
-        let example = Example { arguments: "check", shown: shown.to_vec() };
+        let example = Example { arguments: "check", shown: shown.to_vec(), code: None };
         example.compare(&Run { code: Some(code), output: output.into() }).is_ok()
     };
     assert!(agrees(&["VIOLATED after 3 steps", "  took       9.9 s"], 1));
@@ -161,4 +206,39 @@ fn other_verdicts_counts_and_exit_codes_are_found() {
     assert!(!agrees(&["VIOLATED after 4 steps"], 1));
     assert!(!agrees(&["EXHAUSTED after 3 steps"], 0));
     assert!(!agrees(&["..."], 0));
+}
+
+/// Returns a page with one code block.
+fn page_with(language: &str, content: &str) -> Page {
+    Page { name: "example".into(), text: format!("```{language}\n{content}\n```\n") }
+}
+
+#[test]
+fn stated_exit_codes_and_silence_are_checked() {
+    let agrees = |shown: &str, output: &str, code: i32| {
+        let page = page_with("console", &format!("$ quorate check\n{shown}"));
+        let run = Run { code: Some(code), output: output.into() };
+        examples(&page)[0].compare(&run).is_ok()
+    };
+    assert!(agrees("refused\n$ echo $?\n64", "refused\n", 64));
+    assert!(!agrees("refused\n$ echo $?\n64", "refused\n", 65));
+    assert!(!agrees("refused\n$ echo $?\n64", "accepted\n", 64));
+    assert!(!agrees("refused", "refused\n", 64));
+
+    assert!(agrees("$ echo $?\n0", "", 0));
+    assert!(agrees("...\n$ echo $?\n0", "a warning\n", 0));
+    assert!(!agrees("$ echo $?\n0", "a warning\n", 0));
+    assert!(!agrees("", "", 0));
+}
+
+#[test]
+fn a_file_has_a_name_and_one_content() {
+    let count = |blocks: [&str; 2]| {
+        let pages = blocks.map(|block| page_with("text", block));
+        files(&pages).ok().map(|files| files.len())
+    };
+    assert_eq!(count(["# a.toml\nid = 1", "\\* a.cfg"]), Some(2));
+    assert_eq!(count(["# a.toml\nid = 1", "# a.toml\nid = 1"]), Some(1));
+    assert_eq!(count(["# a.toml\nid = 1", "# a.toml\nid = 2"]), None);
+    assert_eq!(count(["# Add this to a.toml", "id = 1\n# a.toml"]), Some(0));
 }

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `> GET a` | a Redis command to the leader n1. `B> GET a` uses another connection. |
 //! | `$ quorate status 10.0.0.2:6379` | a command that must succeed. Server N is at 10.0.0.N. |
-//! | `$ curl http://10.0.0.2:8080/readyz` | a request to the HTTP port |
+//! | `$ curl http://10.0.0.2:8080/readyz` | a request to the HTTP port. `curl -i` also shows the head. |
 //! | any other | [quotes](crate::quotation) the output of the commands above it |
 //!
 //! Consecutive Redis commands are sent together, as a pipeline. Their replies look as in `redis-cli`,
 //! and only `...` omits one. Each block begins with an empty store, and with new connections.
+//!
+//! Session ids are random, so a block calls its latest session 17.
 
 use crate::page::Page;
 use crate::quotation;
@@ -25,6 +27,9 @@ const HARNESS: Harness =
 
 /// The commands that change nothing. They are repeated until the followers have caught up.
 const OBSERVERS: [&str; 3] = ["curl ", "quorate health", "quorate status"];
+
+/// The id that a page shows in the reply to `SESSION`, and sends with `ONCE`.
+const SHOWN_SESSION: i64 = 17;
 
 /// Returns the name of the connection and the command, if a line is a Redis command.
 fn request(line: &str) -> Option<(&str, &str)> {
@@ -58,6 +63,36 @@ fn shown(reply: &Value) -> String {
                 format!("{n}# {} => {}", shown(key), shown(value))
             };
             lines((1..).zip(pairs).map(pair).collect())
+        }
+    }
+}
+
+/// The clients of one block.
+#[derive(Default)]
+struct Clients<'a> {
+    connections: BTreeMap<&'a str, Client>,
+    /// The real id behind [`SHOWN_SESSION`], once the block has opened a session.
+    session: Option<i64>,
+}
+
+impl Clients<'_> {
+    /// Puts the real id of the session into a command.
+    fn in_session(&self, command: &str) -> String {
+        match self.session {
+            Some(id) => command.replace(&format!("ONCE {SHOWN_SESSION} "), &format!("ONCE {id} ")),
+            None => command.to_owned(),
+        }
+    }
+
+    /// Receives the reply to a command, and remembers the id of a new session.
+    fn receive(&mut self, name: &str, command: &str) -> Result<Value, String> {
+        let client = self.connections.get_mut(name).expect("it has sent");
+        match client.receive().map_err(|error| error.to_string())? {
+            Value::Integer(id) if command == "SESSION" => {
+                self.session = Some(id);
+                Ok(Value::Integer(SHOWN_SESSION))
+            }
+            reply => Ok(reply),
         }
     }
 }
@@ -108,7 +143,7 @@ impl Servers {
     /// Runs the commands of a block, and compares their output.
     fn check_block(&self, lines: &[&str]) -> Result<(), String> {
         self.reset();
-        let mut clients = BTreeMap::new();
+        let mut clients = Clients::default();
         let is_pipelined = |a: &str, b: &str| request(a).is_some() && request(b).is_some();
         for exchange in lines.chunk_by(|a, b| is_output(b) || is_pipelined(a, b)) {
             let (commands, quoted) = exchange.split_at(exchange.partition_point(|x| !is_output(x)));
@@ -124,7 +159,7 @@ impl Servers {
 
     fn check_pipeline<'a>(
         &self,
-        clients: &mut BTreeMap<&'a str, Client>,
+        clients: &mut Clients<'a>,
         commands: &[&'a str],
         quoted: &[&str],
     ) -> Result<(), String> {
@@ -132,18 +167,18 @@ impl Servers {
         for pipeline in requests.chunk_by(|a, b| a.0 == b.0) {
             let mut bytes = Vec::new();
             for (_, command) in pipeline {
-                let words = shell::words(&self.localised(command));
+                let words = shell::words(&self.localised(&clients.in_session(command)));
                 resp::write_array(&mut bytes, words.len());
                 words.iter().for_each(|word| resp::write_bulk(&mut bytes, word.as_bytes()));
             }
-            let client = clients.entry(pipeline[0].0).or_insert_with(|| self.cluster.connect(0));
+            let connection = clients.connections.entry(pipeline[0].0);
+            let client = connection.or_insert_with(|| self.cluster.connect(0));
             client.stream.write_all(&bytes).map_err(|error| error.to_string())?;
         }
 
         let mut replies = String::new();
-        for (name, _) in requests {
-            let reply = clients.get_mut(name).expect("it has sent").receive();
-            replies += &(shown(&reply.map_err(|error| error.to_string())?) + "\n");
+        for (name, command) in requests {
+            replies += &(shown(&clients.receive(name, command)?) + "\n");
         }
         // The marks keep the quotation from beginning late, or ending early.
         let quoted = [&["BEGIN"], quoted, &["END"]].concat();
@@ -160,8 +195,13 @@ impl Servers {
 
     fn run_command(&self, command: &str) -> Result<String, String> {
         let command = self.localised(command);
-        if let Some(url) = command.strip_prefix("curl http://") {
+        if let Some(url) = command.strip_prefix("curl -i http://") {
             return get(url).map_err(|error| error.to_string());
+        }
+        if let Some(url) = command.strip_prefix("curl http://") {
+            let response = get(url).map_err(|error| error.to_string())?;
+            let (_, body) = response.split_once("\r\n\r\n").expect("a head");
+            return Ok(body.to_owned());
         }
 
         let arguments = command.strip_prefix("quorate ").ok_or("an unknown program")?;
@@ -180,7 +220,7 @@ impl Servers {
     }
 }
 
-/// Returns the body of the response to a URL without its scheme.
+/// Returns the whole response to a URL without its scheme.
 fn get(url: &str) -> std::io::Result<String> {
     let (address, path) = url.split_once('/').expect("a path");
     assert!(address.starts_with("127.0.0.1:"), "{address} is no server of the test");
@@ -190,7 +230,7 @@ fn get(url: &str) -> std::io::Result<String> {
 
     let mut response = String::new();
     stream.read_to_string(&mut response)?;
-    Ok(response.split_once("\r\n\r\n").expect("a head").1.to_owned())
+    Ok(response)
 }
 
 #[test]
@@ -221,4 +261,8 @@ fn other_and_missing_replies_are_found() {
     assert!(!agrees("> INCR a\n(integer) 2"));
     assert!(!agrees("> INCR a\n> INCR a\n(integer) 1"));
     assert!(!agrees("$ quorate snapshot missing.backup"));
+
+    let once = "> ONCE 17 1 0 INCR a\n(integer) 1";
+    assert!(agrees(&format!("> SESSION\n(integer) 17\n{once}")));
+    assert!(!agrees(once), "the session of another block is unknown");
 }
