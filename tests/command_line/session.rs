@@ -115,7 +115,8 @@ impl Session {
     }
 
     /// Runs a line that finds a violation, and then the suggested command, which must reproduce it.
-    pub(crate) fn must_find_again(&mut self, line: &str) {
+    /// Returns that command.
+    pub(crate) fn must_find_again(&mut self, line: &str) -> String {
         let mut json = |line: &str| -> Value {
             let run = self.run(line);
             serde_json::from_str(&run.stdout).expect("one JSON object")
@@ -126,6 +127,7 @@ impl Session {
             json(again.strip_prefix("quorate ").expect("the command begins with its name"));
         assert_eq!(second["violation"], first["violation"]);
         assert_eq!(second["verdict"], "violated");
+        again
     }
 
     /// Compares the output with the golden file. `UPDATE=1` rewrites that file.

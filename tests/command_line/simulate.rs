@@ -44,7 +44,9 @@ fn suggested_command_finds_the_violation_again() {
 #[test]
 fn suggested_command_keeps_the_rare_inputs() {
     let line = "simulate --faults wipes,duplication --steps 50000 --rare-inputs";
-    Session::new("simulate_rare_again").must_find_again(line);
+    let again = Session::new("simulate_rare_again").must_find_again(line);
+    // An episode may draw no rare input, and then fails in the same way without the flag.
+    assert!(again.contains(" --rare-inputs"), "{again}");
 }
 
 #[test]
