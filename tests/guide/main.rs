@@ -9,3 +9,10 @@ mod page;
 mod pictures;
 mod quotation;
 mod sessions;
+mod terminal;
+mod transcripts;
+
+use quorate_support::Harness;
+
+const HARNESS: Harness =
+    Harness::new(env!("CARGO_BIN_EXE_quorate"), concat!(env!("CARGO_TARGET_TMPDIR"), "/guide"));

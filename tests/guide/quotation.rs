@@ -1,7 +1,7 @@
 //! Compares quoted lines with their original.
 //!
 //! A quotation may begin and end anywhere, and its lines must be consecutive in the original. A
-//! line `...` skips any number of lines, and `...` at the end of a line skips the rest of that line.
+//! line `...` skips any number of lines, and `...` within a line skips any part of that line.
 //! Blank lines and the amount of white space do not matter.
 
 /// Checks that the original contains the quotation.
@@ -19,13 +19,36 @@ pub(crate) fn compare(quotation: &[&str], original: &[&str]) -> Result<(), Strin
     Ok(())
 }
 
+/// Checks that a quotation covers an output from its first line to its last.
+///
+/// # Errors
+/// A message with the first passage that the output lacks, and with the output.
+pub(crate) fn compare_whole(quotation: &[&str], output: &str) -> Result<(), String> {
+    // The marks keep the quotation from beginning late, or ending early.
+    const START: &str = "(start of the output)";
+    const END: &str = "(end of the output)";
+
+    let quotation = [&[START], quotation, &[END]].concat();
+    let marked = format!("{START}\n{output}\n{END}");
+    compare(&quotation, &Vec::from_iter(marked.lines()))
+        .map_err(|passage| format!("the output lacks these lines:\n{passage}\noutput:\n{output}"))
+}
+
 fn normalised(lines: &[&str]) -> Vec<String> {
     let lines = lines.iter().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "));
     lines.filter(|line| !line.is_empty()).collect()
 }
 
 fn is_same_line((quoted, original): (&String, &String)) -> bool {
-    quoted.strip_suffix("...").map_or(quoted == original, |start| original.starts_with(start))
+    let parts = Vec::from_iter(quoted.split("..."));
+    let [first, middle @ .., last] = &parts[..] else { return quoted == original };
+
+    let Some(mut rest) = original.strip_prefix(first) else { return false };
+    for part in middle {
+        let Some((_, after)) = rest.split_once(part) else { return false };
+        rest = after;
+    }
+    rest.ends_with(last)
 }
 
 #[test]
@@ -38,4 +61,24 @@ fn quotation_may_omit_only_what_it_marks() {
     assert!(!is_quoted(&["states 3,125"]));
     assert!(!is_quoted(&["first", "third"]));
     assert!(!is_quoted(&["last", "...", "first"]));
+}
+
+#[test]
+fn parts_of_a_line_keep_their_order() {
+    let is_quoted = |line: &str| compare(&[line], &["12:00 n1 leads in term 2"]).is_ok();
+    assert!(is_quoted("... n1 leads ... 2"));
+    assert!(!is_quoted("n1 leads ..."));
+    assert!(!is_quoted("... n1 leads"));
+    assert!(!is_quoted("...leads...n1..."));
+    assert!(!is_quoted("... term 2...2"));
+}
+
+#[test]
+fn whole_quotation_marks_its_omitted_ends() {
+    let is_quoted = |quotation: &[&str]| compare_whole(quotation, "first\nlast\n").is_ok();
+    assert!(is_quoted(&["first", "last"]));
+    assert!(is_quoted(&["...", "last"]));
+    assert!(!is_quoted(&["first"]));
+    assert!(!is_quoted(&["last"]));
+    assert!(!is_quoted(&[]));
 }

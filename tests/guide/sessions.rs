@@ -13,17 +13,12 @@
 //! Session ids are random, so a block calls its latest session 17.
 
 use crate::page::Page;
-use crate::quotation;
+use crate::{HARNESS, quotation};
 use quorate_kv::resp::{self, Value};
-use quorate_support::{
-    Client, Cluster, Harness, ONE_LEADER, TIMEOUT, shell, try_wait_for, wait_for,
-};
+use quorate_support::{Client, Cluster, ONE_LEADER, TIMEOUT, shell, try_wait_for, wait_for};
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
-
-const HARNESS: Harness =
-    Harness::new(env!("CARGO_BIN_EXE_quorate"), concat!(env!("CARGO_TARGET_TMPDIR"), "/guide"));
 
 /// The commands that change nothing. They are repeated until the followers have caught up.
 const OBSERVERS: [&str; 3] = ["curl ", "quorate health", "quorate status"];
@@ -180,9 +175,7 @@ impl Servers {
         for (name, command) in requests {
             replies += &(shown(&clients.receive(name, command)?) + "\n");
         }
-        // The marks keep the quotation from beginning late, or ending early.
-        let quoted = [&["BEGIN"], quoted, &["END"]].concat();
-        self.compare(&quoted, &format!("BEGIN\n{replies}END"))
+        quotation::compare_whole(quoted, &self.as_on_a_page(&replies))
     }
 
     fn check_command(&self, command: &str, quoted: &[&str]) -> Result<(), String> {

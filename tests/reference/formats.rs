@@ -152,15 +152,13 @@ fn files_of_checkpoints() {
 }
 
 #[test]
-fn certificates_and_users() {
+fn files_of_the_certificates() {
     let directory = HARNESS.directory("certificates");
     output(&directory, "certificates . --cluster orders 1=localhost", 0);
     assert_same("directories", PAGE.names("directory"), list(&directory));
     for row in PAGE.rows("directory") {
         assert_same(&row[0], code(&row[1]), list(&directory.join(&code(&row[0])[0])));
     }
-    let example = PAGE.section("Users").blocks("text")[0];
-    assert_eq!(quorate_server::Users::default().load(example), Ok(()));
 }
 
 #[test]

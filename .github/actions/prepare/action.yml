@@ -9,7 +9,7 @@ runs:
       run: |
         rustup toolchain install 1.95 --profile minimal --component rustfmt,clippy --target wasm32-wasip1
         rustup override set 1.95
-    # The steps `small-disk`, `without-proc` and `machines` mount file systems and create networks in a user namespace.
+    # Steps such as `small-disk` and `machines` mount file systems and create networks in a user namespace.
     - name: Allow user namespaces
       shell: bash
       run: sudo sysctl --write kernel.apparmor_restrict_unprivileged_userns=0

@@ -4,7 +4,8 @@ use crate::ci_packages;
 use crate::commands::{LOOM, Line, PEERS_LOOM, QUORATE, line};
 use crate::programs::{
     CARGO, CLIPPY, COMPOSE, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE,
-    OPENSSL, PS, PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS, Z3,
+    OPENSSL, PROMTOOL, PS, PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS,
+    Z3,
 };
 use crate::step::{Step, Work};
 use crate::tally::Tally;
@@ -107,6 +108,18 @@ const MACHINES: &[&str] = &[
     "-c",
     "mount -t tmpfs none /run && \
      cargo test --workspace --locked --offline --test cluster machines -- --ignored",
+];
+
+/// Runs the shell sessions of the guide. Each creates its own namespaces.
+const TRANSCRIPTS: &[&str] = &[
+    "cargo",
+    "test",
+    "--workspace",
+    "--locked",
+    "--test=guide",
+    "transcripts::",
+    "--",
+    "--ignored",
 ];
 
 /// Runs the command as on macOS, with `/proc` hidden.
@@ -302,6 +315,11 @@ pub(crate) const CI: &[Step] = &[
     },
     Step { name: "redis-py", needs: &[CARGO, REDIS_PY], work: Work::Lines(&[REDIS_PY_TEST]) },
     Step { name: "ioredis", needs: &[CARGO, NODE, IOREDIS], work: Work::Lines(&[IOREDIS_TEST]) },
+    Step {
+        name: "transcripts",
+        needs: &[CARGO, MOUNT, IP, PS, REDIS_TOOLS, REDIS_PY, CURL, OPENSSL, PROMTOOL, Z3, CVC5],
+        work: Work::Lines(&[line(TRANSCRIPTS)]),
+    },
     alerts::STEP,
     course_raft::STEP,
     explorer::BROWSER,
