@@ -1,6 +1,6 @@
 //! Runs each `bash-session` block of the manual in a [terminal](crate::terminal) of its own.
 //!
-//! **The commands run exactly as a reader would type them.** So a block can start a server with any
+//! **The shell gets each command as the page shows it.** So a block can start a server with any
 //! settings, use other programs, and look at files.
 //!
 //! | line | meaning |
@@ -9,6 +9,8 @@
 //! | `$ COMMAND <<END` | the same, with the lines up to `END` as its input |
 //! | `$ COMMAND &` | a background job. The block continues once its output contains the lines below. |
 //! | `$ echo $?` | The next line is the exit code of the command above. |
+//!
+//! `&` and `<<END` must end their line. Only the [`OBSERVERS`] are repeated if their output differs.
 
 use crate::page::Page;
 use crate::terminal::Terminal;
@@ -38,6 +40,9 @@ fn steps<'a>(block: &[&'a str]) -> Result<Vec<Step<'a>>, String> {
             Some("echo $?") => {
                 let code = lines.next().and_then(|line| line.parse::<i32>().ok());
                 steps.last_mut().ok_or(NO_COMMAND)?.code = code.ok_or("expected an exit code")?;
+            }
+            Some(first_line) if first_line.contains(" & ") => {
+                return Err(format!("{first_line}: expected & at the end of the line"));
             }
             Some(first_line) => {
                 let mut command = first_line.to_owned();
@@ -108,7 +113,7 @@ fn a_shell_prints_what_the_pages_show() {
         }
     }
     assert!(complaints.is_empty(), "{}", complaints.join("\n\n"));
-    assert!(count >= 30, "only {count} blocks were found");
+    assert!(count >= 48, "only {count} blocks were found");
 }
 
 #[test]
@@ -132,6 +137,7 @@ fn other_output_and_exit_codes_are_found() {
         ("$ ls\nmissing", "the output lacks"),
         ("$ seq 3 &\n4", "the output lacks"),
         ("$ seq 3 &\n...", "when the job is ready"),
+        ("$ seq 3 & # a job", "at the end of the line"),
         ("$ false", "exit code 0, not 1"),
         ("$ true\n$ echo $?\n1", "exit code 1, not 0"),
         ("$ sort <<END\na", "expected a line END"),

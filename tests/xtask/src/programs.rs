@@ -303,6 +303,14 @@ pub(crate) const MOUNT: Program = Program {
     install: "install util-linux and allow user namespaces",
 };
 
+/// The permission to give a shell its own network and processes. A container may refuse a new `/proc`.
+pub(crate) const NAMESPACES: Program = Program {
+    name: "permission to create namespaces (unshare --user --net --pid --mount-proc)",
+    probe: &["sh", "-c", "unshare --user --map-root-user --net --pid --fork --mount-proc true"],
+    package: None,
+    install: "install util-linux and allow user namespaces; in a container, unmask /proc",
+};
+
 impl Program {
     /// Returns whether the probe succeeds.
     pub(crate) fn is_installed(&self) -> bool {

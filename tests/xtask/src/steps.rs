@@ -3,9 +3,9 @@
 use crate::ci_packages;
 use crate::commands::{LOOM, Line, PEERS_LOOM, QUORATE, line};
 use crate::programs::{
-    CARGO, CLIPPY, COMPOSE, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT, NODE,
-    OPENSSL, PROMTOOL, PS, PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT, SEMVER_CHECKS,
-    Z3,
+    CARGO, CLIPPY, COMPOSE, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT,
+    NAMESPACES, NODE, OPENSSL, PROMTOOL, PS, PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT,
+    SEMVER_CHECKS, Z3,
 };
 use crate::step::{Step, Work};
 use crate::tally::Tally;
@@ -317,7 +317,19 @@ pub(crate) const CI: &[Step] = &[
     Step { name: "ioredis", needs: &[CARGO, NODE, IOREDIS], work: Work::Lines(&[IOREDIS_TEST]) },
     Step {
         name: "transcripts",
-        needs: &[CARGO, MOUNT, IP, PS, REDIS_TOOLS, REDIS_PY, CURL, OPENSSL, PROMTOOL, Z3, CVC5],
+        needs: &[
+            CARGO,
+            NAMESPACES,
+            IP,
+            PS,
+            REDIS_TOOLS,
+            REDIS_PY,
+            CURL,
+            OPENSSL,
+            PROMTOOL,
+            Z3,
+            CVC5,
+        ],
         work: Work::Lines(&[line(TRANSCRIPTS)]),
     },
     alerts::STEP,
