@@ -118,17 +118,15 @@ impl Workload {
 
     /// Lets a client send, or misbehave in the fault phase.
     fn use_connection(&mut self, world: &mut World, number: usize) {
+        let may_misbehave = world.now < world.plan.end();
+        if may_misbehave && self.falls_silent(world, number) {
+            let length = world.thresholds.unread_reply_length();
+            return self.clients[number].stop_reading(length, world.now);
+        }
+
         let client = &mut self.clients[number];
-        if world.now < world.plan.end() {
-            if client.pending.is_empty() {
-                let falls_silent = client.random.u16(..SILENCE_RARITY) == 0;
-                if falls_silent && world.thresholds.reserves_a_small_request() {
-                    return client.stop_reading(world.now);
-                }
-            }
-            if client.random.u8(..BREAK_RARITY) == 0 {
-                return client.break_off(world.now, &mut self.recorder);
-            }
+        if may_misbehave && client.random.u8(..BREAK_RARITY) == 0 {
+            return client.break_off(world.now, &mut self.recorder);
         }
 
         if client.pending.len() < MAX_PENDING {
@@ -137,6 +135,22 @@ impl Workload {
         } else {
             client.next_at = world.now + SECOND / 20;
         }
+    }
+
+    /// Draws whether a client stops reading at this turn.
+    fn falls_silent(&mut self, world: &World, number: usize) -> bool {
+        let client = &mut self.clients[number];
+        if !client.pending.is_empty() || client.random.u16(..SILENCE_RARITY) != 0 {
+            return false;
+        }
+        let home = client.home;
+        self.has_room_for_silent_client(world, home)
+    }
+
+    /// Returns whether a server can still serve all requests if one more of its clients falls silent.
+    pub(crate) fn has_room_for_silent_client(&self, world: &World, home: usize) -> bool {
+        let is_silent = |client: &&Client| client.home == home && client.silent_since.is_some();
+        self.clients.iter().filter(is_silent).count() < world.thresholds.most_silent_clients()
     }
 
     /// Brings the next request of an idle client forward, if a race needs a reader. At the usual

@@ -29,6 +29,12 @@ const ENTRY_MEMORY: f64 = 300.0;
 /// The longest fault phase that a seed chooses, in seconds.
 const USUAL_SECONDS: f64 = 60.0;
 
+/// The length of the replies that a silent client asks for if memory is plentiful, in bytes.
+const UNREAD_REPLY: u64 = 100_000;
+
+/// The number of longest values in the share for requests of a real server with 1 GiB.
+const VALUES_IN_A_SHARE: u64 = 16;
+
 /// The thresholds of all servers of a run. `None` stands for a default.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Thresholds {
@@ -213,11 +219,24 @@ impl Thresholds {
         self.further_client_threads = threads.map_or(0, |threads| threads as usize - 1);
     }
 
-    /// Returns whether the reserve, a quarter of the share for requests, holds any small request. In
-    /// a real server it holds hundreds. With less, ordinary requests need the turn to exceed the
-    /// share, which a client that reads nothing may keep until it is disconnected.
-    pub(crate) fn reserves_a_small_request(&self) -> bool {
-        self.budget.is_none_or(|budget| budget.requests / 4 >= SMALL_REQUEST)
+    /// Returns how many clients of one server may read nothing at the same time.
+    ///
+    /// Their replies must fit into the share for requests. Otherwise one of them keeps the turn to
+    /// exceed it, and until it is disconnected, the server rightly refuses large requests.
+    pub(crate) fn most_silent_clients(&self) -> usize {
+        match self.budget {
+            None => usize::MAX,
+            // The reserve, a quarter of the share, holds no small request, so even these need the turn.
+            Some(budget) if budget.requests / 4 < SMALL_REQUEST => 0,
+            // One client can take all spare memory of a lowered share.
+            Some(_) => 1,
+        }
+    }
+
+    /// Returns the length of the replies that such a client asks for. They shrink with the share.
+    pub(crate) fn unread_reply_length(&self) -> usize {
+        let share = self.budget.map_or(u64::MAX, |budget| budget.requests);
+        UNREAD_REPLY.min(share / VALUES_IN_A_SHARE) as usize
     }
 
     /// Returns the quota of a server. Neighbours have different ones, and every fourth has none.

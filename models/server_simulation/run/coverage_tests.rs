@@ -83,7 +83,8 @@ fn the_end_of_a_calm_run_is_judged() {
 #[test]
 fn a_client_that_reads_nothing_is_judged() {
     let (mut simulation, leader) = with_idle_clients();
-    simulation.workload.clients[leader].stop_reading(simulation.world.now);
+    let length = simulation.world.thresholds.unread_reply_length();
+    simulation.workload.clients[leader].stop_reading(length, simulation.world.now);
     simulation.run_for(UNREAD + SECOND).expect("no violation");
     assert_judged(&simulation, Rule::SilentClients);
 }

@@ -23,8 +23,8 @@ const READ: usize = 4096;
 /// the server is ten seconds.
 pub(crate) const UNREAD: Time = 12 * SECOND;
 
-/// The number of large replies that such a client asks for.
-const UNREAD_REPLIES: usize = 6;
+/// The size of all replies that such a client asks for, in bytes.
+const UNREAD_BYTES: usize = 600_000;
 
 /// A client of one server.
 pub(crate) struct Client {
@@ -154,10 +154,10 @@ impl Client {
         Ok(true)
     }
 
-    /// Requests longer replies than the connection can hold, and stops reading.
-    pub(crate) fn stop_reading(&mut self, now: Time) {
-        let text = "-".repeat(100_000);
-        for _ in 0..UNREAD_REPLIES {
+    /// Requests more replies of this length than the connection can hold, and stops reading.
+    pub(crate) fn stop_reading(&mut self, length: usize, now: Time) {
+        let text = "-".repeat(length);
+        for _ in 0..UNREAD_BYTES.div_ceil(length) {
             self.request(Call::Echo(text.clone()), &["ECHO".into(), text.clone()], now);
         }
         self.flush();
@@ -174,7 +174,7 @@ impl Client {
         let mut rest = &self.unread[..];
         let replies = std::iter::from_fn(|| rest.split_off(..resp::decode(rest).ok()??.1));
         end.is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
-            && replies.count() < UNREAD_REPLIES
+            && replies.count() < self.pending.len()
     }
 
     /// Leaves in the middle of a command, and sometimes of a transaction.
