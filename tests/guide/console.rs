@@ -16,6 +16,7 @@
 
 use crate::page::{Page, read, root};
 use crate::quotation;
+use crate::step::{Step, steps};
 use quorate_support::{Signal, is_progress, shell, signal};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
@@ -29,9 +30,6 @@ const PROGRAMS: [&str; 3] = ["quorate ", "cargo quorate ", "cargo run --release 
 /// The line with which a terminal shows Ctrl-C.
 const INTERRUPT: &str = "^C";
 
-/// The command that prints the exit code of the previous one.
-const ECHO_CODE: &str = "echo $?";
-
 /// The kinds of files that a page can show: how a comment begins, and how the name ends.
 const FILES: [(&str, &str); 4] =
     [("\\* ", ".tla"), ("\\* ", ".cfg"), ("# ", ".toml"), ("; ", ".edn")];
@@ -40,14 +38,6 @@ const FILES: [(&str, &str); 4] =
 const FAILURES: [(&str, i32); 5] =
     [("VIOLATED", 1), ("VACUOUS", 1), ("COUNT CHANGED", 1), ("INCOMPLETE", 2), ("NOT RUN", 2)];
 
-/// A command of a page, and the output that the page shows.
-struct Example<'a> {
-    arguments: &'a str,
-    shown: Vec<&'a str>,
-    /// The exit code, if the page states it.
-    code: Option<i32>,
-}
-
 /// The result of a command.
 struct Run {
     code: Option<i32>,
@@ -55,27 +45,17 @@ struct Run {
     output: String,
 }
 
-fn examples(page: &Page) -> Vec<Example<'_>> {
+/// Returns the steps of all `console` blocks of a page.
+fn examples(page: &Page) -> Vec<Step<'_>> {
     let blocks = page.blocks().into_iter().filter(|block| block.language == "console");
-    let mut examples: Vec<Example<'_>> = Vec::new();
-    let mut lines = blocks.flat_map(|block| block.lines);
-    while let Some(line) = lines.next() {
-        let Some(command) = line.strip_prefix("$ ") else {
-            examples.last_mut().expect("a command before its output").shown.push(line);
-            continue;
-        };
-        if command == ECHO_CODE {
-            let code = lines.next().and_then(|line| line.parse::<i32>().ok());
-            assert!(code.is_some(), "{}: expected a number after {line}", page.name);
-            examples.last_mut().expect("a command before its exit code").code = code;
-            continue;
-        }
+    let lines = Vec::from_iter(blocks.flat_map(|block| block.lines));
+    steps(&lines).unwrap_or_else(|why| panic!("{}: {why}", page.name))
+}
 
-        let arguments = PROGRAMS.iter().find_map(|program| command.strip_prefix(program));
-        let arguments = arguments.unwrap_or_else(|| panic!("{}: cannot run {line}", page.name));
-        examples.push(Example { arguments, shown: Vec::new(), code: None });
-    }
-    examples
+/// Returns the command without the name of the program.
+fn arguments(command: &str) -> &str {
+    let arguments = PROGRAMS.iter().find_map(|program| command.strip_prefix(program));
+    arguments.unwrap_or_else(|| panic!("a console block cannot run {command}"))
 }
 
 /// Returns the name of a file, if the line is a comment with nothing else.
@@ -98,7 +78,7 @@ fn files(pages: &[Page]) -> Result<BTreeMap<&str, String>, String> {
     Ok(files)
 }
 
-fn run(example: &Example<'_>, directory: &Path) -> Run {
+fn run(example: &Step<'_>, directory: &Path) -> Run {
     // Saved runs are in the working directory, and scenarios in the repository.
     let located = |word: String| match word.starts_with("tests/") {
         true => root().join(word).into_os_string(),
@@ -107,7 +87,7 @@ fn run(example: &Example<'_>, directory: &Path) -> Run {
     let (reader, writer) = io::pipe().expect("a pipe");
     let mut child = Command::new(env!("CARGO_BIN_EXE_quorate"))
         .env_remove("CARGO_PKG_NAME")
-        .args(shell::words(example.arguments).into_iter().map(located))
+        .args(shell::words(arguments(&example.command)).into_iter().map(located))
         .current_dir(directory)
         // `quorate ci` must not report to the job that runs this test.
         .env_remove("GITHUB_ACTIONS")
@@ -145,24 +125,22 @@ fn verdict_code(lines: &[&str]) -> i32 {
     failure.map_or(0, |(_, code)| code)
 }
 
-impl Example<'_> {
-    fn compare(&self, run: &Run) -> Result<(), String> {
-        let shown = reproducible(self.shown.iter().copied());
-        let printed = reproducible(run.output.lines());
-        if self.code.is_none() && shown.iter().all(|line| ["", "..."].contains(&line.trim())) {
-            return Err("the page shows neither output nor an exit code".into());
-        }
-        if shown.iter().all(|line| line.trim().is_empty()) && !printed.is_empty() {
-            return Err("the page implies that the command prints nothing".into());
-        }
-        quotation::compare(&shown, &printed)
-            .map_err(|passage| format!("the output lacks these lines:\n{passage}"))?;
+fn compare(example: &Step<'_>, run: &Run) -> Result<(), String> {
+    let shown = reproducible(example.shown.iter().copied());
+    let printed = reproducible(run.output.lines());
+    if example.code.is_none() && quotation::is_empty(&shown) {
+        return Err("the page shows neither output nor an exit code".into());
+    }
+    if shown.iter().all(|line| line.trim().is_empty()) && !printed.is_empty() {
+        return Err("the page implies that the command prints nothing".into());
+    }
+    quotation::compare(&shown, &printed)
+        .map_err(|passage| format!("the output lacks these lines:\n{passage}"))?;
 
-        let code = self.code.unwrap_or_else(|| verdict_code(&shown));
-        match run.code == Some(code) {
-            true => Ok(()),
-            false => Err(format!("the page implies exit code {code}, not {:?}", run.code)),
-        }
+    let code = example.code.unwrap_or_else(|| verdict_code(&shown));
+    match run.code == Some(code) {
+        true => Ok(()),
+        false => Err(format!("the page implies exit code {code}, not {:?}", run.code)),
     }
 }
 
@@ -182,9 +160,9 @@ fn commands_print_what_the_pages_show() {
     let mut complaints = Vec::new();
     for page in &pages {
         for example in examples(page) {
-            let arguments = example.arguments;
-            let run = runs.entry(arguments).or_insert_with(|| run(&example, &directory));
-            if let Err(why) = example.compare(run) {
+            let arguments = arguments(&example.command);
+            let run = runs.entry(arguments.to_owned()).or_insert_with(|| run(&example, &directory));
+            if let Err(why) = compare(&example, run) {
                 let (name, output) = (&page.name, &run.output);
                 complaints.push(format!("{name}: quorate {arguments}: {why}\noutput:\n{output}"));
             }
@@ -198,8 +176,8 @@ fn commands_print_what_the_pages_show() {
 fn other_verdicts_counts_and_exit_codes_are_found() {
     let output = "VIOLATED after 3 steps\n  took       0.2 s\n";
     let agrees = |shown: &[&str], code| {
-        let example = Example { arguments: "check", shown: shown.to_vec(), code: None };
-        example.compare(&Run { code: Some(code), output: output.into() }).is_ok()
+        let example = Step { command: "quorate check".into(), shown: shown.to_vec(), code: None };
+        compare(&example, &Run { code: Some(code), output: output.into() }).is_ok()
     };
     assert!(agrees(&["VIOLATED after 3 steps", "  took       9.9 s"], 1));
     assert!(!agrees(&["VIOLATED after 3 steps"], 0));
@@ -218,7 +196,7 @@ fn stated_exit_codes_and_silence_are_checked() {
     let agrees = |shown: &str, output: &str, code: i32| {
         let page = page_with("console", &format!("$ quorate check\n{shown}"));
         let run = Run { code: Some(code), output: output.into() };
-        examples(&page)[0].compare(&run).is_ok()
+        compare(&examples(&page)[0], &run).is_ok()
     };
     assert!(agrees("refused\n$ echo $?\n64", "refused\n", 64));
     assert!(!agrees("refused\n$ echo $?\n64", "refused\n", 65));

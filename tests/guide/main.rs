@@ -9,6 +9,7 @@ mod page;
 mod pictures;
 mod quotation;
 mod sessions;
+mod step;
 mod terminal;
 mod transcripts;
 

@@ -19,19 +19,31 @@ pub(crate) fn compare(quotation: &[&str], original: &[&str]) -> Result<(), Strin
     Ok(())
 }
 
-/// Checks that a quotation covers an output from its first line to its last.
+/// Checks that an output contains the quotation.
 ///
 /// # Errors
 /// A message with the first passage that the output lacks, and with the output.
+pub(crate) fn compare_part(quotation: &[&str], output: &str) -> Result<(), String> {
+    compare(quotation, &Vec::from_iter(output.lines()))
+        .map_err(|passage| format!("the output lacks these lines:\n{passage}\noutput:\n{output}"))
+}
+
+/// Checks that a quotation covers an output from its first line to its last.
+///
+/// # Errors
+/// As for [`compare_part`].
 pub(crate) fn compare_whole(quotation: &[&str], output: &str) -> Result<(), String> {
     // The marks keep the quotation from beginning late, or ending early.
     const START: &str = "(start of the output)";
     const END: &str = "(end of the output)";
 
     let quotation = [&[START], quotation, &[END]].concat();
-    let marked = format!("{START}\n{output}\n{END}");
-    compare(&quotation, &Vec::from_iter(marked.lines()))
-        .map_err(|passage| format!("the output lacks these lines:\n{passage}\noutput:\n{output}"))
+    compare_part(&quotation, &format!("{START}\n{output}\n{END}"))
+}
+
+/// Returns whether a quotation has only blank lines and lines `...`, so that each original contains it.
+pub(crate) fn is_empty(quotation: &[&str]) -> bool {
+    normalised(quotation).iter().all(|line| line == "...")
 }
 
 fn normalised(lines: &[&str]) -> Vec<String> {

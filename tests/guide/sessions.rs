@@ -179,7 +179,10 @@ impl Servers {
     }
 
     fn check_command(&self, command: &str, quoted: &[&str]) -> Result<(), String> {
-        let check = || self.compare(quoted, &self.run_command(command)?);
+        let check = || {
+            let output = self.run_command(command)?;
+            quotation::compare_part(quoted, &self.as_on_a_page(&output))
+        };
         if OBSERVERS.iter().any(|observer| command.starts_with(observer)) {
             return try_wait_for(TIMEOUT, check);
         }
@@ -203,13 +206,6 @@ impl Servers {
         let output = program.output().expect("started");
         let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
         if output.status.success() { Ok(text) } else { Err(text) }
-    }
-
-    fn compare(&self, quoted: &[&str], output: &str) -> Result<(), String> {
-        let output = self.as_on_a_page(output);
-        quotation::compare(quoted, &Vec::from_iter(output.lines())).map_err(|passage| {
-            format!("the output lacks these lines:\n{passage}\noutput:\n{output}")
-        })
     }
 }
 

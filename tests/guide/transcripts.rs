@@ -3,16 +3,14 @@
 //! **The shell gets each command as the page shows it.** So a block can start a server with any
 //! settings, use other programs, and look at files.
 //!
-//! | line | meaning |
-//! |---|---|
-//! | `$ COMMAND` | must print the [quoted](crate::quotation) lines below it and no others, and succeed |
-//! | `$ COMMAND <<END` | the same, with the lines up to `END` as its input |
-//! | `$ COMMAND &` | a background job. The block continues once its output contains the lines below. |
-//! | `$ echo $?` | The next line is the exit code of the command above. |
+//! Each [step](crate::step) must print the quoted lines and no others, and succeed unless the page
+//! states its exit code. Only the [`OBSERVERS`] are repeated if their output differs.
 //!
-//! `&` and `<<END` must end their line. Only the [`OBSERVERS`] are repeated if their output differs.
+//! A line that ends with `&` starts a background job. The block continues once the job's output
+//! contains the quoted lines.
 
 use crate::page::Page;
+use crate::step::{Step, steps};
 use crate::terminal::Terminal;
 use crate::{HARNESS, quotation};
 use quorate_support::{TIMEOUT, try_wait_for, wait_until};
@@ -22,77 +20,45 @@ use std::time::Duration;
 /// The commands that only look at a server. They are repeated until it has reached the shown state.
 const OBSERVERS: [&str; 6] = ["cat ", "curl ", "grep ", "ls ", "quorate status ", "redis-cli INFO"];
 
-/// A command, with the result that the page shows.
-struct Step<'a> {
-    command: String,
-    shown: Vec<&'a str>,
-    code: i32,
+/// Checks a step. A job or an observer may take up to `patience` to show the quoted lines.
+fn check_step(step: &Step<'_>, terminal: &mut Terminal, patience: Duration) -> Result<(), String> {
+    if step.command.lines().next().is_some_and(|line| line.contains(" & ")) {
+        return Err("expected & at the end of the line".into());
+    }
+    if step.command.ends_with(" &") {
+        return start_job(step, terminal, patience);
+    }
+    if OBSERVERS.iter().any(|observer| step.command.starts_with(observer)) {
+        return try_wait_for(patience, || run_once(step, terminal));
+    }
+    run_once(step, terminal)
 }
 
-fn steps<'a>(block: &[&'a str]) -> Result<Vec<Step<'a>>, String> {
-    const NO_COMMAND: &str = "a block must begin with a command";
-
-    let mut steps: Vec<Step<'a>> = Vec::new();
-    let mut lines = block.iter().copied();
-    while let Some(line) = lines.next() {
-        match line.strip_prefix("$ ") {
-            None => steps.last_mut().ok_or(NO_COMMAND)?.shown.push(line),
-            Some("echo $?") => {
-                let code = lines.next().and_then(|line| line.parse::<i32>().ok());
-                steps.last_mut().ok_or(NO_COMMAND)?.code = code.ok_or("expected an exit code")?;
-            }
-            Some(first_line) if first_line.contains(" & ") => {
-                return Err(format!("{first_line}: expected & at the end of the line"));
-            }
-            Some(first_line) => {
-                let mut command = first_line.to_owned();
-                while first_line.ends_with("<<END") && !command.ends_with("\nEND") {
-                    command.push('\n');
-                    command.push_str(lines.next().ok_or("expected a line END")?);
-                }
-                steps.push(Step { command, shown: Vec::new(), code: 0 });
-            }
-        }
+fn start_job(step: &Step<'_>, terminal: &mut Terminal, patience: Duration) -> Result<(), String> {
+    if quotation::is_empty(&step.shown) {
+        return Err("the page shows no line that says when the job is ready".into());
     }
-    Ok(steps)
+
+    let job = terminal.enter(&step.command)?;
+    try_wait_for(patience, || quotation::compare_part(&step.shown, &job.output()))
 }
 
-impl Step<'_> {
-    /// Checks the step. A job or an observer may take up to `patience` to show the quoted lines.
-    fn check(&self, terminal: &mut Terminal, patience: Duration) -> Result<(), String> {
-        if self.command.ends_with(" &") {
-            return self.start_job(terminal, patience);
-        }
-        if OBSERVERS.iter().any(|observer| self.command.starts_with(observer)) {
-            return try_wait_for(patience, || self.run_once(terminal));
-        }
-        self.run_once(terminal)
-    }
+fn run_once(step: &Step<'_>, terminal: &mut Terminal) -> Result<(), String> {
+    let entered = terminal.enter(&step.command)?;
+    quotation::compare_whole(&step.shown, &entered.output())?;
 
-    fn start_job(&self, terminal: &mut Terminal, patience: Duration) -> Result<(), String> {
-        if self.shown.iter().all(|line| ["", "..."].contains(&line.trim())) {
-            return Err("the page shows no line that says when the job is ready".into());
-        }
-
-        let job = terminal.enter(&self.command)?;
-        let excerpt = [&["..."], &self.shown[..], &["..."]].concat();
-        try_wait_for(patience, || quotation::compare_whole(&excerpt, &job.output()))
+    let code = step.code.unwrap_or(0);
+    if entered.code != code {
+        return Err(format!("the page implies exit code {code}, not {}", entered.code));
     }
-
-    fn run_once(&self, terminal: &mut Terminal) -> Result<(), String> {
-        let entered = terminal.enter(&self.command)?;
-        quotation::compare_whole(&self.shown, &entered.output())?;
-        if entered.code != self.code {
-            return Err(format!("the page implies exit code {}, not {}", self.code, entered.code));
-        }
-        Ok(())
-    }
+    Ok(())
 }
 
 fn check_block(name: &str, block: &[&str], patience: Duration) -> Result<(), String> {
     let mut terminal = Terminal::open(HARNESS.directory(name));
     for step in steps(block)? {
-        step.check(&mut terminal, patience).map_err(|why| format!("{}: {why}", step.command))?;
+        check_step(&step, &mut terminal, patience)
+            .map_err(|why| format!("{}: {why}", step.command))?;
     }
     Ok(())
 }
@@ -140,7 +106,6 @@ fn other_output_and_exit_codes_are_found() {
         ("$ seq 3 & # a job", "at the end of the line"),
         ("$ false", "exit code 0, not 1"),
         ("$ true\n$ echo $?\n1", "exit code 1, not 0"),
-        ("$ sort <<END\na", "expected a line END"),
         ("$ exit", "the shell has ended"),
     ] {
         let complaint = check(wrong, Duration::ZERO).expect_err(wrong);
