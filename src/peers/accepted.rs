@@ -378,7 +378,9 @@ impl<S: Stream> Accepted<S> {
 
     /// Reports that the other side has ended the connection.
     fn on_hang_up<D: Dial>(&mut self, context: &mut Context<'_, D>, why: String) -> Next {
+        // Peers hang up on a removed server, and each would warn about a new connection from it.
         if let Some(peer) = self.peer()
+            && !context.local.is_removed()
             && context.peers.exits().on_hang_up(peer)
         {
             context.suspect = Some(peer);

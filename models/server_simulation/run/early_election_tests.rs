@@ -1,6 +1,7 @@
 //! Tests which events lead to an early election, and that it costs no other promise.
 
 use crate::coverage::Rule;
+use crate::plan::changes::{Change, ChangeKind};
 use crate::plan::{FaultKind, Plan};
 use crate::run::Simulation;
 use crate::testing::{assert_judged, begin, calm_plan, pass, started};
@@ -123,6 +124,39 @@ fn a_follower_that_has_just_connected_checks_for_an_exit_without_a_backoff() {
     pass(&mut simulation, 2 * SECOND / 5);
 
     assert!(failover_time(&mut simulation) < EARLY);
+}
+
+/// Returns the number of connections that have one end on a machine.
+fn connections_of(simulation: &Simulation, machine: usize) -> usize {
+    let wires = simulation.world.network.wires();
+    wires.directions().filter(|direction| wires.hosts(*direction)[0] == machine).count()
+}
+
+#[test]
+fn a_removed_server_does_not_dial_the_peers_that_hang_up() {
+    for place in 0..3 {
+        let change = |number, at, kind| Change { number, at, kind, place, newcomer_lasts: None };
+        let removal = change(1, 6 * SECOND, ChangeKind::Remove);
+        // The operator removes no server from a cluster that has its planned size.
+        let changes = vec![change(0, 3 * SECOND, ChangeKind::Add), removal];
+        let (mut simulation, _) = started(Plan { clients: 0, changes, ..calm_plan() });
+        simulation.run_until(removal.at - 1).expect("no violation");
+
+        let mut before = connections_of(&simulation, place);
+        let observe = |simulation: &Simulation| {
+            let now = connections_of(simulation, place);
+            assert!(now <= before, "the server at place {place} has a new connection");
+            before = now;
+            false
+        };
+        simulation.run(removal.at + EARLY, observe).expect("no violation");
+
+        // Only the leader, which still sends its log, has not hung up.
+        let world = &simulation.world;
+        let peers = world.network.wires().neighbours(place);
+        assert!(peers.iter().all(|peer| Some(*peer) == world.leader()), "{peers:?}");
+        assert!(world.machines[place].process.is_some(), "the removed server still runs");
+    }
 }
 
 #[test]
