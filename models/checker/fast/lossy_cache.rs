@@ -38,7 +38,16 @@ struct Slots(Box<[AtomicU64]>);
 impl Slots {
     /// Creates 2^`bits` slots.
     fn new(bits: u32) -> Slots {
-        Slots((0..1_u64 << bits).map(|_| AtomicU64::new(0)).collect())
+        // Without optimisation, each item of an iterator costs several calls. With one item per
+        // slot, a small search would spend most of its time here.
+        const BLOCK: usize = 256;
+        let empty_block = |_| const { [const { AtomicU64::new(0) }; BLOCK] };
+
+        let count = 1_usize << bits;
+        let blocks = Vec::from_iter((0..count.div_ceil(BLOCK)).map(empty_block));
+        let mut slots = blocks.into_flattened();
+        slots.truncate(count);
+        Slots(slots.into_boxed_slice())
     }
 
     /// Returns the slot that a number selects.
