@@ -159,17 +159,15 @@ fn metrics_count_requests() {
         now.value("quorate_last_applied", "", &[]) == now.value("quorate_last_index", "", &[])
             && now.value("quorate_last_index", "", &[]) > 0.0
     });
-    let (mut here, mut there) = (cluster.connect(leader), cluster.connect(follower));
+    // All requests go to the leader, because a follower repeats a write whose reply is late.
+    let mut client = cluster.connect(leader);
     // The first write of a server begins a session, which is a write, too.
-    for client in [&mut here, &mut there] {
-        assert_eq!(client.request(&["SET", "a", "0"]).expect("a reply"), Value::OK);
-    }
+    assert_eq!(client.request(&["SET", "a", "0"]).expect("a reply"), Value::OK);
     let before = ports.map(metrics);
-    for number in 0..30 {
-        let client = if number < 20 { &mut here } else { &mut there };
+    for _ in 0..30 {
         assert_eq!(client.request(&["SET", "a", "1"]).expect("a reply"), Value::OK);
     }
-    (0..7).for_each(|_| drop(here.request(&["GET", "a"]).expect("a reply")));
+    (0..7).for_each(|_| drop(client.request(&["GET", "a"]).expect("a reply")));
     assert_eq!(cluster.leader_after(0), (leader, term), "an election has changed the counts");
     // A majority can commit the writes while the disk of this follower stalls.
     cluster.wait_until_caught_up(follower);
@@ -185,8 +183,6 @@ fn metrics_count_requests() {
     assert_eq!(grown(0, "quorate_read_latency_seconds", "_count", &[]), reads);
     assert_eq!(grown(0, "quorate_commit_index", "", &[]), 30.0);
     assert_eq!(grown(0, "quorate_entries_applied", "_total", &[]), 30.0);
-    assert!(grown(0, "quorate_requests_executed_for_peers", "_total", &[]) >= 10.0);
-    assert!(grown(1, "quorate_requests_forwarded", "_total", &[]) >= 10.0);
     assert!(after[1].value("quorate_clients_accepted", "_total", &[]) >= 1.0);
     let (sum, syncs) = ("quorate_commit_latency_seconds", "quorate_sync_latency_seconds");
     assert!(grown(0, sum, "_sum", &[]) > 0.0 && grown(0, sum, "_sum", &[]) < 60.0);
@@ -213,28 +209,53 @@ fn metrics_count_requests() {
     });
 }
 
-/// Each follower sends a readiness probe every second, so the test looks for a moment without one.
+/// A follower also forwards readiness probes, and retries of requests whose reply is late. Their
+/// number depends on the speed of the machine, but each must appear once in each counter.
 #[test]
 fn metrics_count_each_read_and_each_forwarded_request_once() {
-    let cluster = HARNESS.start("metrics_exact", 3);
-    wait_for(|| {
-        let leader = cluster.leader();
-        let servers = [leader, (leader + 1) % 3];
-        let counts = || {
-            let [here, there] = servers.map(|index| metrics(cluster.http_port(index)));
-            [
-                here.value("quorate_requests", "_total", &[("kind", "read"), ("outcome", "done")]),
-                here.value("quorate_requests_executed_for_peers", "_total", &[]),
-                there.value("quorate_requests_forwarded", "_total", &[]),
-            ]
-        };
-        let ([mut here, mut there], before) =
-            (servers.map(|index| cluster.connect(index)), counts());
-        (0..7).for_each(|_| drop(here.request(&["GET", "a"]).expect("a reply")));
-        (0..10).for_each(|_| drop(there.request(&["SET", "a", "1"]).expect("a reply")));
-        let grown: Vec<f64> = counts().iter().zip(before).map(|(new, old)| new - old).collect();
-        if grown == [7.0, 10.0, 10.0] { Ok(()) } else { Err(format!("{grown:?}")) }
+    let cluster = HARNESS.start("metrics_exact", 2);
+    let leader = cluster.leader();
+    let servers = [leader, 1 - leader];
+    let ports = servers.map(|index| cluster.http_port(index));
+    let [mut to_leader, mut to_follower] = servers.map(|index| cluster.connect(index));
+    let before = metrics(ports[0]);
+
+    for _ in 0..7 {
+        assert_eq!(to_leader.request(&["GET", "a"]).expect("a reply"), Value::Null);
+    }
+    let mut max_retries = 0.0;
+    for _ in 0..10 {
+        let sent = Instant::now();
+        assert_eq!(to_follower.request(&["SET", "a", "1"]).expect("a reply"), Value::OK);
+        // Each retry follows at least a second without a reply.
+        max_retries += sent.elapsed().as_secs() as f64;
+    }
+
+    // The counters differ while a probe or a retry is in flight. That may also be so in `before`,
+    // so this compares their totals.
+    let done = |metrics: &Metrics, kind: &str| {
+        metrics.value("quorate_requests", "_total", &[("kind", kind), ("outcome", "done")])
+    };
+    let after = wait_for(|| {
+        let [of_leader, of_follower] = ports.map(metrics);
+        let forwarded = of_follower.value("quorate_requests_forwarded", "_total", &[]);
+        let executed = of_leader.value("quorate_requests_executed_for_peers", "_total", &[]);
+        let reads = done(&of_leader, "read");
+        let writes = done(&of_leader, "write");
+        if executed == forwarded && reads + writes == 7.0 + forwarded {
+            return Ok(of_leader);
+        }
+        Err(format!("{forwarded} forwarded, {executed} executed, {reads} reads, {writes} writes"))
     });
+
+    // The follower has registered its session with an eleventh write.
+    let writes = done(&after, "write");
+    assert!((11.0..=11.0 + max_retries).contains(&writes), "{writes} writes");
+    let grown =
+        |name: &str, suffix: &str| after.value(name, suffix, &[]) - before.value(name, suffix, &[]);
+    assert_eq!(grown("quorate_commit_latency_seconds", "_count"), writes);
+    assert_eq!(grown("quorate_commit_index", ""), writes);
+    assert_eq!(grown("quorate_entries_applied", "_total"), writes);
 }
 
 /// Returns the status page of a server once it agrees with INFO, and shows a leader whose first
