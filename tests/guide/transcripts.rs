@@ -15,10 +15,15 @@ use crate::terminal::Terminal;
 use crate::{HARNESS, quotation};
 use quorate_support::{TIMEOUT, try_wait_for, wait_until};
 use std::fs::File;
+use std::sync::Mutex;
+use std::thread;
 use std::time::Duration;
 
 /// The commands that only look at a server. They are repeated until it has reached the shown state.
 const OBSERVERS: [&str; 6] = ["cat ", "curl ", "grep ", "ls ", "quorate status ", "redis-cli INFO"];
+
+/// The number of blocks that run at once. They share no port and no file, and mostly wait.
+const AT_ONCE: usize = 2;
 
 /// Checks a step. A job or an observer may take up to `patience` to show the quoted lines.
 fn check_step(step: &Step<'_>, terminal: &mut Terminal, patience: Duration) -> Result<(), String> {
@@ -66,20 +71,33 @@ fn check_block(name: &str, block: &[&str], patience: Duration) -> Result<(), Str
 #[test]
 #[ignore = "needs namespaces and other programs; run cargo xtask test transcripts"]
 fn a_shell_prints_what_the_pages_show() {
-    let mut count = 0;
-    let mut complaints = Vec::new();
-    for page in Page::all() {
+    let pages = Page::all();
+    let mut sessions = Vec::new();
+    for page in &pages {
         let blocks = page.blocks().into_iter().filter(|block| block.language == "bash-session");
         for (number, block) in (1..).zip(blocks) {
-            let name = format!("{} {number}", page.name);
-            if let Err(why) = check_block(&name, &block.lines, TIMEOUT) {
-                complaints.push(format!("{name}: {why}"));
-            }
-            count += 1;
+            sessions.push((format!("{} {number}", page.name), block));
         }
     }
+    assert!(sessions.len() >= 48, "only {} blocks were found", sessions.len());
+
+    let queue = Mutex::new(sessions.iter());
+    let next_session = || queue.lock().unwrap().next();
+    let complaints = Mutex::new(Vec::new());
+    thread::scope(|scope| {
+        for _ in 0..AT_ONCE {
+            scope.spawn(|| {
+                while let Some((name, block)) = next_session() {
+                    if let Err(why) = check_block(name, &block.lines, TIMEOUT) {
+                        complaints.lock().unwrap().push(format!("{name}: {why}"));
+                    }
+                }
+            });
+        }
+    });
+
+    let complaints = complaints.into_inner().unwrap();
     assert!(complaints.is_empty(), "{}", complaints.join("\n\n"));
-    assert!(count >= 48, "only {count} blocks were found");
 }
 
 #[test]
