@@ -1,4 +1,5 @@
-# `test` runs `.ci/run`, and skips no step. `macos` and `windows` run the commands of the README.
+# The four jobs of `tiers` share the steps of `.ci/run`, and `test` passes if all of them do.
+# `macos` runs the test command, and `windows` two checks of the README.
 # `end-to-end` looks for a run in which the core harms a client.
 name: ci
 
@@ -18,7 +19,26 @@ env:
   CARGO_TERM_COLOR: always
 
 jobs:
-  test:
+  tiers:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      # A test in tests/xtask/src/steps.rs requires that each step is in one job.
+      matrix:
+        include:
+          # These two steps reuse the build of the test command.
+          - name: test command
+            first-tier: true
+            second-tier: [without-proc, coq]
+          - name: separate builds
+            second-tier: [format, lint, docs, loom, job-queue, patches, mutations, edits]
+          - name: proofs and models
+            second-tier: [proofs, core-proof, models, servers, convergence]
+          - name: slow tests and other programs
+            second-tier: [tests, examples, seeds, small-disk, machines, redis, redis-tools, redis-py, ioredis,
+              transcripts, processes, alerts, course-raft, browser, standalone, book]
+    env:
+      CARGO_INCREMENTAL: 0
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -27,8 +47,24 @@ jobs:
           # The step `examples` reads the previous release.
           fetch-depth: 0
       - uses: ./.github/actions/prepare
-      - name: Run the test command and the steps of CI
-        run: bash .ci/run
+      - name: Run the test command
+        if: matrix.first-tier
+        run: cargo xtask test
+      - name: Install the programs that the steps need
+        run: cargo xtask install --ci ${{ join(matrix.second-tier, ' ') }}
+      - name: Run the steps
+        run: cargo xtask test --ci ${{ join(matrix.second-tier, ' ') }}
+
+  # One result for branch protection. It runs after a failure too, because a skipped job counts as passed.
+  test:
+    needs: tiers
+    if: always()
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - run: test "$RESULT" = success
+        env:
+          RESULT: ${{ needs.tiers.result }}
 
   end-to-end:
     runs-on: ubuntu-24.04

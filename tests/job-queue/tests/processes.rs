@@ -9,6 +9,10 @@ use std::time::{Duration, Instant};
 
 const DATA: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/servers");
 
+/// Other tests may run at the same time. On a separate loopback address, which only Linux has by
+/// default, they cannot take the ports of a server that is down.
+const HOST: &str = if cfg!(target_os = "linux") { "127.0.0.2" } else { "127.0.0.1" };
+
 /// A process that ends with the test.
 struct Server(Child);
 
@@ -37,7 +41,7 @@ fn send<T: DeserializeOwned>(request: Request) -> Option<T> {
 #[test]
 fn jobs_outlast_a_killed_leader() {
     let _ = std::fs::remove_dir_all(DATA);
-    let listeners = [(); 6].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
+    let listeners = [(); 6].map(|()| TcpListener::bind((HOST, 0)).expect("a free port"));
     let addresses = listeners.map(|free| free.local_addr().expect("it is bound").to_string());
     let start = |server: usize, more: &[&str]| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_job-queue"));

@@ -35,7 +35,7 @@ impl Job {
     }
 
     /// Runs the command, prints its output, and counts its tests.
-    fn run(self) -> Tally {
+    pub(crate) fn run(self) -> Tally {
         let Job { name, command } = self;
         println!("== starts {name}");
         let begun = Instant::now();

@@ -15,13 +15,17 @@ mod commands;
 mod coq;
 mod course_raft;
 mod coverage;
+mod cpu_time;
 mod cross_check;
 mod endurance;
 mod explorer;
 mod fuzz;
+mod ignored_tests;
 mod install;
 mod jobs;
+mod lanes;
 mod mutants;
+mod named_tests;
 mod numbers;
 mod other_systems;
 mod package;
@@ -33,13 +37,17 @@ mod readers;
 mod release;
 mod replaced;
 mod reproduce;
+mod selection;
 mod simulated_servers;
 mod step;
+mod step_process;
+mod step_table;
 mod steps;
 mod tally;
 mod test_command;
 mod test_processes;
 mod test_programs;
+mod test_targets;
 mod torture;
 mod version;
 
@@ -48,7 +56,8 @@ use std::process::ExitCode;
 
 const USAGE: &str = "\
 Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
-       cargo xtask install [STEP...]
+       cargo xtask test [--ci] [--program PROGRAM]... [--name TEXT]...
+       cargo xtask install [--ci] [STEP...]
        cargo xtask mutants [NAME...]
        cargo xtask models [NAME...]
        cargo xtask compare [MODEL...]
@@ -70,8 +79,11 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
 
   test         runs the quick steps, which need only Rust, git and a C compiler, or the named steps;
                --ci runs the steps that CI adds, and fails if one cannot run; --all runs both and the
-               full sizes, and skips what has passed since the last edit, unless --again is given
-  install      installs the system packages and Rust components for all steps, or the named ones
+               full sizes, and skips what has passed since the last edit, unless --again is given;
+               --name runs only the tests whose names contain TEXT; --program builds and runs only
+               that test program, such as cluster or quorate_core
+  install      installs the system packages and Rust components for all steps, or the named ones;
+               with --ci, only for the steps that CI adds
   mutants      applies all mutations of models/mutants, or the named ones, which the checks must find
   models       measures all named models, or these, and writes models/README.md
   compare      compares the states of both modes of the check; minutes
@@ -125,6 +137,9 @@ fn run(arguments: &[String]) -> u8 {
     }
     match arguments.split_first() {
         Some((command, names)) if command == "test" => test_command::run(names),
+        Some((command, arguments)) if command == test_command::STEP_COMMAND => {
+            test_command::run_as_step(arguments)
+        }
         Some((command, names)) if command == "install" => test_command::install(names),
         Some((command, names)) if command == "mutants" => mutants::run(names),
         Some((command, [])) if command == "coverage" => coverage::run(),
@@ -185,6 +200,11 @@ mod tests {
             "tset",
             "tset format",
             "test frmat",
+            "test --name",
+            "test loom --name a",
+            "test --all --program wal",
+            "run-step",
+            "run-step first coq report",
             "install frmat",
             "mutants no_such_mutation",
             "coverage x",

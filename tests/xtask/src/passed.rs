@@ -49,21 +49,33 @@ impl Passed {
             }
             ""
         });
-        let parse = |line: &str| {
-            // An interruption can leave a line without its end.
-            let (tests, part) = line.strip_suffix('\n')?.split_once(' ')?;
-            Some((part.to_owned(), tests.parse().ok()?))
-        };
-        let mut earlier: BTreeMap<String, u64> =
-            lines.split_inclusive('\n').filter_map(parse).collect();
+        let mut earlier = parse_parts(lines);
         earlier.retain(|part, _| keep(part));
         let kept: String =
             earlier.iter().map(|(part, tests)| format!("{tests} {part}\n")).collect();
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         fs::write(path, format!("{version}\n{kept}"))?;
+        Passed::join(path, current)
+    }
+
+    /// Continues the record that [`Passed::open`] has prepared, possibly in another process.
+    pub(crate) fn join(
+        path: &Path,
+        current: impl Fn() -> Result<String, String> + Sync + 'static,
+    ) -> io::Result<Passed> {
+        let text = fs::read_to_string(path)?;
+        let (version, lines) = text.split_once('\n').ok_or(io::ErrorKind::UnexpectedEof)?;
+        let version = version.to_owned();
+        let earlier = parse_parts(lines);
+
         let file = File::options().append(true).open(path)?;
         let is_current = Box::new(move || current().is_ok_and(|now| now == version));
         Ok(Passed { record: Some(Record { file, is_current }), earlier })
+    }
+
+    /// Returns whether results are written to a file.
+    pub(crate) fn is_recording(&self) -> bool {
+        self.record.is_some()
     }
 
     /// Returns whether a part has passed in an earlier run.
@@ -88,6 +100,16 @@ impl Passed {
     }
 }
 
+/// Parses the lines after the version.
+fn parse_parts(lines: &str) -> BTreeMap<String, u64> {
+    let parse = |line: &str| {
+        // An interruption can leave a line without its end.
+        let (tests, part) = line.strip_suffix('\n')?.split_once(' ')?;
+        Some((part.to_owned(), tests.parse().ok()?))
+    };
+    lines.split_inclusive('\n').filter_map(parse).collect()
+}
+
 #[test]
 fn only_parts_that_have_passed_in_this_version_are_skipped() {
     let folder = std::env::temp_dir().join(format!("quorate-passed-{}", std::process::id()));
@@ -107,6 +129,7 @@ fn only_parts_that_have_passed_in_this_version_are_skipped() {
     first.or_run("partial", || Tally { not_run: vec![not_run], ..tally(7, 0) });
     edit("2");
     first.or_run("edited", || tally(7, 0));
+    Passed::join(&path, current).unwrap().or_run("edited", || tally(7, 0));
     (&first.record.as_ref().unwrap().file).write_all(b"7 cut").unwrap();
     let second = open("1");
     assert_eq!(second.or_run("a b", || unreachable!()), tally(7, 0));

@@ -4,8 +4,10 @@
 //! command also tries five single seeds, because a proof can depend on luck. cvc5 only proves the
 //! axioms: it leaves some of the large queries open for minutes.
 
-use crate::commands::{BUILD, Line, QUORATE, line, run_line};
+use crate::commands::{BUILD, QUORATE, line, run_line};
+use crate::ignored_tests::{IgnoredTests, ignored};
 use crate::programs::{CARGO, CVC5, Z3};
+use crate::step::{Step, Work};
 use crate::tally::{NotRun, Tally};
 
 const Z3_ON_ALL: &[&str] = &[QUORATE, "prove", "--solver", "z3", "--seeds", "1,2,3"];
@@ -13,83 +15,42 @@ const AXIOM_BY_SETS: &[&str] =
     &[QUORATE, "prove", "--solver", "cvc5", "--query", "quorums_intersect"];
 
 /// Tests that no solver proves a known bug.
-const MUTATIONS: &[&str] = &[
-    "cargo",
-    "test",
-    "--workspace",
-    "--locked",
-    "--test",
-    "mutations",
-    "--test",
-    "evaluate",
-    "--",
-    "--ignored",
-];
+const MUTATIONS: IgnoredTests = ignored("mutations");
+
+/// Compares our evaluator of formulas with z3.
+const EVALUATOR: IgnoredTests = ignored("evaluate");
 
 /// Tests the output of a counterexample.
-const COUNTEREXAMPLE: &[&str] = &[
-    "cargo",
-    "test",
-    "--workspace",
-    "--locked",
-    "--test",
-    "command_line",
-    "prove",
-    "--",
-    "--ignored",
-];
+const COUNTEREXAMPLE: IgnoredTests = ignored("command_line").named(&["prove"]);
 
-/// The command lines for each change.
-pub(crate) const LINES: &[Line] =
-    &[line(MUTATIONS), line(Z3_ON_ALL), line(AXIOM_BY_SETS), line(COUNTEREXAMPLE)];
+/// The work for each change.
+pub(crate) const OF_THE_PROTOCOL: Work = Work::Sequence(&[
+    Work::Ignored(&[MUTATIONS, EVALUATOR, COUNTEREXAMPLE]),
+    Work::Jobs(&[line(Z3_ON_ALL), line(AXIOM_BY_SETS)]),
+]);
+
+/// The tests of the executor that take minutes.
+const LONG_TESTS: &[&str] = &["seeding::", "vacuity::", "steps::many", "generated::many"];
 
 /// The proof of the core. The tests of its executor build it.
 const CORE_PROOF: &str = "target/debug/quorate-core-proof";
 
 /// Tests the executor against rustc and the compiled core, and then proves the core.
-pub(crate) const OF_THE_CORE: &[Line] = &[
-    line(&[
-        "cargo",
-        "test",
-        "--workspace",
-        "--locked",
-        "--test",
-        "executor",
-        "--",
-        "--ignored",
-        "--skip",
-        "seeding::",
-        "--skip",
-        "vacuity::",
-        "--skip",
-        "steps::many",
-        "--skip",
-        "generated::many",
-    ]),
-    line(&[CORE_PROOF]),
-];
+pub(crate) const OF_THE_CORE: Work = Work::Sequence(&[
+    Work::Ignored(&[ignored("executor").except(LONG_TESTS)]),
+    Work::Lines(&[line(&[CORE_PROOF])]),
+]);
 
 /// Runs the long tests of the executor. Tests that the proof of the core is not vacuous, and that it
 /// fails for known bugs. The mutations share the answers of the solver, but begin without any. A
 /// resumed run keeps them.
-pub(crate) const OF_MUTATED_CORES: &[Line] = &[
-    line(&[
-        "cargo",
-        "test",
-        "--workspace",
-        "--locked",
-        "--test",
-        "executor",
-        "--",
-        "--ignored",
-        "seeding::",
-        "vacuity::",
-        "steps::many",
-        "generated::many",
+pub(crate) const OF_MUTATED_CORES: Work = Work::Sequence(&[
+    Work::Ignored(&[ignored("executor").named(LONG_TESTS)]),
+    Work::Parts(&[
+        line(&["rm", "-rf", ANSWERS]),
+        line(&["cargo", "prove-core", "--cache", ANSWERS, "--mutations"]),
     ]),
-    line(&["rm", "-rf", ANSWERS]),
-    line(&["cargo", "prove-core", "--cache", ANSWERS, "--mutations"]),
-];
+]);
 
 const ANSWERS: &str = "target/core-proof-answers";
 
@@ -111,7 +72,8 @@ pub(crate) fn run() -> u8 {
             run(&[QUORATE, "prove", "--solver", "z3", "--seeds", seed]);
         }
         run(AXIOM_BY_SETS);
-        run(MUTATIONS);
+        let work = Work::Ignored(&[MUTATIONS, EVALUATOR]);
+        tally.add(Step { name: "proofs", needs: &[], work }.run());
     }
     tally.report()
 }

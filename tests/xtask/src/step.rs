@@ -5,6 +5,7 @@
 
 use crate::ci_packages;
 use crate::commands::{BUILD, Line, QUORATE, run_line, shown};
+use crate::ignored_tests::IgnoredTests;
 use crate::jobs::{self, Job};
 use crate::passed::Passed;
 use crate::programs::Program;
@@ -31,10 +32,26 @@ pub(crate) enum Work {
     /// Checks models with these arguments. All properties must hold in all states. An interrupted
     /// run resumes after those that have passed.
     Models(&'static [&'static [&'static str]]),
+    /// Builds test programs with optimisation, and runs their ignored tests side by side. An
+    /// interrupted run resumes after those that have passed.
+    Ignored(&'static [IgnoredTests]),
+    /// Does several kinds of work, one after the other.
+    Sequence(&'static [Work]),
     /// Calls a function.
     Call(fn() -> Tally),
     /// Calls a function, which can resume an interrupted run.
     Resume(fn(&Passed) -> Tally),
+}
+
+impl Work {
+    /// Returns the ignored tests that this work runs.
+    pub(crate) fn ignored_tests(&self) -> Vec<IgnoredTests> {
+        match self {
+            Work::Ignored(tests) => tests.to_vec(),
+            Work::Sequence(parts) => parts.iter().flat_map(Work::ignored_tests).collect(),
+            _ => Vec::new(),
+        }
+    }
 }
 
 impl Step {
@@ -49,6 +66,15 @@ impl Step {
         if let Some(not_run) = self.missing_program() {
             return Tally { not_run: vec![not_run], ..Tally::default() };
         }
+
+        let mut tally = self.perform(&self.work, passed);
+        if tally.failed > 0 && tally.failures.is_empty() {
+            tally.failures.push(self.name.into());
+        }
+        tally
+    }
+
+    fn perform(&self, work: &Work, passed: &Passed) -> Tally {
         let part = |words: &[&str], environment| {
             let name = shown(self.name, words, environment);
             passed.or_run(&name, || run_line(self.name, words, environment))
@@ -57,7 +83,7 @@ impl Step {
             let job = |line: &Line| Job::of_line(self.name, line.words, line.environment);
             jobs::run(lines.iter().map(job).collect())
         };
-        let mut tally = match self.work {
+        match *work {
             Work::Lines(lines) => {
                 lines.iter().map(|line| run_line(self.name, line.words, line.environment)).sum()
             }
@@ -68,13 +94,20 @@ impl Step {
                 let check = |model: &&[&'static str]| [&[QUORATE, "check"], *model].concat();
                 models.iter().map(|model| part(&check(model), &[])).sum()
             }),
+            Work::Ignored(selections) => self.run_ignored(selections, passed),
+            Work::Sequence(parts) => parts.iter().map(|work| self.perform(work, passed)).sum(),
             Work::Call(function) => function(),
             Work::Resume(function) => function(passed),
-        };
-        if tally.failed > 0 && tally.failures.is_empty() {
-            tally.failures.push(self.name.into());
         }
-        tally
+    }
+
+    fn run_ignored(&self, selections: &[IgnoredTests], passed: &Passed) -> Tally {
+        let build = selections.iter().map(|tests| tests.build(self.name)).sum();
+        after(build, || {
+            let jobs = selections.iter().map(|tests| tests.job(self.name)).collect();
+            let run = |job: Job| passed.or_run(&job.name.clone(), || job.run());
+            jobs::side_by_side(jobs, jobs::AT_ONCE, run).into_iter().sum()
+        })
     }
 
     /// Builds the command with optimisation.

@@ -2,6 +2,7 @@
 
 use crate::ci_packages;
 use crate::commands::{LOOM, Line, PEERS_LOOM, QUORATE, line};
+use crate::ignored_tests::{Assignment, IgnoredTests, Namespace, ignored};
 use crate::programs::{
     CARGO, CLIPPY, COMPOSE, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT,
     NAMESPACES, NODE, OPENSSL, PROMTOOL, PS, PYTHON_LINTERS, REDIS, REDIS_PY, REDIS_TOOLS, RUSTFMT,
@@ -71,66 +72,29 @@ const SEARCH_LOOM: Line = Line {
     environment: LOOM.environment,
 };
 
-/// Runs the test of a full disk on a file system of one megabyte.
-const SMALL_DISK: &[&str] = &[
-    "unshare",
-    "--user",
-    "--map-root-user",
-    "--mount",
-    "sh",
-    "-c",
-    "disk=$(mktemp -d) && mount -t tmpfs -o size=1m none \"$disk\" || exit 1
-     QUORATE_SMALL_DISK=$disk cargo test --workspace --locked --test wal small_disk -- --ignored
-     result=$?; umount \"$disk\"; rmdir \"$disk\"; exit $result",
+/// Fills the disk of a log, and that of one of three servers.
+const SMALL_DISKS: &[IgnoredTests] = &[
+    ignored("wal").named(&["small_disk"]).inside(Namespace::SmallDisk { megabytes: 1 }),
+    ignored("cluster").named(&["full_disk"]).inside(Namespace::SmallDisk { megabytes: 4 }),
 ];
 
-/// Runs one of three servers on a file system of four megabytes until the disk is full.
-const FULL_DISK: &[&str] = &[
-    "unshare",
-    "--user",
-    "--map-root-user",
-    "--mount",
-    "sh",
-    "-c",
-    "disk=$(mktemp -d) && mount -t tmpfs -o size=4m none \"$disk\" || exit 1
-     QUORATE_SMALL_DISK=$disk cargo test --workspace --locked --test cluster full_disk -- --ignored
-     result=$?; umount \"$disk\"; rmdir \"$disk\"; exit $result",
-];
-
-/// Runs the commands of the guide on three machines, in a network of its own.
-const MACHINES: &[&str] = &[
-    "unshare",
-    "--user",
-    "--map-root-user",
-    "--mount",
-    "--net",
-    "sh",
-    "-c",
-    "mount -t tmpfs none /run && \
-     cargo test --workspace --locked --offline --test cluster machines -- --ignored",
-];
+/// Runs the commands of the guide on three machines.
+const MACHINES: IgnoredTests = ignored("cluster").named(&["machines"]).inside(Namespace::Network);
 
 /// Runs the shell sessions of the guide. Each creates its own namespaces.
-const TRANSCRIPTS: &[&str] = &[
-    "cargo",
-    "test",
-    "--workspace",
-    "--locked",
-    "--test=guide",
-    "transcripts::",
-    "--",
-    "--ignored",
-];
+const TRANSCRIPTS: IgnoredTests = ignored("guide").named(&["transcripts::"]);
+
+/// A part of the name of each test that hides `/proc`.
+const WITHOUT_PROC: &str = "without_proc";
 
 /// Runs the command as on macOS, with `/proc` hidden.
 fn without_proc() -> Tally {
-    let tests = ["--lib", "--test=command_line", "without_proc", "--", "--ignored"];
+    let tests = ["--lib", "--test=command_line", WITHOUT_PROC, "--", "--ignored"];
     ci_packages::test_others("without-proc", &tests)
 }
 
 /// Runs the targets of the fuzzer with their seeds and random changes of them.
-const SEEDS: Line =
-    line(&["cargo", "test", "--workspace", "--locked", "--test=seeds", "--", "--ignored"]);
+const SEEDS: IgnoredTests = ignored("seeds");
 
 /// The driver of raft-rs is another workspace. Its tests run the command on its traces.
 const RAFT_RS: &str = "--manifest-path=tests/raft-rs/Cargo.toml";
@@ -150,68 +114,46 @@ const RAFT_RS_LINES: &[Line] = &[
 /// The job queue is another workspace, so that the test command does not build axum.
 const JOB_QUEUE: &str = "--manifest-path=tests/job-queue/Cargo.toml";
 const JOB_QUEUE_FOLDER: &[(&str, &str)] = &[("CARGO_TARGET_DIR", "target/job-queue")];
+
+/// Only the builds have a low priority, because the tests start servers.
 const JOB_QUEUE_LINES: &[Line] = &[
     line(&["cargo", "fmt", JOB_QUEUE, "--check"]),
     Line {
-        words: &["cargo", "clippy", JOB_QUEUE, "--all-targets", "--locked", "--", "-D", "warnings"],
+        words: &[
+            "nice",
+            "cargo",
+            "clippy",
+            JOB_QUEUE,
+            "--all-targets",
+            "--locked",
+            "--",
+            "-Dwarnings",
+        ],
+        environment: JOB_QUEUE_FOLDER,
+    },
+    Line {
+        words: &["nice", "cargo", "test", JOB_QUEUE, "--locked", "--no-run"],
         environment: JOB_QUEUE_FOLDER,
     },
     Line { words: &["cargo", "test", JOB_QUEUE, "--locked"], environment: JOB_QUEUE_FOLDER },
 ];
 
-/// Compares the store with a Redis server.
-const REDIS_TEST: &[&str] =
-    &["cargo", "test", "--workspace", "--locked", "--test", "redis", "--", "--ignored"];
-
-/// Compares scripts with those on a Redis server.
-const REDIS_SCRIPTS_TEST: &[&str] =
-    &["cargo", "test", "--workspace", "--locked", "--test=cluster", "--", "--ignored", "scripts::"];
+/// Compares the store and its scripts with a Redis server.
+const REDIS_TESTS: &[IgnoredTests] = &[ignored("redis"), ignored("cluster").named(&["scripts::"])];
 
 /// Runs redis-cli and redis-benchmark as clients of a cluster.
-const REDIS_TOOLS_TEST: &[&str] = &[
-    "cargo",
-    "test",
-    "--workspace",
-    "--locked",
-    "--test",
-    "cluster",
-    "--",
-    "--ignored",
-    "redis_programs::redis_cli",
-    "redis_programs::redis_benchmark",
-];
+const REDIS_TOOLS_TESTS: IgnoredTests =
+    ignored("cluster").named(&["redis_programs::redis_cli", "redis_programs::redis_benchmark"]);
 
-/// Runs a Python script as a client of a cluster.
-const REDIS_PY_TEST: Line = Line {
-    words: &[
-        "cargo",
-        "test",
-        "--workspace",
-        "--locked",
-        "--test",
-        "cluster",
-        "redis_programs::redis_py",
-        "--",
-        "--ignored",
-    ],
-    environment: &[("QUORATE_REDIS_PY", "target/redis-py/bin/python")],
-};
+/// Runs Python scripts as clients of a cluster.
+const REDIS_PY_TESTS: IgnoredTests = ignored("cluster")
+    .named(&["redis_programs::redis_py"])
+    .with(&[("QUORATE_REDIS_PY", "target/redis-py/bin/python")]);
 
-/// Runs a JavaScript program as a client of a cluster.
-const IOREDIS_TEST: Line = Line {
-    words: &[
-        "cargo",
-        "test",
-        "--workspace",
-        "--locked",
-        "--test",
-        "cluster",
-        "redis_programs::ioredis",
-        "--",
-        "--ignored",
-    ],
-    environment: &[("QUORATE_IOREDIS", "target/ioredis/node_modules")],
-};
+/// Runs JavaScript programs as clients of a cluster.
+const IOREDIS_TESTS: IgnoredTests = ignored("cluster")
+    .named(&["redis_programs::ioredis"])
+    .with(&[("QUORATE_IOREDIS", "target/ioredis/node_modules")]);
 
 /// Runs checks in several processes, which need a feature of the command.
 const PROCESSES: &[&str] = &[
@@ -221,7 +163,9 @@ const PROCESSES: &[&str] = &[
     "--locked",
     "--features=distributed",
     "--test=command_line",
+    "--",
     "processes::",
+    "invariants::reports_list_vacuous_implications",
 ];
 
 /// Runs all models of forwarding. One at a time limits the memory.
@@ -239,7 +183,11 @@ const FORWARDING: &[&str] = &[
 
 /// The test command. It needs only Rust, git and a C compiler.
 pub(crate) const QUICK: &[Step] = &[
-    Step { name: "tests", needs: &[CARGO, GIT], work: Work::Call(test_programs::quick) },
+    Step {
+        name: "tests",
+        needs: &[CARGO, GIT],
+        work: Work::Call(|| test_programs::quick(&assignments())),
+    },
     Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[LOOM]) },
     Step {
         name: "models",
@@ -260,6 +208,8 @@ pub(crate) const QUICK: &[Step] = &[
 ];
 
 /// The steps that CI runs after the test command. They need other programs, or more time.
+///
+/// Those that use all cores come last, when the [background lanes](crate::lanes) may have ended.
 pub(crate) const CI: &[Step] = &[
     Step {
         name: "format",
@@ -283,7 +233,11 @@ pub(crate) const CI: &[Step] = &[
             environment: &[("RUSTDOCFLAGS", "-D warnings"), LINT_FOLDER],
         }]),
     },
-    Step { name: "tests", needs: &[CARGO], work: Work::Call(test_programs::slow) },
+    Step {
+        name: "tests",
+        needs: &[CARGO],
+        work: Work::Call(|| test_programs::slow(&assignments())),
+    },
     Step { name: "loom", needs: &[CARGO], work: Work::Lines(&[SEARCH_LOOM, PEERS_LOOM]) },
     Step { name: "examples", needs: &[CARGO, GIT], work: Work::Call(previous::examples) },
     Step {
@@ -291,30 +245,22 @@ pub(crate) const CI: &[Step] = &[
         needs: &[CARGO, RUSTFMT, CLIPPY],
         work: Work::Lines(JOB_QUEUE_LINES),
     },
-    Step { name: "seeds", needs: &[CARGO], work: Work::Lines(&[SEEDS]) },
-    Step {
-        name: "small-disk",
-        needs: &[CARGO, MOUNT],
-        work: Work::Jobs(&[line(SMALL_DISK), line(FULL_DISK)]),
-    },
+    Step { name: "seeds", needs: &[CARGO], work: Work::Ignored(&[SEEDS]) },
+    Step { name: "small-disk", needs: &[CARGO, MOUNT], work: Work::Ignored(SMALL_DISKS) },
     Step {
         name: "machines",
         needs: &[CARGO, MOUNT, IP, REDIS_TOOLS, CURL, OPENSSL, COMPOSE, GIT],
-        work: Work::Lines(&[line(MACHINES)]),
+        work: Work::Ignored(&[MACHINES]),
     },
     Step { name: "without-proc", needs: &[CARGO, MOUNT, PS], work: Work::Call(without_proc) },
-    Step {
-        name: "redis",
-        needs: &[CARGO, REDIS],
-        work: Work::Lines(&[line(REDIS_TEST), line(REDIS_SCRIPTS_TEST)]),
-    },
+    Step { name: "redis", needs: &[CARGO, REDIS], work: Work::Ignored(REDIS_TESTS) },
     Step {
         name: "redis-tools",
         needs: &[CARGO, REDIS_TOOLS],
-        work: Work::Lines(&[line(REDIS_TOOLS_TEST)]),
+        work: Work::Ignored(&[REDIS_TOOLS_TESTS]),
     },
-    Step { name: "redis-py", needs: &[CARGO, REDIS_PY], work: Work::Lines(&[REDIS_PY_TEST]) },
-    Step { name: "ioredis", needs: &[CARGO, NODE, IOREDIS], work: Work::Lines(&[IOREDIS_TEST]) },
+    Step { name: "redis-py", needs: &[CARGO, REDIS_PY], work: Work::Ignored(&[REDIS_PY_TESTS]) },
+    Step { name: "ioredis", needs: &[CARGO, NODE, IOREDIS], work: Work::Ignored(&[IOREDIS_TESTS]) },
     Step {
         name: "transcripts",
         needs: &[
@@ -330,16 +276,17 @@ pub(crate) const CI: &[Step] = &[
             Z3,
             CVC5,
         ],
-        work: Work::Lines(&[line(TRANSCRIPTS)]),
+        work: Work::Ignored(&[TRANSCRIPTS]),
     },
+    Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
     alerts::STEP,
     course_raft::STEP,
     explorer::BROWSER,
     explorer::STANDALONE,
     book::STEP,
-    Step { name: "proofs", needs: &[CARGO, Z3, CVC5], work: Work::Jobs(proofs::LINES) },
+    Step { name: "proofs", needs: &[CARGO, Z3, CVC5], work: proofs::OF_THE_PROTOCOL },
     Step { name: "coq", needs: &[CARGO, COQ], work: Work::Call(coq::run) },
-    Step { name: "core-proof", needs: &[CARGO, Z3], work: Work::Lines(proofs::OF_THE_CORE) },
+    Step { name: "core-proof", needs: &[CARGO, Z3], work: proofs::OF_THE_CORE },
     Step {
         name: "models",
         needs: &[CARGO],
@@ -386,15 +333,10 @@ pub(crate) const CI: &[Step] = &[
             &["pre-vote", "--search=covering", "--convergence"],
         ]),
     },
-    Step { name: "processes", needs: &[CARGO], work: Work::Lines(&[line(PROCESSES)]) },
     Step { name: "patches", needs: &[CARGO, GIT], work: Work::Call(mutants::compile::run) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_sample) },
     Step { name: "edits", needs: &[CARGO, GIT], work: Work::Call(mutants::judge_sample) },
 ];
-
-/// The steps that compile in target directories of their own. They run beside the other steps, many
-/// of which wait, or use only one core.
-pub(crate) const INDEPENDENT: [&str; 6] = ["lint", "docs", "loom", "patches", "mutations", "edits"];
 
 /// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
 pub(crate) const FULL: &[Step] = &[
@@ -474,17 +416,43 @@ pub(crate) const FULL: &[Step] = &[
     readers::STEP,
     other_systems::STEP,
     Step { name: "coq", needs: &[CARGO, COQ], work: Work::Call(coq::run_mutations) },
-    Step {
-        name: "core-proof",
-        needs: &[CARGO, GIT, Z3],
-        work: Work::Parts(proofs::OF_MUTATED_CORES),
-    },
+    Step { name: "core-proof", needs: &[CARGO, GIT, Z3], work: proofs::OF_MUTATED_CORES },
     Step { name: "api", needs: &[CARGO, GIT, SEMVER_CHECKS], work: Work::Call(api::run) },
     Step { name: "upgrade", needs: &[CARGO, GIT], work: Work::Call(previous::upgrade) },
     Step { name: "variants", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_variants) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_others) },
     Step { name: "edits", needs: &[CARGO, GIT], work: Work::Resume(mutants::judge_all) },
 ];
+
+/// The ignored tests that need other options of cargo than [`Work::Ignored`] has, or that run only by
+/// hand, each with its command.
+const OTHER_ASSIGNMENTS: [(IgnoredTests, &str); 8] = [
+    (ignored("command_line").named(&[WITHOUT_PROC]), "test without-proc"),
+    (ignored("quorate_support").named(&[WITHOUT_PROC]), "test without-proc"),
+    (ignored("forwarding_model"), "test forwarding"),
+    (ignored("cluster").named(&["servers_are_upgraded_and_downgraded_under_load"]), "test upgrade"),
+    (ignored("cluster").named(&["torture_of_any_length"]), "torture"),
+    (ignored("cluster").named(&["no_client_aborts_a_server_with_default"]), "torture --memory"),
+    (ignored("cluster").named(&["endurance_of_any_length"]), "endurance"),
+    // This one is only the input of another test.
+    (ignored("xtask").named(&["ignored_example"]), "test --name ignored_tests_are_listed"),
+];
+
+/// Returns the commands for all ignored tests.
+pub(crate) fn assignments() -> Vec<Assignment> {
+    let mut assignments = Vec::new();
+    for (tier, command) in [(QUICK, "test"), (CI, "test"), (FULL, "test --all")] {
+        for step in tier {
+            for tests in step.work.ignored_tests() {
+                assignments.push(Assignment { tests, command: format!("{command} {}", step.name) });
+            }
+        }
+    }
+    for (tests, command) in OTHER_ASSIGNMENTS {
+        assignments.push(Assignment { tests, command: command.into() });
+    }
+    assignments
+}
 
 /// Returns the steps of all tiers.
 pub(crate) fn all() -> impl Iterator<Item = &'static Step> {
@@ -514,6 +482,23 @@ mod tests {
             assert_eq!(names.len(), tier.len());
         }
         assert!(all().all(|step| !step.needs.is_empty()));
+    }
+
+    #[test]
+    fn each_step_of_ci_is_in_one_job_on_github() {
+        let workflow = crate::workspace_root().join(".github/workflows/ci.yml");
+        let workflow = std::fs::read_to_string(workflow).unwrap();
+
+        let mut in_jobs = Vec::new();
+        for after_key in workflow.split("second-tier: [").skip(1) {
+            let (list, _) = after_key.split_once(']').unwrap();
+            in_jobs.extend(list.split(',').map(str::trim));
+        }
+        in_jobs.sort_unstable();
+
+        let in_tier = BTreeSet::from_iter(CI.iter().map(|step| step.name));
+        assert_eq!(in_jobs, Vec::from_iter(in_tier), "list each step once in ci.yml");
+        assert_eq!(workflow.matches("first-tier: true").count(), 1);
     }
 
     #[test]

@@ -1,168 +1,180 @@
-//! `cargo xtask test`: selects steps, runs them, and prints their results and times.
+//! `cargo xtask test`: runs the selected steps or tests, and prints their results.
 
+use crate::lanes::{self, Scheduled};
+use crate::named_tests::{self, Filter, NAME_OPTION, PROGRAM_OPTION};
 use crate::passed::Passed;
 use crate::programs::WEB_ASSEMBLY;
+use crate::selection::{ALL_OPTION, CI_OPTION, Selection};
 use crate::step::Step;
-use crate::steps::{self, CI, FULL, INDEPENDENT, QUICK};
+use crate::step_process::{self, Report};
+use crate::step_table::{Cost, Row, table, verdict};
+use crate::steps::{self, CI, FULL, QUICK};
 use crate::tally::Tally;
+use crate::test_targets::Build;
 use crate::version::version;
-use crate::{USAGE_ERROR, install, workspace_root};
-use std::fmt::Write;
-use std::panic::resume_unwind;
+use crate::{USAGE_ERROR, install, jobs, workspace_root};
+use std::ffi::OsStr;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
-
-/// Selects the steps that CI runs after the test command.
-const CI_OPTION: &str = "--ci";
-
-/// Selects all tiers.
-const ALL_OPTION: &str = "--all";
-
-/// Lets `--all` repeat the steps that have passed.
-const AGAIN_OPTION: &str = "--again";
 
 /// The file in which `--all` records what has passed.
 const PASSED: &str = "target/passed.txt";
 
-/// The selected steps of each tier.
-struct Selection {
-    quick: Vec<&'static Step>,
-    ci: Vec<&'static Step>,
-    full: Vec<&'static Step>,
-    /// Whether the run records what has passed, and skips what an earlier run has recorded.
-    resumes: bool,
-    /// Whether the selected steps run even if they have passed.
-    is_again: bool,
-}
+/// The internal command that runs one step. See [`run_as_step`].
+pub(crate) const STEP_COMMAND: &str = "run-step";
 
-impl Selection {
-    /// Selects steps by options and names.
-    ///
-    /// A name selects a step with the sizes that CI runs, or with all sizes if `--all` is given.
-    fn parse(arguments: &[String]) -> Result<Selection, String> {
-        let (options, names): (Vec<&str>, Vec<&str>) =
-            arguments.iter().map(String::as_str).partition(|word| word.starts_with('-'));
-        if let Some(unknown) = names.iter().find(|name| !steps::names().contains(name)) {
-            let known = steps::names().join(", ");
-            return Err(format!("step: {unknown:?}; expected one of {known}"));
-        }
-        let named = |tier: &'static [Step]| {
-            Vec::from_iter(
-                tier.iter().filter(|step| names.is_empty() || names.contains(&step.name)),
-            )
-        };
-        let (mut quick, mut ci, mut full) = (named(QUICK), named(CI), named(FULL));
-        match (&options[..], &names[..]) {
-            ([], []) => (ci, full) = (Vec::new(), Vec::new()),
-            ([], _) => {
-                full.retain(|step| QUICK.iter().chain(CI).all(|other| other.name != step.name))
-            }
-            ([CI_OPTION], _) => (quick, full) = (Vec::new(), Vec::new()),
-            ([ALL_OPTION] | [ALL_OPTION, AGAIN_OPTION] | [AGAIN_OPTION, ALL_OPTION], _) => {}
-            _ => {
-                let options = options.join(" ");
-                let expected = format!("{CI_OPTION}, {ALL_OPTION}, or {ALL_OPTION} {AGAIN_OPTION}");
-                return Err(format!("option: {options:?}; expected {expected}"));
-            }
-        }
-        let [resumes, is_again] =
-            [ALL_OPTION, AGAIN_OPTION].map(|option| options.contains(&option));
-        let selection = Selection { quick, ci, full, resumes, is_again };
-        match names.iter().find(|name| selection.steps().all(|step| step.name != **name)) {
-            Some(name) => {
-                Err(format!("step: {name:?} has no part in {CI_OPTION}; omit the option"))
-            }
-            None => Ok(selection),
-        }
-    }
-
-    fn steps(&self) -> impl Iterator<Item = &'static Step> {
-        [&self.quick, &self.ci, &self.full].into_iter().flatten().copied()
-    }
-
-    /// Returns the record from which `--all` resumes. `--again` forgets the selected steps.
-    fn passed(&self) -> Result<Passed, String> {
-        if !self.resumes {
-            return Ok(Passed::default());
-        }
-        let current = || version(ALL_OPTION, &workspace_root()).map_err(|not_run| not_run.why);
-        Passed::open(&workspace_root().join(PASSED), current, |part| self.keeps(part))
-            .map_err(|error| format!("{PASSED}: {error}"))
-    }
-
-    /// Returns whether an earlier result of a step, or of one of its parts, still counts.
-    fn keeps(&self, part: &str) -> bool {
-        !self.is_again || self.steps().all(|step| part.split(':').next() != Some(step.name))
-    }
-
-    /// Runs one tier after the other. The [independent](INDEPENDENT) steps of CI run beside its
-    /// other steps.
-    fn run(&self, passed: &Passed) -> Vec<Finished> {
-        let (independent, others): (Vec<&Step>, Vec<&Step>) =
-            self.ci.iter().partition(|step| INDEPENDENT.contains(&step.name));
-        let mut finished = run_steps("first", &self.quick, passed);
-        std::thread::scope(|scope| {
-            let beside = scope.spawn(|| run_steps("second", &independent, passed));
-            finished.extend(run_steps("second", &others, passed));
-            finished.extend(beside.join().unwrap_or_else(|panic| resume_unwind(panic)));
-        });
-        finished.extend(run_steps("third", &self.full, passed));
-        finished
-    }
-}
-
-/// A step that has ended.
-struct Finished {
+/// A tier, with its name in [`PASSED`].
+struct Tier {
     name: &'static str,
-    result: Tally,
-    /// Its time, or nothing if it has passed in an earlier run.
-    seconds: Option<f64>,
+    steps: &'static [Step],
 }
 
-fn run_steps(tier: &str, steps: &[&Step], passed: &Passed) -> Vec<Finished> {
-    let run = |step: &&Step| {
-        let (name, mut seconds) = (step.name, None);
-        let result = passed.or_run(&format!("{name}: {tier} tier"), || {
-            let begun = Instant::now();
-            let result = step.resume(passed);
-            let seconds = seconds.insert(begun.elapsed().as_secs_f64());
-            println!("== {name} {} in {seconds:.1} s", verdict(&result));
-            result
-        });
-        Finished { name, result, seconds }
-    };
-    steps.iter().map(run).collect()
-}
+const FIRST: Tier = Tier { name: "first", steps: QUICK };
+const SECOND: Tier = Tier { name: "second", steps: CI };
+const THIRD: Tier = Tier { name: "third", steps: FULL };
 
-/// Runs the selected steps, and prints a summary. Returns the exit code.
+/// Runs the selected steps or tests, and prints a summary. Returns the exit code.
 pub(crate) fn run(arguments: &[String]) -> u8 {
+    match Filter::parse(arguments) {
+        Ok((filter, others)) if filter.is_empty() => run_steps(&others),
+        Ok((filter, others)) => run_named_tests(&filter, &others),
+        Err(problem) => usage_error(&problem),
+    }
+}
+
+fn run_named_tests(filter: &Filter, other_arguments: &[String]) -> u8 {
+    let mut build = Build::Unoptimised;
+    for argument in other_arguments {
+        match argument.as_str() {
+            CI_OPTION => build = Build::Optimised,
+            "tests" => {}
+            _ => {
+                return usage_error(&format!(
+                    "{NAME_OPTION} and {PROGRAM_OPTION} take one value each, and select from the \
+                     step tests; omit {argument:?}"
+                ));
+            }
+        }
+    }
+    named_tests::run(filter, build, &steps::assignments()).report()
+}
+
+fn run_steps(arguments: &[String]) -> u8 {
     let selection = match Selection::parse(arguments) {
         Ok(selection) => selection,
         Err(problem) => return usage_error(&problem),
     };
-    let passed = selection.passed().unwrap_or_else(|why| {
-        println!("== this run cannot be resumed: {why}");
-        Passed::default()
-    });
-    let begun = Instant::now();
-    let mut tally = Tally::default();
-    let mut times = String::new();
-    for Finished { name, result, seconds } in selection.run(&passed) {
-        let earlier = || format!("in an earlier run; {AGAIN_OPTION} repeats it");
-        let time = seconds.map_or_else(earlier, |seconds| format!("{seconds:7.1} s"));
-        let _ = writeln!(times, "{name:12} {:10} {time}", verdict(&result));
-        tally.add(result);
+    let xtask = match std::env::current_exe() {
+        Ok(path) => path,
+        Err(error) => {
+            return Tally::failure(&format!("xtask cannot find itself: {error}")).report();
+        }
+    };
+    let mut passed = Passed::default();
+    if selection.resumes {
+        let file = workspace_root().join(PASSED);
+        passed = or_unrecorded(Passed::open(&file, current_version, |part| selection.keeps(part)));
     }
-    println!("\n{times}{:23} {:7.1} s\n", "elapsed", begun.elapsed().as_secs_f64());
+
+    let begun = Instant::now();
+    let runner = Runner { xtask, passed };
+    let mut rows = runner.run_tier(&FIRST, vec![lanes::single(&selection.quick)]);
+    rows.extend(runner.run_tier(&SECOND, lanes::divide(&selection.ci)));
+    rows.extend(runner.run_tier(&THIRD, vec![lanes::single(&selection.full)]));
+    println!("\n{}\n", table(&rows, begun.elapsed().as_secs_f64()));
+
+    let tally: Tally = rows.into_iter().map(|row| row.result).sum();
     let code = tally.report();
     if arguments.iter().any(|word| word == CI_OPTION) { exit_code_in_ci(&tally) } else { code }
 }
 
-fn verdict(tally: &Tally) -> &'static str {
-    match tally.exit_code() {
-        0 => "passed",
-        1 => "FAILED",
-        _ if tally.passed == 0 => "NOT RUN",
-        _ => "ran partly",
+fn current_version() -> Result<String, String> {
+    version(ALL_OPTION, &workspace_root()).map_err(|not_run| not_run.why)
+}
+
+/// Lets a run continue without the record of `--all` if that cannot be opened.
+fn or_unrecorded(opened: io::Result<Passed>) -> Passed {
+    opened.unwrap_or_else(|error| {
+        println!("== this run cannot be resumed: {PASSED}: {error}");
+        Passed::default()
+    })
+}
+
+/// Starts a [process](step_process) for each step that has not passed yet.
+struct Runner {
+    /// The path of this program. The system forgets it if a build replaces the file.
+    xtask: PathBuf,
+    passed: Passed,
+}
+
+impl Runner {
+    /// Runs lanes side by side. Returns their results in the order of the tier.
+    fn run_tier(&self, tier: &Tier, lanes: Vec<Vec<Scheduled>>) -> Vec<Row> {
+        let run_lane = |lane: Vec<Scheduled>| {
+            Vec::from_iter(lane.iter().map(|scheduled| self.run_step(tier, scheduled)))
+        };
+        let threads = lanes.len();
+        let results = jobs::side_by_side(lanes, threads, run_lane);
+
+        let mut rows = Vec::from_iter(results.into_iter().flatten());
+        rows.sort_by_key(|row| tier.steps.iter().position(|step| step.name == row.name));
+        rows
+    }
+
+    fn run_step(&self, tier: &Tier, scheduled: &Scheduled) -> Row {
+        let name = scheduled.step.name;
+        let mut cost = Cost::Skipped;
+        let result = self.passed.or_run(&format!("{name}: {} tier", tier.name), || {
+            let begun = Instant::now();
+            match self.run_process(tier, scheduled) {
+                Ok(Report { tally, cpu_seconds }) => {
+                    let elapsed_seconds = begun.elapsed().as_secs_f64();
+                    println!("== {name} {} in {elapsed_seconds:.1} s", verdict(&tally));
+                    cost = Cost::Measured { elapsed_seconds, cpu_seconds };
+                    tally
+                }
+                Err(error) => {
+                    cost = Cost::Unknown;
+                    Tally::failure(&format!("{name}: {error}"))
+                }
+            }
+        });
+        Row { name, result, cost }
+    }
+
+    fn run_process(&self, tier: &Tier, scheduled: &Scheduled) -> io::Result<Report> {
+        let name = scheduled.step.name;
+        let report = workspace_root().join(format!("target/steps/{name}-{}", std::process::id()));
+
+        let mut words = vec![self.xtask.as_os_str()];
+        words.extend([STEP_COMMAND, tier.name, name].map(OsStr::new));
+        words.push(report.as_os_str());
+        if self.passed.is_recording() {
+            words.push(OsStr::new(ALL_OPTION));
+        }
+        step_process::run(&words, scheduled.priority, &report)
+    }
+}
+
+/// `run-step TIER STEP REPORT [--all]`: runs a step for a [`Runner`]. The exit code only says whether
+/// the report is written.
+pub(crate) fn run_as_step(arguments: &[String]) -> u8 {
+    let [tier_name, name, report, options @ ..] = arguments else {
+        return usage_error(&format!("{STEP_COMMAND} is internal; use cargo xtask test STEP"));
+    };
+    let tier = [FIRST, SECOND, THIRD].into_iter().find(|tier| tier.name == tier_name);
+    let Some(step) = tier.and_then(|tier| tier.steps.iter().find(|step| step.name == name)) else {
+        return usage_error(&format!("the {tier_name} tier has no step {name}"));
+    };
+
+    let mut passed = Passed::default();
+    if options == [ALL_OPTION] {
+        passed = or_unrecorded(Passed::join(&workspace_root().join(PASSED), current_version));
+    }
+    match step_process::write_report(&step.resume(&passed), Path::new(report)) {
+        Ok(()) => 0,
+        Err(error) => Tally::failure(&format!("{report}: {error}")).exit_code(),
     }
 }
 
@@ -173,16 +185,24 @@ fn exit_code_in_ci(tally: &Tally) -> u8 {
     u8::from(tally.failed > 0 || !is_excused)
 }
 
-/// `cargo xtask install [STEP...]`: installs what these steps need, or all steps. Returns the exit
-/// code.
-pub(crate) fn install(names: &[String]) -> u8 {
-    match Selection::parse(&[names, &[ALL_OPTION.into()]].concat()) {
+/// `cargo xtask install [--ci] [STEP...]`: installs what these steps need, or all steps. Returns the
+/// exit code.
+pub(crate) fn install(arguments: &[String]) -> u8 {
+    match to_install(arguments) {
         Ok(selection) => {
             install::run(selection.steps().flat_map(|step| step.needs));
             0
         }
         Err(problem) => usage_error(&problem),
     }
+}
+
+/// Selects steps from all tiers, unless `--ci` is given.
+fn to_install(arguments: &[String]) -> Result<Selection, String> {
+    if arguments.iter().any(|word| word == CI_OPTION) {
+        return Selection::parse(arguments);
+    }
+    Selection::parse(&[arguments, &[ALL_OPTION.into()]].concat())
 }
 
 fn usage_error(problem: &str) -> u8 {
@@ -192,40 +212,21 @@ fn usage_error(problem: &str) -> u8 {
 
 #[cfg(test)]
 mod tests {
-    use super::{Selection, Tally, WEB_ASSEMBLY, exit_code_in_ci};
+    use super::{Tally, WEB_ASSEMBLY, exit_code_in_ci, to_install};
     use crate::programs::{Program, Z3};
     use crate::tally::NotRun;
 
-    fn parse(line: &str) -> Result<Selection, String> {
-        Selection::parse(&line.split_whitespace().map(String::from).collect::<Vec<_>>())
-    }
-
-    fn names(line: &str) -> Result<String, String> {
-        Ok(parse(line)?.steps().map(|step| step.name).collect::<Vec<_>>().join(" "))
+    fn words(line: &str) -> Vec<String> {
+        line.split_whitespace().map(String::from).collect()
     }
 
     #[test]
-    fn options_and_names_select_tiers() {
-        assert_eq!(names("").unwrap(), "tests loom models servers");
-        assert_eq!(names("models api").unwrap(), "models models api");
-        assert_eq!(names("--ci models").unwrap(), "models");
-        assert_eq!(names("models --all").unwrap(), "models models models");
-        let in_ci = format!("{} {}", names("").unwrap(), names("--ci").unwrap());
-        assert!(names("--all").unwrap().starts_with(&in_ci));
-        for wrong in ["--al", "--ci --all", "--ci api", "modles", "--again", "--ci --again"] {
-            assert!(names(wrong).is_err(), "{wrong}");
-        }
-    }
-
-    #[test]
-    fn only_all_resumes_and_again_forgets_the_selected_steps() {
-        let resumes = ["", "--ci", "api", "--all"].map(|line| parse(line).unwrap().resumes);
-        assert_eq!(resumes, [false, false, false, true]);
-        let parts = ["redis: second tier", "redis-py: second tier", "mutations: a"];
-        let kept = |line| parts.map(|part| parse(line).unwrap().keeps(part));
-        assert_eq!(kept("--all redis"), [true; 3]);
-        assert_eq!(kept("--all --again redis"), [false, true, true]);
-        assert_eq!(kept("--again --all"), [false; 3]);
+    fn an_installation_for_ci_leaves_out_the_third_tier() {
+        let has =
+            |line, name| to_install(&words(line)).unwrap().steps().any(|step| step.name == name);
+        assert!(has("", "other-systems"));
+        assert!(has("--ci", "coq") && !has("--ci", "other-systems"));
+        assert!(has("--ci coq", "coq") && !has("--ci coq", "browser"));
     }
 
     #[test]

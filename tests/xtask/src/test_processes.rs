@@ -4,6 +4,7 @@
 
 use crate::artifacts::TestProgram;
 use crate::commands::{forget_package, output};
+use crate::cpu_time;
 use crate::jobs::capture;
 use crate::tally::{HarnessCounts, Tally};
 use std::process::Command;
@@ -59,7 +60,7 @@ impl<'a> Test<'a> {
         command.env("CARGO_MANIFEST_DIR", folder).current_dir(folder);
         let name = format!("tests: {program} {}", self.name);
         let (succeeded, text) = capture(&name, command);
-        let (output, cpu_seconds) = without_times(&text).unwrap_or((&text, 0.0));
+        let (output, cpu_seconds) = cpu_time::split_off(&text).unwrap_or((&text, 0.0));
         let mut counts = HarnessCounts::default();
         output.lines().for_each(|line| counts.read(line));
         // A test that ends its process early has not passed, whatever the exit code is.
@@ -84,36 +85,16 @@ impl Finished<'_> {
     }
 }
 
-/// Splits the output of [`TIMED`] into that of its command line, and the CPU seconds.
-fn without_times(text: &str) -> Option<(&str, f64)> {
-    let mut lines = text.trim_end().rsplitn(3, '\n');
-    let (of_children, _, output) = (lines.next()?, lines.next()?, lines.next()?);
-    let seconds = |time: &str| {
-        let (minutes, seconds) = time.strip_suffix('s')?.split_once('m')?;
-        // Some shells print the decimal separator of the locale.
-        Some(minutes.parse::<f64>().ok()? * 60.0 + seconds.replace(',', ".").parse::<f64>().ok()?)
-    };
-    let (user, system) = of_children.split_once(' ')?;
-    Some((output, seconds(user)? + seconds(system)?))
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Command, TIMED, Test, TestProgram, capture, list, without_times};
-
-    #[test]
-    fn the_times_of_the_children_are_added() {
-        let text = "a\nb\n0m0.010000s 0m0.020000s\n1m2.500000s 0m0,250s\n";
-        assert_eq!(without_times(text), Some(("a\nb", 62.75)));
-        assert_eq!(without_times("a\nb\nc d\n"), None);
-    }
+    use super::{Command, TIMED, Test, TestProgram, capture, cpu_time, list};
 
     #[test]
     fn the_shell_keeps_the_output_and_the_failure_of_a_command() {
         let mut command = Command::new("sh");
         command.args(["-c", TIMED, "sh", "sh", "-c", "printf 'a b'; exit 3"]);
         let (succeeded, text) = capture("example", command);
-        assert_eq!((succeeded, without_times(&text).unwrap().0), (false, "a b"));
+        assert_eq!((succeeded, cpu_time::split_off(&text).unwrap().0), (false, "a b"));
     }
 
     #[test]
@@ -134,7 +115,7 @@ mod tests {
     fn only_a_test_that_has_run_passes() {
         let (path, folder) = (std::env::current_exe().unwrap(), std::env::current_dir().unwrap());
         let programs = [TestProgram { name: "xtask".into(), path, folder }];
-        let name = "test_processes::tests::the_times_of_the_children_are_added";
+        let name = "cpu_time::the_times_of_the_children_are_added";
         let listed = list(&programs).unwrap().into_iter().find(|test| test.name == name).unwrap();
         let unknown =
             Test { program: &programs[0], name: "no_such_test".into(), is_ignored: false };

@@ -3,10 +3,10 @@
 //! The test command compiles them without optimisation, and leaves the tests in [`SLOW`] and those
 //! of [some packages](ci_packages) to CI. CI compiles only their programs, with optimisation.
 
-use crate::artifacts::{Artifacts, TestProgram};
-use crate::commands::UNOPTIMISED;
+use crate::ignored_tests::{self, Assignment};
 use crate::tally::Tally;
 use crate::test_processes::{self, Finished, Test};
+use crate::test_targets::{self, Build, Target};
 use crate::{ci_packages, jobs};
 use std::collections::BTreeSet;
 use std::num::NonZero;
@@ -22,63 +22,86 @@ const LIMIT: f64 = 10.0;
 /// that compute.
 const FIRST: [&str; 6] = ["cluster", "command_line", "server", "wal", "runtime", "architecture"];
 
-/// Packages that together give each dependency the features that it has in the whole workspace.
-/// Without them, a build of some unit tests would compile most packages again.
-const ALL_FEATURES: [&str; 3] =
-    ["--package=quorate", "--package=quorate-distributed", "--package=quorate-redis-crate"];
-
-/// The commands that have unit tests.
-const COMMANDS: [&str; 3] = ["quorate", "quorate-bench", "xtask"];
-
-/// Runs the tests of the test command.
-pub(crate) fn quick() -> Tally {
-    try_quick().unwrap_or_else(|problem| Tally::failure(&problem))
+/// The tests that the test command leaves to CI.
+pub(crate) struct SecondTier {
+    /// The programs and names in [`SLOW`].
+    listed: BTreeSet<(&'static str, &'static str)>,
+    /// The programs of the [packages of CI](ci_packages).
+    whole_programs: Vec<String>,
 }
 
-fn try_quick() -> Result<Tally, String> {
-    let mut options = ci_packages::select_others();
-    options.push(UNOPTIMISED.into());
-    let artifacts = Artifacts::build(&options)?;
-    let (slow, quick) = split(test_processes::list(&artifacts.tests)?, &slow_tests(SLOW.1)?)?;
+impl SecondTier {
+    /// Finds these tests among all targets of the workspace.
+    pub(crate) fn new(targets: &[Target]) -> Result<SecondTier, String> {
+        let of_ci = targets.iter().filter(|target| target.is_only_in_ci());
+        let whole_programs = of_ci.map(|target| target.name.clone()).collect();
+        Ok(SecondTier { listed: slow_tests(SLOW.1)?, whole_programs })
+    }
 
-    let mut tally = check_share(slow.len(), quick.len());
-    tally.add(run(quick).into_iter().map(judged).sum());
+    /// Returns whether a test belongs to this tier.
+    pub(crate) fn has(&self, test: &Test<'_>) -> bool {
+        self.whole_programs.contains(&test.program.name) || self.listed.contains(&test.id())
+    }
+
+    /// Returns whether any test of a program belongs to this tier.
+    pub(crate) fn has_program(&self, name: &str) -> bool {
+        self.whole_programs.iter().any(|program| program == name)
+            || self.listed.iter().any(|(program, _)| *program == name)
+    }
+}
+
+/// Runs the tests of the test command.
+pub(crate) fn quick(assignments: &[Assignment]) -> Tally {
+    try_quick(assignments).unwrap_or_else(|problem| Tally::failure(&problem))
+}
+
+fn try_quick(assignments: &[Assignment]) -> Result<Tally, String> {
+    let programs = Build::Unoptimised.all()?;
+    let tests = test_processes::list(&programs)?;
+    let mut tally = check_ignored(&tests, assignments);
+
+    let (slow, quick) = split(tests, &slow_tests(SLOW.1)?)?;
+    tally.add(check_share(slow.len(), quick.len()));
+    tally.add(run_in(Build::Unoptimised, quick));
     tally.add(ci_packages::test_others("tests", &["--doc", "--no-fail-fast"]));
     Ok(tally)
 }
 
 /// Runs the tests that the test command leaves to CI.
-pub(crate) fn slow() -> Tally {
-    try_slow().unwrap_or_else(|problem| Tally::failure(&problem))
+pub(crate) fn slow(assignments: &[Assignment]) -> Tally {
+    try_slow(assignments).unwrap_or_else(|problem| Tally::failure(&problem))
 }
 
-fn try_slow() -> Result<Tally, String> {
-    let listed = slow_tests(SLOW.1)?;
-    let whole_programs = ci_packages::test_programs()?;
-    let mut names: BTreeSet<&str> = listed.iter().map(|(program, _)| *program).collect();
-    names.extend(whole_programs.iter().map(String::as_str));
-    let programs = build(names)?;
+fn try_slow(assignments: &[Assignment]) -> Result<Tally, String> {
+    let targets = test_targets::list()?;
+    let tier = SecondTier::new(&targets)?;
+    let selected = Vec::from_iter(targets.iter().filter(|target| tier.has_program(&target.name)));
+    let programs = Build::Optimised.only(&selected)?;
+    let tests = test_processes::list(&programs)?;
+    let mut tally = check_ignored(&tests, assignments);
 
-    let (mut tests, unlisted) = split(test_processes::list(&programs)?, &listed)?;
-    tests.extend(unlisted.into_iter().filter(|test| whole_programs.contains(&test.program.name)));
-    Ok(run(tests).into_iter().map(|finished| finished.tally).sum())
+    let (mut slow, unlisted) = split(tests, &tier.listed)?;
+    slow.extend(unlisted.into_iter().filter(|test| tier.has(test)));
+    tally.add(run_in(Build::Optimised, slow));
+    Ok(tally)
 }
 
-/// Builds test programs with optimisation. A program with unit tests has the name of its crate.
-fn build(names: BTreeSet<&str>) -> Result<Vec<TestProgram>, String> {
-    let mut of_crates = vec!["--lib".to_owned()];
-    of_crates.extend(ALL_FEATURES.map(String::from));
-    let mut others = vec!["--workspace".to_owned()];
-    for name in names {
-        match name.strip_prefix("quorate_") {
-            Some(rest) => of_crates.push(format!("--package=quorate-{rest}")),
-            None if COMMANDS.contains(&name) => others.push(format!("--bin={name}")),
-            None => others.push(format!("--test={name}")),
-        }
+/// Requires a command for each ignored test.
+fn check_ignored(tests: &[Test<'_>], assignments: &[Assignment]) -> Tally {
+    // Other systems also ignore the tests that need Linux or glibc.
+    if !cfg!(all(target_os = "linux", target_env = "gnu")) {
+        return Tally::default();
     }
-    let mut programs = Artifacts::build(&of_crates)?.tests;
-    programs.extend(Artifacts::build(&others)?.tests);
-    Ok(programs)
+    ignored_tests::check(tests, assignments)
+}
+
+/// Runs tests of a build. Only those of the test command have a [`LIMIT`].
+pub(crate) fn run_in(build: Build, tests: Vec<Test<'_>>) -> Tally {
+    let finished = run(tests).into_iter();
+    match build {
+        Build::Unoptimised => finished.map(judged).sum(),
+        Build::Optimised => finished.map(|finished| finished.tally).sum(),
+    }
 }
 
 /// Parses the list of slow tests into the names of programs and tests.
@@ -161,7 +184,8 @@ fn judged(Finished { test, mut tally, cpu_seconds, .. }: Finished<'_>) -> Tally 
 
 #[cfg(test)]
 mod tests {
-    use super::{Finished, Tally, Test, TestProgram, check_share, judged, slow_tests, split};
+    use super::{Finished, Tally, Test, check_share, judged, slow_tests, split};
+    use crate::artifacts::TestProgram;
 
     fn program() -> TestProgram {
         TestProgram { name: "wal".into(), path: "wal".into(), folder: ".".into() }

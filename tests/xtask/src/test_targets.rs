@@ -1,0 +1,135 @@
+//! Lists the test programs of the workspace without compiling them, and builds some of them.
+//!
+//! **A partial build shares all libraries with the whole one.** cargo derives the features of each
+//! dependency from the selected packages, so a plain `--package` would compile most crates again.
+
+use crate::artifacts::{Artifacts, TestProgram};
+use crate::ci_packages;
+use crate::commands::{UNOPTIMISED, output};
+use serde_json::Value;
+use std::process::Command;
+
+/// A target of cargo that has tests.
+pub(crate) struct Target {
+    /// The name of its test program. Targets of different packages can have the same name.
+    pub(crate) name: String,
+    package: String,
+    /// `lib`, `bin`, `test` or `example`.
+    kind: String,
+}
+
+/// One of the two builds of the tests.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Build {
+    /// That of the test command, without the [packages of CI](ci_packages).
+    Unoptimised,
+    /// That of the later tiers.
+    Optimised,
+}
+
+impl Target {
+    /// Returns whether only CI compiles and runs these tests.
+    pub(crate) fn is_only_in_ci(&self) -> bool {
+        ci_packages::PACKAGES.contains(&self.package.as_str())
+    }
+}
+
+/// Returns all targets with tests. cargo lists them, so that no tier misses a new one.
+pub(crate) fn list() -> Result<Vec<Target>, String> {
+    let text = output(Command::new("cargo").args(["metadata", "--no-deps", "--format-version=1"]))?;
+    let metadata: Value =
+        serde_json::from_str(&text).map_err(|error| format!("cargo metadata: {error}"))?;
+
+    let mut targets = Vec::new();
+    for package in elements(&metadata["packages"]) {
+        for described in elements(&package["targets"]) {
+            let target = Target {
+                name: string(&described["name"]),
+                package: string(&package["name"]),
+                kind: string(&described["kind"][0]),
+            };
+            if target.is_only_in_ci() && described["doctest"] == true {
+                let package = target.package;
+                return Err(format!("no step runs the doctests of {package}; set doctest = false"));
+            }
+            if described["test"] == true {
+                targets.push(target);
+            }
+        }
+    }
+    Ok(targets)
+}
+
+fn elements(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+fn string(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+impl Build {
+    /// Builds all test programs and examples.
+    pub(crate) fn all(self) -> Result<Vec<TestProgram>, String> {
+        self.run(self.workspace())
+    }
+
+    /// Builds the test programs of some targets.
+    pub(crate) fn only(self, targets: &[&Target]) -> Result<Vec<TestProgram>, String> {
+        // `--lib` takes no name, so libraries are selected by package, in a separate command.
+        let mut libraries = Vec::new();
+        let mut others = Vec::new();
+        for Target { name, package, kind } in targets {
+            if kind == "lib" {
+                libraries.push(format!("--package={package}"));
+            } else {
+                others.push(format!("--{kind}={name}"));
+            }
+        }
+
+        let mut programs = Vec::new();
+        if !libraries.is_empty() {
+            libraries
+                .extend(self.with_all_features().iter().map(|name| format!("--package={name}")));
+            libraries.push("--lib".to_owned());
+            programs.extend(self.run(libraries)?);
+        }
+        if !others.is_empty() {
+            programs.extend(self.run([self.workspace(), others].concat())?);
+        }
+        programs.retain(|program| targets.iter().any(|target| target.name == program.name));
+        Ok(programs)
+    }
+
+    fn run(self, mut options: Vec<String>) -> Result<Vec<TestProgram>, String> {
+        if self == Build::Unoptimised {
+            options.push(UNOPTIMISED.into());
+        }
+        Ok(Artifacts::build(&options)?.tests)
+    }
+
+    /// Returns the options of cargo that select all packages of this build.
+    fn workspace(self) -> Vec<String> {
+        match self {
+            Build::Unoptimised => ci_packages::select_others(),
+            Build::Optimised => vec!["--workspace".to_owned()],
+        }
+    }
+
+    /// Returns packages that together give each dependency the features that it has in this build.
+    fn with_all_features(self) -> &'static [&'static str] {
+        match self {
+            Build::Unoptimised => &["quorate"],
+            Build::Optimised => &["quorate", "quorate-distributed", "quorate-redis-crate"],
+        }
+    }
+}
+
+#[test]
+fn unit_tests_and_integration_tests_are_listed() {
+    let targets = list().unwrap();
+    let of_ci = targets.iter().filter(|target| target.is_only_in_ci());
+    let mut names = Vec::from_iter(of_ci.map(|target| target.name.as_str()));
+    names.sort_unstable();
+    assert_eq!(names, ["executor", "quorate-bench", "quorate_distributed", "redis_crate", "seeds"]);
+}
