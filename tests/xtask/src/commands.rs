@@ -62,19 +62,20 @@ pub(crate) fn shown(step: &str, words: &[&str], environment: &[(&str, &str)]) ->
 
 /// Runs a command line and counts its tests.
 pub(crate) fn run_line(step: &str, words: &[&str], environment: &[(&str, &str)]) -> Tally {
-    let name = shown(step, words, environment);
+    let mut command = Command::new(words.first().copied().unwrap_or_default());
+    command.args(words.iter().skip(1)).envs(environment.iter().copied());
+    run_command(&shown(step, words, environment), &mut command)
+}
+
+/// Runs a command that reports show under this name, and counts its tests.
+pub(crate) fn run_command(name: &str, command: &mut Command) -> Tally {
     println!("== {name}");
     let mut counts = HarnessCounts::default();
-    let Some((program, arguments)) = words.split_first() else {
-        return counts.finish(&name, false);
-    };
-    let mut command = Command::new(program);
-    command.args(arguments).envs(environment.iter().copied());
-    let result = stream(&mut command, |line| counts.read(line));
+    let result = stream(command, |line| counts.read(line));
     if let Err(error) = &result {
-        println!("{program}: {error}");
+        println!("{}: {error}", command.get_program().display());
     }
-    counts.finish(&name, result.unwrap_or(false))
+    counts.finish(name, result.unwrap_or(false))
 }
 
 /// Runs a command from the root of the workspace, as [`stream_in`] does.

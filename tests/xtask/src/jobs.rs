@@ -2,7 +2,7 @@
 //!
 //! The output of a command appears in one piece when it ends.
 
-use crate::commands::{forget_package, shown};
+use crate::commands::{forget_package, run_command, shown};
 use crate::tally::{HarnessCounts, Tally};
 use crate::workspace_root;
 use std::io::{self, Read};
@@ -32,6 +32,11 @@ impl Job {
         forget_package(&mut command);
         command.envs(environment.iter().copied());
         Job { name: shown(step, words, environment), command }
+    }
+
+    /// Like [`Job::run`], but prints each line at once, so that the log names a test that hangs.
+    pub(crate) fn run_alone(mut self) -> Tally {
+        run_command(&self.name, &mut self.command)
     }
 
     /// Runs the command, prints its output, and counts its tests.

@@ -3,7 +3,7 @@
 //! Many steps of the main lane wait for servers, or use one core. The background lanes fill the idle
 //! cores. Their priority is low, so their work is not used up while the main lane compiles.
 //!
-//! **Steps that share files are in the same lane.** In particular, only the main lane runs
+//! **No step replaces a file that another lane uses.** In particular, only the main lane runs
 //! `target/debug/quorate`, which the steps `without-proc` and `processes` replace.
 
 use crate::step::Step;

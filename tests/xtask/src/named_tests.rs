@@ -1,8 +1,8 @@
 //! `cargo xtask test --name TEXT --program PROGRAM`: runs some tests of the step `tests`.
 //!
 //! **A test runs in the same tier and build as without these options.** The summary counts the
-//! matching tests that have not run, and names their commands. A name that selects no test is a
-//! failure.
+//! matching tests of the built programs that have not run, and names their commands. A name that
+//! selects no test is a failure.
 
 use crate::ignored_tests::{self, Assignment};
 use crate::tally::Tally;
@@ -95,17 +95,17 @@ fn try_run(filter: &Filter, build: Build, assignments: &[Assignment]) -> Result<
     let unmatched = unmatched_options(filter, &tests);
     let mut tally = test_programs::run_in(build, tests);
     println!();
-    for (why, count) in left_out {
+    for (why, count) in &left_out {
         println!("left out {count} of the matching tests: {why}");
     }
     println!("left out all other tests, the documentation tests, and the other steps");
 
+    let remedy =
+        if left_out.is_empty() { other_tier(build) } else { "see what was left out above" };
     for option in unmatched {
-        let remedy = other_tier(build);
+        let problem = format!("{option} selects no test of this tier; correct it, or {remedy}");
         tally.count(false);
-        tally
-            .failures
-            .push(format!("{option} selects no test of this tier; correct it, or {remedy}"));
+        tally.failures.push(problem);
     }
     Ok(tally)
 }

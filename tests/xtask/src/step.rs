@@ -105,8 +105,9 @@ impl Step {
         let build = selections.iter().map(|tests| tests.build(self.name)).sum();
         after(build, || {
             let jobs = selections.iter().map(|tests| tests.job(self.name)).collect();
-            let run = |job: Job| passed.or_run(&job.name.clone(), || job.run());
-            jobs::side_by_side(jobs, jobs::AT_ONCE, run).into_iter().sum()
+            let run = if selections.len() == 1 { Job::run_alone } else { Job::run };
+            let resume = |job: Job| passed.or_run(&job.name.clone(), || run(job));
+            jobs::side_by_side(jobs, jobs::AT_ONCE, resume).into_iter().sum()
         })
     }
 

@@ -9,7 +9,7 @@ use crate::tally::{NotRun, Tally};
 use serde_json::{Value, json};
 use std::ffi::OsStr;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::{fs, io};
 
 /// Runs a command line, and appends its times to the file `$0`.
@@ -38,12 +38,24 @@ pub(crate) fn run(words: &[&OsStr], priority: Priority, file: &Path) -> io::Resu
     if priority == Priority::Low {
         shell.args(NICE);
     }
-    let status = shell.args(words).status()?;
+    let mut child = shell.args(words).stdin(Stdio::piped()).spawn()?;
+    // `wait` would close the pipe that `exit_with_parent` watches.
+    let _open_pipe = child.stdin.take();
+    let status = child.wait()?;
 
     let text = fs::read_to_string(file)?;
     fs::remove_file(file)?;
     parse_report(&text)
         .ok_or_else(|| io::Error::other(format!("its process ended without a result ({status})")))
+}
+
+/// Ends the process of a step when the process that has started it is killed. Otherwise the step
+/// would start further commands, beside those of the next run.
+pub(crate) fn exit_with_parent() {
+    std::thread::spawn(|| {
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        std::process::exit(1);
+    });
 }
 
 /// Hands the results of a step to the process that has started it.

@@ -168,6 +168,7 @@ pub(crate) fn run_as_step(arguments: &[String]) -> u8 {
         return usage_error(&format!("the {tier_name} tier has no step {name}"));
     };
 
+    step_process::exit_with_parent();
     let mut passed = Passed::default();
     if options == [ALL_OPTION] {
         passed = or_unrecorded(Passed::join(&workspace_root().join(PASSED), current_version));
