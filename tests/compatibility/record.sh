@@ -396,6 +396,11 @@ record_single_server() {
     request ONCE "$session" 1 0 SET s-refused "$(printf '%*s' $((1 << 20)) '')" |
         exchange single | grep '^-OOM' >/dev/null
     echo "ONCE $session 1 0 INCR repeated" >>"$work/s.remembered"
+    # This stop appends the confirmation of the carried reads, so the last stop changes no state.
+    stop single
+    serve_alone single --data single --max-memory 1M --peer-listen "127.0.0.1:${peer[single]}" \
+        --client-listen "127.0.0.1:${client[single]}" --http-listen "127.0.0.1:${http[single]}"
+    wait_until curl -sf "http://127.0.0.1:${http[single]}/readyz"
     store single s >"$content/single.txt"
     state single single >>"$content/logs.txt"
     stop single
@@ -404,7 +409,8 @@ record_single_server() {
 # The snapshot holds the writes `a` and the first replacement. The log holds `b` and the second.
 # The first leader has a budget, so the snapshot has a limit of kept replies. n4 has no budget, and
 # removes that limit with an entry when it leads. n2 writes nothing after `a`, so the snapshot has
-# the replies to its carried reads.
+# the replies to its carried reads. n4 stops after `b`, so the log has the confirmation of its
+# replies.
 record_cluster() {
     mkdir cluster
     bootstrap cluster --max-memory 8M
@@ -623,6 +629,9 @@ END
     stop configured
     # The test renews the certificates, so that they never expire.
     rm -r configured configured-recordings credentials/*/tls.key
+    # `certificates` must refuse to replace a CA whose key is missing.
+    mkdir -p keyless/authority
+    cp credentials/authority/ca.crt keyless/authority
 }
 
 # Files of the checker ---------------------------------------------------------------------------
@@ -1011,10 +1020,12 @@ record_command_line() {
         run "${safe_check[@]}"
         run check pair --state-limit 1
         run "${unsafe_check[@]}"
+        run "${tiny_check[@]}" --voters 2
         run check no-such-model
         run replay check.json
         run replay no-such-file
         run check pair --save no-such-folder/file
+        run certificates --cluster test keyless 1=127.0.0.1
         run log single
         run snapshot backup
         run snapshot check.json
@@ -1051,6 +1062,7 @@ record_reports() (
         report simulate --steps 200 --episode 100 --formulas --threads 1 --coverage new.json \
             --voters 3 --invariant properties/true.tla
         report simulate --steps 200 --property end-to-end --threads 1
+        report simulate --steps 200 --rare-inputs --threads 1
         report "${unsafe_simulation[@]}" --threads 1
         report inductive --states 5 --threads 1
         report inductive --without ack_seen --states 2000 --threads 1

@@ -30,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 6] = [
+const VERSIONS: [(&str, Versions); 7] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -53,6 +53,10 @@ const VERSIONS: [(&str, Versions); 6] = [
     ),
     (
         "cf8b73f3",
+        Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
+    (
+        "986d3617",
         Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
 ];
@@ -122,6 +126,17 @@ fn logs_and_snapshots_have_the_reply_limits_of_cluster_version_4() {
     assert_eq!(limits("single", 1), [limit]);
     assert_eq!(limits("cluster/n4", 4), [None]);
     assert_eq!(reply_limit(&data_of(snapshot_in(&files.join("cluster/n5")))), limit);
+}
+
+#[test]
+fn a_log_has_the_confirmation_of_a_stopping_server() {
+    let release = Release::named("986d3617");
+    let files = release.unpack(HARNESS.directory(&release.scratch("confirmation")));
+    let is_confirmation = |entry: &LogCommand| match &**entry {
+        SessionCommand::Once(request, _) => request.received == request.number,
+        _ => false,
+    };
+    assert!(commands(&files.join("cluster/n4"), 4).iter().any(is_confirmation));
 }
 
 /// Returns the paths in a directory, which may be missing.
