@@ -121,8 +121,7 @@ impl Load {
         recorder.transactions.has_scripts = true;
     }
 
-    /// Lets one of `rarity` requests begin a race. No server may run release 0.1.4 from now on,
-    /// because it reorders the GETs behind a script.
+    /// Lets one of `rarity` requests begin a race.
     pub(crate) fn use_races(&self, rarity: u8) {
         let mut recorder = self.shared.recorder();
         recorder.races.rarity = Some(rarity);

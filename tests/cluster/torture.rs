@@ -124,10 +124,10 @@ impl Torture {
         let load = Load::start(options, cluster.client_ports());
         load.use_transactions();
         load.use_mixed_pipelines();
+        load.use_races(USUAL_RARITY);
         if previous.is_none() {
             upgrades::wait_for_version(&cluster, NEWEST_VERSION);
             load.forbid_early_expiry();
-            load.use_races(USUAL_RARITY);
         }
         let (random, start) = (fastrand::Rng::with_seed(seed), Instant::now());
         let (longest, rounds) = (Duration::ZERO, 0);

@@ -13,7 +13,6 @@ use crate::membership::complete;
 use crate::memory::{large_replies_arrive, limited, reply_limit};
 use crate::observe::status;
 use crate::readiness::wait_for_check;
-use crate::workload::races::USUAL_RARITY;
 use quorate_kv::resp::Value;
 use quorate_runtime::NEWEST_VERSION;
 use quorate_support::{Client, Cluster, wait_until};
@@ -216,7 +215,6 @@ impl Torture {
         self.restart_all("upgrade for good", None, &[], sessions);
         wait_for_version(&self.cluster, NEWEST_VERSION);
         self.load().forbid_early_expiry();
-        self.load().use_races(USUAL_RARITY);
         self.add_session(sessions);
         println!("the version of the cluster was {before}, and is {NEWEST_VERSION}");
         // On a busy machine, a server may stop before it knows the result of a write.
