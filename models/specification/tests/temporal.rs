@@ -95,6 +95,16 @@ fn a_hung_disk_deposes_only_its_own_server() {
 }
 
 #[test]
+fn cluster_that_cannot_begin_another_term_violates_convergence() {
+    for (term, violated) in [(1, None), (u64::MAX, Some("Convergence"))] {
+        let servers = [1, 2, 3].map(|server| format!("n{server} follower term={term} log=[]"));
+        let text = script(&format!("{}\ncalm", servers.join("\n")));
+        let run = run(&text).expect("a run");
+        assert_eq!(run.violation.map(|found| found.property), violated, "term {term}");
+    }
+}
+
+#[test]
 fn calm_needs_a_healthy_quorum_of_each_configuration() {
     for (lines, is_calm) in [
         ("calm down={n2}", true),

@@ -4,5 +4,6 @@ mod agreement;
 mod mutants;
 mod naive;
 mod vacuity;
+mod violations;
 mod walk;
 mod z3;
