@@ -5,7 +5,6 @@ use super::patch::{parse, read_all};
 use super::tree::{Tree, git_apply};
 use super::verdict::{Kill, Pass, Verdict};
 use super::{FOLDER, PAGE, SAMPLE};
-use crate::programs::GIT;
 use crate::workspace_root;
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -32,10 +31,6 @@ const GOOD: &str = "\
 fn all_patches_have_a_valid_header_and_apply() {
     let root = workspace_root();
     let patches = super::read_with_variants().unwrap();
-    if let Err(why) = GIT.ensure() {
-        // The step `mutations` reports the missing program.
-        return println!("cannot check that the patches apply: {why}");
-    }
     let problems: Vec<String> = patches
         .iter()
         .filter_map(|patch| {
@@ -306,9 +301,6 @@ fn scratch(name: &str) -> PathBuf {
 
 #[test]
 fn restoring_the_copy_keeps_unchanged_files_and_links() {
-    if GIT.ensure().is_err() {
-        return;
-    }
     let folder = scratch("tree");
     let (source, copy) = (folder.join("source"), folder.join("copy"));
     fs::write(source.join("file"), "old\n").unwrap();
@@ -339,9 +331,6 @@ fn restoring_the_copy_keeps_unchanged_files_and_links() {
 
 #[test]
 fn only_patches_that_fail_alone_are_broken() {
-    if GIT.ensure().is_err() {
-        return;
-    }
     let folder = scratch("compile");
     let (source, copy) = (folder.join("source"), folder.join("copy"));
     // Each has a name, the file that it changes, and the old and the new line.
