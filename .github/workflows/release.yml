@@ -13,18 +13,15 @@ env:
 
 jobs:
   check:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
         with:
           # The test of upgrades builds the previous release.
           fetch-depth: 0
-      - &toolchain
-        name: Install the Rust toolchain
-        run: |
-          rustup toolchain install 1.95 --profile minimal
-          rustup override set 1.95
+      # The step `upgrade` mounts a file system in a user namespace.
+      - uses: ./.github/actions/prepare
       - name: Compare the tag with the version and the changelog
         run: cargo xtask notes "$GITHUB_REF_NAME"
       - name: Install from the packages
@@ -53,7 +50,11 @@ jobs:
         run: |
           curl --proto '=https' --tlsv1.2 --silent --show-error --fail https://sh.rustup.rs | sh -s -- -y --default-toolchain none
           echo "$HOME/.cargo/bin" >> "$GITHUB_PATH"
-      - *toolchain
+      - &toolchain
+        name: Install the Rust toolchain
+        run: |
+          rustup toolchain install 1.95 --profile minimal
+          rustup override set 1.95
       - name: Make the archive
         run: cargo xtask archive
       - uses: actions/upload-artifact@v7
