@@ -298,7 +298,8 @@ impl ModelCheck {
     ///
     /// # Errors
     /// The covering search, a search on disk or the check of liveness reaches no verdict. Or the core
-    /// contradicts an assumption of a search that is saved.
+    /// contradicts an assumption of a search that is saved. Or stateright's checker is given a
+    /// checkpoint.
     pub fn run(
         mut self,
         watch: &mut dyn FnMut(&CheckProgress),
@@ -403,9 +404,12 @@ impl ModelCheck {
                 let report = search::on_disk(scope, options, custom, &storage, workers, watch);
                 (report.map_err(CheckError::OnDisk)?, None, None)
             }
+            Engine::Stateright if options.checkpoint.is_some() => {
+                return Err(CheckError::UnsupportedCheckpoint);
+            }
             _ => {
                 let watch = &mut |now: &Progress| watch(&CheckProgress::of(*now));
-                (search::in_memory(scope, options, custom, hook, watch), None, None)
+                (search::in_memory(engine, scope, options, custom, hook, watch), None, None)
             }
         };
         let mut outcome = CheckOutcome {

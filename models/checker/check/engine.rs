@@ -1,6 +1,6 @@
 //! The search engines, and the rules that choose one.
 
-use crate::{Mode, Named};
+use crate::{FINGERPRINT_BITS, Mode, Named};
 
 /// The number of states up to which the covering search gains nothing.
 const FEW_STATES: u64 = 100_000;
@@ -22,9 +22,21 @@ pub enum Engine {
     Covering,
     /// Breadth first, with the states on disk. It needs [`ModelCheck::on_disk`](crate::ModelCheck::on_disk).
     OnDisk,
+    /// Visits all states with stateright's own checker, depth first. It has fingerprints of 64 bits,
+    /// and no checkpoints. This crate still shortens counterexamples and checks liveness.
+    Stateright,
 }
 
 impl Engine {
+    /// Returns the number of bits by which this engine distinguishes states.
+    #[doc(hidden)]
+    pub const fn fingerprint_bits(self) -> u32 {
+        match self {
+            Engine::Stateright => u64::BITS,
+            _ => FINGERPRINT_BITS,
+        }
+    }
+
     /// Replaces `Default` and `Fastest` by the engine that they stand for.
     pub(super) fn choose(self, model: Option<&Named>, can_cover: bool) -> Engine {
         match self {

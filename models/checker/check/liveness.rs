@@ -205,7 +205,7 @@ impl Liveness<'_> {
             let end = covering::run(scope, unlimited, none, hook, &mut |now| watch(&now.progress));
             end.map_err(|error| End::Error(CheckError::Covering(error)))?.report
         } else {
-            search::in_memory(scope, unlimited, none, hook, watch)
+            search::in_memory(engine, scope, unlimited, none, hook, watch)
         };
         let found = match report.verdict {
             Verdict::Violated(found) => found,

@@ -8,8 +8,8 @@
 //! # Models and search engines
 //! A model is a [`stateright::Model`], with states, actions and properties. There are two: the plain
 //! one in `model`, whose states are whole clusters, and the one in `fast`, which reaches the same
-//! verdicts with fewer states. A [`ModelCheck`] searches one of them with an [`Engine`]. Tests compare the
-//! engines with stateright's own.
+//! verdicts with fewer states. A [`ModelCheck`] searches one of them with an [`Engine`]:
+//! stateright's own checker, or one of ours, which tests compare with it.
 //!
 //! # The verdict
 //! The check computes the [`Verdict`] itself, because an engine also ends when it was stopped. A
@@ -19,11 +19,12 @@
 //!
 //! # Reading order
 //! - `builder`, `engine`, `outcome` and `report`: the input and the output
-//! - `search` and `covering`: the run, its limits and its verdict
+//! - `search`, `by_stateright` and `covering`: the run, its limits and its verdict
 //! - `liveness` and `leads_to`: the second phase, for Convergence and temporal formulas
 //! - `counterexample` and `coverage`: what a user reads afterwards.
 
 mod builder;
+mod by_stateright;
 mod control_group;
 mod counterexample;
 mod coverage;

@@ -84,6 +84,8 @@ pub enum CheckError {
     /// The core contradicts an assumption of a search that cannot begin again, because it is on disk
     /// or has a checkpoint. [`ModelCheck::without`](crate::ModelCheck::without) avoids that.
     Contradicted(Contradiction),
+    /// The check has a checkpoint, which [`Engine::Stateright`] can neither resume nor save.
+    UnsupportedCheckpoint,
 }
 
 /// The reason why a liveness property has no verdict.
@@ -138,6 +140,9 @@ impl fmt::Display for CheckError {
             CheckError::Contradicted(contradiction) => write!(f, "{contradiction}"),
             CheckError::NoStorage => {
                 write!(f, "the search has no folder; call ModelCheck::on_disk")
+            }
+            CheckError::UnsupportedCheckpoint => {
+                write!(f, "stateright's checker has no checkpoints; use Engine::DepthFirst")
             }
         }
     }

@@ -1,5 +1,6 @@
 //! Runs a search, watches its limits, and computes the verdict.
 
+use crate::check::by_stateright;
 use crate::check::limits::{memory_used, reaches, time_to_shorten};
 use crate::check::saving::Saver;
 use crate::fast::{FastModel, Reductions};
@@ -10,8 +11,8 @@ use crate::model::recoveries::TestedServers;
 use crate::model::start_hook::Hook;
 use crate::model::timed::TimedModel;
 use crate::{
-    Counterexample, Counts, Limits, Mode, Options, PlainModel, ProcessLimit, Progress, Report,
-    Search, SearchStatus, StopReason, Stopper, Verdict,
+    Counterexample, Counts, Engine, Limits, Mode, Options, PlainModel, ProcessLimit, Progress,
+    Report, Search, SearchStatus, StopReason, Stopper, Verdict,
 };
 use quorate_cluster::ActionKind;
 use quorate_search::Exploration;
@@ -27,8 +28,10 @@ use std::time::{Duration, Instant};
 /// The interval between two polls of a running search.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Explores every state within the bounds in memory, in the order that the options name.
+/// Explores every state within the bounds in memory: with stateright's checker if that is the
+/// engine, and otherwise in the order that the options name.
 pub(super) fn in_memory(
+    engine: Engine,
     scope: &Scope,
     options: &Options,
     custom: &Properties,
@@ -40,12 +43,12 @@ pub(super) fn in_memory(
         return refusal;
     }
     let begun = Instant::now();
-    let result = Watcher::new(options, begun, false, watch).explore(scope, custom, hook);
+    let result = Watcher::new(options, begun, false, watch).explore(engine, scope, custom, hook);
     if options.can_miss_goal(&scope.bounds)
         && result.violation.is_none()
         && result.stopped_by.is_none()
     {
-        return in_memory(scope, &without_reductions(options), custom, hook, watch);
+        return in_memory(engine, scope, &without_reductions(options), custom, hook, watch);
     }
     let shortest = match options.finds_shortest() || !result.needs_shortening(hook) {
         true => None,
@@ -269,7 +272,7 @@ pub(super) fn shorten(
         ..options.clone()
     };
     Watcher::new(options, Instant::now(), true, watch)
-        .explore(scope, custom, hook)
+        .explore(Engine::BreadthFirst, scope, custom, hook)
         .violation
         .filter(|(property, _)| *property != CONTRADICTED)
 }
@@ -296,31 +299,45 @@ impl<'a> Watcher<'a> {
     }
 
     /// Searches the model for these bounds and options.
-    fn explore(&mut self, scope: &Scope, custom: &Properties, hook: Hook<'_>) -> SearchResult {
+    fn explore(
+        &mut self,
+        engine: Engine,
+        scope: &Scope,
+        custom: &Properties,
+        hook: Hook<'_>,
+    ) -> SearchResult {
         let options = self.options;
         let status = SearchStatus::new(options.stopper.clone());
         if scope.bounds.mode(options.mode) == Mode::Plain {
-            return self.search(plain_model(scope, options, custom, hook, status));
+            return self.search(engine, plain_model(scope, options, custom, hook, status));
         }
         let model = fast_model(scope, options, custom, hook, status);
-        self.search(if options.skips_steps() { model.skipping_steps() } else { model })
+        self.search(engine, if options.skips_steps() { model.skipping_steps() } else { model })
     }
 
-    fn search<M: ProtocolModel>(&mut self, model: M) -> SearchResult {
+    fn search<M: ProtocolModel>(&mut self, engine: Engine, model: M) -> SearchResult {
         let threads = self.options.threads.max(1);
+        if engine == Engine::Stateright {
+            let mut checker = by_stateright::spawn(model, threads);
+            let handles = checker.handles();
+            return self.observe::<M>(&checker, handles, None);
+        }
+
         let checkpoint = self.options.checkpoint.clone();
         self.restored = checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.visited());
-        self.observe(match (self.options.search, checkpoint) {
+        let mut exploration = match (self.options.search, checkpoint) {
             (Search::Bfs, _) => Exploration::by_levels(model, threads),
             (Search::Dfs, None) => Exploration::depth_first(model, threads),
             (Search::Dfs, Some(checkpoint)) => {
                 self.options.stopper.wait_for_checkpoint();
                 Exploration::with_checkpoint(model, threads, checkpoint)
             }
-        })
+        };
+        let handles = exploration.handles();
+        self.observe::<M>(&exploration, handles, Some(&exploration))
     }
 
-    fn progress<M: ProtocolModel>(&self, checker: &Exploration<M>) -> Progress {
+    fn progress<M: ProtocolModel>(&self, checker: &impl Checker<M>) -> Progress {
         Progress {
             counts: Counts {
                 distinct: checker.unique_state_count() as u64,
@@ -336,43 +353,65 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    /// Observes a search until it ends, and stops it at a limit.
-    fn observe<M: ProtocolModel>(&mut self, mut checker: Exploration<M>) -> SearchResult {
+    /// Stops the search at an interrupt or a limit, and saves a checkpoint if one is due.
+    fn stop_or_save<M: ProtocolModel>(&mut self, progress: Progress, own: Option<&Exploration<M>>) {
+        let options = self.options;
+        let growth = match own {
+            Some(exploration) => exploration.impending_growth(),
+            None => by_stateright::impending_growth(progress.counts.distinct),
+        };
+        let needed = Progress { memory: progress.memory.map(|used| used + growth), ..progress };
+        let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
+        let reason = interrupt.or(exceeded_limit(options, &needed, growth));
+
+        let stop = || reason.into_iter().for_each(|reason| options.stopper.stop(reason));
+        // A stopped search skips states, which a later checkpoint would lose.
+        if let Some(exploration) = own
+            && !options.stopper.is_stopped()
+            && (reason.is_some() || self.saver.is_due())
+        {
+            self.saver.save(exploration, stop);
+        }
+        stop();
+    }
+
+    /// Observes a search until its threads end, and stops it at a limit. `own` is the same checker
+    /// if it is ours, and `None` if it is stateright's.
+    fn observe<M: ProtocolModel>(
+        &mut self,
+        checker: &impl Checker<M>,
+        threads: Vec<JoinHandle<()>>,
+        own: Option<&Exploration<M>>,
+    ) -> SearchResult {
         let options = self.options;
         let mut memory = memory_used();
-        let threads = checker.handles();
         // `Checker::is_done` can be true while a thread still works, and may find a violation.
         loop {
             let is_finished = threads.iter().all(JoinHandle::is_finished);
-            let progress = self.progress(&checker);
+            let progress = self.progress::<M>(checker);
             memory = memory.max(progress.memory);
             (self.watch)(&progress);
             if is_finished {
                 break;
             }
-            let interrupt = options.stopper.is_interrupted().then_some(StopReason::Interrupted);
-            let growth = checker.impending_growth();
-            let needed = Progress { memory: progress.memory.map(|used| used + growth), ..progress };
-            let reason = interrupt.or(exceeded_limit(options, &needed, growth));
-            let stop = || reason.into_iter().for_each(|reason| options.stopper.stop(reason));
-            // A stopped search skips states, which a later checkpoint would lose.
-            if !options.stopper.is_stopped() && (reason.is_some() || self.saver.is_due()) {
-                self.saver.save(&checker, stop);
-            }
-            stop();
+            self.stop_or_save(progress, own);
             thread::sleep(POLL_INTERVAL);
         }
+
         let panicked = threads.into_iter().map(JoinHandle::join).filter(Result::is_err).count();
-        let progress = self.progress(&checker);
+        let progress = self.progress::<M>(checker);
         let status = checker.model().status();
         let cut_by =
             status.is_cut().then(|| options.stopper.reason().unwrap_or(StopReason::Interrupted));
         // Explaining a violation repeats steps, which must not count.
         let result = SearchResult::of(checker.model(), Progress { memory, ..progress });
         status.repeat_steps(true);
-        if panicked == 0 && cut_by.is_none() {
+        if let Some(exploration) = own
+            && panicked == 0
+            && cut_by.is_none()
+        {
             // A checkpoint that cannot be deleted only costs space.
-            let _ = checker.delete_checkpoint();
+            let _ = exploration.delete_checkpoint();
         }
         let violation = first_violation(checker.model(), checker.discoveries());
         let stopped_by = if panicked > 0 { Some(StopReason::Panicked) } else { cut_by };

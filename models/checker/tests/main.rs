@@ -1,6 +1,7 @@
 //! The integration tests of the checker, in one program, so that shared code is compiled once.
 
 mod builder;
+mod by_stateright;
 mod check;
 mod checkpoints;
 mod custom;

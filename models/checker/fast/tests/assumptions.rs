@@ -71,7 +71,7 @@ fn contradicted(mut check: ModelCheck) -> Result<CheckOutcome, CheckError> {
 #[test]
 fn search_begins_again_without_a_contradicted_assumption() {
     let least = || ModelCheck::new(Bounds { servers: 2, ..Bounds::LEAST }).threads(1);
-    for engine in [Engine::DepthFirst, Engine::BreadthFirst, Engine::Covering] {
+    for engine in [Engine::DepthFirst, Engine::BreadthFirst, Engine::Covering, Engine::Stateright] {
         let states = |check: ModelCheck| {
             let outcome = check.engine(engine).run(&mut |_| {}).expect("a verdict");
             assert!(outcome.contradictions.is_empty());
