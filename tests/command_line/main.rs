@@ -2,6 +2,7 @@
 
 mod advice;
 mod as_brought;
+mod by_stateright;
 mod check;
 mod ci;
 mod coverage;

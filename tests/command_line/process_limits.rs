@@ -17,7 +17,8 @@ fn a_search_that_fits_finishes() {
 fn every_search_stops_before_the_limit() {
     let session = Session::new("process_limits_stop");
     let calm = "small --servers 5 --crashes 0 --commands 0 --elections 1 --message-order any";
-    let engines = ["dfs", "bfs", "covering", "disk"].map(|name| format!("deep --search {name}"));
+    let engines = ["dfs", "bfs", "covering", "disk", "stateright"]
+        .map(|name| format!("deep --search {name}"));
     for search in engines.iter().map(String::as_str).chain([calm]) {
         let line = format!("check {search} --threads 1 --memory-limit 8G --state-limit 20000000");
         let run = session.run_under("-d 45056", &line);

@@ -20,8 +20,9 @@ fn must_be_incomplete(run: &Run, stopped_by: &str) {
 const STATE_LIMIT: u64 = 2_000_000;
 
 /// Starts a long search with a command that runs `quorate`, and waits until it has begun.
-fn start_search(command: &mut Command) -> Child {
+fn start_search(command: &mut Command, options: &[&str]) -> Child {
     command.args(["check", "elections", "--plain", "--state-limit", &STATE_LIMIT.to_string()]);
+    command.args(options);
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let mut child = child.expect("the command was built");
     let stderr = child.stderr.as_mut().expect("the output is piped");
@@ -54,9 +55,14 @@ fn limits_end_a_search_as_incomplete() {
 
 #[test]
 fn interrupts_end_a_search_as_incomplete() {
-    let child = start_search(&mut quorate());
+    let child = start_search(&mut quorate(), &[]);
     sleep(Duration::from_millis(200));
     must_stop_at_an_interrupt(child);
+}
+
+#[test]
+fn interrupts_end_a_search_by_stateright_as_incomplete() {
+    must_stop_at_an_interrupt(start_search(&mut quorate(), &["--search", "stateright"]));
 }
 
 /// A search re-executes itself with huge pages, unless the user has set the variable.
@@ -69,7 +75,7 @@ fn searches_request_huge_pages_unless_the_variable_is_set() {
         let mut command = quorate();
         command.env_remove("GLIBC_TUNABLES");
         command.envs(value.map(|value| ("GLIBC_TUNABLES", value)));
-        let mut child = start_search(&mut command);
+        let mut child = start_search(&mut command, &[]);
         let environment = std::fs::read(format!("/proc/{}/environ", child.id()));
         let has_huge_pages = environment
             .expect("the process is running")
@@ -86,7 +92,7 @@ fn a_search_under_nohup_survives_hangups() {
     // The shell stands in for `nohup`, which on macOS can fail without a console, as in tmux.
     let mut command = Command::new("sh");
     command.args(["-c", "trap '' HUP && exec \"$0\" \"$@\""]);
-    let mut child = start_search(command.arg(quorate().get_program()).stdin(Stdio::null()));
+    let mut child = start_search(command.arg(quorate().get_program()).stdin(Stdio::null()), &[]);
     for _ in 0..5 {
         signal(Signal::HUP, child.id());
         sleep(Duration::from_millis(50));

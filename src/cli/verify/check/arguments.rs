@@ -31,11 +31,12 @@ const PROCESSES: &str = "Distributed search (always on disk)";
 const ORDERED: &str = "ordered";
 
 /// The values of `--search`.
-pub(crate) const ENGINES: [(&str, Engine); 4] = [
+pub(crate) const ENGINES: [(&str, Engine); 5] = [
     ("dfs", Engine::DepthFirst),
     ("bfs", Engine::BreadthFirst),
     ("disk", Engine::OnDisk),
     ("covering", Engine::Covering),
+    ("stateright", Engine::Stateright),
 ];
 
 /// Explore every interleaving of a small cluster
@@ -69,9 +70,9 @@ pub(crate) struct CheckArguments {
     /// Threads per process [default: one per CPU]
     #[arg(long, value_name = "N", value_parser = values::threads)]
     threads: Option<usize>,
-    /// Depth-first, breadth-first, breadth-first on disk, or only the states that no other state
-    /// covers [default: covering if `quorate list` marks the model; else dfs, then disk if memory
-    /// runs out]
+    /// Depth-first, breadth-first, breadth-first on disk, only the states that no other state
+    /// covers, or stateright's own checker [default: covering if `quorate list` marks the model;
+    /// else dfs, then disk if memory runs out]
     #[arg(long, value_parser = one_of(ENGINES))]
     pub(crate) search: Option<Engine>,
     /// Stop after this time, such as 90s, 5m or 2h
@@ -301,12 +302,17 @@ impl CheckArguments {
             return refuse("--process", "--hosts too", &local);
         }
         let is_distributed = self.processes.is_some() || self.hosts.is_some();
-        let is_in_memory = matches!(self.search, Some(Engine::DepthFirst | Engine::BreadthFirst));
+        let is_in_memory = self.search.is_some_and(|engine| engine != Engine::OnDisk);
         if is_distributed && (is_in_memory || self.covers(model)) {
             return refuse("--search", "disk with several processes", &on_disk);
         }
-        if self.checkpoint.is_some() && self.covers(model) {
-            let subject = "--checkpoint: the covering search saves none";
+        let is_stateright = self.search == Some(Engine::Stateright);
+        if self.checkpoint.is_some() && (is_stateright || self.covers(model)) {
+            let subject = if is_stateright {
+                "--checkpoint: stateright's checker saves none"
+            } else {
+                "--checkpoint: the covering search saves none"
+            };
             let resumable = if self.checkpoint.as_deref().is_some_and(has_checkpoint) {
                 on_disk
             } else {

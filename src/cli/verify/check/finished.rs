@@ -5,7 +5,7 @@ use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::verdicts::PropertyVerdict;
 use crate::cli::verify::end_to_end::EndToEnd;
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots};
-use quorate_models::{Bounds, CheckOutcome, Coverage, FINGERPRINT_BITS, ModelCheck, Named, Report};
+use quorate_models::{Bounds, CheckOutcome, Coverage, ModelCheck, Named, Report};
 use quorate_proofs::evaluate::Evaluated;
 use quorate_specification::GOALS;
 use quorate_specification::custom::Properties;
@@ -67,7 +67,8 @@ impl Finished<'_> {
     /// Returns the odds of a fingerprint collision, as one in this number.
     pub(crate) fn collision_one_in(&self) -> f64 {
         let distinct = self.outcome.report.counts.distinct as f64;
-        2.0_f64.powi(FINGERPRINT_BITS as i32) / (distinct * distinct / 2.0).max(1.0)
+        let bits = self.outcome.engine.fingerprint_bits();
+        2.0_f64.powi(bits as i32) / (distinct * distinct / 2.0).max(1.0)
     }
 }
 

@@ -8,7 +8,7 @@ use crate::cli::verify::end_to_end::EndToEnd;
 use crate::cli::verify::stale_read::Harm;
 use crate::cli::verify::{coverage, formulas, invariants};
 use quorate_cluster::CollectMap;
-use quorate_models::{BOUNDS, Counterexample, FINGERPRINT_BITS, Verdict, memory_peak};
+use quorate_models::{BOUNDS, Counterexample, Verdict, memory_peak};
 use quorate_specification::custom::Properties;
 use quorate_specification::{Scenario, frames};
 use serde_json::{Map, Value, json};
@@ -79,7 +79,7 @@ impl Finished<'_> {
             "reached": report.reached,
             "missing": report.missing,
             "unseen": self.unreached_goals(),
-            "fingerprint_bits": FINGERPRINT_BITS,
+            "fingerprint_bits": outcome.engine.fingerprint_bits(),
             // Programs read an integer. The cast saturates, which only overstates the risk.
             "collision_one_in": self.collision_one_in() as u64,
             "stopped_by": stopped_by,

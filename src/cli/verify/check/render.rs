@@ -13,8 +13,8 @@ use crate::cli::verify::memory::process_limit;
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots, SyncGranularity};
 use quorate_models::{
-    ANY, Bounds, CheckOutcome, Counterexample, Counts, Engine, FINGERPRINT_BITS, Mode, NAMED,
-    ProcessLimit, StopReason, Verdict,
+    ANY, Bounds, CheckOutcome, Counterexample, Counts, Engine, Mode, NAMED, ProcessLimit,
+    StopReason, Verdict,
 };
 use quorate_specification::PROPERTIES;
 use quorate_specification::properties::END_TO_END;
@@ -232,6 +232,7 @@ impl Finished<'_> {
             Engine::OnDisk => "breadth first on disk",
             Engine::Covering if self.outcome.covering.is_some() => "covering search",
             Engine::Covering => "breadth first, before the covering search",
+            Engine::Stateright => "stateright's checker",
             _ => "depth first",
         }
     }
@@ -388,8 +389,9 @@ impl Finished<'_> {
     }
 
     fn collision(&self) -> String {
+        let bits = self.outcome.engine.fingerprint_bits();
         let odds = format!("odds below 1 in 10^{}", self.collision_one_in().log10().floor());
-        let text = format!("two states share a fingerprint of {FINGERPRINT_BITS} bits with {odds}");
+        let text = format!("two states share a fingerprint of {bits} bits with {odds}");
         line("collision", &text)
     }
 
