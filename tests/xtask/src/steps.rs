@@ -198,6 +198,7 @@ pub(crate) const QUICK: &[Step] = &[
             line(&[QUORATE, "check", "elections"]),
             line(&[QUORATE, "check", "small"]),
             line(&[QUORATE, "check", "pair"]),
+            line(&[QUORATE, "check", "small", "--search", "stateright"]),
         ]),
     },
     Step {
@@ -296,6 +297,7 @@ pub(crate) const CI: &[Step] = &[
             &["small", "--plain"],
             &["single"],
             &["pair"],
+            &["pair", "--plain", "--search", "stateright"],
             &["elections"],
             &["snapshots"],
             &["elections-4", "--search", "covering"],
@@ -305,6 +307,7 @@ pub(crate) const CI: &[Step] = &[
             &["outcomes", "--search", "covering"],
             &["figure-8", "--search", "covering"],
             &["leader-change"],
+            &["leader-change", "--search", "stateright"],
             &["shipped-small"],
             &["pre-vote-4"],
             &["pre-vote", "--search", "covering"],
