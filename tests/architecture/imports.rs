@@ -188,7 +188,6 @@ const CHECKERS: &[&str] = &[
     "quorate-forwarding-model",
     "quorate-early-election-model",
     "quorate",
-    "quorate-bench",
 ];
 
 /// Checks every manifest against the table.

@@ -4,10 +4,8 @@
 //! the ratios compare searches on the same machine within minutes.
 
 use crate::figure::{Figure, Goal};
-use quorate_models::fast::{FastModel, Reductions};
-use quorate_models::{Bounds, ModelCheck, SearchStatus, Stopper, Verdict, find};
+use quorate_models::{Bounds, Engine, ModelCheck, Verdict, find};
 use quorate_support::footprint::cpu_seconds;
-use stateright::{Checker, Model};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,13 +14,6 @@ const SPEEDUP: Goal = Goal::at_least(1.6).aiming_at(1.9).by_median();
 const ROUNDS: usize = 3;
 /// The process is idle if it uses no CPU time for this long.
 const WAIT: Duration = Duration::from_millis(50);
-
-#[derive(Clone, Copy, Debug)]
-enum Engine {
-    Covering,
-    DepthFirst,
-    Stateright,
-}
 
 /// The cost of a complete search.
 struct Cost {
@@ -40,25 +31,12 @@ fn run(engine: Engine, bounds: Bounds, threads: usize) -> Result<Cost, String> {
     eprintln!("-- {engine:?}, threads {threads}: {}", bounds.in_words());
     let used = || cpu_seconds(std::process::id()).ok_or("the system does not report CPU times");
     let (begun, before) = (Instant::now(), used()?);
-    let search = |own: quorate_models::Engine| -> Result<(), String> {
-        let result = ModelCheck::new(bounds).engine(own).threads(threads).run(&mut |_| ());
-        match result.map_err(|error| error.to_string())?.report.verdict {
-            Verdict::Exhausted => Ok(()),
-            verdict => Err(format!("{engine:?}: {verdict:?}")),
-        }
-    };
-    match engine {
-        Engine::Covering => search(quorate_models::Engine::Covering)?,
-        Engine::DepthFirst => search(quorate_models::Engine::DepthFirst)?,
-        Engine::Stateright => {
-            let status = SearchStatus::new(Stopper::default());
-            let model = FastModel::new(bounds, Reductions::ALL, None, status).with_recovery(true);
-            let checker = model.checker().threads(threads).spawn_dfs().join();
-            if !checker.discoveries().is_empty() {
-                return Err(format!("{engine:?}: a violation"));
-            }
-        }
+    let result = ModelCheck::new(bounds).engine(engine).threads(threads).run(&mut |_| ());
+    let verdict = result.map_err(|error| error.to_string())?.report.verdict;
+    if !matches!(verdict, Verdict::Exhausted) {
+        return Err(format!("{engine:?}: {verdict:?}"));
     }
+
     let (seconds, mut after) = (begun.elapsed().as_secs_f64(), used()?);
     // A covering search frees its memory in the background. That counts, and must not disturb the
     // next search.
@@ -105,8 +83,8 @@ fn compare(name: &str, bounds: Bounds, rounds: usize) -> Result<Vec<Figure>, Str
 
 #[cfg(test)]
 mod tests {
-    use super::{Engine, compare, run};
-    use quorate_models::Bounds;
+    use super::{compare, run};
+    use quorate_models::{Bounds, Engine};
 
     #[test]
     #[cfg_attr(not(target_os = "linux"), ignore = "reads CPU times in /proc")]
