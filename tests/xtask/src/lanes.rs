@@ -1,7 +1,7 @@
 //! Divides the steps of the second tier into lanes, which run side by side.
 //!
-//! Many steps of the main lane wait for servers, or use one core. The background lanes fill the idle
-//! cores. Their priority is low, so their work is not used up while the main lane compiles.
+//! Many steps of the main lane wait for servers, or use one core. The background lanes fill the
+//! idle cores. Their priority is low, so their work is not used up while the main lane compiles.
 //!
 //! **No step replaces a file that another lane uses.** In particular, only the main lane runs
 //! `target/debug/quorate`, which the steps `without-proc` and `processes` replace.

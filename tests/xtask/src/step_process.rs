@@ -15,7 +15,8 @@ use std::{fs, io};
 /// Runs a command line, and appends its times to the file `$0`.
 const TIMED: &str = r#""$@" && times >> "$0""#;
 
-/// Lowers the priority of a command line. With 19, the check of a mutation could reach its time limit.
+/// Lowers the priority of a command line. With 19, the check of a mutation could reach its time
+/// limit.
 const NICE: [&str; 3] = ["nice", "-n", "10"];
 
 /// What the process of a step has reported.

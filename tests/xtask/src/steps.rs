@@ -47,7 +47,8 @@ const LINT_CHECKER: &[&str] = &[
     "warnings",
 ];
 
-/// Documents all crates. As in [`LINT_CHECKER`], the examples keep the features of the dependencies.
+/// Documents all crates. As in [`LINT_CHECKER`], the examples keep the features of the
+/// dependencies.
 const DOCS: &[&str] = &[
     "cargo",
     "doc",
@@ -427,8 +428,8 @@ pub(crate) const FULL: &[Step] = &[
     Step { name: "edits", needs: &[CARGO, GIT], work: Work::Resume(mutants::judge_all) },
 ];
 
-/// The ignored tests that need other options of cargo than [`Work::Ignored`] has, or that run only by
-/// hand, each with its command.
+/// The ignored tests that need other options of cargo than [`Work::Ignored`] has, or that run only
+/// by hand, each with its command.
 const OTHER_ASSIGNMENTS: [(IgnoredTests, &str); 8] = [
     (ignored("command_line").named(&[WITHOUT_PROC]), "test without-proc"),
     (ignored("quorate_support").named(&[WITHOUT_PROC]), "test without-proc"),

@@ -157,8 +157,8 @@ impl Runner {
     }
 }
 
-/// `run-step TIER STEP REPORT [--all]`: runs a step for a [`Runner`]. The exit code only says whether
-/// the report is written.
+/// `run-step TIER STEP REPORT [--all]`: runs a step for a [`Runner`]. The exit code only says
+/// whether the report is written.
 pub(crate) fn run_as_step(arguments: &[String]) -> u8 {
     let [tier_name, name, report, options @ ..] = arguments else {
         return usage_error(&format!("{STEP_COMMAND} is internal; use cargo xtask test STEP"));
@@ -186,8 +186,8 @@ fn exit_code_in_ci(tally: &Tally) -> u8 {
     u8::from(tally.failed > 0 || !is_excused)
 }
 
-/// `cargo xtask install [--ci] [STEP...]`: installs what these steps need, or all steps. Returns the
-/// exit code.
+/// `cargo xtask install [--ci] [STEP...]`: installs what these steps need, or all steps. Returns
+/// the exit code.
 pub(crate) fn install(arguments: &[String]) -> u8 {
     match to_install(arguments) {
         Ok(selection) => {
