@@ -68,7 +68,7 @@ impl SharedExtent {
         change(&mut self.0.lock());
     }
 
-    fn get(&self) -> Extent {
+    pub(crate) fn get(&self) -> Extent {
         *self.0.lock()
     }
 }

@@ -470,6 +470,10 @@ impl<C, F: Files> Wal<C, F> {
         }
         self.append_batch(batch)?;
 
+        // Replay ignores the record of an older snapshot, so the next start needs the same files.
+        if snapshot.last.index < self.needed_files.get().snapshot.index {
+            return Ok(());
+        }
         let removed = self.remove_segments(snapshot.last);
         self.keep_failure(removed)
     }

@@ -19,6 +19,10 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         if let Some(finished) = inbox.finished.take()
             && let Some(snapshot) = self.snapshots.finish(finished, self.timers.now())
         {
+            debug_assert!(
+                snapshot.last.index >= self.state.log.snapshot().last.index,
+                "recorded snapshots never go back"
+            );
             // A log writer that has failed has reported it.
             let _ = self.log.push(|queue| queue.snapshot = Some(snapshot));
         }

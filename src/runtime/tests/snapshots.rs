@@ -1,15 +1,20 @@
 //! Servers make snapshots, restart from them and send them to each other.
 
 use crate::common::{config, id, wait_until, with_stable_leader};
-use quorate_core::{Index, ServerSet};
-use quorate_runtime::memory::{Disk, MemoryTransport, Network};
+use quorate_core::{
+    Entry, Envelope, Index, LogPosition, Message, Payload, Round, ServerSet, Snapshot, Term,
+};
+use quorate_runtime::memory::{Disk, ManualClock, MemoryStorage, MemoryTransport, Network};
+use quorate_runtime::simulation::ManualServer;
 use quorate_runtime::{
-    Config, Error, Frozen, Parts, RoleName, Server, StartError, StateMachine, SystemClock,
+    Config, Error, Frozen, Parts, RoleName, Server, StartError, StateMachine, Storage, SystemClock,
+    Transport,
 };
 use std::collections::BTreeSet;
 use std::io::{self, Read};
 use std::mem;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 /// Adds numbers, and wants a snapshot after every tenth.
 #[derive(Clone, Default)]
@@ -182,4 +187,75 @@ fn missing_snapshot_is_reported_at_the_start() {
     let parts = Parts { machine, storage, recovered, transport, clock, recorder: None };
     let error = Server::start(config(1, 1), parts).map(drop).unwrap_err().to_string();
     assert!(error.contains("the log begins after the snapshot at "), "{error}");
+}
+
+/// Runs the driver, the log writer and the snapshot jobs of a server until none has work.
+fn settle(server: &mut ManualServer<Sum, MemoryStorage<u64>>) {
+    loop {
+        if server.driver_is_ready() {
+            assert_eq!(server.run_driver(), None);
+        } else if server.log_is_ready() {
+            server.take_writes();
+            assert!(server.finish_writes(Duration::ZERO));
+        } else if server.snapshot_is_ready() {
+            server.run_snapshot();
+        } else {
+            return;
+        }
+    }
+}
+
+#[test]
+fn snapshot_that_is_due_during_an_installation_is_not_recorded() {
+    let position = |index| LogPosition { term: Term(1), index: Index(index) };
+    let append = |previous, count, commit| Message::AppendEntries {
+        previous,
+        entries: vec![Entry { term: Term(1), payload: Payload::Command(1) }; count],
+        commit_index: Index(commit),
+        round: Round(0),
+    };
+
+    // The test plays the leader, n2, which has a snapshot of 20 commands.
+    let network = Network::new();
+    let of_leader = Snapshot { last: position(20), membership: None };
+    let store = Disk::<u64>::new().storage().snapshots().unwrap();
+    let data = [20_u64.to_le_bytes(); 2].concat();
+    store.save(&of_leader, 0, &mut |out| out.write_all(&data)).unwrap();
+    let mut leader = network.transport(id(2));
+    leader.share_snapshots(&store);
+    let mut send = |message| {
+        leader.send(&mut vec![Envelope { from: id(2), to: id(1), term: Term(1), message }]);
+    };
+
+    let disk = Disk::new();
+    let machine = Sum::default();
+    let parts = Parts {
+        machine: machine.clone(),
+        storage: disk.storage(),
+        recovered: disk.recovered(),
+        transport: network.transport(id(1)),
+        clock: ManualClock::new(),
+        recorder: None,
+    };
+    let (mut follower, client) = ManualServer::start(config(1, 3), parts).unwrap();
+
+    // The follower has ten uncommitted commands, and fetches the snapshot.
+    send(append(LogPosition { term: Term::ZERO, index: Index::ZERO }, 10, 0));
+    send(Message::InstallSnapshot(of_leader.clone()));
+    settle(&mut follower);
+
+    // One batch commits these commands, which makes a snapshot due, and installs that of the
+    // leader.
+    send(append(position(10), 0, 10));
+    send(Message::InstallSnapshot(of_leader));
+    assert_eq!(follower.run_driver(), None);
+    assert_eq!(machine.added().count, 10);
+    settle(&mut follower);
+    assert_eq!(machine.added().count, 20);
+    assert_eq!(client.status().snapshot.last, position(20));
+
+    // The follower still saves its next snapshot.
+    send(append(position(20), 10, 30));
+    settle(&mut follower);
+    assert_eq!(client.status().snapshot.last, position(30));
 }

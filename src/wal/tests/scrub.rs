@@ -1,7 +1,7 @@
 //! The scrubber of an open log reports exactly the damage that the next start would meet.
 
 use crate::common::{SimulatedWal, contents, entry, init, open, segment, with_contents, write};
-use quorate_core::{Index, LogPosition, Snapshot, Term};
+use quorate_core::{Index, LogPosition, Snapshot, Term, Write};
 use quorate_runtime::{Part, Problem, Scrub, SnapshotStore, Storage};
 use quorate_wal::Files;
 use quorate_wal::testing::{Fault, SimulatedFiles};
@@ -101,6 +101,43 @@ fn a_missing_or_replaced_file_is_reported_at_the_next_step() {
     append(&mut wal, &mut length, 3000);
     files.remove(&segment(1)).expect("it exists");
     assert_eq!(scrubber.step(Duration::ZERO), Some(Problem::FilesMissing));
+}
+
+/// Releases up to 0.1.5 can record a follower's own snapshot after the newer one of its leader.
+#[test]
+fn the_record_of_an_older_snapshot_does_not_change_which_file_is_needed() {
+    let [older, installed] = [2, 9].map(|index| Snapshot {
+        last: LogPosition { term: Term(1), index: Index(index) },
+        membership: None,
+    });
+
+    for is_restarted in [false, true] {
+        let files = SimulatedFiles::new();
+        init(&files);
+        let mut wal = open(&files).expect("intact").0;
+        let mut length = 0;
+        (0..3).for_each(|_| append(&mut wal, &mut length, 2000));
+        for snapshot in [&older, &installed] {
+            wal.snapshot_files().save(snapshot, 0, &mut |out| out.write_all(b"a")).expect("room");
+        }
+
+        let install = Write { snapshot: Some(installed.clone()), ..write(0, Vec::new(), 1, None) };
+        wal.append(&[install]).expect("room");
+        wal.record_snapshot(&older).expect("room");
+        if is_restarted {
+            drop(wal);
+            wal = open(&files).expect("the log still opens").0;
+        }
+
+        let mut scrubber = wal.scrubber().expect("it has files");
+        wal.snapshot_files().retain(&[installed.last]).expect("removable");
+        assert!(would_start(&files, 9));
+        assert_eq!(scrubber.step(Duration::ZERO), None, "restarted: {is_restarted}");
+
+        wal.snapshot_files().retain(&[]).expect("removable");
+        assert!(!would_start(&files, 9));
+        assert_eq!(scrubber.step(Duration::ZERO), Some(Problem::FilesMissing));
+    }
 }
 
 #[test]
