@@ -104,7 +104,7 @@ impl<T: Default> Default for RwLock<T> {
 
 /// A counter or a setting, whose readers tolerate an outdated value.
 ///
-/// No thread waits for its change, and it orders nothing else, so loom need not explore it. No
+/// Its change wakes no thread, and orders nothing else, so loom need not explore it. No
 /// change returns the old value, so threads cannot build a protocol on it.
 #[derive(Default, Debug)]
 pub struct Gauge(AtomicU64);
@@ -278,6 +278,10 @@ thread_local! {
 /// Lowers the priority of the current thread, so that its work barely delays requests.
 #[doc(hidden)]
 pub fn lower_priority() {
+    // All threads of loom share one thread of the system.
+    if cfg!(quorate_loom) {
+        return;
+    }
     HAS_LOW_PRIORITY.with(|is_low| is_low.store(true, Ordering::Relaxed));
 
     // On Linux, the nice value is per thread. On other systems, it is per process.

@@ -65,11 +65,51 @@ fn is_harmless(path: &str, rest: &str) -> bool {
     }
 }
 
-/// Returns whether a file names a loom test that exists.
+/// Returns whether a file names a test that loom runs.
 fn names_loom_test(text: &str) -> bool {
     let named = text.lines().find_map(|line| line.strip_prefix(LOOM_TEST)?.split('`').next());
     let Some((module, test)) = named.and_then(|name| name.split_once("::")) else { return false };
-    read_file(&format!("src/runtime/tests/threads/{module}.rs")).contains(&format!("fn {test}()"))
+    let source = |name: &str| read_file(&format!("src/runtime/tests/threads/{name}.rs"));
+
+    let tests = source(module);
+    let function = format!("fn {test}()");
+    is_always_enabled(&source("main"), &format!("mod {module};"))
+        && is_always_enabled(&tests, &function)
+        && preamble(&tests, &function).is_some_and(|lines| lines.contains("#[test]"))
+}
+
+/// Returns whether a file has an item at its top level that no attribute can remove or ignore.
+fn is_always_enabled(text: &str, item: &str) -> bool {
+    let Some(preamble) = preamble(text, item) else { return false };
+    !text.contains("#![cfg") && !preamble.contains("#[cfg") && !preamble.contains("#[ignore")
+}
+
+/// Returns the attributes and comments of an item at the top level of a file.
+fn preamble<'a>(text: &'a str, item: &str) -> Option<&'a str> {
+    let (before, _) = text.split_once(&format!("\n{item}"))?;
+    let is_preamble =
+        |line: &&str| line.starts_with("//") || !line.trim_end().ends_with([';', '}']);
+    let length: usize =
+        before.split_inclusive('\n').rev().take_while(is_preamble).map(str::len).sum();
+    Some(&before[before.len() - length..])
+}
+
+#[test]
+fn only_a_test_that_loom_runs_counts() {
+    let counts = |name: &str| names_loom_test(&format!("{LOOM_TEST}{name}`."));
+    assert!(counts("servers::write_is_durable_before_its_reply"));
+    assert!(!counts("servers::commit_is_durable_on_both_of_two_servers"));
+
+    assert!(is_always_enabled("#[cfg(unix)]\nfn a() {}\n\n#[test]\nfn b() {}", "fn b()"));
+    for disabled in [
+        "#[cfg(not(quorate_loom))]\n/// Text;\n#[test]\nfn b() {}",
+        "#[test]\n#[cfg_attr(quorate_loom, ignore)]\nfn b() {}",
+        "#[test]\n#[ignore]\nfn b() {}",
+        "#![cfg(not(quorate_loom))]\nuse a;\n#[test]\nfn b() {}",
+        "#[cfg(not(quorate_loom))]\nmod a {\n    use c;\n    #[test]\n    fn b() {}\n}",
+    ] {
+        assert!(!is_always_enabled(disabled, "fn b()"), "{disabled}");
+    }
 }
 
 #[test]

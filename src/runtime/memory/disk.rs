@@ -1,6 +1,6 @@
 //! An in-memory disk, and the storage that writes to it.
 //!
-//! Loom test: `servers::commit_is_durable_on_both_of_two_servers`.
+//! Loom test: `servers::write_is_durable_before_its_reply`.
 
 use crate::snapshot_store::{Part, SnapshotData, SnapshotStore, WriteData};
 use crate::storage::{Recovered, Storage, StorageError};

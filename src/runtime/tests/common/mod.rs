@@ -4,8 +4,8 @@
 use quorate_core::{Configuration, Index, Parameters, ServerId, ServerSet, Write};
 use quorate_runtime::memory::{Disk, ManualClock, MemoryStorage, MemoryTransport, Network};
 use quorate_runtime::{
-    Clock, Config, Parts, RoleName, Server, StateMachine, Storage, StorageError, SystemClock,
-    Timer, Timing,
+    Clock, Config, Frozen, Parts, RoleName, Server, StateMachine, Storage, StorageError,
+    SystemClock, Timer, Timing,
 };
 use std::sync::{Arc, Condvar, Mutex};
 use std::time::{Duration, Instant};
@@ -18,7 +18,11 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) struct Journal {
     commands: Arc<Mutex<Vec<u64>>>,
     has_worked_ahead: bool,
+    wants_snapshot: bool,
 }
+
+/// The only command after which the journal can be saved, and wants to be.
+pub(crate) const SAVE: u64 = u64::MAX - 2;
 
 /// A command that takes two batches.
 pub(crate) const LONG: u64 = u64::MAX - 1;
@@ -30,6 +34,11 @@ impl Journal {
     pub(crate) fn commands(&self) -> Vec<u64> {
         self.commands.lock().unwrap().clone()
     }
+
+    /// Returns whether a server or a snapshot job still holds a clone of this journal.
+    pub(crate) fn is_in_use(&self) -> bool {
+        Arc::strong_count(&self.commands) > 1
+    }
 }
 
 impl StateMachine for Journal {
@@ -39,6 +48,7 @@ impl StateMachine for Journal {
 
     fn apply(&mut self, _index: Index, command: &u64) -> u64 {
         assert_ne!(*command, POISON, "poisoned command");
+        self.wants_snapshot = *command == SAVE;
         let mut commands = self.commands.lock().unwrap();
         commands.push(*command);
         commands.len() as u64
@@ -55,6 +65,19 @@ impl StateMachine for Journal {
 
     fn query(&self, _query: &()) -> u64 {
         self.commands.lock().unwrap().len() as u64
+    }
+
+    fn wants_snapshot(&self) -> bool {
+        self.wants_snapshot
+    }
+
+    fn freeze(&self) -> Option<Frozen> {
+        if !self.wants_snapshot {
+            return None;
+        }
+        let journal = self.clone();
+        let count = self.commands().len();
+        Some(Box::new(move |out| write!(out, "{:?}", &journal.commands()[..count])))
     }
 }
 

@@ -6,16 +6,23 @@
 //! be preempted. A test without such a bound tries all orders and is called exhaustive. Without
 //! loom, the same bodies run many times on real threads.
 //!
-//! The tests run the four primitives, the driver and the log writer. Only disk, network and
-//! clock are replaced, by those of `quorate_runtime::memory`.
+//! The tests run the four primitives, and the driver, the log writer and the snapshot job of one
+//! server, whose peers they play. Its disk, network and clock are those of
+//! `quorate_runtime::memory`. One test runs the thread of the real clock by itself.
 //!
 //! `cargo xtask test loom` runs these tests. `models/mutants` contains bugs that they must find.
 
+mod fixture;
 mod mailbox;
 mod outcomes;
+mod peers;
+mod played_peers;
 mod primitives;
 mod servers;
 mod share;
+mod snapshots;
+mod stops;
+mod wake_ups;
 mod waker;
 
 #[path = "../common/mod.rs"]

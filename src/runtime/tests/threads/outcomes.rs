@@ -1,7 +1,7 @@
 //! Outcomes: every accepted request gets exactly one.
 
 use crate::common::{Journal, TIMEOUT};
-use crate::servers::SingleServer;
+use crate::fixture::SingleServer;
 use crate::{Preemptions, in_every_order};
 use quorate_runtime::memory::Disk;
 use quorate_runtime::sync::{Condvar, Mutex};
@@ -98,7 +98,7 @@ fn read_sees_acknowledged_write() {
 #[test]
 fn write_that_times_out_during_its_sync_has_one_outcome() {
     in_every_order(Preemptions::AtMost(2), || {
-        let SingleServer { server, disk, clock } = SingleServer::start_leader();
+        let SingleServer { server, disk, clock, .. } = SingleServer::start_leader();
         let collector = Collector::new(&disk);
         assert_eq!(server.submit(&mut vec![collector.write(1, 1)]), Ok(()));
         clock.advance(Duration::from_secs(60));
@@ -123,7 +123,7 @@ fn disk_failure_stops_the_server_and_completes_every_request() {
 }
 
 fn fail_after(good_writes: usize) {
-    let SingleServer { server, disk, clock } = SingleServer::start();
+    let SingleServer { server, disk, clock, .. } = SingleServer::start();
     disk.fail_after(good_writes);
     let collector = Collector::new(&disk);
     assert!(clock.fire(Timer::Election));

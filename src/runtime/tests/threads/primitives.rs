@@ -1,14 +1,13 @@
 //! The slot for a reply, the watch of the status, and the timed wait and the end of a mailbox.
 
-use crate::common::{Journal, TIMEOUT};
-use crate::servers::SingleServer;
+use crate::common::TIMEOUT;
+use crate::fixture::{SingleServer, watch_until};
 use crate::{Preemptions, in_every_order};
 use quorate_core::Index;
 use quorate_runtime::mailbox::{Closed, Mailbox};
 use quorate_runtime::sync::spawn;
-use quorate_runtime::{Client, ReplySlot, Status, Timer};
+use quorate_runtime::{ReplySlot, Status, Timer};
 use std::sync::Arc;
-use std::task::{Wake, Waker};
 
 /// Exhaustive.
 #[test]
@@ -56,22 +55,6 @@ fn a_push_during_the_end_is_taken_or_refused() {
         assert!(owner.expect("it starts").join());
         assert_eq!(last.take() == Some(vec![7]), is_accepted);
     });
-}
-
-struct Task(ReplySlot<()>);
-
-impl Wake for Task {
-    fn wake(self: Arc<Self>) {
-        self.0.put(());
-    }
-}
-
-/// Waits for a status as a task does, which looks again only after a wake-up.
-fn watch_until(client: &Client<Journal>, holds: impl Fn(&Status) -> bool) {
-    let task = Arc::new(Task(ReplySlot::default()));
-    while !holds(&client.watch_status(&Waker::from(Arc::clone(&task)))) {
-        task.0.wait(TIMEOUT).expect("a wake-up");
-    }
 }
 
 /// At most 2 preemptions.

@@ -1,45 +1,11 @@
 //! Whole servers with an in-memory disk, network and clock.
 
-use crate::common::{Journal, LONG, config, id, parts};
+use crate::common::LONG;
+use crate::fixture::SingleServer;
 use crate::{Preemptions, in_every_order};
 use quorate_core::{Index, Payload};
-use quorate_runtime::memory::{Disk, ManualClock, Network};
 use quorate_runtime::sync::spawn;
-use quorate_runtime::{Error, Server, Timer};
-
-/// The only server of its cluster, with its disk and clock.
-pub(crate) struct SingleServer {
-    pub(crate) server: Server<Journal>,
-    pub(crate) disk: Disk<u64>,
-    pub(crate) clock: ManualClock,
-}
-
-impl SingleServer {
-    pub(crate) fn start() -> SingleServer {
-        SingleServer::start_in(1, 1, &Network::new())
-    }
-
-    /// Starts one of `count` servers.
-    fn start_in(number: u8, count: u8, network: &Network<u64>) -> SingleServer {
-        let (disk, clock) = (Disk::new(), ManualClock::new());
-        let transport = network.transport(id(number));
-        let parts = parts(&Journal::default(), &disk, transport, clock.clone());
-        let server = Server::start(config(number, count), parts).expect("the settings are valid");
-        SingleServer { server, disk, clock }
-    }
-
-    /// Starts a server that becomes leader. Its no-op is durable.
-    pub(crate) fn start_leader() -> SingleServer {
-        let single = SingleServer::start();
-        single.become_leader();
-        single
-    }
-
-    fn become_leader(&self) {
-        assert!(self.clock.fire(Timer::Election));
-        self.disk.wait_for_entries(1);
-    }
-}
+use quorate_runtime::{Error, Timer};
 
 /// Exhaustive.
 #[test]
@@ -120,9 +86,13 @@ fn server_can_be_shut_down_during_a_write() {
 #[cfg(not(quorate_loom))]
 #[test]
 fn commit_is_durable_on_both_of_two_servers() {
+    use crate::common::config;
+    use quorate_runtime::memory::Network;
+
     in_every_order(Preemptions::AtMost(1), || {
         let network = Network::new();
-        let servers = [1, 2].map(|number| SingleServer::start_in(number, 2, &network));
+        let servers =
+            [1, 2].map(|number| SingleServer::start_in(config(number, 2), &network, None));
         servers[0].become_leader();
         assert_eq!(servers[0].server.propose(7), Ok(1));
         for SingleServer { disk, .. } in &servers {
