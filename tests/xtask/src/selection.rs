@@ -43,13 +43,22 @@ impl Selection {
                 tier.iter().filter(|step| names.is_empty() || names.contains(&step.name)),
             )
         };
-        let (mut quick, mut ci, mut full) = (named(QUICK), named(CI), named(FULL));
+        let mut quick = named(QUICK);
+        let mut ci = named(CI);
+        let mut full = named(FULL);
+
         match (&options[..], &names[..]) {
-            ([], []) => (ci, full) = (Vec::new(), Vec::new()),
+            ([], []) => {
+                ci.clear();
+                full.clear();
+            }
             ([], _) => {
                 full.retain(|step| QUICK.iter().chain(CI).all(|other| other.name != step.name))
             }
-            ([CI_OPTION], _) => (quick, full) = (Vec::new(), Vec::new()),
+            ([CI_OPTION], _) => {
+                quick.clear();
+                full.clear();
+            }
             ([ALL_OPTION] | [ALL_OPTION, AGAIN_OPTION] | [AGAIN_OPTION, ALL_OPTION], _) => {}
             _ => {
                 let options = options.join(" ");
@@ -59,8 +68,9 @@ impl Selection {
                 ));
             }
         }
-        let [resumes, is_again] =
-            [ALL_OPTION, AGAIN_OPTION].map(|option| options.contains(&option));
+
+        let resumes = options.contains(&ALL_OPTION);
+        let is_again = options.contains(&AGAIN_OPTION);
         let selection = Selection { quick, ci, full, resumes, is_again };
         match names.iter().find(|name| selection.steps().all(|step| step.name != **name)) {
             Some(name) => {
