@@ -8,7 +8,7 @@ use crate::cli::operate::client::no_answer;
 use crate::cli::operate::compat::marker::Marker;
 use crate::cli::operate::known_cluster::{Contact, KnownCluster};
 use crate::cli::operate::operator::OperatorCredentials;
-use crate::cli::operate::snapshot::{describe_written, is_dash, verify, write};
+use crate::cli::operate::snapshot::{describe_written, is_dash, write};
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file;
@@ -143,11 +143,6 @@ fn save(state: &Machine, file: &Path, destination: &Destination) -> Result<Strin
     let written = save_backup(destination, &mut |out| write(state, out)).map_err(|error| {
         Failure::new(Exit::CannotWrite, format_args!("{}: {error}", name.display()))
     })?;
-
-    // Only the checksums are verified, because decoding would hold the data in memory twice.
-    if let Destination::File(target) = destination {
-        verify(target).map_err(|damage| Failure::new(Exit::CannotWrite, damage))?;
-    }
     Ok(describe_written(name, state, written))
 }
 

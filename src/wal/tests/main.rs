@@ -1,5 +1,6 @@
 //! The integration tests of this crate. One binary compiles faster than several.
 
+mod backup_file;
 mod common;
 mod damage;
 mod faults;
