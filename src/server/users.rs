@@ -7,10 +7,10 @@
 use quorate_kv::{Access, Right};
 use quorate_replica::log_messages::RateLimit;
 use quorate_runtime::sync::{Gauge, ReadGuard, RwLock};
-use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
+use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN, digest};
 use ring::hmac::{self, HMAC_SHA256, Key};
 use ring::rand::SystemRandom;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -41,6 +41,14 @@ struct Shared {
 struct List {
     key: Key,
     rights: BTreeMap<[u8; 32], Right>,
+    /// The result of [`list_digest`].
+    digest: u32,
+}
+
+/// What a line of the list says about its user.
+struct User {
+    right: Right,
+    password_hash: Vec<u8>,
 }
 
 impl Default for Users {
@@ -79,6 +87,17 @@ impl Users {
         *list = Some(List::parse(text, key)?);
         self.0.version.add(1);
         Ok(())
+    }
+
+    /// Returns whether a user has this name and password. It counts no refusal.
+    #[doc(hidden)]
+    pub fn admit(&self, name: &str, password: &str) -> bool {
+        self.find(name.as_bytes(), password.as_bytes()).is_some()
+    }
+
+    /// Returns a word that is the same on all servers with the same users, or `none` without users.
+    pub(crate) fn digest(&self) -> String {
+        self.read().as_ref().map_or_else(|| "none".into(), |list| format!("{:08x}", list.digest))
     }
 
     /// Returns whether there are no users.
@@ -120,7 +139,7 @@ impl Users {
             return None;
         }
         let list = self.read();
-        let List { key, rights } = list.as_ref()?;
+        let List { key, rights, .. } = list.as_ref()?;
         let login = keyed_hash(key, name, digest(&SHA256, password).as_ref());
         let right = *rights.get(&login)?;
         Some(Access { version: self.0.version.get(), login, right })
@@ -134,24 +153,45 @@ impl Users {
 
 impl List {
     fn parse(text: &str, key: Key) -> Result<List, String> {
-        let (mut names, mut rights) = (BTreeSet::new(), BTreeMap::new());
+        let mut users = BTreeMap::new();
+        let mut rights = BTreeMap::new();
         for (index, line) in text.lines().enumerate() {
             if line.trim().is_empty() || line.trim().starts_with('#') {
                 continue;
             }
             // The line itself may contain a password.
             let error = |what: &str| format!("line {}: {what}; expected {EXAMPLE}", index + 1);
-            let (name, right, hash) = parse_line(line).map_err(error)?;
-            if !names.insert(name) {
+            let (name, right, password_hash) = parse_line(line).map_err(error)?;
+            rights.insert(keyed_hash(&key, name.as_bytes(), &password_hash), right);
+            if users.insert(name, User { right, password_hash }).is_some() {
                 return Err(error("a second user with this name"));
             }
-            rights.insert(keyed_hash(&key, name.as_bytes(), &hash), right);
         }
         match rights.is_empty() {
             true => Err(format!("no users; expected lines like {EXAMPLE}")),
-            false => Ok(List { key, rights }),
+            false => Ok(List { key, rights, digest: list_digest(&users) }),
         }
     }
+}
+
+/// Summarises the users, whatever the order and the comments of their file. Servers of different
+/// releases are compared by the result, so it must never change.
+///
+/// Any user can read it, so it must not confirm a guessed password. Three bytes depend only on
+/// names and rights. The last one depends on all passwords together, and misses 1 in 256 changes.
+fn list_digest(users: &BTreeMap<&str, User>) -> u32 {
+    let mut names = Context::new(&SHA256);
+    let mut passwords = Context::new(&SHA256);
+    for (name, user) in users {
+        let right = if user.right == Right::Write { "write" } else { "read" };
+        names.update(format!("{name} {right}\n").as_bytes());
+        passwords.update(&user.password_hash);
+    }
+
+    let mut bytes = [0; 4];
+    bytes[..3].copy_from_slice(&names.finish().as_ref()[..3]);
+    bytes[3] = passwords.finish().as_ref()[0];
+    u32::from_be_bytes(bytes)
 }
 
 /// Reads the name of a user, the right, and the SHA-256 of the password.
@@ -229,6 +269,25 @@ mod tests {
             let users = Users::default();
             users.load(&format!("app#1 write {ONE}{rest}")).expect(rest);
             assert!(users.log_in("", b"app#1", b"one").is_some(), "{rest}");
+        }
+    }
+
+    #[test]
+    fn the_digest_follows_the_users_and_has_one_byte_of_their_passwords() {
+        let digest_of = |text: String| {
+            let users = Users::default();
+            users.load(&text).expect("valid");
+            users.digest()
+        };
+        assert_eq!(Users::default().digest(), "none");
+        let usual = digest_of(format!("a write {ONE}\nb read {TWO}"));
+        assert_eq!(usual, "7d8e4f11");
+        assert_eq!(digest_of(format!("a write {TWO}\nb read {ONE}")), "7d8e4f0c");
+
+        let reformatted = format!("# ours\nb  read {TWO} -\n\na write {}", ONE.to_uppercase());
+        assert_eq!(digest_of(reformatted), usual);
+        for second in ["# b read", "b write", "c read"] {
+            assert_ne!(digest_of(format!("a write {ONE}\n{second} {TWO}")), usual, "{second}");
         }
     }
 

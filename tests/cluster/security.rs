@@ -90,6 +90,67 @@ fn cluster_with_certificates_serves_users_and_operators_only() {
     assert!(stderr.contains("NOAUTH"), "{stderr}");
 }
 
+#[test]
+fn a_bad_certificate_does_not_suspend_the_reload_of_users() {
+    let (cluster, folder) = start("independent_reloads", 1);
+    cluster.wait_for_line(0, "serves clients");
+    let password = fs::read_to_string(folder.join("operator/password")).expect("issued");
+    let mut operator = cluster.connect(0);
+    let login = operator.request(&["AUTH", "operator", password.trim()]);
+    assert_eq!(login.expect("a reply"), Value::OK);
+    let is_admitted = |name: &str| {
+        cluster.connect(0).request(&["AUTH", name, "secret"]).expect("a reply") == Value::OK
+    };
+
+    let mut revoked = "reader".to_owned();
+    for name in FILES {
+        let file = folder.join("n1").join(name);
+        let intact = fs::read(&file).expect("issued");
+        fs::write(&file, &intact[..intact.len() / 2]).expect("written");
+        let added = format!("without-{name}");
+        let list = users(&folder, &format!("{added} read {SECRET}"));
+        fs::write(folder.join("incoming"), list).expect("written");
+        fs::rename(folder.join("incoming"), folder.join("n1/users")).expect("renamed");
+
+        let warning = format!("keeps the previous certificates: {}", file.display());
+        wait_until("only the users are reloaded", || {
+            operator.request(&["INFO", "restart"]).expect("it reloads its files");
+            cluster.lines(0).contains(&warning) && is_admitted(&added)
+        });
+        assert!(!is_admitted(&revoked), "{name}");
+
+        fs::write(&file, intact).expect("written");
+        revoked = added;
+    }
+}
+
+#[test]
+fn the_check_warns_of_different_users_and_still_passes() {
+    let (cluster, folder) = start("different_users", 3);
+    let port = cluster.ports[0].clients.to_string();
+    // The first check that passes must already judge the edited files.
+    let warnings = || {
+        wait_for(|| {
+            let output = operate(&folder, &["status", "--check", &port]);
+            let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
+            if output.status.success() { Ok(stderr) } else { Err(stderr) }
+        })
+    };
+    let revoke = |server: &str| {
+        let list = users(&folder, &format!("# The reader has left {server}."));
+        fs::write(folder.join(server).join("users"), list).expect("written");
+    };
+    assert_eq!(warnings(), "");
+
+    revoke("n1");
+    revoke("n2");
+    let text = warnings();
+    assert!(text.contains("different users: n1 has ") && text.contains(", n3 has "), "{text}");
+
+    revoke("n3");
+    assert_eq!(warnings(), "");
+}
+
 /// Returns everything that a port answers.
 fn answer(port: u16, bytes: &[u8]) -> String {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).expect("it listens");

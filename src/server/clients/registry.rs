@@ -381,6 +381,7 @@ impl Host for ClientRegistry {
         let checksums: Vec<String> =
             checksums.map(|(index, sum)| format!("{index}={sum:08x}")).collect();
         fields.push(("store_checksums".to_owned(), checksums.join(",")));
+        fields.push(("users_digest".to_owned(), self.settings.users.digest()));
 
         let expiries = self.settings.certificates.expiries();
         let ends =

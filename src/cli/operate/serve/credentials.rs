@@ -1,4 +1,6 @@
 //! Loads a server's certificates and users, and reloads them when their files change.
+//!
+//! The two are reloaded independently, so a bad certificate never delays the revocation of a user.
 
 use crate::cli::shell::exit::{Exit, Failure};
 use quorate_core::ServerId;
@@ -34,8 +36,8 @@ pub(crate) struct Credentials {
     ports: Vec<(&'static str, SocketAddr)>,
     /// The time of the last comparison.
     compared: Instant,
-    /// The reason why the files cannot be used, and whether it is reported.
-    problem: Option<(String, bool)>,
+    certificates_problem: ReloadProblem,
+    users_problem: ReloadProblem,
     /// The reason why the next start would refuse the files, and whether it has been found twice.
     refusal: Option<(String, bool)>,
     reminder: CertificateReminder,
@@ -64,29 +66,36 @@ impl Credentials {
             users_text: None,
             ports: Vec::new(),
             compared: Instant::now(),
-            problem: None,
+            certificates_problem: ReloadProblem::default(),
+            users_problem: ReloadProblem::default(),
             refusal: None,
             reminder: CertificateReminder::default(),
         };
-        let loaded = credentials.load();
-        loaded.map_err(|why| Failure::new(Exit::NoInput, format_args!("credentials: {why}")))?;
+        let refuse = |why: String| Failure::new(Exit::NoInput, format_args!("credentials: {why}"));
+        credentials.load_certificates().map_err(refuse)?;
+        credentials.load_users().map_err(refuse)?;
         Ok(credentials)
     }
 
-    /// Reads the files. Returns whether anything has changed.
-    fn load(&mut self) -> Result<bool, String> {
+    /// Reads the certificates. Returns whether they have changed.
+    fn load_certificates(&self) -> Result<bool, String> {
         let Some(folder) = &self.folder else { return Ok(false) };
-        let are_new = self.certificates.load(folder, Some(&self.name))?;
+        self.certificates.load(folder, Some(&self.name))
+    }
+
+    /// Reads the users. Returns whether their file has changed.
+    fn load_users(&mut self) -> Result<bool, String> {
+        let Some(folder) = &self.folder else { return Ok(false) };
         let file = folder.join(USERS);
         let at_file = |why: &dyn std::fmt::Display| format!("{}: {why}", file.display());
         let text = match quorate_text::read(&file, MAX_USERS_BYTES) {
             Err(error) if error.kind() == ErrorKind::NotFound && self.users_text.is_none() => {
-                return Ok(are_new);
+                return Ok(false);
             }
             text => text.map_err(|error| at_file(&error))?,
         };
         if self.users_text.as_ref() == Some(&text) {
-            return Ok(are_new);
+            return Ok(false);
         }
         self.users.load(&text).map_err(|why| at_file(&why))?;
         self.users_text = Some(text);
@@ -157,22 +166,35 @@ impl Credentials {
         let is_lasting = self.refusal.is_some();
         self.refusal = self.try_start().err().map(|failure| (failure.message, is_lasting));
 
-        match self.load() {
-            Ok(false) => self.problem = None,
-            Ok(true) => {
-                self.problem = None;
-                tracing::info!("uses changed certificates or users");
-            }
-            Err(why) => match &mut self.problem {
-                Some((known, is_reported)) if *known == why => {
-                    if !std::mem::replace(is_reported, true) {
-                        tracing::warn!("keeps the previous certificates and users: {why}");
-                    }
-                }
-                // The files may be only partly updated.
-                problem => *problem = Some((why, false)),
-            },
+        let certificates = self.load_certificates();
+        let users = self.load_users();
+        if certificates == Ok(true) || users == Ok(true) {
+            tracing::info!("uses changed certificates or users");
         }
+        self.certificates_problem.update("certificates", certificates.err());
+        self.users_problem.update("users", users.err());
         self.reminder.update(&self.certificates, now, near_expiry);
+    }
+}
+
+/// The reason why the last reload of the certificates, or of the users, has failed.
+#[derive(Default)]
+struct ReloadProblem {
+    reason: Option<String>,
+    is_reported: bool,
+}
+
+impl ReloadProblem {
+    /// Logs a reason when it is found for the second time. At first, the files may be only partly
+    /// updated.
+    fn update(&mut self, what: &str, reason: Option<String>) {
+        if reason != self.reason {
+            *self = ReloadProblem { reason, is_reported: false };
+        } else if let Some(why) = reason
+            && !self.is_reported
+        {
+            tracing::warn!("keeps the previous {what}: {why}");
+            self.is_reported = true;
+        }
     }
 }

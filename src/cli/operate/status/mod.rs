@@ -8,6 +8,7 @@ mod http_port;
 mod overview;
 mod reply;
 mod restart;
+mod users;
 
 use crate::cli::operate::client::{ClientError, Facts, TIMEOUT, info};
 use crate::cli::operate::known_cluster::{Contact, KnownCluster};
@@ -73,7 +74,9 @@ fn show(address: &str, arguments: &StatusArguments) -> Result<Exit, Failure> {
         expiry::warn(replies.iter().map(|reply| &reply.facts));
         if arguments.check {
             let obstacle = check::obstacle(&cluster, &named, &replies);
-            if let Some(why) = obstacle.or_else(|| restart::obstacle(&cluster, &named, &replies)) {
+            let obstacle = obstacle.or_else(|| restart::obstacle(&cluster, &named, &replies));
+            users::warn(&cluster, &named.members, &replies);
+            if let Some(why) = obstacle {
                 return Err(Failure::new(Exit::Violated, format_args!("not healthy: {why}")));
             }
             print("\nhealthy: any one server may be stopped\n")?;
