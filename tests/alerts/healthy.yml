@@ -6,6 +6,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="quorate-a", instance="db1"}', values: 1x60 }
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db1"}', values: 9000+60x60 }
       - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x60 }
       - { series: 'quorate_role{job="quorate-a", instance="db1", role="follower"}', values: 0x60 }
       - { series: 'quorate_ready{job="quorate-a", instance="db1"}', values: 1x60 }
@@ -53,6 +54,7 @@ tests:
       - { series: 'quorate_role{job="quorate-a", instance="db3", role="follower"}', values: 1x60 }
       - { series: 'quorate_commit_index{job="quorate-a", instance="db3"}', values: 905000+60000x60 }
       - { series: 'up{job="quorate-b", instance="db4"}', values: _x30 1x30 }
+      - { series: 'quorate_uptime_seconds{job="quorate-b", instance="db4"}', values: _x30 5+60x30 }
       - { series: 'quorate_role{job="quorate-b", instance="db4", role="leader"}', values: _x30 1x30 }
       - { series: 'quorate_role{job="quorate-b", instance="db4", role="follower"}', values: _x30 0x30 }
       - { series: 'quorate_ready{job="quorate-b", instance="db4"}', values: _x30 1x30 }
@@ -104,6 +106,41 @@ tests:
       - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="done"}', values: 0+1x30 }
       - { series: 'quorate_requests_total{job="quorate-a", instance="db2", kind="write", outcome="in_doubt"}', values: 0x9 64x20 }
       - { series: 'quorate_error_replies_total{job="quorate-a", instance="db2", prefix="TRYAGAIN"}', values: 3x9 50x20 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 30m, exp_samples: [] }
+
+  - name: a rolling restart, in which each server misses a scrape
+    interval: 1m
+    input_series:
+      - { series: 'up{job="quorate-a", instance="db1"}', values: 1x10 0 1x18 }
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db1"}', values: 9000+60x10 stale 30+60x18 }
+      - { series: 'quorate_ready{job="quorate-a", instance="db1"}', values: 1x10 stale 1x18 }
+      - { series: 'quorate_role{job="quorate-a", instance="db1", role="leader"}', values: 1x10 stale 0 1x17 }
+      - { series: 'up{job="quorate-a", instance="db2"}', values: 1x11 0 1x17 }
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db2"}', values: 9000+60x11 stale 30+60x17 }
+      - { series: 'quorate_ready{job="quorate-a", instance="db2"}', values: 1x11 stale 1x17 }
+      - { series: 'quorate_role{job="quorate-a", instance="db2", role="leader"}', values: 0x10 1 stale 0x17 }
+      - { series: 'up{job="quorate-a", instance="db3"}', values: 1x12 0 1x16 }
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db3"}', values: 9000+60x12 stale 30+60x16 }
+      - { series: 'quorate_ready{job="quorate-a", instance="db3"}', values: 1x12 stale 1x16 }
+      - { series: 'quorate_role{job="quorate-a", instance="db3", role="leader"}', values: 0x11 1 stale 0x16 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 30m, exp_samples: [] }
+
+  - name: an upgrade with --hold-version, and a second restart without it
+    interval: 1m
+    input_series:
+      # The restarts of a server are one, five and twelve minutes apart.
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db1"}', values: 9000+60x12 40 30+60x16 }
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db2"}', values: 9000+60x11 30+60x4 30+60x13 }
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db3"}', values: 9000+60x10 30+60x11 30+60x7 }
+    promql_expr_test:
+      - { expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 30m, exp_samples: [] }
+
+  - name: one restart during ten minutes without scrapes
+    interval: 1m
+    input_series:
+      - { series: 'quorate_uptime_seconds{job="quorate-a", instance="db1"}', values: 9000+60x9 _x10 30+60x10 }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 30m, exp_samples: [] }
 
