@@ -4,6 +4,8 @@
 #![allow(dead_code, reason = "no test calls `main`, because its ports are fixed")]
 
 mod certificates;
+mod fencing;
+mod late_restart;
 mod leader_task;
 mod program;
 mod version_2;
@@ -14,6 +16,7 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::{self, Read, Write};
 use std::process::ExitCode;
+use std::time::Duration;
 
 #[derive(Clone, Serialize, Deserialize)]
 enum Command {
@@ -101,6 +104,11 @@ fn open() -> Result<Replica<Prices>, Box<dyn Error>> {
 }
 
 fn serve(prices: &Replica<Prices>) -> Result<(), Box<dyn Error>> {
+    // After a restart, the others may still be down. Without a leader, a request times out.
+    while prices.leader().is_none() && prices.client().status().stopped.is_none() {
+        std::thread::sleep(Duration::from_millis(100));
+    }
+
     prices.write(Command::SetPrice { article: "tea".into(), cents: 250 })?;
     assert_eq!(prices.read("tea".into())?, Some(250));
     println!("{} is serving", prices.client().status().id);
