@@ -3,10 +3,12 @@
 //! `cargo xtask test machines` begins with an empty network and an empty `/run`, in which nobody
 //! needs to be root. They disappear with the test.
 
+mod backups;
 mod compose;
 mod docker;
 mod late_names;
 mod stateful_set;
+mod users;
 
 use crate::harness::HARNESS;
 use quorate_support::{Process, TIMEOUT};
@@ -18,18 +20,27 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Instant;
 
-/// Copies files to the folder of a machine, as `scp -r FOLDER HOST:NAME` does.
-const SCP: &str = "#!/bin/sh\ncp -r \"$2\" \"$MACHINES/${3%%:*}/${3##*:}\"\n";
+/// Copies files as `scp` does. `HOST:NAME` is a path in the folder of that machine.
+const SCP: &str = r#"#!/bin/sh
+for word; do
+    shift
+    case $word in *:*) word="$MACHINES/${word%%:*}/${word#*:}";; esac
+    set -- "$@" "$word"
+done
+exec cp "$@"
+"#;
 
 const PAGES: &str = concat!(
-    include_str!("../../src/guide/run_a_cluster.md"),
+    include_str!("../../src/guide/protect_a_cluster.md"),
     include_str!("../../src/guide/back_up_and_restore.md"),
+    include_str!("../../src/guide/run_a_cluster.md"),
 );
 
-/// Returns the `sh` blocks in a section of the page, with one command on each line.
+/// Returns the `sh` blocks of the first section with a heading, with one command on each line.
 fn blocks(heading: &str) -> Vec<String> {
     let (_, rest) = PAGES.split_once(&format!("# {heading}\n")).expect("the heading");
     let (section, _) = rest.split_once("\n#").expect("another heading");
+    assert!(section.contains("```sh\n"), "no commands under {heading}");
     let blocks = section.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
     blocks.map(|block| block.replace("\\\n", "")).collect()
 }
@@ -90,7 +101,7 @@ impl Machines {
             }
             None => self.folder.join("you"),
         };
-        command.args(["-c", &format!("exec {line}")]).current_dir(folder);
+        command.args(["-c", line]).current_dir(folder);
         command.env("PATH", &self.path).env("MACHINES", &self.folder);
         if machine == "you" {
             command.envs(&self.exported);
@@ -109,7 +120,7 @@ impl Machines {
             } else if machine == "you" {
                 output = self.run(line);
             } else if line.starts_with("quorate serve ") {
-                let mut server = self.command(machine, line);
+                let mut server = self.command(machine, &format!("exec {line}"));
                 let log = fs::File::create(self.folder.join(format!("{machine}.log")));
                 server.stdin(Stdio::null()).stderr(log.expect("a file"));
                 self.servers.push(Process(server.spawn().expect("started")));
@@ -119,6 +130,13 @@ impl Machines {
             }
         }
         output
+    }
+
+    /// Runs a command of the user once. It must fail, and name this reason.
+    fn must_fail(&self, line: &str, reason: &str) {
+        let output = self.command("you", line).output().expect("started");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && stderr.contains(reason), "{line}: {output:?}");
     }
 
     /// Runs a command of the user until it succeeds, because the servers need a moment to start.
@@ -152,31 +170,16 @@ fn ten_commands_start_a_protected_cluster() {
         "curl --noproxy '*' --fail --cacert certs/operator/ca.crt {password} https://10.0.0.1:8080"
     );
     assert!(machines.run(&format!("{curl}/metrics")).contains("quorate_commit_index"));
-    a_restored_cluster_serves_the_old_clients(&mut machines);
+
+    let logins = users::add_revoke_and_change_passwords(&machines);
+    backups::save_and_compress(&mut machines);
+    backups::lose_all_machines(&mut machines);
+    backups::a_failed_backup_changes_no_file(&machines);
+    backups::restore(&mut machines);
+    logins.must_apply(&machines);
+
     machines.exported.clear();
     unauthenticated_clients_are_refused(&machines);
-}
-
-/// Replaces the cluster by one that is restored from its backup.
-fn a_restored_cluster_serves_the_old_clients(machines: &mut Machines) {
-    machines.run("quorate backup 10.0.0.1:6379 orders.backup");
-    machines.servers.clear();
-
-    let [certificates, first] = &blocks("Restore a backup")[..] else { panic!("two blocks") };
-    machines.follow(certificates);
-    for n in 1..=3 {
-        let commands = first
-            .replace("n1", &format!("n{n}"))
-            .replace("--id 1", &format!("--id {n}"))
-            .replace("10.0.0.1", &format!("10.0.0.{n}"))
-            .replace(&format!("--peer {n}=10.0.0.{n}"), "--peer 1=10.0.0.1");
-        machines.follow(&commands);
-    }
-
-    machines.run("quorate status --check 10.0.0.1:6379");
-    let client = "redis-cli -e -h 10.0.0.2 --tls --cacert certs/operator/ca.crt";
-    let login = "--user operator --pass $(cat certs/operator/password)";
-    assert_eq!(machines.run(&format!("{client} {login} GET greeting")), "hello\n");
 }
 
 /// Tries the ports of the first server from another machine, without credentials.
