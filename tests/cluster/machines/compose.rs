@@ -25,6 +25,8 @@ impl Operator {
         fs::create_dir(&clone).expect("created");
         let file = include_str!("../../../compose.yaml");
         fs::write(clone.join("compose.yaml"), file).expect("written");
+        let protected = include_str!("../../../compose.protected.yaml");
+        fs::write(clone.join("compose.protected.yaml"), protected).expect("written");
 
         let mut operator = Operator { docker: Docker::new(directory), clone };
         operator.run(
@@ -52,6 +54,22 @@ impl Operator {
         self.run("docker compose exec server1 quorate status --check");
         for port in ["6379", "6380", "6381"] {
             assert_eq!(self.docker.redis(port, &["GET", "greeting"]), greeting);
+        }
+    }
+
+    /// Does the same with TLS and a login, and checks that the servers require the login.
+    fn expect_protected(&mut self, greeting: &str) {
+        self.run("docker compose exec server1 quorate status --check");
+        for service in SERVICES {
+            let client = format!(
+                "docker compose run --rm --entrypoint redis-cli {service} -e -h {service} \
+                 --tls --cacert quorate/certs/operator/ca.crt"
+            );
+            self.must_fail(&format!("{client} GET greeting"), "NOAUTH");
+
+            let login = "--user operator --pass $(cat certs/operator/password)";
+            let read = format!("{client} {login} GET greeting | grep -x {greeting}");
+            wait_for(|| self.docker.shell(&self.clone, &read));
         }
     }
 }
@@ -97,6 +115,7 @@ fn services_restart_and_are_replaced_and_restored() {
     a_drill_leaves_production_alone(&mut operator);
     a_restore_happens_once(&mut operator);
     a_restore_can_be_undone_and_redone(&mut operator);
+    protection_keeps_the_data_and_outlasts_a_restore(&mut operator);
 }
 
 fn an_upgrade_rolls_and_can_go_back(operator: &mut Operator) {
@@ -197,4 +216,36 @@ fn a_restore_can_be_undone_and_redone(operator: &mut Operator) {
     operator.run("docker volume rm quorate-data1 quorate-data2 quorate-data3");
     operator.must_fail(undo, "volume inspect");
     operator.expect("restored");
+}
+
+fn protection_keeps_the_data_and_outlasts_a_restore(operator: &mut Operator) {
+    let commands = |clone: &Path| {
+        let project = Project::read(clone, None);
+        SERVICES.map(|service| project.arguments(service).join(" ")).join("\n")
+    };
+    let unprotected = commands(&operator.clone);
+    let issue = recipe("Issue their certificates");
+    let switch = recipe("Switch them to TLS");
+
+    // The operator forgets that the third server has a later id.
+    operator.run(issue);
+    operator.must_fail(switch, "certs/n5/users");
+    operator.expect("restored");
+
+    operator.run(&issue.replace("3=server3", "3=server3 5=server3"));
+    operator.run(switch);
+    compose_must_agree(&operator.clone);
+    assert_eq!(
+        commands(&operator.clone),
+        unprotected.replace("--insecure", "--credentials=/certs")
+    );
+    operator.expect_protected("restored");
+
+    // The stand-in has no users, so only the modes show who could read the files.
+    operator.run("test $(stat -c %a certs) = 700");
+    operator.run("! find certs/n* certs/operator ! -perm -o=r | grep .");
+
+    operator.run(&recipe("Back up the containers").replace("orders.backup", "protected.backup"));
+    operator.run(&recipe("Restore the containers").replace("new=quorate-2", "new=quorate-3"));
+    operator.expect_protected("hello");
 }

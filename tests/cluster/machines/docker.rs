@@ -37,7 +37,10 @@ redis-cli() { ask redis-cli "$@"; }
 /// The Compose file of a clone, after the substitution of its variables.
 pub(super) struct Project {
     name: String,
+    clone: PathBuf,
     file: String,
+    /// The text of `compose.override.yaml`, which is empty if the clone has none.
+    overrides: String,
     /// The label of the image that a build would make.
     release: String,
 }
@@ -51,15 +54,15 @@ impl Project {
         variables.extend(settings.lines().filter_map(|line| line.split_once('=')));
         variables.extend(exported_prefix.map(|prefix| ("VOLUME_PREFIX", prefix)));
 
-        let mut file = fs::read_to_string(clone.join("compose.yaml")).expect("the file");
-        while file.contains("${") {
-            let variable = between(&file, "${", "}");
-            let (name, default) = variable.split_once(":-").expect("a default");
-            let value = variables.get(name).unwrap_or(&default);
-            file = file.replace(&format!("${{{variable}}}"), value);
+        let file = fs::read_to_string(clone.join("compose.yaml")).expect("the file");
+        let overrides = fs::read_to_string(clone.join("compose.override.yaml")).unwrap_or_default();
+        Project {
+            name: variables["COMPOSE_PROJECT_NAME"].to_owned(),
+            clone: clone.to_owned(),
+            file: substitute(file, &variables),
+            overrides: substitute(overrides, &variables),
+            release: fs::read_to_string(clone.join("release")).unwrap_or_default(),
         }
-        let release = fs::read_to_string(clone.join("release")).unwrap_or_default();
-        Project { name: variables["COMPOSE_PROJECT_NAME"].to_owned(), file, release }
     }
 
     /// Returns the part of the file from a service on.
@@ -67,8 +70,35 @@ impl Project {
         self.file.split_once(&format!("\n  {service}:\n")).expect("the service").1
     }
 
+    /// Returns the part of the override file from a service on.
+    fn overridden(&self, service: &str) -> Option<&str> {
+        self.overrides.split_once(&format!("\n  {service}:\n")).map(|(_, rest)| rest)
+    }
+
     pub(super) fn arguments(&self, service: &str) -> Vec<&str> {
-        between(self.definition(service), "command: >-\n", "ports:").split_whitespace().collect()
+        let command = match self.overridden(service) {
+            Some(definition) => between(definition, "command: >-\n", "volumes:"),
+            None => between(self.definition(service), "command: >-\n", "ports:"),
+        };
+        command.split_whitespace().collect()
+    }
+
+    /// Gives a command the environment and the bind mounts of a service in the override file.
+    fn with_overrides(&self, service: &str, words: &[impl AsRef<str>]) -> Vec<String> {
+        let mut words: Vec<String> = words.iter().map(|word| word.as_ref().to_owned()).collect();
+        let Some(definition) = self.overridden(service) else { return words };
+
+        let variable = between(definition, "environment: [\"", "\"]");
+        words.splice(..0, ["env".to_owned(), variable.to_owned()]);
+        for mount in between(definition, "volumes: [", "]").split(',') {
+            let (outside, inside) = between(mount, "\"", ":ro").split_once(':').expect("two paths");
+            for word in &mut words {
+                if let Some(name) = word.strip_suffix(&format!("={inside}")) {
+                    *word = format!("{name}={}", self.clone.join(outside).display());
+                }
+            }
+        }
+        words
     }
 
     pub(super) fn volume(&self, service: &str) -> &str {
@@ -86,6 +116,17 @@ impl Project {
     fn container(&self, host: &str) -> String {
         format!("{}.{host}", self.name)
     }
+}
+
+/// Replaces each `${NAME:-DEFAULT}` by its value.
+fn substitute(mut file: String, variables: &BTreeMap<&str, &str>) -> String {
+    while file.contains("${") {
+        let variable = between(&file, "${", "}");
+        let (name, default) = variable.split_once(":-").expect("a default");
+        let value = variables.get(name).copied().unwrap_or(default);
+        file = file.replace(&format!("${{{variable}}}"), value);
+    }
+    file
 }
 
 /// Returns the text between two others.
@@ -212,7 +253,10 @@ impl Docker {
                 if !self.running.contains_key(&project.container(service)) {
                     return Answer::Failure;
                 }
-                self.execute(&project.container(service), command);
+                self.execute(
+                    &project.container(service),
+                    &project.with_overrides(service, command),
+                );
             }
             ["run", "--rm", "--user", _, "--volume", mount, service, ref arguments @ ..] => {
                 let (outside, inside) = mount.rsplit_once(':').expect("two paths");
@@ -267,7 +311,7 @@ impl Docker {
         self.up(project, services);
         let check: Vec<&str> = between(&project.file, "test: [CMD, ", "]").split(", ").collect();
         for service in services {
-            self.execute(&project.container(service), &check);
+            self.execute(&project.container(service), &project.with_overrides(service, &check));
         }
     }
 
@@ -304,11 +348,12 @@ impl Docker {
     pub(super) fn redis(&self, port: &str, request: &[&str]) -> String {
         let found = self.running.iter().find(|(_, container)| container.ports[0] == port);
         let (name, _) = found.unwrap_or_else(|| panic!("no container publishes {port}"));
-        self.execute(name, &[&["redis-cli", "-e"], request].concat())
+        let words: Vec<&str> = [&["redis-cli", "-e"], request].concat();
+        self.execute(name, &words)
     }
 
     /// Repeats a command in a container until it succeeds, and returns its output.
-    fn execute(&self, container: &str, words: &[&str]) -> String {
+    fn execute(&self, container: &str, words: &[impl AsRef<str>]) -> String {
         let line = self.command_line(container, words);
         wait_for(|| {
             let output = Command::new("sh").args(["-c", &line]).output().expect("started");
@@ -324,7 +369,8 @@ impl Docker {
         let volume = project.volume(service);
         fs::create_dir_all(self.volume(volume)).expect("created");
         let mounted = words.iter().map(|word| word.replace("/data", &format!("volumes/{volume}")));
-        self.command_line(&project.container(host), &mounted.collect::<Vec<_>>())
+        let words = project.with_overrides(service, &mounted.collect::<Vec<_>>());
+        self.command_line(&project.container(host), &words)
     }
 
     /// Returns a shell command that runs in the network namespace of a container.
