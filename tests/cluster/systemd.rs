@@ -139,9 +139,21 @@ impl Machines {
 }
 
 #[test]
-fn the_recipe_creates_the_user_of_the_unit() {
-    let words = Vec::from_iter(block("systemd", "sh").split_whitespace());
-    assert!(matches!(words[..], ["useradd", .., user] if user == unit("User")), "{words:?}");
+fn the_recipe_provides_the_user_the_program_and_the_credentials_of_the_unit() {
+    let has_command = |start: &str, target: &str| {
+        let mut lines = block("systemd", "sh").lines();
+        lines.any(|line| line.starts_with(start) && line.ends_with(&format!(" {target}")))
+    };
+    let user = unit("User");
+    let (program, _) = unit("ExecStart").split_once(' ').expect("arguments");
+    let mut settings = block("systemd", "toml").lines();
+    let credentials = settings.find_map(|line| line.strip_prefix("credentials = "));
+    let credentials = credentials.expect("the setting").trim_matches('"');
+
+    assert!(has_command("useradd ", user));
+    assert!(has_command("install -m 755 ", program));
+    assert!(has_command("install -d ", credentials));
+    assert!(has_command(&format!("install -m 600 -o {user} "), credentials));
 }
 
 /// Turns the example of an initial member into a cluster of one server.
