@@ -35,6 +35,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 #[doc(hidden)]
+pub use crate::alternative_names::dns_names;
+#[doc(hidden)]
 pub use crate::validity::Expiries;
 
 /// The name in the certificates of all servers.
@@ -64,6 +66,16 @@ pub fn is_certifiable(cluster: &str) -> bool {
 pub fn expiry(pem: &[u8]) -> Option<SystemTime> {
     let end = not_after(&CertificateDer::from_pem_slice(pem).ok()?)?;
     Some(UNIX_EPOCH + Duration::from_secs(end.as_secs()))
+}
+
+/// Checks the contents of [`FILES`] in memory, as [`Certificates::load`] checks a folder.
+///
+/// # Errors
+/// The text names the file that would be refused, and the reason.
+#[doc(hidden)]
+pub fn verify(contents: &[String; 3], name: Option<&str>) -> Result<(), String> {
+    let files = contents.each_ref().map(|text| pem::normalised(text));
+    Loaded::new(1, files, name).map(drop).map_err(|(file, why)| format!("{}: {why}", FILES[file]))
 }
 
 /// The certificates of this process. Clones share them.
@@ -130,12 +142,8 @@ impl Certificates {
         if self.loaded().is_some_and(|loaded| loaded.files == files) {
             return Ok(false);
         }
-        let identity = Identity::parse(&files).map_err(|(file, why)| at(file, why))?;
-        let now = UnixTime::now();
-        identity.check(name, now).map_err(|why| at(1, why))?;
-        let loaded = identity
-            .configure(self.loads() + 1, files, now)
-            .map_err(|error| at(2, pem::invalid_key(error)))?;
+        let number = self.loads() + 1;
+        let loaded = Loaded::new(number, files, name).map_err(|(file, why)| at(file, why))?;
         *self.loaded.write() = Some(Arc::new(loaded));
         Ok(true)
     }
@@ -241,6 +249,16 @@ impl Certificates {
 
     fn loaded(&self) -> Option<Arc<Loaded>> {
         self.loaded.read().clone()
+    }
+}
+
+impl Loaded {
+    /// Parses and checks the files. An error identifies the file by its position in [`FILES`].
+    fn new(number: u64, files: [Vec<u8>; 3], name: Option<&str>) -> Result<Self, (usize, String)> {
+        let identity = Identity::parse(&files)?;
+        let now = UnixTime::now();
+        identity.check(name, now).map_err(|why| (1, why))?;
+        identity.configure(number, files, now).map_err(|error| (2, pem::invalid_key(error)))
     }
 }
 

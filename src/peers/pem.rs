@@ -12,13 +12,18 @@ const MAX_BYTES: u64 = 16 << 20;
 /// The keys that the provider of algorithms supports.
 const KEYS: &str = "ECDSA with P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits";
 
-/// Reads a PEM file, with each delimiter at the beginning of a line. The parser would silently skip
-/// an indented section.
+/// Reads a PEM file, and normalises it.
 pub(crate) fn read(file: &Path) -> io::Result<Vec<u8>> {
-    let text = quorate_text::read_lossy(file, MAX_BYTES)?.replace("-----BEGIN ", "\n-----BEGIN ");
+    Ok(normalised(&quorate_text::read_lossy(file, MAX_BYTES)?))
+}
+
+/// Puts each delimiter at the beginning of a line. The parser would silently skip an indented
+/// section.
+pub(crate) fn normalised(text: &str) -> Vec<u8> {
+    let text = text.replace("-----BEGIN ", "\n-----BEGIN ");
     let lines = text.lines().map(|line| line.trim().trim_end_matches('\u{feff}'));
     let lines: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();
-    Ok((lines.join("\n") + "\n").into_bytes())
+    (lines.join("\n") + "\n").into_bytes()
 }
 
 /// Returns the certificates of a file, at least one.

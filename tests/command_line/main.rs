@@ -3,6 +3,7 @@
 mod advice;
 mod as_brought;
 mod by_stateright;
+mod certificates;
 mod check;
 mod ci;
 mod coverage;

@@ -162,8 +162,8 @@ impl<M: Replicated> Handle<M> {
     }
 
     /// Saves the state to a file, on any server of the cluster. It includes every write that was
-    /// acknowledged before the call. An existing file is replaced once the new one is durable.
-    /// [`Replica::restore`](crate::Replica::restore) begins a new cluster with it.
+    /// acknowledged before the call. An existing file is replaced once the new one is durable and
+    /// verified. [`Replica::restore`](crate::Replica::restore) begins a new cluster with it.
     ///
     /// Symbolic links are followed. A device or a pipe receives the backup as a stream, so the call
     /// waits for the reader of a pipe.
