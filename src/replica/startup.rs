@@ -79,7 +79,7 @@ impl<'a, C: DeserializeOwned> Startup<'a, C> {
                 created => created?,
             }
         }
-        let (wal, recovered) = Wal::open(RealFiles, data, &owner, *options)?;
+        let (wal, recovered) = Wal::open_for_server(RealFiles, data, &owner, *options)?;
         let join = config.join.as_deref();
         Ok(Startup { config, wal, recovered, already_created, is_advertised: false, join })
     }

@@ -5,7 +5,7 @@
 //! compares the checksum of the part with its own data. If they differ, it sends everything. So a
 //! snapshot is never a mixture of two different ones.
 
-use quorate_core::{LogPosition, ServerId, Snapshot};
+use quorate_core::{Index, LogPosition, ServerId, Snapshot};
 use std::fmt;
 use std::io::{self, ErrorKind, Read, Write};
 
@@ -91,6 +91,16 @@ pub trait SnapshotStore: Send + Sync + 'static {
     /// # Errors
     /// If a file cannot be removed. The call can be repeated.
     fn retain(&self, kept: &[LogPosition]) -> io::Result<()>;
+
+    /// Removes the snapshots up to the `end` of the log, except the `named` one. A server calls this
+    /// at its start, once it has accepted the log and restored the named snapshot.
+    ///
+    /// # Errors
+    /// If a file cannot be removed.
+    #[doc(hidden)]
+    fn remove_leftovers(&self, _named: LogPosition, _end: Index) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// The snapshots of the other servers.

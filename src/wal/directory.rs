@@ -2,12 +2,15 @@
 //!
 //! A segment gets its name only when its whole length is durable. A segment that is shorter than
 //! its header says is therefore damaged. `src/guide/reference_formats.md` lists the files.
+//!
+//! A file belongs to the log only if the log could have given it that name. No other file is read
+//! or removed.
 
 use crate::error::WalError;
 use crate::files::{Files, write_all};
 use crate::format::{BadHeader, FORMAT, SegmentHeader};
 use crate::identity::{Identity, Owner};
-use quorate_core::{Index, LogId};
+use quorate_core::{Index, LogId, LogPosition, Term};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -30,8 +33,8 @@ pub(crate) struct Contents {
     pub(crate) segments: Vec<u64>,
     /// The names of unfinished segments.
     pub(crate) temporary: Vec<String>,
-    /// Whether there are snapshots or parts of them.
-    pub(crate) has_snapshots: bool,
+    /// The last entries of the snapshots, complete or not.
+    pub(crate) snapshots: Vec<LogPosition>,
 }
 
 /// Takes the lock of a log as its server would. Returns `None` if another process has it.
@@ -56,9 +59,21 @@ fn is_temporary(name: &str) -> bool {
     name.strip_suffix(".tmp").is_some_and(|name| segment_number(name).is_some())
 }
 
-/// Returns whether a file with this name is a snapshot, or a part of one.
-pub(crate) fn is_snapshot(name: &str) -> bool {
-    name.starts_with("snapshot-") && (name.ends_with(".snap") || name.ends_with(".snap.tmp"))
+/// Returns the name of the snapshot that ends with this entry.
+pub(crate) fn snapshot_name(LogPosition { term, index }: LogPosition) -> String {
+    format!("snapshot-{index}-{term}.snap")
+}
+
+/// Returns the last entry of the complete snapshot with this name.
+pub(crate) fn last_entry(name: &str) -> Option<LogPosition> {
+    let (index, term) = name.strip_prefix("snapshot-")?.strip_suffix(".snap")?.split_once('-')?;
+    let last = LogPosition { term: Term(term.parse().ok()?), index: Index(index.parse().ok()?) };
+    (snapshot_name(last) == name).then_some(last)
+}
+
+/// Returns the last entry of the snapshot with this name, whether it is complete or not.
+pub(crate) fn last_entry_of_any(name: &str) -> Option<LogPosition> {
+    last_entry(name.strip_suffix(".tmp").unwrap_or(name))
 }
 
 impl<F: Files> Directory<F> {
@@ -99,9 +114,9 @@ impl<F: Files> Directory<F> {
         let names = self.names()?;
         let mut segments: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
         segments.sort_unstable();
-        let has_snapshots = names.iter().any(|name| is_snapshot(name));
+        let snapshots = names.iter().filter_map(|name| last_entry_of_any(name)).collect();
         let temporary = names.into_iter().filter(|name| is_temporary(name)).collect();
-        Ok(Contents { segments, temporary, has_snapshots })
+        Ok(Contents { segments, temporary, snapshots })
     }
 
     /// Reads a segment.
@@ -165,7 +180,7 @@ impl<F: Files> Directory<F> {
     /// Removes files durably.
     pub(crate) fn remove(&self, paths: &[PathBuf]) -> Result<(), WalError> {
         for path in paths {
-            self.files.remove(path).map_err(WalError::io("remove", path))?;
+            remove_file(&self.files, path).map_err(WalError::io("remove", path))?;
         }
         if paths.is_empty() { Ok(()) } else { self.sync() }
     }
@@ -173,6 +188,14 @@ impl<F: Files> Directory<F> {
     /// Makes the names in the directory durable.
     pub(crate) fn sync(&self) -> Result<(), WalError> {
         sync_directory(&self.files, &self.path)
+    }
+}
+
+/// Removes a file. One that is gone already counts as removed.
+pub(crate) fn remove_file<F: Files>(files: &F, path: &Path) -> io::Result<()> {
+    match files.remove(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
     }
 }
 

@@ -172,6 +172,12 @@ impl WalError {
         matches!(self, WalError::Corrupt { found, .. } if found.starts_with(OTHER_COMMANDS))
     }
 
+    /// Returns whether the disk or the user's quota is full.
+    pub(crate) fn is_lack_of_space(&self) -> bool {
+        let WalError::Io { source, .. } = self else { return false };
+        matches!(source.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+    }
+
     /// Returns the file and the fault, without the remedy. That is meant for a server, so a program
     /// that only reads a log names its own.
     pub fn fault(&self) -> String {
@@ -266,6 +272,10 @@ fn hint(error: &io::Error) -> &'static str {
     match error.kind() {
         Kind::NotFound | Kind::NotADirectory | Kind::IsADirectory | Kind::AlreadyExists => {
             "check the path"
+        }
+        Kind::DirectoryNotEmpty => {
+            "choose another directory, or move those files elsewhere; they may have newer data, \
+             which `quorate snapshot DIR` describes"
         }
         Kind::PermissionDenied => "give the server's user read and write permission",
         Kind::ReadOnlyFilesystem => "check the disk, and mount it with write access",

@@ -1,7 +1,8 @@
 //! A read-only view of a log, for operators.
 //!
 //! Inspection takes no lock and writes nothing. It shows every batch with a valid checksum, even
-//! after damage. Its verdict is the result that opening the log would have.
+//! after damage. Its verdict is the result that opening the log would have. For operators, it
+//! includes the snapshot with which the log begins.
 
 use crate::base::{Base, Bounds};
 use crate::chain::{Chain, Link};
@@ -10,14 +11,16 @@ use crate::error::WalError;
 use crate::files::Files;
 use crate::format::{BatchKind, Place, SegmentHeader};
 use crate::identity::Identity;
-use crate::record::{Compaction, Record, Write};
+use crate::record::{Compaction, Record, Write, recorded_snapshots};
 use crate::recovery::{check_beginning, check_end, check_numbers, corrupt, records, unreadable};
 use crate::replay::Replay;
 use crate::scan::{ScannedBatch, scan};
+use crate::snapshots::SnapshotFiles;
 use quorate_core::{
-    Addresses, Entry, Founders, Index, Member, Membership, Payload, ServerId, Snapshot,
+    Addresses, Entry, Founders, Index, LogPosition, Member, Membership, Payload, ServerId, Snapshot,
 };
 use serde::de::DeserializeOwned;
+use std::cmp;
 use std::fmt;
 use std::io;
 use std::path::Path;
@@ -71,13 +74,14 @@ pub fn inspect<C: DeserializeOwned, F: Files>(
     show: &dyn Fn(&C) -> String,
     out: &mut dyn io::Write,
 ) -> io::Result<Verdict> {
-    let verdict = examine(files, directory, show, out, false)?;
+    let verdict = examine(files, directory, show, out, Scope::OwnLog)?;
     writeln!(out, "{verdict}")?;
     Ok(verdict)
 }
 
-/// Prints a log like [`inspect`], but without its verdict. The log may be that of another program,
-/// whose commands do not decode. Only its checksums and the order of its batches are then verified.
+/// Prints a log like [`inspect`], but without its verdict, and also verifies the checksums of its
+/// snapshot. The log may be that of another program, whose commands do not decode. Of such a log,
+/// only the checksums and the order of the batches are verified.
 ///
 /// # Errors
 /// As for [`inspect`].
@@ -87,7 +91,16 @@ pub fn inspect_any<C: DeserializeOwned, F: Files>(
     show: &dyn Fn(&C) -> String,
     out: &mut dyn io::Write,
 ) -> io::Result<Verdict> {
-    examine(files, directory, show, out, true)
+    examine(files, directory, show, out, Scope::AnyLogAndItsSnapshot)
+}
+
+/// What an inspection judges.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// The segments, whose commands must decode.
+    OwnLog,
+    /// The segments, whose commands may be those of another program, and the snapshot that they name.
+    AnyLogAndItsSnapshot,
 }
 
 fn examine<C: DeserializeOwned, F: Files>(
@@ -95,7 +108,7 @@ fn examine<C: DeserializeOwned, F: Files>(
     directory: &Path,
     show: &dyn Fn(&C) -> String,
     out: &mut dyn io::Write,
-    may_be_foreign: bool,
+    scope: Scope,
 ) -> io::Result<Verdict> {
     let directory = Directory { files, path: directory.into() };
     let contents = match directory.contents() {
@@ -108,7 +121,8 @@ fn examine<C: DeserializeOwned, F: Files>(
         directory,
         replay: Replay::new(),
         is_torn: false,
-        may_be_foreign,
+        snapshot: LogPosition::default(),
+        may_be_foreign: scope == Scope::AnyLogAndItsSnapshot,
         is_foreign: false,
         refusal: None,
         show,
@@ -125,11 +139,15 @@ fn examine<C: DeserializeOwned, F: Files>(
     inspection.note_refusal(complete);
     if inspection.is_foreign {
         writeln!(out, "the commands are those of another program, or of a newer release")?;
-        // The record of a snapshot may lie in a batch that does not decode.
-        inspection.replay.lacks_beginning = !contents.has_snapshots;
+        // The replay has ended at the first batch that does not decode.
+        inspection.replay.lacks_beginning = inspection.snapshot.index == Index::ZERO;
     }
     let complete = check_beginning(&inspection.directory, &contents, &inspection.replay);
     inspection.note_refusal(complete);
+    if scope == Scope::AnyLogAndItsSnapshot && inspection.refusal.is_none() {
+        let intact = SnapshotFiles::of(&inspection.directory).verify(inspection.snapshot);
+        inspection.note_refusal(intact);
+    }
 
     for name in contents.temporary {
         writeln!(out, "{name}: not finished, will be removed")?;
@@ -163,6 +181,8 @@ struct Inspection<'a, C, F> {
     chain: Chain,
     replay: Replay<C>,
     is_torn: bool,
+    /// The last entry of the newest snapshot that the batches so far have recorded.
+    snapshot: LogPosition,
     /// Whether the log may be that of another program, whose commands do not decode.
     may_be_foreign: bool,
     /// Whether such commands have been found.
@@ -238,6 +258,10 @@ impl<C: DeserializeOwned, F: Files> Inspection<'_, C, F> {
         self.note_refusal(linked);
         if !found.is_intact {
             return Ok(());
+        }
+
+        for last in recorded_snapshots(found.content) {
+            self.snapshot = cmp::max_by_key(self.snapshot, last, |last| last.index);
         }
 
         let records = match records::<C, F>(&self.directory, found) {

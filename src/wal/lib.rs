@@ -15,7 +15,7 @@
 //! 1. `format`: the bytes. `record`: the content of a batch. `identity`: the owner of a log.
 //! 2. `chain`: which batches count, and how a torn write differs from corruption. `scan` finds
 //!    batches, `replay` applies their records, and `base` checks these.
-//! 3. `recovery`: opening a log.
+//! 3. `creation`: creating a log. `recovery`: opening it.
 //! 4. `wal`: writing, and the behaviour after a failure. `storage`: the interface to the runtime.
 //! 5. `files`: the file system. `testing` simulates one with faults and crashes.
 //! 6. `snapshots`: the files that replace old segments. `removal` removes these segments.
@@ -31,8 +31,7 @@
 //! - A physical sector can contain several batches. If a power failure destroys a sector during a
 //!   write, and the disk reports no read error, the log trims the durable batches in it, too.
 //! - An old copy of the whole directory looks like the log. Never start a server from one.
-//! - Opening or inspecting a log does not verify its snapshot's data. The server verifies the data
-//!   when it reads it.
+//! - A log opens even if its snapshot is damaged. The server refuses it when it reads the snapshot.
 //! - Checksums protect against accidents, not against forgery.
 
 // Every server needs this crate, and its durability rests on the file semantics of Unix.
@@ -46,6 +45,7 @@ mod backup_file;
 mod base;
 mod chain;
 mod compat;
+mod creation;
 mod directory;
 mod error;
 mod files;

@@ -19,8 +19,13 @@ impl Default for Options {
 }
 
 impl Options {
+    /// The shortest segments: a header, two batches of one sector, and a closing batch.
+    #[doc(hidden)]
+    pub const SHORTEST: Options = Options { segment_bytes: 4 * SECTOR };
+
     pub(crate) fn check(self) -> Result<(), WalError> {
-        if self.segment_bytes >= 4 * SECTOR && self.segment_bytes.is_multiple_of(SECTOR) {
+        let is_long_enough = self.segment_bytes >= Options::SHORTEST.segment_bytes;
+        if is_long_enough && self.segment_bytes.is_multiple_of(SECTOR) {
             return Ok(());
         }
         let found = format!("segment_bytes: {}", self.segment_bytes);

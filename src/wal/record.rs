@@ -4,7 +4,7 @@
 //! does not know, because a newer release has written it.
 
 use crate::base::Base;
-use quorate_core::{Entry, Founders, Index, ServerId, Snapshot, Term};
+use quorate_core::{Entry, Founders, Index, LogPosition, ServerId, Snapshot, Term};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -147,6 +147,20 @@ pub(crate) fn decode<C: DeserializeOwned>(mut batch: &[u8]) -> Result<Vec<Record
         batch = rest;
     }
     Ok(records)
+}
+
+/// Returns the last entries of the snapshots that a batch records. Its commands need not decode.
+pub(crate) fn recorded_snapshots(mut batch: &[u8]) -> Vec<LogPosition> {
+    let mut found = Vec::new();
+    while let Some((kind, content, rest)) = split_record(batch) {
+        if kind == SNAPSHOT
+            && let Ok(Compaction { snapshot, .. }) = decode_exact(content)
+        {
+            found.push(snapshot.last);
+        }
+        batch = rest;
+    }
+    found
 }
 
 /// Returns the kind and the content of the first record, and the bytes after it.

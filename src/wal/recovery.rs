@@ -22,7 +22,6 @@ use crate::identity::{Identity, Owner};
 use crate::record::{BadRecord, Record, decode};
 use crate::replay::Replay;
 use crate::scan::{ScannedBatch, scan};
-use crate::snapshots::SnapshotFiles;
 use quorate_core::{Founders, Log, LogId, ServerId, Term};
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
@@ -138,9 +137,9 @@ pub(crate) fn check_numbers<F: Files>(
 ) -> Result<(), WalError> {
     let Some(newest) = contents.segments.last() else {
         let directory = directory.path.clone();
-        return Err(match contents.has_snapshots {
-            true => WalError::Unfinished { directory },
-            false => WalError::NotInitialised { directory },
+        return Err(match contents.snapshots.is_empty() {
+            true => WalError::NotInitialised { directory },
+            false => WalError::Unfinished { directory },
         });
     };
 
@@ -296,9 +295,6 @@ impl<C: DeserializeOwned> Recovery<C> {
         let file = Draft::begin(directory, &header, &kept)?.finish(directory)?;
 
         let Replay { base, log, .. } = self.replay;
-        // Only now is the record of the last snapshot certainly durable.
-        SnapshotFiles::of(directory).tidy(log.snapshot().last, log.last_index())?;
-
         Ok(Opened {
             recovered: Recovered {
                 log_id: header.identity.log,

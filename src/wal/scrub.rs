@@ -9,11 +9,11 @@
 
 mod segment;
 
-use crate::directory::{Directory, segment_name};
+use crate::directory::{Directory, segment_name, snapshot_name};
 use crate::error::TOO_MANY_FILES;
 use crate::files::{Files, read_all};
 use crate::format::{BatchHeader, BatchKind, HEADER, Place};
-use crate::snapshot_file::{self, SnapshotReader};
+use crate::snapshot_file::SnapshotReader;
 use quorate_core::{Index, LogId, LogPosition};
 use quorate_runtime::sync::Mutex;
 use quorate_runtime::{Problem, Scrub};
@@ -82,7 +82,7 @@ enum File {
 impl File {
     fn name(self) -> String {
         match self {
-            File::Snapshot(last) => snapshot_file::name(last),
+            File::Snapshot(last) => snapshot_name(last),
             File::Segment(number) => segment_name(number),
         }
     }

@@ -3,10 +3,10 @@
 //! A file holds the data of the state machine in checksummed *pieces* of up to 1 MiB. An empty
 //! piece ends it, so truncation is detected. `src/guide/reference_formats.md` specifies the bytes.
 
-use crate::directory::sync_directory;
+use crate::directory::{last_entry, sync_directory};
 use crate::files::{Files, read_all};
 use crate::large_file::LargeFile;
-use quorate_core::{Index, LogPosition, Term};
+use quorate_core::LogPosition;
 use quorate_runtime::{Part, WriteData};
 use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read, Write};
@@ -26,18 +26,6 @@ const HEAD: usize = 8;
 /// Returns where a piece begins in the file. Pieces are counted from 0.
 fn piece_offset(piece: u64) -> u64 {
     MAGIC.len() as u64 + piece * (HEAD + PIECE) as u64
-}
-
-/// Returns the name of a snapshot.
-pub(crate) fn name(LogPosition { term, index }: LogPosition) -> String {
-    format!("snapshot-{index}-{term}.snap")
-}
-
-/// Returns the last entry of the snapshot with this name.
-pub(crate) fn last_entry(file: &str) -> Option<LogPosition> {
-    let (index, term) = file.strip_prefix("snapshot-")?.strip_suffix(".snap")?.split_once('-')?;
-    let last = LogPosition { term: Term(term.parse().ok()?), index: Index(index.parse().ok()?) };
-    (name(last) == file).then_some(last)
 }
 
 /// Saves data as a snapshot or a backup, durably. `write` writes the data. A crash leaves the whole
@@ -327,6 +315,11 @@ impl<F: Files> SnapshotReader<F> {
 }
 
 impl<F: Files> SnapshotReader<F> {
+    /// Returns how far the file has been read. After an error, the damage lies there.
+    pub(crate) fn offset(&self) -> u64 {
+        self.offset
+    }
+
     /// Returns the intact prefix of the data.
     pub(crate) fn part(mut self) -> Part {
         let mut part = Part::default();

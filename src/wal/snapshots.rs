@@ -1,18 +1,21 @@
 //! The snapshot store: the snapshot files in the directory of a log.
 //!
 //! A snapshot gets its name when it is durable. It counts only if the log names it: the record of a
-//! snapshot comes later. A server that starts removes all other files, except those that end after
-//! the log. They come from a leader whose snapshot has not arrived completely, or was not installed
-//! yet. The next transfer resumes them. The checksums say which part of a file has survived, and
-//! whether another server has the same data.
+//! snapshot comes later.
+//!
+//! The other snapshots up to the end of the log are *leftovers*. If the named snapshot is unusable,
+//! a leftover may be the last copy of the data. So a start removes them only after it has read the
+//! named one.
+//!
+//! Snapshots that end after the log stay. They come from a leader whose snapshot has not arrived
+//! completely, or was not installed yet. The next transfer resumes them. The checksums say which
+//! part of a file has survived, and whether another server has the same data.
 
-use crate::directory::{Directory, is_snapshot};
+use crate::directory::{Directory, last_entry, last_entry_of_any, remove_file, snapshot_name};
 use crate::error::WalError;
 use crate::files::Files;
-use crate::snapshot_file::{
-    SnapshotReader, last_entry, name, save_from, save_snapshot, unfinished,
-};
-use quorate_core::{Index, LogPosition, Snapshot};
+use crate::snapshot_file::{SnapshotReader, save_from, save_snapshot, unfinished};
+use quorate_core::{Index, Log, LogPosition, Snapshot};
 use quorate_runtime::{Part, SnapshotData, SnapshotStore, WriteData};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -41,22 +44,54 @@ impl<F: Files> SnapshotFiles<F> {
         SnapshotFiles { files: directory.files.clone(), directory: directory.path.clone() }
     }
 
-    /// Removes all snapshots up to the end of the log, except the one that the log names.
-    pub(crate) fn tidy(&self, named: LogPosition, end: Index) -> Result<(), WalError> {
-        self.remove_unless(|last| last == named || last.index > end)
-            .map_err(WalError::io("remove old snapshots in", &self.directory))
+    /// Returns the path of a snapshot.
+    pub(crate) fn path(&self, last: LogPosition) -> PathBuf {
+        self.directory.join(snapshot_name(last))
     }
 
-    /// Removes all snapshots whose last positions do not satisfy a condition, and the parts of such
-    /// snapshots.
-    fn remove_unless(&self, is_kept: impl Fn(LogPosition) -> bool) -> io::Result<()> {
-        for name in self.files.list(&self.directory)? {
-            let last = last_entry(name.strip_suffix(".tmp").unwrap_or(&name));
-            if is_snapshot(&name) && !last.is_some_and(&is_kept) {
-                self.files.remove(&self.directory.join(name))?;
-            }
+    /// Verifies the checksums of the snapshot that a log names. Index 0 needs no file.
+    pub(crate) fn verify(&self, named: LogPosition) -> Result<(), WalError> {
+        if named.index == Index::ZERO {
+            return Ok(());
         }
-        Ok(())
+
+        let file = self.path(named);
+        let mut data = SnapshotReader::open(self.files.clone(), file.clone())
+            .map_err(|error| unusable(&file, 0, error))?;
+        match io::copy(&mut data, &mut io::sink()) {
+            Ok(_) => Ok(()),
+            Err(error) => Err(unusable(&file, data.offset(), error)),
+        }
+    }
+
+    /// Removes the leftovers of a log, unless the checksums of its snapshot fail.
+    pub(crate) fn remove_leftovers_if_intact<C>(&self, log: &Log<C>) -> Result<(), WalError> {
+        let named = log.snapshot().last;
+        let remove = || {
+            let leftovers = self.leftovers(named, log.last_index())?;
+            // Whoever reads the snapshot reports its damage.
+            if leftovers.is_empty() || self.verify(named).is_err() {
+                return Ok(());
+            }
+            self.remove(&leftovers)
+        };
+        remove().map_err(WalError::io("remove old snapshots in", &self.directory))
+    }
+
+    /// Returns the leftovers of a log that names this snapshot, and ends at this index.
+    fn leftovers(&self, named: LogPosition, end: Index) -> io::Result<Vec<String>> {
+        self.names_where(|last| last != named && last.index <= end)
+    }
+
+    /// Returns the names of the snapshots, complete or not, whose last entry satisfies a condition.
+    fn names_where(&self, condition: impl Fn(LogPosition) -> bool) -> io::Result<Vec<String>> {
+        let mut names = self.files.list(&self.directory)?;
+        names.retain(|name| last_entry_of_any(name).is_some_and(&condition));
+        Ok(names)
+    }
+
+    fn remove(&self, names: &[String]) -> io::Result<()> {
+        names.iter().try_for_each(|name| remove_file(&self.files, &self.directory.join(name)))
     }
 
     /// Saves the state with which a new log begins. Returns its checksum.
@@ -65,19 +100,19 @@ impl<F: Files> SnapshotFiles<F> {
         last: LogPosition,
         write: &mut WriteData<'_>,
     ) -> Result<u32, WalError> {
-        let path = self.directory.join(name(last));
+        let path = self.path(last);
         save_snapshot(&self.files, &path, write).map_err(WalError::io("write", path))
     }
 }
 
 impl<F: Files> SnapshotStore for SnapshotFiles<F> {
     fn save(&self, snapshot: &Snapshot, offset: u64, write: &mut WriteData<'_>) -> io::Result<()> {
-        let path = self.directory.join(name(snapshot.last));
+        let path = self.path(snapshot.last);
         save_from(&self.files, &path, offset, write).map(drop)
     }
 
     fn part(&self, last: LogPosition) -> io::Result<Part> {
-        let path = self.directory.join(name(last));
+        let path = self.path(last);
         let unfinished = unfinished(&path);
         // A complete file that was never installed is resumed like an unfinished one.
         match self.files.rename(&path, &unfinished) {
@@ -91,7 +126,7 @@ impl<F: Files> SnapshotStore for SnapshotFiles<F> {
     }
 
     fn open(&self, last: LogPosition, known: Part) -> io::Result<SnapshotData> {
-        let path = self.directory.join(name(last));
+        let path = self.path(last);
         let open = || SnapshotReader::open(self.files.clone(), path.clone());
         let length = open()?.length()?;
         let mut data = open()?;
@@ -107,6 +142,21 @@ impl<F: Files> SnapshotStore for SnapshotFiles<F> {
     }
 
     fn retain(&self, kept: &[LogPosition]) -> io::Result<()> {
-        self.remove_unless(|last| kept.contains(&last))
+        self.remove(&self.names_where(|last| !kept.contains(&last))?)
     }
+
+    fn remove_leftovers(&self, named: LogPosition, end: Index) -> io::Result<()> {
+        self.remove(&self.leftovers(named, end)?)
+    }
+}
+
+/// Returns the error of a log whose snapshot cannot be read beyond an offset.
+fn unusable(file: &Path, offset: u64, error: io::Error) -> WalError {
+    let found = match error.kind() {
+        ErrorKind::InvalidData => "damaged data",
+        ErrorKind::NotFound => "no such file",
+        _ => return WalError::io("read", file)(error),
+    };
+    let expected = "the snapshot with which the log begins";
+    WalError::Corrupt { file: file.into(), offset, found: found.into(), expected: expected.into() }
 }

@@ -3,13 +3,15 @@
 //! The result is what opening the log would return. A torn write is left out, but stays in its
 //! file. Reading needs no write permission, and creates no lock file.
 
-use crate::directory::{Contents, Directory};
+use crate::directory::{Contents, Directory, last_entry};
 use crate::error::WalError;
 use crate::files::Files;
 use crate::identity::{Identity, Owner};
+use crate::record::{Record, decode};
 use crate::recovery::{Recovery, check_beginning, check_end, check_numbers};
 use crate::replay::Replay;
-use crate::snapshot_file::{last_entry, name};
+use crate::scan::scan;
+use crate::snapshots::SnapshotFiles;
 use quorate_core::{Founders, Index, Log, LogId, LogPosition, Snapshot, Term};
 use serde::de::DeserializeOwned;
 use std::path::{Path, PathBuf};
@@ -31,6 +33,10 @@ pub struct StoppedLog<C> {
     /// The reason why the log cannot be read to its end. The entries then end before the
     /// damage, or with the newest snapshot if that is later, and the membership may be unknown.
     pub damage: Option<WalError>,
+    /// The reason why the file of the snapshot cannot be read. The entries then yield no state.
+    pub snapshot_damage: Option<WalError>,
+    /// The cluster version that a program must know to apply the entries, if one is recorded.
+    pub cluster_version: Option<u16>,
 }
 
 impl<C: DeserializeOwned> StoppedLog<C> {
@@ -69,9 +75,52 @@ impl<C: DeserializeOwned> StoppedLog<C> {
         };
 
         let Replay { base, log, .. } = replay;
+        let snapshots = SnapshotFiles::of(&directory);
         let last = log.snapshot().last;
-        let snapshot = (last.index > Index::ZERO).then(|| directory.path.join(name(last)));
-        Ok(StoppedLog { owner, log_id, founders: base.founders, log, snapshot, damage })
+        let cluster_version = match damage {
+            None => log.last_membership().map(|membership| membership.version),
+            Some(_) => highest_version::<C, F>(&directory, &contents, log_id),
+        };
+        Ok(StoppedLog {
+            owner,
+            log_id,
+            founders: base.founders,
+            log,
+            snapshot: (last.index > Index::ZERO).then(|| snapshots.path(last)),
+            damage,
+            snapshot_damage: snapshots.verify(last).err(),
+            cluster_version,
+        })
+    }
+}
+
+/// Returns the highest cluster version in any readable batch of a damaged log. The entries before
+/// the damage may have a version that only the record of a snapshot behind it still names.
+fn highest_version<C: DeserializeOwned, F: Files>(
+    directory: &Directory<F>,
+    contents: &Contents,
+    log: LogId,
+) -> Option<u16> {
+    let of_segment = |number: &u64| {
+        let bytes = directory.read(*number).ok()?;
+        let batches = scan(&bytes, *number, log).filter(|batch| batch.is_intact);
+        let records = batches.flat_map(|batch| decode::<C>(batch.content).unwrap_or_default());
+        records.filter_map(|record| version_in(&record)).max()
+    };
+    contents.segments.iter().filter_map(of_segment).max()
+}
+
+/// Returns the highest cluster version that a record names.
+fn version_in<C>(record: &Record<C>) -> Option<u16> {
+    match record {
+        Record::Write(write) => {
+            let memberships = write.entries.iter().filter_map(|entry| entry.payload.membership());
+            memberships.map(|membership| membership.version).max()
+        }
+        Record::Snapshot(compaction) => {
+            compaction.snapshot.membership.as_ref().map(|(_, membership)| membership.version)
+        }
+        Record::Founding(_) | Record::Started | Record::Base(_) => None,
     }
 }
 

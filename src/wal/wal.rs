@@ -1,4 +1,4 @@
-//! The write-ahead log: creating, opening, appending and compacting.
+//! The write-ahead log: opening, appending and compacting.
 //!
 //! A batch costs one write and one sync, into preallocated space. The length of the file does not
 //! change, so the file system has no metadata to sync.
@@ -18,9 +18,9 @@
 //! a later crash, the log continues in it.
 
 use crate::base::{Base, Bounds};
-use crate::directory::{Contents, Directory, Draft, Segment, SegmentSize, sync_directory};
+use crate::directory::{Directory, Draft, Segment, SegmentSize};
 use crate::error::WalError;
-use crate::files::{Files, RealFiles, create_directories, write_all};
+use crate::files::{Files, RealFiles, write_all};
 use crate::format::{BatchHeader, BatchKind, FIRST, HEADER, Place, SECTOR, SegmentHeader, aligned};
 use crate::identity::{Identity, Owner};
 use crate::options::Options;
@@ -29,14 +29,13 @@ use crate::recovery::{Recovered, recover};
 use crate::removal::Removal;
 use crate::scrub::{DAY, Extent, Scrubber, SharedExtent};
 use crate::snapshots::SnapshotFiles;
-use quorate_core::{Founders, Index, LogId, LogPosition, Snapshot, Term, Write};
-use quorate_runtime::WriteData;
+use quorate_core::{Founders, Index, Log, LogPosition, Snapshot, Write};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::marker::PhantomData;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 /// The write-ahead log of one server, open and locked. `C` is the type of the commands.
@@ -84,9 +83,6 @@ const MAX_PREALLOCATION: u64 = 4 * MIN_PREALLOCATION;
 
 /// The size of that step, as a multiple of the length of the last batch.
 const PREALLOCATED_BATCHES: u64 = 64;
-
-/// The log position that a restored backup occupies in a new cluster.
-const RESTORED: LogPosition = LogPosition { term: Term(1), index: Index(1) };
 
 impl<C, F: Files> Wal<C, F> {
     /// Returns the size of all batches in bytes, to compare with a limit for the log. The files are
@@ -372,7 +368,8 @@ impl<C: Serialize, F: Files> Wal<C, F> {
 }
 
 impl<C: DeserializeOwned, F: Files> Wal<C, F> {
-    /// Opens a log and returns its content, all of which is durable.
+    /// Opens a log and returns its content, all of which is durable. Removes older snapshots, if
+    /// the one with which the log begins is intact.
     ///
     /// # Errors
     /// - If there is no log, or another process has opened it.
@@ -380,6 +377,23 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
     ///   unchanged.
     /// - If an option is invalid, or a call to the operating system fails.
     pub fn open(
+        files: F,
+        directory: &Path,
+        owner: &Owner,
+        options: Options,
+    ) -> Result<(Wal<C, F>, Recovered<C>), WalError> {
+        let (wal, recovered) = Wal::open_for_server(files, directory, owner, options)?;
+        wal.snapshot_files().remove_leftovers_if_intact(&recovered.log)?;
+        Ok((wal, recovered))
+    }
+
+    /// Opens a log like [`Wal::open`], but leaves the older snapshots to the runtime. That may still
+    /// refuse an intact log, for example if its state machine cannot read the snapshot.
+    ///
+    /// # Errors
+    /// As for [`Wal::open`].
+    #[doc(hidden)]
+    pub fn open_for_server(
         files: F,
         directory: &Path,
         owner: &Owner,
@@ -424,12 +438,23 @@ impl<C: DeserializeOwned, F: Files> Wal<C, F> {
         };
 
         if opened.is_closed {
-            // A crash has stopped the log at the beginning of the next segment.
-            let (next, mut first_batch) = wal.next_segment(SECTOR)?;
-            wal.continue_in(next, &mut first_batch)?;
-            wal.idle()?;
+            wal.continue_after_closing_batch(&opened.recovered.log)?;
         }
         Ok((wal, opened.recovered))
+    }
+
+    /// Begins the next segment of a log that a crash has stopped between two segments.
+    fn continue_after_closing_batch(&mut self, log: &Log<C>) -> Result<(), WalError> {
+        let (next, mut first_batch) = match self.next_segment(SECTOR) {
+            // The log cannot open without this segment, so the older snapshots cannot wait.
+            Err(error) if error.is_lack_of_space() => {
+                self.snapshot_files().remove_leftovers_if_intact(log)?;
+                self.next_segment(SECTOR)?
+            }
+            created => created?,
+        };
+        self.continue_in(next, &mut first_batch)?;
+        self.idle()
     }
 }
 
@@ -442,7 +467,7 @@ impl<C, F: Files> Wal<C, F> {
 
     /// Sets the size at which the server refuses writes. Only whole segments are removed, so a
     /// snapshot then closes a segment that holds more than a quarter of this size. Such a segment
-    /// comes from a restore, or from other options.
+    /// comes from other options.
     pub fn set_limit(&mut self, bytes: u64) {
         self.limit = bytes;
     }
@@ -513,123 +538,4 @@ impl<C, F: Files> Wal<C, F> {
         });
         self.removal.start(&self.directory, old)
     }
-}
-
-/// Creating a log, which begins empty or with a backup of an earlier cluster.
-///
-/// A log exists as soon as its first segment has its name. A backup is therefore copied before. A
-/// crash in between leaves a snapshot without a log. Such a directory can neither be opened nor be
-/// used for an empty log. Only a repeated [`Wal::restore`] accepts it.
-impl<C, F: Files> Wal<C, F> {
-    /// Creates an empty log with this identity: the directory, and the first segment with a seal. A
-    /// crash leaves a whole log or none, and the call can be repeated.
-    ///
-    /// # Errors
-    /// If the directory contains a log or a part of one, another process has opened it, an option
-    /// or the name of the cluster is invalid, or a call to the operating system fails.
-    pub fn init(
-        files: F,
-        directory: &Path,
-        owner: &Owner,
-        log: LogId,
-        options: Options,
-    ) -> Result<(), WalError> {
-        let (directory, contents, _lock) = prepare_directory(files, directory, owner, options)?;
-        if contents.has_snapshots {
-            return Err(WalError::Unfinished { directory: directory.path });
-        }
-
-        let place = Place { segment: 1, offset: FIRST };
-        let seal = BatchHeader::empty(BatchKind::Seal, 1, place, log);
-        create_first_segment(&directory, Identity { owner: owner.clone(), log }, options, &seal)
-    }
-
-    /// Creates a log for an initial member of a new cluster, which begins with the state of an
-    /// earlier one. `write` writes this state, as in a snapshot. Its checksum becomes a part of the
-    /// identity, so initial members with different states refuse each other. Returns the identity.
-    ///
-    /// A crash leaves the whole log, or a directory that only this call accepts.
-    ///
-    /// # Errors
-    /// As for [`Wal::init`], or if `write` fails.
-    pub fn restore(
-        files: F,
-        directory: &Path,
-        owner: &Owner,
-        log: LogId,
-        options: Options,
-        write: &mut WriteData<'_>,
-    ) -> Result<LogId, WalError> {
-        let (directory, _, _lock) = prepare_directory(files, directory, owner, options)?;
-        let checksum = SnapshotFiles::of(&directory).restore(RESTORED, write)?;
-        let log = log.with_backup(checksum);
-
-        let snapshot = Snapshot { last: RESTORED, membership: None };
-        let record = Compaction { snapshot, length: RESTORED.index };
-        let mut batches = put_snapshot(vec![0; HEADER], &record)
-            .map_err(|reason| WalError::Encoding { directory: directory.path.clone(), reason })?;
-        let place = Place { segment: 1, offset: FIRST };
-        BatchHeader::put(&mut batches, BatchKind::Records, 1, place, log);
-        let next = Place { offset: FIRST + batches.len() as u64, ..place };
-        batches.extend(BatchHeader::empty(BatchKind::Seal, 2, next, log));
-
-        create_first_segment(
-            &directory,
-            Identity { owner: owner.clone(), log },
-            options,
-            &batches,
-        )?;
-        Ok(log)
-    }
-}
-
-/// Creates and locks the directory of a new log. Returns its contents, which include no segment.
-fn prepare_directory<F: Files>(
-    files: F,
-    directory: &Path,
-    owner: &Owner,
-    options: Options,
-) -> Result<(Directory<F>, Contents, F::Lock), WalError> {
-    options.check()?;
-    if !owner.has_valid_name() {
-        let found = format!("cluster: {:?}", owner.cluster);
-        return Err(WalError::Options { found, expected: "a name of 1 to 64 bytes" });
-    }
-
-    let is_new = create_directories(&files, directory)
-        .map_err(WalError::io("create the directory", directory))?;
-    let directory = Directory { files, path: directory.into() };
-    let lock = directory.lock()?;
-    let contents = directory.contents()?;
-    if !contents.segments.is_empty() {
-        return Err(WalError::AlreadyInitialised { directory: directory.path });
-    }
-
-    let drafts: Vec<PathBuf> =
-        contents.temporary.iter().map(|name| directory.path.join(name)).collect();
-    directory.remove(&drafts)?;
-
-    // The name of the directory must be durable too, or a crash could lose the whole log.
-    let parent = match directory.path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => parent,
-        _ => Path::new("."),
-    };
-    match sync_directory(&directory.files, parent) {
-        // A sync needs read permission. The owner of such a parent has created the directory.
-        Err(WalError::Io { source, .. })
-            if !is_new && source.kind() == ErrorKind::PermissionDenied => {}
-        synced => synced?,
-    }
-    Ok((directory, contents, lock))
-}
-
-/// Creates the first segment with these batches.
-fn create_first_segment<F: Files>(
-    directory: &Directory<F>,
-    identity: Identity,
-    options: Options,
-    batches: &[u8],
-) -> Result<(), WalError> {
-    let header = SegmentHeader { identity, number: 1, length: options.segment_bytes };
-    Draft::begin(directory, &header, batches)?.finish(directory).map(drop)
 }

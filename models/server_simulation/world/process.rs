@@ -222,7 +222,7 @@ impl Process {
             let log = LogId::new(random.u128(..));
             Log::init(files(), directory, &owner, log, options).map_err(|why| why.to_string())?;
         }
-        let opened = Log::open(files(), directory, &owner, options);
+        let opened = Log::open_for_server(files(), directory, &owner, options);
         let (mut wal, held) = opened.map_err(|why| why.to_string())?;
         let start = Start { id, peers, join: None, is_own: &|at| at == addresses.peers };
         let history = AddressHistory::read(&files(), directory).map_err(|why| why.to_string())?;

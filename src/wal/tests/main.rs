@@ -6,6 +6,7 @@ mod damage;
 mod faults;
 mod format_1;
 mod inspection;
+mod leftovers;
 mod log;
 mod meaning;
 mod real;

@@ -7,7 +7,7 @@ use crate::common::{
 use quorate_core::{Index, LogId, LogPosition, Term};
 use quorate_runtime::{Part, SnapshotStore};
 use quorate_wal::testing::{Fault, SimulatedFiles, alone};
-use quorate_wal::{Files, Recovered, Wal, WalError, inspect};
+use quorate_wal::{Files, Options, Recovered, Wal, WalError, inspect};
 use std::io::{ErrorKind, Read};
 
 const STATE: &[u8] = b"the state of an earlier cluster";
@@ -71,6 +71,44 @@ fn directories_with_a_log_are_refused() {
     let before = contents(&files);
     assert!(matches!(restore(&files), Err(WalError::AlreadyInitialised { .. })));
     assert_eq!(contents(&files), before);
+}
+
+#[test]
+fn snapshots_of_another_log_are_refused_until_they_are_moved() {
+    for name in ["snapshot-12-3.snap", "snapshot-12-3.snap.tmp", "snapshot-1-2.snap"] {
+        let files = SimulatedFiles::new();
+        files.create_directory(&directory()).expect("a directory");
+        for name in [name, "lock", "segment-00000004.wal.tmp", "snapshot-1-1.snap"] {
+            files.set_content(&directory().join(name), b"older");
+        }
+        let before = contents(&files);
+
+        let error = restore(&files).expect_err(name).to_string();
+        assert!(error.contains("or move those files elsewhere"), "{error}");
+        init(&files).expect_err(name);
+        assert_eq!(contents(&files), before);
+
+        let backup = directory().join("snapshot-monday.snap");
+        files.rename(&directory().join(name), &backup).expect("it exists");
+        restore(&files).expect(name);
+    }
+}
+
+#[test]
+fn the_bootstrap_leaves_the_shortest_segment_for_one_of_the_options() {
+    let files = SimulatedFiles::new();
+    let state = &mut |out: &mut dyn std::io::Write| out.write_all(STATE);
+    let log =
+        SimulatedWal::restore(files.clone(), &directory(), &owner(), LOG, Options::SHORTEST, state);
+    let (mut wal, _) = open(&files).expect("open");
+    wal.found(&alone(server(1), log.expect("restored"))).expect("founded");
+    wal.start().expect("started");
+    let second = files.content(&segment(2)).expect("no write has to wait for it");
+    assert_eq!(second.len() as u64, SMALL.segment_bytes);
+
+    wal.append(&[write(1, vec![entry(2, &vec![7; 100_000])], 2, None)]).expect("it fits");
+    drop(wal);
+    assert_eq!(open(&files).expect("open again").1.log.last_index(), Index(2));
 }
 
 #[test]

@@ -103,6 +103,35 @@ fn a_missing_or_replaced_file_is_reported_at_the_next_step() {
     assert_eq!(scrubber.step(Duration::ZERO), Some(Problem::FilesMissing));
 }
 
+#[test]
+fn a_log_without_any_subset_of_its_old_segments_heals_for_good() {
+    const OLD_SEGMENTS: u64 = 5;
+    for subset in 1..1 << OLD_SEGMENTS {
+        let files = SimulatedFiles::new();
+        init(&files);
+        let mut wal = open(&files).expect("intact").0;
+        let mut scrubber = wal.scrubber().expect("it has files");
+        let mut length = 0;
+        while files.content(&segment(OLD_SEGMENTS + 1)).is_none() {
+            append(&mut wal, &mut length, 2000);
+        }
+        for number in (1..=OLD_SEGMENTS).filter(|number| subset & (1 << (number - 1)) != 0) {
+            files.remove(&segment(number)).expect("it exists");
+        }
+        assert_eq!(scrubber.step(Duration::ZERO), Some(Problem::FilesMissing));
+
+        // Each snapshot covers one more entry, until two have followed the last old segment.
+        let last_snapshot = length + 2;
+        for index in 1..=last_snapshot {
+            append(&mut wal, &mut length, 2000);
+            save_snapshot(&mut wal, index, 10);
+            let is_healed = scrubber.step(Duration::ZERO).is_none();
+            assert_eq!(would_start(&files, length), is_healed, "subset {subset:b}, index {index}");
+        }
+        assert!(would_start(&files, length), "subset {subset:b}");
+    }
+}
+
 /// Releases up to 0.1.5 can record a follower's own snapshot after the newer one of its leader.
 #[test]
 fn the_record_of_an_older_snapshot_does_not_change_which_file_is_needed() {

@@ -5,7 +5,7 @@ use crate::common::{
 };
 use quorate_core::{Index, LogPosition, Snapshot, Term};
 use quorate_runtime::SnapshotStore;
-use quorate_wal::testing::SimulatedFiles;
+use quorate_wal::testing::{SimulatedFiles, alone};
 use quorate_wal::{Files, StoppedLog, WalError};
 
 /// Reads a log, and checks that no file changes.
@@ -28,7 +28,9 @@ fn twenty_entries(snapshot: Option<u64>) -> SimulatedFiles {
     }
     if let Some(index) = snapshot {
         let last = LogPosition { term: Term(1), index: Index(index) };
-        let snapshot = Snapshot { last, membership: None };
+        let mut membership = alone(owner().server, LOG).membership().expect("few servers");
+        membership.version = 99;
+        let snapshot = Snapshot { last, membership: Some((Index(1), Box::new(membership))) };
         wal.snapshot_files().save(&snapshot, 0, &mut |_| Ok(())).expect("saved");
         wal.record_snapshot(&snapshot).expect("recorded");
     }
@@ -107,6 +109,7 @@ fn damaged_log_begins_with_a_snapshot_whose_record_is_behind_the_damage() {
         for (index, held) in stopped.log.indexed_entries() {
             assert_eq!(*held, entry(1, &[index.0 as u8; 700]));
         }
-        assert!(stopped.damage.is_some());
+        assert!(stopped.damage.is_some() && stopped.snapshot_damage.is_none());
+        assert_eq!(stopped.cluster_version, Some(99), "only that record has the version");
     }
 }
