@@ -104,10 +104,12 @@ impl<M: Replicated> Replica<M> {
 
     /// Creates the log of an initial member of a new cluster, from a file of [`Handle::backup`]
     /// or [`Replica::rescue`]. Restore the same file for each initial member, and then open them.
-    /// The indices that [`apply`](crate::StateMachine::apply) gets begin again.
+    /// The indices that [`apply`](crate::StateMachine::apply) gets begin again, and counters in the
+    /// state go back to those of the backup.
     ///
     /// # Errors
-    /// The file is damaged, the state machine cannot read it, or the directory has a log already.
+    /// The file is damaged, the state machine cannot read it, or the directory has a log or its
+    /// snapshots already.
     pub fn restore(config: &Config, backup: impl AsRef<Path>) -> Result<(), OpenError> {
         backup::restore::<M>(config, backup.as_ref()).map_err(OpenError::Log)
     }
@@ -120,8 +122,9 @@ impl<M: Replicated> Replica<M> {
     /// taken effect. Never start a server of the old cluster again, or two clusters may accept writes.
     ///
     /// # Errors
-    /// A server still runs, a log is damaged or belongs to another cluster, the state machine has no
-    /// snapshots, or the file cannot be written. The directories are never changed.
+    /// A server still runs, a log is damaged or belongs to another cluster or a later cluster
+    /// version, the state machine has no snapshots, or the file cannot be written. The directories
+    /// are never changed.
     pub fn rescue(
         directories: &[PathBuf],
         machine: M,
@@ -130,7 +133,8 @@ impl<M: Replicated> Replica<M> {
         rescue::save(directories, machine, backup.as_ref(), Damage::Refuse)
     }
 
-    /// Does the same, but uses a damaged log up to its damage. Its later writes are lost.
+    /// Does the same, but uses a damaged log up to its damage, and skips a log whose snapshot is
+    /// damaged. Writes that only those parts had are lost.
     ///
     /// # Errors
     /// As for [`Replica::rescue`].

@@ -8,6 +8,7 @@ mod balancer;
 mod cluster_command;
 mod commands;
 mod copies;
+mod damaged_directories;
 mod faults;
 mod full_disk;
 mod full_restarts;

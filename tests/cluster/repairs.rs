@@ -13,19 +13,19 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The options for frequent snapshots.
-const SHORT_LOG: [&str; 4] = ["--max-log-bytes", "1M", "--segment-bytes", "256K"];
+pub(crate) const SHORT_LOG: [&str; 4] = ["--max-log-bytes", "1M", "--segment-bytes", "256K"];
 
 /// Sends a request until it has an effect. A full log refuses writes until its next snapshot.
-fn request(cluster: &Cluster, index: usize, words: &[&str]) -> Value {
+pub(crate) fn request(cluster: &Cluster, index: usize, words: &[&str]) -> Value {
     cluster.connect(index).request_until_done(words, &["TRYAGAIN", "INDOUBT", "OOM"])
 }
 
-fn set(cluster: &Cluster, index: usize, key: &str, value: &str) {
+pub(crate) fn set(cluster: &Cluster, index: usize, key: &str, value: &str) {
     assert_eq!(request(cluster, index, &["SET", key, value]), Value::OK);
 }
 
 /// Returns the content of each file in a directory.
-fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(crate) fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let paths = fs::read_dir(directory).expect("a directory").map(|file| file.expect("one").path());
     paths.map(|path| (path.clone(), fs::read(path).expect("readable"))).collect()
 }
@@ -102,6 +102,8 @@ fn survivors_begin_a_new_cluster() {
         "{report}"
     );
     assert!([files(&recent), files(&stale)] == before, "the input has changed");
+    let first = fs::metadata(new.data(0).join("segment-00000001.wal")).expect("a segment");
+    assert!(first.len() <= 256 << 10, "it is longer than --segment-bytes");
 
     (0..2).for_each(|index| new.start_server(index, &[]));
     let leader = new.leader();
@@ -109,7 +111,6 @@ fn survivors_begin_a_new_cluster() {
     assert_eq!(request(&new, 1, &["GET", "large"]), Value::bulk(large.as_str()));
     let again = request(&new, 0, &["ONCE", &session.to_string(), "1", "0", "INCR", "count"]);
     assert!(matches!(&again, Value::Error(why) if why.starts_with("NOSESSION")), "{again:?}");
-    // The first segment of a restored log is longer than this limit.
     (0..12).for_each(|_| set(&new, leader, "large", &large));
     wait_until("the log has shrunk", || !new.data(leader).join("segment-00000001.wal").exists());
 }

@@ -1,18 +1,26 @@
-//! `quorate log`: prints a write-ahead log and verifies that it is intact. It never modifies the
-//! log.
+//! `quorate log`: prints a write-ahead log and verifies the files that a start needs. It never
+//! modifies them.
+//!
+//! The command takes no lock, so a running server can remove or extend a file while it is read. That
+//! looks like damage. But damage stays where it is, so a fault counts only if the next reading finds
+//! it again.
 
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::terminal::LongReport;
+use crate::cli::shell::terminal::{LongReport, unwritable_output};
 use quorate_kv::versions;
 use quorate_kv::{Bytes, Command, Condition, Deadline, DeadlineCondition, Expiry, Extension};
 use quorate_peers::sessions::{RequestId, SessionOperation};
+use quorate_replica::address_history::AddressHistory;
 use quorate_server::{LogCommand, with_options};
-use quorate_wal::{RealFiles, Verdict, inspect_any};
+use quorate_wal::{RealFiles, Verdict, WalError, inspect_any};
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The number of bytes shown of each key or value.
 const SHOWN: usize = 64;
+
+/// How often a log is read again before the command gives up.
+const MAX_REREADINGS: usize = 5;
 
 /// Print a server's log and verify that it is intact
 #[derive(clap::Args)]
@@ -32,21 +40,57 @@ pub(crate) fn run(arguments: &LogArguments) -> Result<Exit, Failure> {
         );
         return Err(Failure::new(Exit::NoInput, message));
     }
+
     let mut out = LongReport::default();
-    let verdict = inspect_any::<LogCommand, _>(RealFiles, directory, &numbered, &mut out).and_then(
-        |verdict| {
-            writeln!(out, "{}", with_options(&verdict))?;
-            out.flush().map(|()| verdict)
-        },
-    );
-    match verdict {
-        Ok(Verdict::Sound { .. } | Verdict::Torn { .. }) => Ok(Exit::Holds),
-        Ok(Verdict::Refused(_)) => Ok(Exit::BadData),
-        // A closed pipe is not an error.
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Holds),
-        Err(error) => {
-            Err(Failure::new(Exit::CannotWrite, format_args!("standard output: {error}")))
+    let exit = report(&mut out, |listing| read(directory, listing)).map_err(unwritable_output)?;
+    out.flush().map_err(unwritable_output)?;
+    Ok(exit)
+}
+
+/// Lists a log, and judges it together with its snapshot and its address history.
+fn read(directory: &Path, listing: &mut dyn Write) -> io::Result<Verdict> {
+    let verdict = inspect_any::<LogCommand, _>(RealFiles, directory, &numbered, listing)?;
+    if matches!(verdict, Verdict::Refused(_)) {
+        return Ok(verdict);
+    }
+    Ok(AddressHistory::read(&RealFiles, directory).map_or_else(Verdict::Refused, |_| verdict))
+}
+
+/// Writes the listing of the first reading, and the first verdict that counts.
+fn report(
+    out: &mut dyn Write,
+    mut read: impl FnMut(&mut dyn Write) -> io::Result<Verdict>,
+) -> io::Result<Exit> {
+    let mut verdict = read(out)?;
+    let mut rereadings = 0;
+    while let Some(fault) = unconfirmed_fault(&verdict) {
+        if rereadings == MAX_REREADINGS {
+            writeln!(out, "INCOMPLETE: the log keeps changing; try again when its server is idle")?;
+            return Ok(Exit::Incomplete);
         }
+
+        rereadings += 1;
+        verdict = read(&mut io::sink())?;
+        if unconfirmed_fault(&verdict) == Some(fault) {
+            break;
+        }
+        writeln!(out, "the log has changed while it was read, so it was verified again")?;
+    }
+
+    writeln!(out, "{}", with_options(&verdict))?;
+    Ok(match verdict {
+        Verdict::Sound { .. } | Verdict::Torn { .. } => Exit::Holds,
+        Verdict::Refused(_) => Exit::BadData,
+    })
+}
+
+/// Returns the fault of a refused log, if a running server could explain it.
+fn unconfirmed_fault(verdict: &Verdict) -> Option<String> {
+    let Verdict::Refused(error) = verdict else { return None };
+    match error {
+        // An error of the disk counts, even if the next reading would succeed.
+        WalError::Io { source, .. } if source.kind() != io::ErrorKind::NotFound => None,
+        _ => Some(error.fault()),
     }
 }
 
@@ -160,4 +204,23 @@ fn text(bytes: &Bytes) -> String {
         }
         _ => format!("\"{}\"", bytes.escape_ascii()),
     }
+}
+
+#[test]
+fn a_fault_counts_if_it_stays_or_comes_from_the_disk() {
+    let exit_after = |verdicts: Vec<Verdict>| {
+        let mut verdicts = verdicts.into_iter();
+        report(&mut io::sink(), |_| Ok(verdicts.next().expect("a reading"))).expect("written")
+    };
+    let unreadable = |file: usize, kind: io::ErrorKind| {
+        let path = file.to_string().into();
+        Verdict::Refused(WalError::Io { doing: "read", path, source: kind.into() })
+    };
+    let missing = |file| unreadable(file, io::ErrorKind::NotFound);
+    let sound = || Verdict::Sound { batches: 1, is_sealed: true };
+
+    assert_eq!(exit_after(vec![missing(1), missing(2), sound()]), Exit::Holds);
+    assert_eq!(exit_after(vec![missing(1), missing(2), missing(2)]), Exit::BadData);
+    assert_eq!(exit_after(vec![unreadable(1, io::ErrorKind::Other), sound()]), Exit::BadData);
+    assert_eq!(exit_after((0..=MAX_REREADINGS).map(missing).collect()), Exit::Incomplete);
 }

@@ -76,6 +76,10 @@ pub(crate) fn run(arguments: &SnapshotArguments) -> Result<Exit, Failure> {
             Ok(Intact { summary, state: Err(_) }) => {
                 summary.line("data of another program, or of a newer release")
             }
+            // A running server removes its older snapshots.
+            Err(_) if Some(file) != files.last() && is_gone(file) => {
+                format!("{}: removed meanwhile, and not verified\n", shown(file))
+            }
             Err(damage) => {
                 exit = Exit::BadData;
                 format!("DAMAGED: {damage}\n")
@@ -84,6 +88,10 @@ pub(crate) fn run(arguments: &SnapshotArguments) -> Result<Exit, Failure> {
         print(&line)?;
     }
     Ok(exit)
+}
+
+fn is_gone(file: &Path) -> bool {
+    file.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
 }
 
 /// Writes the data of a snapshot or a backup.
@@ -111,12 +119,6 @@ pub(crate) fn describe_written(name: &Path, state: &Machine, written: Written) -
 fn keys(state: &Machine) -> String {
     let (keys, _) = state.machine().keys();
     count(keys, "key")
-}
-
-/// Verifies the checksums of a whole regular file.
-pub(crate) fn verify(file: &Path) -> io::Result<()> {
-    let mut data = SnapshotReader::open(RealFiles, file.to_owned())?;
-    io::copy(&mut data, &mut io::sink()).map(drop)
 }
 
 /// Reads a whole file, a pipe, or standard input. The error names the file and the first damage,

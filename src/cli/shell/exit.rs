@@ -17,7 +17,7 @@ pub(crate) enum Exit {
     Usage = 64,
     /// A file has invalid contents.
     BadData = 65,
-    /// A file does not exist.
+    /// A file does not exist, or credentials cannot be used.
     NoInput = 66,
     /// A server does not answer, or a port, log or program is not available.
     Unavailable = 69,
@@ -41,7 +41,7 @@ Exit codes:
   2   incomplete: stopped early
   64  invalid command line
   65  invalid file contents
-  66  no such file
+  66  no such file, or unusable credentials
   69  no response, or a port, log or program is unavailable
   70  a server stopped because of an error
   73  a file cannot be written";

@@ -4,6 +4,7 @@
 
 use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
+use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IsTerminal, Write};
 use std::sync::{LazyLock, Once};
@@ -21,13 +22,22 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
 
 /// Prints commands for a terminal or a CI system. The caller escapes all other text in them.
 pub(crate) fn print_unescaped(text: &str) -> Result<(), Failure> {
+    write_output(text).map_err(unwritable_output)
+}
+
+/// Writes to standard output. A closed pipe discards the text, so that the command still reaches
+/// its verdict.
+fn write_output(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-            Err(Failure::new(Exit::CannotWrite, format_args!("standard output: {error}")))
-        }
-        _ => Ok(()),
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        written => written,
     }
+}
+
+/// Returns the failure of a command that cannot write its results.
+pub(crate) fn unwritable_output(error: impl Display) -> Failure {
+    Failure::new(Exit::CannotWrite, format_args!("standard output: {error}"))
 }
 
 /// Returns whether standard output is a terminal.
@@ -56,8 +66,7 @@ impl Write for LongReport {
 
     fn flush(&mut self) -> io::Result<()> {
         let text = escape::lines(&String::from_utf8_lossy(&std::mem::take(&mut self.0)));
-        let mut out = io::stdout().lock();
-        out.write_all(text.as_bytes()).and_then(|()| out.flush())
+        write_output(&text)
     }
 }
 

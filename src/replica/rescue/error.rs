@@ -1,6 +1,7 @@
 //! The errors of a rescue.
 
 use quorate_core::LogPosition;
+use quorate_runtime::NEWEST_VERSION;
 use quorate_wal::WalError;
 use std::path::PathBuf;
 use std::{fmt, io};
@@ -42,6 +43,14 @@ pub enum RescueError {
         /// The reason.
         error: io::Error,
     },
+    /// A log has a later cluster version than this release knows, so its commands could be misread.
+    #[non_exhaustive]
+    UnknownVersion {
+        /// The directory of the log.
+        directory: PathBuf,
+        /// Its cluster version.
+        version: u16,
+    },
 }
 
 impl fmt::Display for RescueError {
@@ -71,6 +80,12 @@ impl fmt::Display for RescueError {
             RescueError::Backup { path, error } => {
                 write!(f, "{}: cannot save the backup: {error}", path.display())
             }
+            RescueError::UnknownVersion { directory, version } => write!(
+                f,
+                "{}: the cluster has version {version}, and this release knows only version \
+                 {NEWEST_VERSION}; use the release that wrote it, or a later one",
+                directory.display()
+            ),
         }
     }
 }
@@ -83,7 +98,8 @@ impl std::error::Error for RescueError {
             RescueError::NoDirectory
             | RescueError::NoCluster(_)
             | RescueError::Damaged { .. }
-            | RescueError::OtherCluster(_) => None,
+            | RescueError::OtherCluster(_)
+            | RescueError::UnknownVersion { .. } => None,
         }
     }
 }

@@ -5,6 +5,10 @@
 //! it, so it has every committed entry. No log records which of its entries are committed, so all
 //! of them are applied.
 //!
+//! A log yields a state only together with its snapshot. So of equally recent logs, one with an
+//! intact snapshot is chosen. A less recent log replaces one with a damaged snapshot only if the
+//! caller accepts damage. The order of the directories never matters.
+//!
 //! [`Replica::rescue`](crate::Replica::rescue) and `quorate restore` both use this code.
 
 mod error;
@@ -13,7 +17,7 @@ mod survivors;
 
 pub use error::RescueError;
 pub use survivor::{Cluster, History, Survivor};
-pub use survivors::Survivors;
+pub use survivors::{Damage, Survivors};
 
 use crate::handle::backup::{NO_SNAPSHOTS, save_frozen};
 use crate::linked_server::CommandOf;
@@ -41,13 +45,6 @@ impl fmt::Display for RescueReport {
     }
 }
 
-/// What happens to a log that cannot be read to its end.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Damage {
-    Refuse,
-    Accept,
-}
-
 /// Applies the most recent log of these directories to a state machine, and saves it as a backup.
 pub(crate) fn save<M: Replicated>(
     directories: &[PathBuf],
@@ -65,7 +62,7 @@ pub(crate) fn save<M: Replicated>(
         if let (Some(fault), Damage::Refuse) = (&survivor.damage, damage) {
             return Err(RescueError::Damaged { fault: fault.clone(), last: survivor.last });
         }
-        survivors = Some(Survivors::add(survivors, survivor, history)?);
+        survivors = Some(Survivors::add(survivors, survivor, history, damage)?);
     }
     let survivors = survivors.ok_or(RescueError::NoDirectory)?;
 

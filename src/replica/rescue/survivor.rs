@@ -2,6 +2,7 @@
 
 use super::RescueError;
 use quorate_core::{Index, Log, LogId, LogPosition, Membership, ServerId};
+use quorate_runtime::NEWEST_VERSION;
 use quorate_wal::{RealFiles, StoppedLog};
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
@@ -25,6 +26,8 @@ pub struct Survivor {
     pub candidates: Option<BTreeSet<ServerId>>,
     /// The fault at which the readable part of the log ends.
     pub damage: Option<String>,
+    /// The fault of the snapshot with which the log begins. Such a log yields no state.
+    pub snapshot_damage: Option<String>,
 }
 
 /// The identity of a cluster.
@@ -48,12 +51,18 @@ impl Survivor {
     /// Reads a directory, and changes nothing in it.
     ///
     /// # Errors
-    /// Its server runs, or it has no log of a cluster with commands of this type.
+    /// Its server runs, or it has no log of a cluster with commands of this type and a known
+    /// cluster version.
     pub fn read<C: DeserializeOwned>(
         directory: &Path,
     ) -> Result<(Survivor, History<C>), RescueError> {
-        let StoppedLog { owner, log_id, founders, log, snapshot, damage, .. } =
-            StoppedLog::<C>::read(RealFiles, directory).map_err(RescueError::Log)?;
+        let stopped = StoppedLog::<C>::read(RealFiles, directory).map_err(RescueError::Log)?;
+        if let Some(version) = stopped.cluster_version.filter(|version| *version > NEWEST_VERSION) {
+            return Err(RescueError::UnknownVersion { directory: directory.into(), version });
+        }
+
+        let StoppedLog { owner, log_id, founders, log, snapshot, damage, snapshot_damage, .. } =
+            stopped;
         let first = founders.as_ref().and_then(|founders| founders.members().first());
         let Some(origin) = first.map(|member| member.log) else {
             return Err(damage.map_or(RescueError::NoCluster(directory.into()), RescueError::Log));
@@ -72,6 +81,7 @@ impl Survivor {
             membership,
             candidates: None,
             damage: damage.map(|damage| damage.fault()),
+            snapshot_damage: snapshot_damage.map(|damage| damage.fault()),
         };
         Ok((survivor, History { snapshot, log }))
     }

@@ -135,7 +135,10 @@ fn create_log(
 ) -> Result<(), Failure> {
     let RestoreArguments { id, data, cluster, .. } = arguments;
     let owner = Owner { cluster: cluster.clone(), server: *id };
-    let (log, options) = (random_log_id(), Options::default());
+    let log = random_log_id();
+    // Only the server knows its --segment-bytes. Its bootstrap fills this segment, so no client
+    // waits for the next one.
+    let options = Options::SHORTEST;
     match Wal::<LogCommand>::restore(RealFiles, data, &owner, log, options, &mut write_data) {
         Ok(_) => Ok(()),
         // The remedy for a server would start the old log.

@@ -6,7 +6,7 @@ use crate::cli::operate::restore::{majority, survivor};
 use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::text::shown;
-use quorate_replica::rescue::{Survivor, Survivors};
+use quorate_replica::rescue::{Damage, Survivor, Survivors};
 use quorate_runtime::StateMachine;
 use quorate_server::{LogCommand, Machine, SharedStore};
 use std::io::{self, ErrorKind, Write};
@@ -29,22 +29,26 @@ impl Rescue {
         servers: Option<usize>,
         accept_damage: bool,
     ) -> Result<Rescue, Failure> {
+        let damage = if accept_damage { Damage::Accept } else { Damage::Refuse };
         let mut survivors = None;
         for directory in directories {
             let (survivor, history) = survivor::read(directory)?;
             majority::check_option(&survivor, servers)?;
-            if let Some(damage) = survivor.damage.as_ref().filter(|_| !accept_damage) {
+            if let (Some(fault), Damage::Refuse) = (&survivor.damage, damage) {
                 let remedy =
                     "leave this directory out, or add --accept-damage to use its log up to";
-                let text = format!("{damage}; {remedy} {}", survivor.last);
+                let text = format!("{fault}; {remedy} {}", survivor.last);
                 return Err(Failure::new(Exit::BadData, text));
             }
-            survivors =
-                Some(Survivors::add(survivors, survivor, history).map_err(survivor::failure)?);
+            let added = Survivors::add(survivors, survivor, history, damage);
+            survivors = Some(added.map_err(survivor::failure)?);
         }
 
         let survivors =
             survivors.ok_or_else(|| Failure::usage("no directory; try quorate help restore"))?;
+        if let Some(fault) = &survivors.best().snapshot_damage {
+            return Err(Failure::new(Exit::BadData, format!("{fault}; {}", survivor::LEAVE_OUT)));
+        }
         servers.map_or(Ok(()), |servers| majority::check_count(survivors.all(), servers))?;
         Ok(Rescue { survivors, servers })
     }
@@ -53,12 +57,14 @@ impl Rescue {
     pub(super) fn report(&self) -> String {
         let mut report = String::new();
         for survivor in self.survivors.all() {
-            let Survivor { directory, id, cluster, last, damage, .. } = survivor;
-            if let Some(damage) = damage {
-                report += &format!("DAMAGED: {}\n", escape::line(damage));
+            let Survivor { directory, id, cluster, last, damage, snapshot_damage, .. } = survivor;
+            for fault in damage.iter().chain(snapshot_damage) {
+                report += &format!("DAMAGED: {}\n", escape::line(fault));
             }
             let remark = if std::ptr::eq(survivor, self.survivors.best()) {
                 ", the most recent log"
+            } else if snapshot_damage.is_some() {
+                ", unusable without its snapshot"
             } else if self.survivors.has_other_log(survivor) {
                 ", not the log that the cluster knew"
             } else {

@@ -40,12 +40,13 @@ fn read_format_1(directory: &Path) -> Result<(Survivor, History<LogCommand>), Fa
         membership: None,
         candidates: Some(candidates),
         damage: damage.map(|damage| damage.fault()),
+        snapshot_damage: None,
     };
     Ok((survivor, History { snapshot: None, log }))
 }
 
 /// The remedy for a directory without a usable log.
-const LEAVE_OUT: &str = "leave this directory out; if no other is left, restore a backup, or a \
+pub(super) const LEAVE_OUT: &str = "leave this directory out; if no other is left, restore a backup, or a \
     snapshot file that `quorate snapshot DIR` lists";
 
 /// Gives an error of the library the remedy and the exit code of the command.
