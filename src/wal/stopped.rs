@@ -14,6 +14,7 @@ use crate::scan::scan;
 use crate::snapshots::SnapshotFiles;
 use quorate_core::{Founders, Index, Log, LogId, LogPosition, Snapshot, Term};
 use serde::de::DeserializeOwned;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The log of a stopped server.
@@ -33,7 +34,7 @@ pub struct StoppedLog<C> {
     /// The reason why the log cannot be read to its end. The entries then end before the
     /// damage, or with the newest snapshot if that is later, and the membership may be unknown.
     pub damage: Option<WalError>,
-    /// The reason why the file of the snapshot cannot be read. The entries then yield no state.
+    /// The damage to the file of the snapshot, or its loss. The entries then yield no state.
     pub snapshot_damage: Option<WalError>,
     /// The cluster version that a program must know to apply the entries, if one is recorded.
     pub cluster_version: Option<u16>,
@@ -88,10 +89,15 @@ impl<C: DeserializeOwned> StoppedLog<C> {
             log,
             snapshot: (last.index > Index::ZERO).then(|| snapshots.path(last)),
             damage,
-            snapshot_damage: snapshots.verify(last).err(),
+            snapshot_damage: snapshots.verify(last).err().filter(|error| !is_denied(error)),
             cluster_version,
         })
     }
+}
+
+/// Returns whether access to a file was denied. It may well be intact, so it must not be skipped.
+fn is_denied(error: &WalError) -> bool {
+    matches!(error, WalError::Io { source, .. } if source.kind() == ErrorKind::PermissionDenied)
 }
 
 /// Returns the highest cluster version in any readable batch of a damaged log. The entries before

@@ -139,7 +139,7 @@ fn a_failing_snapshot_is_a_problem_and_a_full_log_refuses_writes() {
     let mut cluster = HARNESS.prepare("failing_snapshots", 1, &options);
     cluster.launcher = limited::<128>;
     cluster.start_all();
-    let obstacle = cluster.data(0).join("snapshot-obstacle.snap");
+    let obstacle = cluster.data(0).join("snapshot-0-1.snap");
     std::fs::create_dir(&obstacle).expect("a new name");
     let (mut client, value) = (cluster.connect(0), "v".repeat(500_000));
     let mut replies = (0..100).map(|_| client.request(&["SET", "k", &value]).expect("a reply"));

@@ -162,7 +162,7 @@ fn invalid_bytes_end_only_their_connection() {
 /// Makes the snapshots of a running server fail, until the returned directory is removed. The server
 /// takes it for an old snapshot, which it must remove first.
 pub(crate) fn prevent_snapshots(cluster: &Cluster, index: usize) -> PathBuf {
-    let obstacle = cluster.data(index).join("snapshot-obstacle.snap");
+    let obstacle = cluster.data(index).join("snapshot-0-1.snap");
     fs::create_dir(&obstacle).expect("created");
     obstacle
 }

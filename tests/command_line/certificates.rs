@@ -123,8 +123,9 @@ fn a_renewal_names_the_files_to_copy() {
     let mut session = Session::new("certificates_renewal");
     issue(&mut session, "--cluster test 1=a");
     let report = issue(&mut session, "--cluster test 1=a 2=b").stdout;
-    assert!(report.contains("certs/n1: copy ca.crt, tls.crt and tls.key to a,"), "{report}");
-    assert!(report.contains("certs/n2: copy it to b,"), "{report}");
+    let mut renewed = report.lines().filter(|line| line.ends_with("ca.crt, tls.crt and tls.key"));
+    assert!(renewed.next().is_some_and(|line| line.starts_with("certs/n1:")), "{report}");
+    assert_eq!(renewed.next(), None);
 }
 
 #[test]

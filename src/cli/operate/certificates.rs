@@ -139,12 +139,14 @@ fn plan(arguments: &CertificatesArguments, changes: &mut Changes) -> Result<Stri
         authority.issue(&holder, *days, changes)?;
         logins.provide_users(&holder.folder, changes);
 
-        // After a renewal, copying the whole folder could bring back revoked users.
-        let is_renewal = holder.folder.join("tls.crt").exists();
-        let files = if is_renewal { "ca.crt, tls.crt and tls.key" } else { "it" };
         let folder = shown(&holder.folder);
         let host = &server.hosts[0];
-        report += &format!("{folder}: copy {files} to {host}, for quorate serve --credentials\n");
+        report += &format!("{folder}: copy it to {host}, for quorate serve --credentials");
+        if holder.folder.join("tls.crt").exists() {
+            // The whole folder could bring back revoked users.
+            report += "; for a renewal, copy only ca.crt, tls.crt and tls.key";
+        }
+        report += "\n";
         issued.push(holder.folder);
     }
     earlier_cluster::compare(cluster, &issued, &known_servers, changes);

@@ -1,6 +1,6 @@
 //! Snapshots replace old segments, and their files survive crashes. `meaning` crashes the log itself.
 
-use crate::common::{Command, SimulatedWal, crash, entry, init, open, segment, write};
+use crate::common::{Command, SimulatedWal, crash, directory, entry, init, open, segment, write};
 use quorate_core::{Index, Log, LogPosition, Snapshot, Term, Write};
 use quorate_runtime::{Part, SnapshotStore};
 use quorate_wal::testing::{Fault, SimulatedFiles};
@@ -112,7 +112,8 @@ fn power_failure_after_a_restart_leaves_the_log_and_its_snapshot() {
         let is_open_before = |later, survivors: usize| {
             let files = killed.fork();
             files.fault_after(later, Fault::Stop);
-            let is_open = open(&files).is_ok();
+            // A log also opens if the machine stops while its snapshot is read.
+            let is_open = open(&files).is_ok() && files.list(&directory()).is_ok();
             let mut kept = 0..survivors;
             files.crash(&mut || kept.next().is_some());
             let what = format!("killed at call {call}, power failure at {later}, {survivors}");

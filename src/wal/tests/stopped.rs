@@ -5,8 +5,9 @@ use crate::common::{
 };
 use quorate_core::{Index, LogPosition, Snapshot, Term};
 use quorate_runtime::SnapshotStore;
-use quorate_wal::testing::{SimulatedFiles, alone};
+use quorate_wal::testing::{Fault, SimulatedFiles, alone};
 use quorate_wal::{Files, StoppedLog, WalError};
+use std::io::ErrorKind;
 
 /// Reads a log, and checks that no file changes.
 fn read(files: &SimulatedFiles) -> Result<StoppedLog<Command>, WalError> {
@@ -111,5 +112,17 @@ fn damaged_log_begins_with_a_snapshot_whose_record_is_behind_the_damage() {
         }
         assert!(stopped.damage.is_some() && stopped.snapshot_damage.is_none());
         assert_eq!(stopped.cluster_version, Some(99), "only that record has the version");
+    }
+}
+
+#[test]
+fn a_snapshot_that_the_user_may_not_read_is_not_damaged() {
+    for (kind, is_damage) in [(ErrorKind::PermissionDenied, false), (ErrorKind::Other, true)] {
+        let files = twenty_entries(Some(10));
+        let trial = files.fork();
+        read(&trial).expect("readable");
+        let call = trial.calls().iter().position(|call| call.ends_with(".snap"));
+        files.fault_after(call.expect("the snapshot is read"), Fault::Fail(kind));
+        assert_eq!(read(&files).expect("readable").snapshot_damage.is_some(), is_damage);
     }
 }

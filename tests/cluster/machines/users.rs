@@ -68,6 +68,7 @@ pub(super) fn add_revoke_and_change_passwords(machines: &Machines) -> Logins {
 
     machines.run("cp certs/n1/users outdated");
     let outdate_copies = "for file in users* certs/n*/users; do cp outdated $file; done";
+    machines.must_fail(&recipe("Revoke a user", "leave"), "there is no user leave");
     logins.revoke(machines, "leaver");
     machines.run(outdate_copies);
     logins.set_password(machines, "app");

@@ -26,7 +26,7 @@ const RECOVERY: Duration = Duration::from_secs(120);
 const NO_FAULT: &str = "no fault";
 
 /// A directory with the name of an old snapshot. Each new snapshot fails to remove it.
-const OBSTACLE: &str = "snapshot-obstacle.snap";
+const OBSTACLE: &str = "snapshot-0-1.snap";
 
 /// A small quota needs less memory, and the clients reach all limits sooner.
 #[test]

@@ -30,7 +30,7 @@ pub(crate) struct RestoreArguments {
     /// Server id
     #[arg(long, value_name = "N", value_parser = server)]
     id: ServerId,
-    /// Data directory of the server; must not contain a log yet
+    /// Data directory of the server; must not contain a log or its snapshots
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
     /// Name of the new cluster; must be the same on all of its servers
@@ -39,7 +39,7 @@ pub(crate) struct RestoreArguments {
     /// Number of servers of the old cluster; only for logs of format 1, which do not record it
     #[arg(long, value_name = "N", value_parser = number::<usize>(1..=7, 3))]
     servers: Option<usize>,
-    /// Use a damaged log up to the damage, instead of refusing it
+    /// Use a damaged log up to the damage, and skip one with a damaged snapshot
     #[arg(long)]
     accept_damage: bool,
 }

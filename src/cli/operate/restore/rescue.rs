@@ -62,7 +62,8 @@ impl Rescue {
                 report += &format!("DAMAGED: {}\n", escape::line(fault));
             }
             let remark = if std::ptr::eq(survivor, self.survivors.best()) {
-                ", the most recent log"
+                let is_behind = self.survivors.all().iter().any(|other| other.last > *last);
+                if is_behind { ", the most recent usable log" } else { ", the most recent log" }
             } else if snapshot_damage.is_some() {
                 ", unusable without its snapshot"
             } else if self.survivors.has_other_log(survivor) {
