@@ -9,6 +9,8 @@
 #[cfg(test)]
 mod coverage_tests;
 #[cfg(test)]
+mod digest_tests;
+#[cfg(test)]
 mod early_election_tests;
 mod events;
 #[cfg(test)]
@@ -16,6 +18,8 @@ mod full_log_tests;
 #[cfg(test)]
 mod mixing_tests;
 mod overload;
+#[cfg(test)]
+mod refusal_tests;
 #[cfg(test)]
 mod timeout_tests;
 
@@ -82,16 +86,16 @@ pub(crate) fn run_unless_stopped(
     is_stopped: &dyn Fn() -> bool,
 ) -> Option<(Outcome, Coverage)> {
     let mut simulation = Simulation::new(plan);
-    let violation = match simulation.run_fault_phase(is_stopped) {
+    simulation.violation = match simulation.run_fault_phase(is_stopped) {
         Ok(false) => return None,
         Ok(true) => simulation.run_to_the_end().err(),
         Err(violation) => Some(violation),
     };
 
-    if let Some(violation) = &violation {
+    if let Some(violation) = &simulation.violation {
         tracing::error!("{violation}");
     }
-    Some((simulation.outcome(violation), simulation.coverage))
+    Some((simulation.outcome(), simulation.coverage.clone()))
 }
 
 /// One run of a plan.
@@ -104,6 +108,8 @@ pub(crate) struct Simulation {
     stores_due_at: Time,
     /// Whether the linearizability check gave up.
     is_undecided: bool,
+    /// The violation that has ended the run.
+    violation: Option<Violation>,
 }
 
 impl Simulation {
@@ -116,6 +122,7 @@ impl Simulation {
             coverage: Coverage::default(),
             stores_due_at: 0,
             is_undecided: false,
+            violation: None,
         };
         simulation.add_first_events();
         simulation
@@ -295,11 +302,11 @@ impl Simulation {
         self.run_for(SECOND / 2)
     }
 
-    fn outcome(&self, violation: Option<Violation>) -> Outcome {
+    fn outcome(&self) -> Outcome {
         let Simulation { world, workload, .. } = self;
         let (replacements, dead) = workload.operator.replacements;
         Outcome {
-            violation,
+            violation: self.violation.clone(),
             simulated: Duration::from_nanos(world.now),
             requests: workload.recorder.completed,
             faults: world.faults,

@@ -155,6 +155,12 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         self.registry.server.memory.set_max(bytes);
     }
 
+    /// Sets `max-input-bytes`, as [`KvServer::set_max_input`](crate::KvServer) does.
+    #[doc(hidden)]
+    pub fn set_max_input(&self, bytes: usize) {
+        self.registry.budget.set_limit(bytes);
+    }
+
     /// Sets the shares of the server's memory, as [`KvServer::set_budget`](crate::KvServer) does.
     #[doc(hidden)]
     pub fn set_budget(&self, budget: Budget) {

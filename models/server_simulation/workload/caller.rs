@@ -42,6 +42,13 @@ impl Caller {
         let _ = Read::take(&mut self.stream, bytes as u64).read_to_end(&mut self.unread);
     }
 
+    /// Returns whether the server has ended the stream, and all replies are taken.
+    #[cfg(test)]
+    pub(crate) fn is_at_end(&mut self) -> bool {
+        let result = self.stream.read_to_end(&mut self.unread);
+        result.is_ok() && self.unread.is_empty()
+    }
+
     pub(crate) fn take_reply(&mut self) -> Option<Value> {
         let (reply, length) = resp::decode(&self.unread).ok()??;
         self.unread.drain(..length);

@@ -11,7 +11,11 @@
 //! - Its bytes are not acknowledged for too long. The sender gets an error.
 //! - A host vanishes. The other side hears nothing until it sends.
 
+#[cfg(test)]
+use crate::address::CLIENTS;
 use crate::time::Time;
+#[cfg(test)]
+use crate::world::digest::Digests;
 use quorate_peers::socket::{Readiness, Sockets, Stream};
 use quorate_peers::turn::Dial;
 use std::io::{self, ErrorKind, Read, Write};
@@ -59,6 +63,8 @@ pub(crate) struct Wires {
     pub(crate) dials: Vec<DialRequest>,
     /// The number of unread bytes that a connection buffers.
     capacity: u64,
+    #[cfg(test)]
+    pub(crate) digests: Digests,
 }
 
 #[derive(Default)]
@@ -141,6 +147,8 @@ impl Network {
             changed: Vec::new(),
             dials: Vec::new(),
             capacity: capacity as u64,
+            #[cfg(test)]
+            digests: Digests::default(),
         })))
     }
 
@@ -336,6 +344,11 @@ impl Wires {
                 None if pipe.end_has_arrived || end.reads_no_more => Ok(0),
                 None => Err(ErrorKind::WouldBlock.into()),
             };
+        }
+        #[cfg(test)]
+        if end.host == CLIENTS {
+            self.digests.replies.add(connection as u64);
+            self.digests.replies.add_bytes(&buffer[..count]);
         }
         if std::mem::take(&mut pipe.is_full) {
             let is_writable = Readiness { is_writable: true, ..Readiness::default() };

@@ -335,7 +335,20 @@ impl Process {
                 continue;
             }
             self.turn(thread, now, at, around, recorder)?;
+            #[cfg(test)]
+            self.digest_memory(&around.network);
         }
+    }
+
+    /// Adds the memory that the server counts for its clients to the digest of the run.
+    #[cfg(test)]
+    fn digest_memory(&self, network: &Network) {
+        let Some(server) = self.server() else { return };
+        let (requests, input) = server.client_memory();
+        let mut wires = network.wires();
+        wires.digests.memory.add(requests.used());
+        wires.digests.memory.add(u64::from(requests.has_waiters()));
+        wires.digests.memory.add(input as u64);
     }
 
     /// Tells the threads the time. `unix_time` is the system clock in milliseconds since 1970.
