@@ -64,6 +64,7 @@ pub(crate) fn info(
         ("Persistence", vec![line("loading", 0), line("aof_enabled", 1)]),
         ("Stats", stats(&info, usage)),
         ("Replication", replication(&info)),
+        ("Cluster", vec![line("cluster_enabled", 0)]),
         ("Keyspace", keyspace(&info)),
         ("Quorate", quorate(&info)),
     ];
@@ -93,6 +94,7 @@ fn server(info: &Info) -> Vec<Line> {
         line("redis_version", REDIS_VERSION),
         line("quorate_version", env!("CARGO_PKG_VERSION")),
         line("redis_mode", "standalone"),
+        line("arch_bits", usize::BITS),
         line("process_id", std::process::id()),
         line("tcp_port", info.port),
         line("uptime_in_seconds", info.uptime),

@@ -324,6 +324,8 @@ fn connections_can_ask_about_themselves() {
         all.lines().filter_map(|line| Some(line.split_once(':')?.0)).collect();
     names.sort_unstable();
     assert!(names.is_sorted_by(|one, other| one != other), "a name comes twice: {all}");
+    assert!(all.contains("# Cluster\r\ncluster_enabled:0\r\n"));
+    assert!(all.contains(&format!("arch_bits:{}\r\n", usize::BITS)));
     assert!(all.contains("term:3\r\nleader:n2\r\n"));
     assert_eq!(
         ask("role"),
