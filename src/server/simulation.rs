@@ -173,6 +173,20 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         (&self.registry.budget.requests, self.registry.budget.input())
     }
 
+    /// Sets `max-input-bytes`.
+    #[doc(hidden)]
+    pub fn limit_input(&self, bytes: usize) {
+        self.registry.budget.set_limit(bytes);
+    }
+
+    /// Tells the client threads that the server stops. Their next turn begins the grace period.
+    #[doc(hidden)]
+    pub fn stop_clients(&self) {
+        for thread in &self.threads {
+            let _ = thread.inbox.push(|messages| messages.is_stopping = true);
+        }
+    }
+
     /// Accepts the connection of a client.
     pub fn accept(&mut self, stream: N::Stream, address: SocketAddr, now: Instant) {
         let Some(new) = self.registry.admit(stream, address, now) else { return };

@@ -113,6 +113,8 @@ struct Case {
     old_sessions: OldSessions,
     /// The length of each connection's value.
     length: usize,
+    /// The length of a value that a write has returned to each connection before its pipeline.
+    earlier_length: Option<usize>,
     sync: Time,
     stall: Stall,
     /// The server of each connection, as its distance from the leader.
@@ -138,6 +140,7 @@ impl Case {
             full_stores: FullStores::None,
             old_sessions: OldSessions::None,
             length: 10,
+            earlier_length: None,
             sync: MILLISECOND,
             stall: Stall::None,
             homes: vec![1],
@@ -175,6 +178,7 @@ impl Case {
             homes: (0..random.usize(1..=3)).map(|_| random.usize(..3)).collect(),
             parts,
             first_parts: None,
+            earlier_length: one_of(random, &[None, Some(10), Some(length)]),
         }
     }
 
@@ -223,7 +227,6 @@ impl Case {
         let (mut simulation, leader) = self.prepare(mode);
         let once = format!("ONCE {} 1 0 INCR payments", open_session(&mut simulation, leader));
         ask(&mut simulation, leader, &[&once]);
-        self.set_quotas(&mut simulation, leader);
 
         let mut callers = Vec::new();
         let mut pipelines = Vec::new();
@@ -237,6 +240,8 @@ impl Case {
             pipelines.push(lines.collect());
         }
 
+        self.return_earlier_values(&mut simulation, &mut callers);
+        self.set_quotas(&mut simulation, leader);
         self.slow_down(&mut simulation, leader);
         let mut replies = exchange(&mut simulation, &mut callers, &pipelines);
         replies.push(ask(&mut simulation, leader, &[&once]));
@@ -244,6 +249,25 @@ impl Case {
         let log = simulation.world.committed.lock();
         let commands = log.entries.iter().filter_map(|entry| entry.command.as_ref());
         Run { replies, carried_reads: commands.filter(|command| is_carried_read(command)).count() }
+    }
+
+    /// Lets each connection expect values of the earlier length, so that its batches can be light.
+    fn return_earlier_values(&self, simulation: &mut Simulation, callers: &mut [Caller]) {
+        let Some(length) = self.earlier_length else { return };
+        let lines = |connection: usize| {
+            let key = format!("earlier{connection}");
+            vec![
+                format!("SET {key} {}", padded("", length)),
+                format!("GETEX {key} PERSIST"),
+                format!("DEL {key}"),
+            ]
+        };
+        let pipelines = Vec::from_iter((0..callers.len()).map(lines));
+        for replies in exchange(simulation, callers, &pipelines) {
+            assert!(replies[1] == Value::bulk(padded("", length)));
+        }
+        // All servers apply the deletions, on which their quotas depend.
+        pass(simulation, SECOND);
     }
 
     fn set_quotas(&self, simulation: &mut Simulation, leader: usize) {
@@ -346,8 +370,8 @@ fn transactions_evict_no_reply_although_their_batch_is_repeated() {
         .succeeds();
 }
 
-#[test]
-fn values_do_not_pile_up_behind_a_long_batch_of_the_same_stall() {
+/// Checks pipelines that return large values beside a long mixed batch, in one stall.
+fn check_large_values_beside_a_long_batch(earlier_length: Option<usize>) {
     let long = [Part::Increment, Part::ReadCounter].repeat(60);
     for part in [Part::Transaction, Part::TouchValue] {
         let heavy = vec![part; 100];
@@ -357,6 +381,7 @@ fn values_do_not_pile_up_behind_a_long_batch_of_the_same_stall() {
                 has_memory_limit: true,
                 old_sessions: OldSessions::OfServers,
                 length: 100_000,
+                earlier_length,
                 stall: Stall::Disks,
                 homes: vec![1, 1],
                 first_parts: Some(first.clone()),
@@ -364,6 +389,34 @@ fn values_do_not_pile_up_behind_a_long_batch_of_the_same_stall() {
             };
             case.succeeds();
         }
+    }
+}
+
+#[test]
+fn values_do_not_pile_up_behind_a_long_batch_of_the_same_stall() {
+    check_large_values_beside_a_long_batch(None);
+}
+
+#[test]
+fn suddenly_larger_values_do_not_pile_up_in_a_stall() {
+    check_large_values_beside_a_long_batch(Some(10));
+}
+
+#[test]
+fn hundreds_of_light_batches_do_not_pile_up_in_a_stall() {
+    // Together, these replies exceed the share of sessions.
+    for earlier_length in [4_000, 10] {
+        let case = Case {
+            has_memory_limit: true,
+            old_sessions: OldSessions::OfServers,
+            length: 4_000,
+            earlier_length: Some(earlier_length),
+            stall: Stall::Disks,
+            homes: vec![1; 241],
+            first_parts: Some([Part::Increment, Part::ReadCounter].repeat(60)),
+            ..Case::plain(&[Part::Transaction], 8)
+        };
+        case.succeeds();
     }
 }
 

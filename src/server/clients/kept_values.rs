@@ -3,8 +3,7 @@
 //! The session keeps the replies to the thread's last writes, and so does every snapshot. The reply
 //! to a carried `GET`, to `GETSET` or to `EXEC` contains values, which would outlive their deletion.
 //!
-//! **A stopping thread confirms its replies, unless it knows that none contains a value.** It knows
-//! that if no write has asked for one since the last write that confirmed all earlier replies.
+//! **A stopping thread confirms its replies, if any of its writes has ever asked for a value.**
 //!
 //! The thread for scripts needs no confirmation: it reads outside the log, and commits only writes.
 
@@ -23,29 +22,15 @@ pub(super) const UNUSED: Command = Command::Expire { now: 0 };
 /// What a thread knows about the values in its session.
 #[derive(Default)]
 pub(crate) struct KeptValues {
-    /// Whether a write whose reply may be unconfirmed has asked for values.
+    /// Whether any write of the thread has asked for values.
     were_requested: bool,
-    /// Whether any write of the thread has.
-    were_ever_requested: bool,
 }
 
 impl KeptValues {
     /// Notes a batch that the thread is about to start.
-    pub(super) fn note(&mut self, requests: &StoreRequests, router: &Router<SharedStore>) {
+    pub(super) fn note(&mut self, requests: &StoreRequests) {
         let Requests::Writes(writes) = requests else { return };
-        let is_of_thread = matches!(writes.first(), Some(SessionCommand::Always(_)));
-        if is_of_thread && router.next_write_confirms_all() {
-            self.were_requested = false;
-        }
-        if !self.were_requested {
-            self.were_requested = writes.iter().any(requests_values);
-            self.were_ever_requested |= self.were_requested;
-        }
-    }
-
-    /// Notes that a write has failed, and so may have confirmed nothing.
-    pub(super) fn on_failed_write(&mut self) {
-        self.were_requested = self.were_ever_requested;
+        self.were_requested = self.were_requested || writes.iter().any(requests_values);
     }
 
     /// Tries to remove the values, after the last batch of the thread has ended. This blocks.

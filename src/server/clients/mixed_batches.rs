@@ -8,17 +8,18 @@
 //! **The mixed batches of a server take at most an eighth of either room.** Only a single batch may
 //! take more of the queues. A batch without room runs unmixed.
 //!
-//! A batch is *heavy* if several of its writes return values, as `EXEC` and `GETSET` can. If a stall
-//! leaves it in doubt, it cannot confirm these replies until all earlier batches of its session have
-//! ended, and a mixed one can take a commit for each request. The replies would pile up until the
-//! session evicts some.
+//! A batch is *heavy* if several of its writes return values, as `EXEC` and `GETSET` can, unless it
+//! is [light](light_batches). If a stall leaves it in doubt, it cannot confirm these replies until
+//! all earlier batches of its session have ended, and a mixed one can take a commit for each
+//! request. The replies would pile up until the session evicts some.
 //!
 //! **So a heavy batch is never in flight together with another batch that is mixed.** An unmixed
 //! heavy batch has priority: it proceeds value by value while the mixed ones end, and no new one
 //! starts beside its parts.
 
 use crate::clients::batch::BatchSize;
-use quorate_runtime::sync::Mutex;
+use crate::clients::light_batches;
+use quorate_runtime::sync::{Gauge, Mutex};
 use std::sync::Arc;
 
 /// The greatest number of servers in a cluster.
@@ -39,6 +40,12 @@ pub(super) enum Demand {
     },
     /// It is heavy, and not mixed.
     Heavy,
+    /// It would be heavy, but the leader keeps its replies within this allowance, in bytes.
+    Light {
+        size: BatchSize,
+        is_mixed: bool,
+        allowance: u64,
+    },
 }
 
 /// What some batches have in flight.
@@ -47,11 +54,22 @@ struct InFlight {
     mixed: BatchSize,
     /// The number of heavy batches, including those that proceed value by value.
     heavy: usize,
+    /// The memory that sessions may need for the replies to light batches, in bytes.
+    light: u64,
 }
 
-/// The mixed and the heavy batches of a server.
-#[derive(Default)]
-pub(super) struct MixedBatches(Arc<Mutex<InFlight>>);
+/// The mixed, heavy and light batches of a server.
+pub(super) struct MixedBatches {
+    total: Arc<Mutex<InFlight>>,
+    /// The room for all light batches, in bytes.
+    light_room: Gauge,
+}
+
+impl Default for MixedBatches {
+    fn default() -> MixedBatches {
+        MixedBatches { total: Arc::default(), light_room: Gauge::new(light_batches::MAX_ROOM) }
+    }
+}
 
 /// Counts one batch as in flight, until this is dropped.
 pub(super) struct BatchRoom {
@@ -87,7 +105,11 @@ impl InFlight {
     fn plus(self, part: InFlight) -> InFlight {
         let requests = self.mixed.requests + part.mixed.requests;
         let bytes = self.mixed.bytes + part.mixed.bytes;
-        InFlight { mixed: BatchSize { requests, bytes }, heavy: self.heavy + part.heavy }
+        InFlight {
+            mixed: BatchSize { requests, bytes },
+            heavy: self.heavy + part.heavy,
+            light: self.light + part.light,
+        }
     }
 
     /// Returns whether a mixed batch may join these.
@@ -100,12 +122,17 @@ impl InFlight {
 }
 
 impl MixedBatches {
+    /// Adapts the room for light batches to the share for kept replies, in bytes.
+    pub(super) fn set_kept_replies(&self, share: u64) {
+        self.light_room.set(light_batches::room(share));
+    }
+
     /// Decides how a batch starts, and reserves its room.
     pub(super) fn admit(&self, demand: Demand, store: StoreUse) -> Admission {
-        let mut total = self.0.lock();
+        let mut total = self.total.lock();
         let (part, is_whole) = match demand {
             Demand::Mixed { size, is_heavy } => {
-                let part = InFlight { mixed: size, heavy: usize::from(is_heavy) };
+                let part = InFlight { mixed: size, heavy: usize::from(is_heavy), light: 0 };
                 if !total.has_room_for(part, store) {
                     return Admission { is_whole: false, room: None };
                 }
@@ -114,23 +141,42 @@ impl MixedBatches {
             Demand::Heavy => {
                 (InFlight { heavy: 1, ..InFlight::default() }, total.mixed.requests == 0)
             }
+            Demand::Light { size, is_mixed, allowance } => {
+                let mixed = if is_mixed { size } else { BatchSize::default() };
+                let light = light_batches::kept_bytes(size.requests, allowance);
+                let part = InFlight { mixed, heavy: 0, light };
+                let fits_sessions = total.light + light <= self.light_room.get();
+                if !fits_sessions || (is_mixed && !total.has_room_for(part, store)) {
+                    return Admission { is_whole: false, room: None };
+                }
+                (part, true)
+            }
         };
 
         *total = total.plus(part);
         Admission {
             is_whole,
-            room: Some(BatchRoom { total: Arc::clone(&self.0), part, is_paused: false }),
+            room: Some(BatchRoom { total: Arc::clone(&self.total), part, is_paused: false }),
         }
     }
 }
 
 impl BatchRoom {
     /// Frees the room of a mixed batch that pauses without doubt. Its client may read slowly, and
-    /// must not hold up the heavy batches of others.
+    /// must not hold up the heavy batches of others. The rest of a light one is heavy.
     pub(super) fn pause(&mut self) {
-        if self.part.mixed.requests > 0 {
-            self.release();
+        if self.part.mixed.requests == 0 {
+            return;
         }
+        self.release();
+        if self.part.light > 0 {
+            self.part = InFlight { heavy: 1, light: 0, ..self.part };
+        }
+    }
+
+    /// Returns whether a rest in doubt must wait for the earlier batches of its session.
+    pub(super) fn must_await_earlier(&self) -> bool {
+        self.part.light > 0 || (self.part.heavy > 0 && self.total.lock().light > 0)
     }
 
     /// Takes the room again. Returns `false` if the rest of the batch must run unmixed.
@@ -151,6 +197,7 @@ impl BatchRoom {
         total.mixed.requests -= self.part.mixed.requests;
         total.mixed.bytes -= self.part.mixed.bytes;
         total.heavy -= self.part.heavy;
+        total.light -= self.part.light;
     }
 }
 
@@ -208,15 +255,43 @@ mod tests {
         assert!(!batches.admit(Demand::Heavy, UNLIMITED).is_whole);
     }
 
+    fn light(is_mixed: bool, allowance: u64) -> Demand {
+        Demand::Light { size: BatchSize { requests: 2, bytes: 0 }, is_mixed, allowance }
+    }
+
+    #[test]
+    fn light_batches_share_one_room_beside_mixed_ones() {
+        for is_mixed in [false, true] {
+            let large = light(is_mixed, 100_000);
+            let demands = [large, mixed(2, 0), large, large, light(is_mixed, 50_000)];
+            assert_eq!(whole(demands, UNLIMITED), [true, true, true, false, true]);
+            assert_eq!(whole([Demand::Heavy, large], UNLIMITED), [true, !is_mixed]);
+        }
+    }
+
+    #[test]
+    fn the_rest_of_a_light_batch_is_heavy() {
+        let batches = MixedBatches::default();
+        let mut room = batches.admit(light(true, 100), UNLIMITED).room.expect("it is alone");
+        let neighbour = batches.admit(mixed(2, 0), UNLIMITED);
+        room.pause();
+        assert!(neighbour.is_whole && !room.resume(UNLIMITED));
+
+        drop(neighbour);
+        assert!(room.resume(UNLIMITED) && !room.must_await_earlier());
+        let _light = batches.admit(light(false, 100), UNLIMITED);
+        assert!(room.must_await_earlier());
+    }
+
     #[test]
     fn a_heavy_batch_is_never_whole_beside_a_mixed_one() {
-        let light = mixed(2, 0);
+        let plain = mixed(2, 0);
         let heavy = Demand::Heavy;
         let both = Demand::Mixed { size: BatchSize { requests: 2, bytes: 0 }, is_heavy: true };
-        assert_eq!(whole([both, both, light, heavy], UNLIMITED), [true, false, false, false]);
-        assert_eq!(whole([heavy, both, light, heavy], UNLIMITED), [true, false, false, true]);
+        assert_eq!(whole([both, both, plain, heavy], UNLIMITED), [true, false, false, false]);
+        assert_eq!(whole([heavy, both, plain, heavy], UNLIMITED), [true, false, false, true]);
         assert_eq!(
-            whole([light, both, light, heavy, light], UNLIMITED),
+            whole([plain, both, plain, heavy, plain], UNLIMITED),
             [true, false, true, false, false]
         );
     }

@@ -22,7 +22,8 @@ pub struct ClientSettings {
     pub pipeline: usize,
     /// The number of unread bytes at which a client gets no more replies. Default 1 MiB.
     pub max_output: usize,
-    /// The time after which a client that reads nothing is disconnected. Default 10 s.
+    /// The time after which a client with unread replies is disconnected, if it reads nothing and
+    /// the server accepts no input from it. Default 10 s.
     pub output_timeout: Duration,
     /// The users. Default: none, so clients need no login.
     pub users: Users,

@@ -1,6 +1,6 @@
 //! A stopping server removes the values that its sessions keep as replies.
 
-use crate::common::{Cluster, Connection, pipeline, wait_until};
+use crate::common::{Cluster, Connection, encode, pipeline, wait_until};
 use quorate_kv::resp::Value;
 use quorate_runtime::{Client, StateMachine, versions};
 use quorate_server::Machine;
@@ -102,16 +102,42 @@ fn a_stopping_single_server_removes_its_values() {
 }
 
 #[test]
-fn a_stop_writes_one_entry_for_each_session_that_keeps_a_value() {
-    for sessions_with_values in 0..=2 {
+fn a_stop_removes_a_value_that_a_pipeline_has_read_after_a_pause() {
+    let (cluster, only) = start(1);
+    let mut client = cluster.connect(only);
+    assert_eq!(client.ask(&format!("SET page {}", "x".repeat(60_000))), Value::OK);
+    let mut lines = ["INCR pages", "GET page"].repeat(200);
+    lines.extend(["INCR visits", "GET secret"]);
+    client.send(&Vec::from_iter(lines.iter().copied().flat_map(encode)));
+
+    // Both threads confirm all their replies while the unread ones pause the batch.
+    let mut others = [cluster.connect(only), cluster.connect(only)];
+    wait_until("the batch pauses", || {
+        let before = others[0].ask("GET pages");
+        for other in &mut others {
+            assert_eq!(other.ask("SET later write"), Value::OK);
+        }
+        before != Value::Null && others[0].ask("GET pages") == before
+    });
+
+    for _ in 1..lines.len() {
+        client.receive().expect("it answers");
+    }
+    assert_eq!(client.receive(), Some(Value::bulk(SECRET)));
+    assert_gone_after_restart(cluster, only);
+}
+
+#[test]
+fn a_stop_writes_one_entry_for_each_thread_that_has_asked_for_a_value() {
+    for idle_threads in 0..=2 {
         let (mut cluster, only) = start(1);
-        for client in &mut read_secret(&cluster, only)[sessions_with_values..] {
+        for client in &mut read_secret(&cluster, only)[idle_threads..] {
             assert_eq!(client.ask("SET later write"), Value::OK);
         }
 
         let before = cluster.disks[only].entries();
         cluster.stop_server(only);
-        assert_eq!(cluster.disks[only].entries() - before, sessions_with_values);
+        assert_eq!(cluster.disks[only].entries() - before, 2);
     }
 }
 

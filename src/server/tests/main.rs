@@ -3,6 +3,7 @@
 mod admission;
 mod clients;
 mod common;
+mod connections;
 mod expiry;
 mod forwarding;
 mod health;
@@ -10,6 +11,9 @@ mod kept_values;
 mod memory;
 mod pipelines;
 mod scripts;
+mod shared_syncs;
+mod split_commands;
+mod threadless;
 mod time;
 mod transactions;
 mod users;

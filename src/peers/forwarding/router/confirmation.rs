@@ -23,11 +23,6 @@ use std::time::Duration;
 
 #[doc(hidden)]
 impl<M: Replicated> Router<M> {
-    /// Returns whether the next write in the session confirms all earlier replies.
-    pub fn next_write_confirms_all(&self) -> bool {
-        self.session.is_idle()
-    }
-
     /// Retires the session in which the thread writes.
     pub fn retire_session(&mut self) {
         self.session.retire_current();
@@ -62,6 +57,12 @@ impl<M: Replicated> Router<M> {
             self.session.retire(session);
         }
         self.wake_waiters();
+    }
+
+    /// Lets the rest of a batch that pauses confirm the replies to the batches that have ended
+    /// meanwhile. Returns the number of earlier replies that it still cannot confirm.
+    pub fn confirm_before(&mut self, batch: &mut PendingBatch<M>) -> u64 {
+        batch.retry.confirm_earlier(&mut self.session)
     }
 
     /// Adds a confirmation of each retired session without a batch to what [`Router::submit`] sends.

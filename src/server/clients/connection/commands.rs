@@ -1,6 +1,6 @@
 //! Parses the commands of a connection, and does with each what the pipeline decides.
 
-use super::{AFTER_FAILURE, Connection, LoopContext, Pause};
+use super::{Connection, LoopContext, Pause};
 use crate::clients::admission::is_operator_command;
 use crate::clients::batch::ParsedCommand;
 use crate::clients::pipeline::Effect;
@@ -175,7 +175,7 @@ impl<S: Stream> Connection<S> {
             }
             Effect::Refuse => {
                 self.memory.on_refused();
-                self.replies(context).error(AFTER_FAILURE);
+                self.write_refusal(context);
             }
             Effect::Reply { value, is_last } => {
                 self.memory.on_handled();

@@ -3,7 +3,7 @@
 //! Each step first asks for what would make it fast: a long read, a long batch, room for replies
 //! like the last ones. If the [share](quorate_runtime::Share) cannot spare that, the step falls back
 //! to the least that it needs, and waits only for that. Without a limit, nothing is counted, and
-//! only reads and mixed batches have an allowance.
+//! only reads, mixed batches and light batches have an allowance.
 //!
 //! The wait is a part of the request timeout. After half of it, the command is refused, or a client
 //! that has given up could see it take effect much later.
@@ -12,7 +12,6 @@ use super::holdings::{Holdings, LEAST_REPLY, REQUEST};
 use super::transport::Overflow;
 use super::{Connection, LoopContext};
 use crate::clients::budget::SMALL_TRANSACTION;
-use crate::clients::pipeline::MIXED_ALLOWANCE;
 use crate::error_texts::NO_MEMORY;
 use quorate_kv::resp::{Request, Value};
 use quorate_kv::{ConnectionState, Parsed};
@@ -173,12 +172,16 @@ impl<S: Stream> Connection<S> {
         if !self.gives_up(context) {
             return None;
         }
+        // A short command is read to its end, because its name decides how it is refused.
+        if self.transport.requests.held().max(self.transport.requests.wanted()) <= SMALL_READ {
+            return Some(SMALL_READ.min(most));
+        }
         if self.transport.requests.skip_unfinished() {
             match &mut self.transport.overflow {
                 Some(overflow) => overflow.unanswered += 1,
                 None => self.memory.is_refused = true,
             }
-        } else if self.transport.requests.held() > SMALL_READ {
+        } else {
             // A long line cannot be skipped, so it keeps waiting.
             return self.admit(2 * size as u64, context).then_some(size.min(most));
         }
@@ -249,19 +252,16 @@ impl<S: Stream> Connection<S> {
     pub(super) fn allowance(&mut self, are_writes: bool, context: &LoopContext) -> Option<u64> {
         let share = &context.registry.budget.requests;
         let expected = self.memory.batch.allowance;
-        let is_mixed = are_writes && self.pipeline.is_mixed();
+        let most = if are_writes { self.pipeline.max_allowance() } else { None };
         if !share.is_limited() {
-            if is_mixed {
-                return Some(MIXED_ALLOWANCE);
-            }
-            return (!are_writes).then_some(expected + USUAL_ALLOWANCE);
+            return if are_writes { most } else { Some(expected + USUAL_ALLOWANCE) };
         }
         // Margins leave some of the spare memory to long reads and batches.
         if expected > 0 && share.used() < share.limit() / 4 {
             self.memory.batch.allowance += if self.reserve_spare(MARGIN) { MARGIN } else { 0 };
         }
-        if is_mixed {
-            self.memory.batch.allowance = self.memory.batch.allowance.min(MIXED_ALLOWANCE);
+        if let Some(most) = most {
+            self.memory.batch.allowance = self.memory.batch.allowance.min(most);
         }
         Some(self.memory.batch.allowance)
     }

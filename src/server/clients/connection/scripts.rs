@@ -1,7 +1,7 @@
 //! Hands the scripts of a connection to the queue of its server, and writes their replies.
 
 use super::running::Running;
-use super::{AFTER_FAILURE, Connection, LoopContext};
+use super::{Connection, LoopContext};
 use crate::scripts::{Job, Returned};
 use quorate_kv::scripts::ScriptCommand;
 use quorate_peers::socket::Stream;
@@ -20,7 +20,7 @@ impl<S: Stream> Connection<S> {
     pub(super) fn submit_scripts(&mut self, context: &LoopContext) {
         let scripts = mem::take(&mut self.scripts);
         if let Some(count) = self.pipeline.refuse_rest() {
-            (0..count).for_each(|_| self.replies(context).error(AFTER_FAILURE));
+            (0..count).for_each(|_| self.write_refusal(context));
             return self.note_scripts();
         }
 

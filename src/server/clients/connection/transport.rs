@@ -34,12 +34,14 @@ pub(super) struct Transport<S> {
     pub(super) requests: Requests,
     pub(super) backlog: Backlog,
     pub(super) overflow: Option<Overflow>,
-    /// The last time at which the backlog grew.
-    pub(super) buffered_at: Instant,
+    /// The last time at which input arrived, unless an overflow drops it.
+    pub(super) received_at: Instant,
     /// The last time at which bytes were read or written.
     pub(super) active_at: Instant,
     /// The time since which the client has read nothing.
     pub(super) stalled_since: Option<Instant>,
+    /// The time until which a gap within a command does not end a failed pipeline.
+    failure_ends_at: Option<Instant>,
     /// No more bytes will arrive.
     pub(super) is_ended: bool,
     /// The connection closes when all replies are written.
@@ -55,9 +57,10 @@ impl<S: Stream> Transport<S> {
             requests: Requests::new(limits),
             backlog: Backlog::new(Arc::clone(&context.registry.budget)),
             overflow: None,
-            buffered_at: context.now,
+            received_at: context.now,
             active_at: context.now,
             stalled_since: None,
+            failure_ends_at: None,
             is_ended: false,
             is_closing: false,
             is_broken: false,
@@ -79,6 +82,9 @@ impl<S: Stream> Transport<S> {
         match self.socket.read(&mut context.arrived[..size])? {
             ReadResult::Bytes(bytes) => {
                 self.active_at = context.now;
+                if self.overflow.is_none() {
+                    self.received_at = context.now;
+                }
                 self.requests.feed(bytes);
             }
             ReadResult::Nothing => {}
@@ -100,9 +106,9 @@ impl<S: Stream> Transport<S> {
         };
     }
 
-    /// Returns the time since which the client has read nothing, and the backlog has not grown.
+    /// Returns the time since which the client has read nothing, and no input was accepted.
     pub(super) fn stuck_since(&self) -> Option<Instant> {
-        self.stalled_since.map(|since| since.max(self.buffered_at))
+        self.stalled_since.map(|since| since.max(self.received_at))
     }
 
     /// Returns whether the client has read nothing for a while.
@@ -116,6 +122,23 @@ impl<S: Stream> Transport<S> {
         let overflow = self.stuck_since().map(|since| since + OVERFLOW_AFTER);
         let end = self.overflow.as_ref().and_then(|it| it.close_at.or(it.ends_at));
         [blocked, overflow, end].into_iter().flatten().filter(|at| now < *at).min()
+    }
+
+    /// Notes that the input is empty behind a failure. Returns whether that ends the pipeline.
+    ///
+    /// Within a command, the rest is still in transit. But a shared connection that fills its link
+    /// is always within a command, so that counts only for one request timeout.
+    pub(super) fn end_failed_pipeline(&mut self, context: &LoopContext) -> bool {
+        // The rest of a refused command belongs to the pipeline, however long it takes.
+        if self.requests.unwanted().is_some() {
+            return false;
+        }
+        let ends_at = *self.failure_ends_at.get_or_insert(context.now + context.router.timeout());
+        let has_ended = self.requests.is_between_commands() || ends_at <= context.now;
+        if has_ended {
+            self.failure_ends_at = None;
+        }
+        has_ended
     }
 
     /// Returns whether a connection whose replies are all written has refused the whole pipeline.

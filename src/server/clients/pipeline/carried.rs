@@ -156,9 +156,9 @@ impl Carried {
         }
     }
 
-    /// Drops the first deferred request, and returns its refusal.
-    pub(super) fn refuse_deferred(&mut self) -> Option<Outcome> {
-        self.deferred.pop_front().map(|_| after_failure())
+    /// Drops the first deferred request.
+    pub(super) fn drop_deferred(&mut self) {
+        self.deferred.pop_front();
     }
 
     /// Takes the next local reply at this place.

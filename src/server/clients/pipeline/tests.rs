@@ -170,7 +170,8 @@ impl World {
         let mut is_admitted = false;
         let admit = |demand| {
             let is_whole = self.random.u8(..4) > 0;
-            is_admitted = is_whole && matches!(demand, Demand::Mixed { .. });
+            is_admitted = is_whole
+                && matches!(demand, Demand::Mixed { .. } | Demand::Light { is_mixed: true, .. });
             is_whole
         };
         match self.pipeline.start(admit) {
@@ -230,7 +231,8 @@ impl World {
 
         if carried_reads(rest) > 0 {
             let allowances = self.pipeline.allowances(2 * USUAL_ALLOWANCE);
-            assert_eq!(allowances, need..=MIXED_ALLOWANCE.max(need));
+            let most = self.pipeline.light_allowance.unwrap_or(MIXED_ALLOWANCE);
+            assert_eq!(allowances, need..=most.max(need));
         }
     }
 
@@ -460,4 +462,20 @@ fn only_a_mixed_or_heavy_batch_needs_room() {
     pipeline.start(|_| false);
     assert_eq!(pipeline.unanswered, 3);
     collect(&[(Write, 2), (Touch, 1), (Echo, 1)]).start(|_| panic!("it is neither"));
+}
+
+#[test]
+fn a_stop_refuses_only_behind_the_collected_batch() {
+    let mut pipeline = collect(&[(Kind::Write, 1), (Kind::Get, 17)]);
+    pipeline.stop();
+    assert_eq!(pipeline.state(), State::Collecting);
+
+    let Some(Batch::Store(requests)) = pipeline.start(|_| true) else { panic!("no batch") };
+    pipeline.on_results(vec![Ok(SessionReply::Reply(Reply::Done))], &requests, false);
+    pipeline.stop();
+    assert!(matches!(pipeline.next_reply(), Some(Output::Result(Ok(_)))));
+    for _ in 0..17 {
+        assert!(matches!(pipeline.next_reply(), Some(Output::Result(Err(RouteError::Stopping)))));
+    }
+    assert_eq!(pipeline.state(), State::Failed);
 }
