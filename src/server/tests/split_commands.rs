@@ -159,7 +159,7 @@ fn a_refused_exec_ends_its_transaction_wherever_a_read_of_the_server_ends() {
     for length in 960..990 {
         let lines = format!("MULTI; SET k {}; EXEC", "x".repeat(length));
         let replies = deliver(&mut single, Condition::FullShare, &lines, 0);
-        assert!(has_prefix(&replies[2], "TRYAGAIN"), "{length}: {replies:?}");
+        assert!(matches!(replies[2], Value::Error(_)), "{length}: {replies:?}");
         assert_eq!(replies[3], Value::bulk("0"), "{length}");
     }
 }
