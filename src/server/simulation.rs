@@ -173,12 +173,6 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         (&self.registry.budget.requests, self.registry.budget.input())
     }
 
-    /// Sets `max-input-bytes`.
-    #[doc(hidden)]
-    pub fn limit_input(&self, bytes: usize) {
-        self.registry.budget.set_limit(bytes);
-    }
-
     /// Tells the client threads that the server stops. Their next turn begins the grace period.
     #[doc(hidden)]
     pub fn stop_clients(&self) {

@@ -31,7 +31,7 @@ fn a_client_whose_input_is_dropped_is_disconnected_although_it_sends() {
     let client = single.connect();
     let write = format!("SET page {}", "x".repeat(100_000));
     assert_eq!(single.ask(&client, &write), [Value::OK]);
-    single.server.limit_input(64 * 1024);
+    single.server.set_max_input(64 * 1024);
 
     client.set_blocked(true);
     client.send(&encode("GET page").repeat(20));
