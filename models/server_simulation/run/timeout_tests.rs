@@ -2,8 +2,9 @@
 
 use crate::plan::{FaultKind, Plan};
 use crate::run::Simulation;
-use crate::testing::{ask, begin, calm_plan, pass, submit};
-use crate::time::{SECOND, Span, Time};
+use crate::testing::{ask, begin, calm_plan, exchange, pass, started, submit};
+use crate::time::{MILLISECOND, SECOND, Span, Time};
+use crate::workload::caller::Caller;
 use quorate_kv::Command;
 use quorate_kv::resp::Value;
 
@@ -90,5 +91,43 @@ fn a_batch_that_pauses_before_its_first_reply_has_one_timeout() {
 
         let home = (leader + distance) % 3;
         fails_in_time(&mut simulation, home, &["GETSET large 1", "GET n", "INCR n"]);
+    }
+}
+
+#[test]
+fn resent_light_batches_get_a_reply_in_each_timeout() {
+    let plan = Plan { clients: 0, request_timeout: TIMEOUT, buffer: 1 << 20, ..calm_plan() };
+    let (mut simulation, leader) = started(plan);
+    ask(&mut simulation, leader, &[&format!("MSET n 0 large {}", "v".repeat(5_000))]);
+    let connect = |_| Caller::connect(&mut simulation.world, (leader + 1) % 3).expect("it runs");
+    let mut callers = Vec::from_iter((0..4).map(connect));
+    let short_values = vec![vec!["GETEX n PERSIST".to_owned()]; callers.len()];
+    exchange(&mut simulation, &mut callers, &short_values);
+
+    // The stall leaves all batches in doubt. Each then needs commits for several timeouts.
+    simulation.world.plan.sync = Span::exactly(SECOND / 4);
+    for machine in 0..3 {
+        simulation.world.machines[machine].around.sync = simulation.world.plan.sync;
+        begin(&mut simulation, FaultKind::HungDisk, machine, 2);
+    }
+    for caller in &mut callers {
+        caller.queue(&["INCR", "n"]);
+        for _ in 0..100 {
+            caller.queue(&["GETEX", "large", "PERSIST"]);
+        }
+    }
+
+    let begun = simulation.world.now;
+    let mut replied_at = vec![begun; callers.len()];
+    while simulation.world.now < begun + 2 * TIMEOUT {
+        for (caller, replied_at) in callers.iter_mut().zip(&mut replied_at) {
+            caller.transfer(usize::MAX);
+            while let Some(reply) = caller.take_reply() {
+                assert!(!matches!(reply, Value::Error(_)), "{reply:?}");
+                *replied_at = simulation.world.now;
+            }
+            assert!(simulation.world.now < *replied_at + TIMEOUT, "a command gets no reply");
+        }
+        pass(&mut simulation, MILLISECOND);
     }
 }

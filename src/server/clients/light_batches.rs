@@ -18,9 +18,10 @@
 //!    gets the same allowance again, or that for a single reply.
 //! 5. That can take a commit for each request, so a heavy rest beside it waits in the same way.
 //!
-//! Two exceptions prevent a deadlock. A rest makes one attempt whenever the earlier batches have
-//! stood still for a request timeout, because a client may have stopped reading. And a rest that
-//! has the turn of the memory share does not wait, so no light batch starts with that turn.
+//! There are two exceptions. The wait ends after half of the request timeout, or a client that has
+//! given up could see its writes take effect much later. So behind slow batches, a rest adds the
+//! replies to one attempt in each such time. And a rest that has the turn of the memory share does
+//! not wait, because the earlier batches may need it. So no light batch starts with that turn.
 
 use crate::clients::batch::{self, Outcome, Write};
 use crate::clients::replies::reply_size;
@@ -78,23 +79,17 @@ fn needs_allowance(write: &Write) -> bool {
 
 /// The wait of a rest in doubt until it can confirm all earlier replies of its session.
 pub(super) struct ConfirmationWait {
-    /// The number of earlier replies that it could not confirm at the last check.
-    unconfirmed: u64,
-    changed_at: Instant,
+    begun: Instant,
 }
 
 impl ConfirmationWait {
-    pub(super) fn new(now: Instant) -> ConfirmationWait {
-        ConfirmationWait { unconfirmed: 0, changed_at: now }
+    pub(super) fn new(begun: Instant) -> ConfirmationWait {
+        ConfirmationWait { begun }
     }
 
-    /// Notes how many earlier replies the rest cannot confirm. Returns whether the wait is over.
-    pub(super) fn advance(&mut self, unconfirmed: u64, now: Instant, timeout: Duration) -> bool {
-        if unconfirmed != self.unconfirmed {
-            self.unconfirmed = unconfirmed;
-            self.changed_at = now;
-        }
-        unconfirmed == 0 || self.changed_at + timeout <= now
+    /// Returns whether the wait is over, given how many earlier replies the rest cannot confirm.
+    pub(super) fn advance(&self, unconfirmed: u64, now: Instant, timeout: Duration) -> bool {
+        unconfirmed == 0 || self.begun + timeout / 2 <= now
     }
 
     /// Returns the time of the next check.
@@ -104,15 +99,11 @@ impl ConfirmationWait {
 }
 
 #[test]
-fn a_rest_waits_only_while_earlier_batches_advance() {
+fn a_rest_waits_for_at_most_half_of_the_timeout() {
     let begun = Instant::now();
-    let timeout = Duration::from_secs(5);
-    assert!(ConfirmationWait::new(begun).advance(0, begun, timeout));
-
-    let mut wait = ConfirmationWait::new(begun);
-    for (seconds, unconfirmed, is_over) in
-        [(0, 9, false), (4, 8, false), (8, 8, false), (9, 8, true)]
-    {
+    let timeout = Duration::from_secs(6);
+    let wait = ConfirmationWait::new(begun);
+    for (seconds, unconfirmed, is_over) in [(0, 0, true), (2, 9, false), (3, 8, true)] {
         let now = begun + Duration::from_secs(seconds);
         assert_eq!(wait.advance(unconfirmed, now, timeout), is_over, "after {seconds} s");
     }
