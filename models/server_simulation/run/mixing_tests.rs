@@ -374,7 +374,11 @@ fn transactions_evict_no_reply_although_their_batch_is_repeated() {
 fn check_large_values_beside_a_long_batch(earlier_length: Option<usize>) {
     let long = [Part::Increment, Part::ReadCounter].repeat(60);
     for part in [Part::Transaction, Part::TouchValue] {
-        let heavy = vec![part; 100];
+        let mut heavy = vec![part; 100];
+        if earlier_length.is_some() {
+            // A cut at the first write needs no disk, and so would leave no light batch in doubt.
+            heavy.insert(0, Part::Increment);
+        }
         // The server may read either connection first.
         for [first, second] in [[&long, &heavy], [&heavy, &long]] {
             let case = Case {
