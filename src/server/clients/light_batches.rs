@@ -88,8 +88,13 @@ impl ConfirmationWait {
     }
 
     /// Returns whether the wait is over, given how many earlier replies the rest cannot confirm.
-    pub(super) fn advance(&self, unconfirmed: u64, now: Instant, timeout: Duration) -> bool {
+    pub(super) fn is_over(&self, unconfirmed: u64, now: Instant, timeout: Duration) -> bool {
         unconfirmed == 0 || self.begun + timeout / 2 <= now
+    }
+
+    /// Returns the part of the request timeout that is used when the wait ends.
+    pub(super) fn time_spent(&self, now: Instant, timeout: Duration) -> Duration {
+        (now - self.begun).min(timeout / 2)
     }
 
     /// Returns the time of the next check.
@@ -105,6 +110,6 @@ fn a_rest_waits_for_at_most_half_of_the_timeout() {
     let wait = ConfirmationWait::new(begun);
     for (seconds, unconfirmed, is_over) in [(0, 0, true), (2, 9, false), (3, 8, true)] {
         let now = begun + Duration::from_secs(seconds);
-        assert_eq!(wait.advance(unconfirmed, now, timeout), is_over, "after {seconds} s");
+        assert_eq!(wait.is_over(unconfirmed, now, timeout), is_over, "after {seconds} s");
     }
 }

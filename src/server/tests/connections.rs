@@ -75,3 +75,20 @@ fn a_stop_answers_all_commands_although_a_write_hangs() {
     assert!(has_prefix(&errors[0], "INDOUBT"), "{:?}", errors[0]);
     assert!(errors[1..].iter().all(|error| has_prefix(error, "TRYAGAIN")));
 }
+
+#[test]
+fn a_stop_answers_a_pipeline_of_several_reads_behind_a_write_or_script_that_hangs() {
+    for write in ["INCR n", "EVAL return(redis.call('INCR',KEYS[1])) 1 n"] {
+        let mut single = Threadless::start();
+        let client = single.connect();
+        let round = format!("{write}; DBSIZE; ECHO {}", "x".repeat(1000));
+        client.send(&encode_all(&round).repeat(300));
+        single.server.stop_clients();
+        while single.elapsed <= 5 * SECOND {
+            single.is_disk_hung = single.elapsed >= SECOND;
+            single.step();
+            single.elapsed += SECOND / 50;
+        }
+        assert_eq!(client.replies().len(), 900, "{write}");
+    }
+}

@@ -30,7 +30,7 @@ impl<S: Stream> Connection<S> {
         charge.set(self.memory.lent);
 
         let timeout = context.router.timeout();
-        let begun = context.now - self.memory.end_wait(timeout);
+        let begun = context.now - self.memory.end_wait(timeout).max(context.time_lost_to_stop());
         let wake = context.router.waker(self.slot);
         let (job, slot) = Job::new(scripts, charge, self.memory.lent, begun, timeout, wake);
         self.running = Running::Scripts(slot);
