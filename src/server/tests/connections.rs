@@ -58,7 +58,7 @@ fn stop_during_a_pipeline(does_disk_hang: bool) -> Vec<Value> {
     assert_eq!(replies.len(), 1000);
     let executed = replies.iter().take_while(|reply| matches!(reply, Value::Integer(_))).count();
     let counter = single.server.store().query(&Query::Get("n".into()));
-    assert_eq!(counter, Reply::Value(executed.div_ceil(2).to_string().into()));
+    assert_eq!(counter, Reply::Value(executed.div_ceil(2).to_string().as_str().into()));
     replies.split_off(executed)
 }
 
