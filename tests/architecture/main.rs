@@ -5,6 +5,7 @@
 
 mod actions;
 mod command;
+mod connection;
 mod coq_theorems;
 mod core_proof;
 mod cycles;
@@ -77,6 +78,15 @@ fn the_folders_of_the_command_import_in_one_direction() {
 #[test]
 fn the_checks_of_the_simulation_only_read_its_world() {
     expect_none(&simulation::check(&Workspace::get().rust));
+}
+
+#[test]
+fn each_rule_of_a_connection_has_one_owner() {
+    let files = &Workspace::get().rust;
+    for path in connection::SHELL {
+        assert!(files.iter().any(|file| file.path == path), "{path}: missing");
+    }
+    expect_none(&connection::check(files));
 }
 
 #[test]

@@ -20,8 +20,8 @@
 //!
 //! There are two exceptions. The wait ends after half of the request timeout, or a client that has
 //! given up could see its writes take effect much later. So behind slow batches, a rest adds the
-//! replies to one attempt in each such time. And a rest that has the turn of the memory share does
-//! not wait, because the earlier batches may need it. So no light batch starts with that turn.
+//! replies to one attempt in each such time. And a rest that is exempt from the memory limit does
+//! not wait, because the earlier batches may need the exemption. So no light batch starts with it.
 
 use crate::clients::batch::{self, Outcome, Write};
 use crate::clients::replies::reply_size;

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 /// The scripts of a connection that have no reply yet, and what the queue has learned about it.
 #[derive(Default)]
-pub(crate) struct Pipeline {
+pub(crate) struct PendingScripts {
     pub(crate) commands: VecDeque<ScriptCommand>,
     /// The number of commands at the front that must each have a group of their own.
     pub(super) singles: usize,
@@ -30,14 +30,14 @@ pub(crate) struct Returned {
     pub(crate) replies: Vec<Value>,
     /// Whether a script among those commands was not executed, or may not have been.
     pub(crate) has_failed: bool,
-    pub(crate) rest: Pipeline,
+    pub(crate) rest: PendingScripts,
     /// The memory of the connection, which includes the replies.
     pub(crate) charge: Charge,
 }
 
-/// A pipeline in the queue.
+/// The scripts of a connection while the queue has them.
 pub(crate) struct Job {
-    pub(super) pipeline: Pipeline,
+    pub(super) scripts: PendingScripts,
     pub(super) memory: JobMemory,
     pub(super) deadline: Instant,
     /// The time after which it neither waits for memory, nor runs again after a conflict.
@@ -56,7 +56,7 @@ pub(crate) struct Job {
 }
 
 /// The memory of a connection, which it lends to its job. With a charge of its own, the job could
-/// wait for a turn that its connection holds.
+/// wait for an exemption that its connection holds.
 pub(super) struct JobMemory {
     charge: Charge,
     /// The bytes that the connection itself holds.
@@ -87,7 +87,7 @@ impl Job {
     /// Creates a job whose `timeout` counts from `begun`. `charge` covers the `held` bytes of its
     /// connection. `wake` is called when the returned slot is filled.
     pub(crate) fn new(
-        pipeline: Pipeline,
+        scripts: PendingScripts,
         charge: Charge,
         held: u64,
         begun: Instant,
@@ -96,7 +96,7 @@ impl Job {
     ) -> (Job, Arc<ReplySlot<Option<Returned>>>) {
         let slot = Arc::new(ReplySlot::default());
         let job = Job {
-            pipeline,
+            scripts,
             memory: JobMemory { charge, held, used: 0, wanted: 0 },
             deadline: begun + timeout,
             gives_up_at: begun + timeout / 2,
@@ -112,16 +112,16 @@ impl Job {
 
     /// Returns the keys of its first command.
     pub(super) fn first_keys(&self) -> &[Bytes] {
-        self.pipeline.commands.front().map_or(&[], ScriptCommand::keys)
+        self.scripts.commands.front().map_or(&[], ScriptCommand::keys)
     }
 
     pub(super) fn begins_with_get(&self) -> bool {
-        self.pipeline.commands.front().is_some_and(ScriptCommand::is_get)
+        self.scripts.commands.front().is_some_and(ScriptCommand::is_get)
     }
 
     pub(super) fn join_part(&mut self, part: u64) {
         self.part = Some(part);
-        self.pipeline.has_met_conflict = true;
+        self.scripts.has_met_conflict = true;
     }
 
     /// Returns the job with the replies to its first commands.
@@ -139,7 +139,7 @@ impl Job {
 
     /// Fails its first script, or else all its leading GETs, so that they share one timeout.
     pub(super) fn fail_first(self, error: &str) {
-        let gets = self.pipeline.commands.iter().take_while(|command| command.is_get()).count();
+        let gets = self.scripts.commands.iter().take_while(|command| command.is_get()).count();
         self.fail(vec![error; gets.max(1)]);
     }
 
@@ -165,7 +165,7 @@ impl Job {
     }
 
     fn give_back(self, replies: Vec<Value>, has_failed: bool) {
-        let Job { pipeline: mut rest, memory, mut owner, .. } = self;
+        let Job { scripts: mut rest, memory, mut owner, .. } = self;
         rest.commands.drain(..replies.len());
         rest.singles = rest.singles.saturating_sub(replies.len());
         if rest.commands.is_empty() {

@@ -30,5 +30,5 @@ mod scheduler;
 mod tests;
 mod values;
 
-pub(crate) use job::{Job, Pipeline, Returned};
+pub(crate) use job::{Job, PendingScripts, Returned};
 pub(crate) use runner::{Runner, ScriptThread, Scripts};

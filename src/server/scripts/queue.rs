@@ -51,7 +51,7 @@ impl Queue {
     /// Lets each call of these members run alone.
     pub(super) fn repeat_singly(&mut self, members: Vec<Member>) {
         for Member { mut job, calls, .. } in members {
-            job.pipeline.singles = job.pipeline.singles.max(calls);
+            job.scripts.singles = job.scripts.singles.max(calls);
             job.memory.release();
             self.push(job);
         }
@@ -97,7 +97,7 @@ impl Queue {
             return None;
         }
         self.join_parts();
-        self.jobs.sort_by_key(|job| job.pipeline.was_over_limit);
+        self.jobs.sort_by_key(|job| job.scripts.was_over_limit);
 
         let mut group = Group::new(now);
         for mut job in mem::take(&mut self.jobs) {

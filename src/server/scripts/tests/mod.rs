@@ -9,7 +9,7 @@ mod times;
 
 use super::interpreter::Interpreter;
 use super::scheduler::{Moment, Order, OrderKind, Scheduler};
-use super::{Job, Pipeline, Returned};
+use super::{Job, PendingScripts, Returned};
 use quorate_kv::resp::{self, Protocol, Requests, Value};
 use quorate_kv::scripts::ScriptCommand;
 use quorate_kv::{
@@ -152,8 +152,8 @@ impl Server {
     }
 
     fn connect(&mut self, commands: Vec<ScriptCommand>) -> Client {
-        let pipeline = Pipeline { commands: commands.into(), ..Pipeline::default() };
-        Client { slot: Some(self.submit(pipeline)), replies: Vec::new() }
+        let scripts = PendingScripts { commands: commands.into(), ..PendingScripts::default() };
+        Client { slot: Some(self.submit(scripts)), replies: Vec::new() }
     }
 
     fn serve(&mut self, clients: &mut [Client]) {
@@ -166,8 +166,8 @@ impl Server {
         assert_eq!(self.share.used(), 0, "the scripts have freed their memory");
     }
 
-    fn submit(&mut self, pipeline: Pipeline) -> Arc<ReplySlot<Option<Returned>>> {
-        let (job, slot) = Job::new(pipeline, Charge::new(&self.share), 0, self.now, TIMEOUT, || {});
+    fn submit(&mut self, scripts: PendingScripts) -> Arc<ReplySlot<Option<Returned>>> {
+        let (job, slot) = Job::new(scripts, Charge::new(&self.share), 0, self.now, TIMEOUT, || {});
         self.scheduler.add(job);
         slot
     }

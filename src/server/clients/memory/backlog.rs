@@ -1,5 +1,7 @@
 //! Buffers the input of clients that send a whole pipeline before they read.
 //!
+//! **The promise: bytes leave a backlog in order, and count against the budget until then.**
+//!
 //! A connection executes nothing while too many of its replies are unread. If it also stopped
 //! reading, such a client would block until its timeout, and then send the pipeline again. So the
 //! connection keeps reading into a [`Backlog`]. Unlike replies, commands take no more memory than
