@@ -254,17 +254,19 @@ impl Case {
     /// Lets each connection expect values of the earlier length, so that its batches can be light.
     fn return_earlier_values(&self, simulation: &mut Simulation, callers: &mut [Caller]) {
         let Some(length) = self.earlier_length else { return };
+        // The checks identify a write by its value.
+        let value = |connection: usize| padded(&format!("e{connection}"), length);
         let lines = |connection: usize| {
             let key = format!("earlier{connection}");
             vec![
-                format!("SET {key} {}", padded("", length)),
+                format!("SET {key} {}", value(connection)),
                 format!("GETEX {key} PERSIST"),
                 format!("DEL {key}"),
             ]
         };
         let pipelines = Vec::from_iter((0..callers.len()).map(lines));
-        for replies in exchange(simulation, callers, &pipelines) {
-            assert!(replies[1] == Value::bulk(padded("", length)));
+        for (connection, replies) in exchange(simulation, callers, &pipelines).iter().enumerate() {
+            assert!(replies[1] == Value::bulk(value(connection)));
         }
         // All servers apply the deletions, on which their quotas depend.
         pass(simulation, SECOND);

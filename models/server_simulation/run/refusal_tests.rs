@@ -277,8 +277,14 @@ fn a_command_after_a_script_waits_for_memory_behind_older_ones() {
     let mut cluster = Cluster::start();
     let mut first = cluster.connect();
     let mut second = cluster.connect();
-    cluster.set_share(TINY_SHARE);
-    cluster.check(&mut second, &["EVAL return(7) 0"], &[Value::Integer(7)]);
+
+    // The script has to wait, and so gets the first position in the queue.
+    let uploader = cluster.fill_share();
+    cluster.send(&mut second, &["EVAL return(7) 0"]);
+    cluster.free_share(uploader);
+    cluster.receive(&mut second, &[Value::Integer(7)]);
+    // The server tries another read, which would get a position too if memory were short.
+    cluster.pass(MOMENT);
 
     let uploader = cluster.fill_share();
     cluster.send(&mut first, &["INCR n"]);
