@@ -479,3 +479,26 @@ fn a_long_repeated_batch_lets_other_connections_confirm_their_replies() {
     let last = log.entries.last().and_then(|entry| entry.command.as_deref());
     assert!(matches!(last, Some(SessionCommand::Once(id, _)) if id.number == id.received));
 }
+
+#[test]
+fn suddenly_larger_values_of_many_connections_do_not_pile_up_on_slow_disks() {
+    let mut parts = vec![Part::TouchValue; 8];
+    parts.insert(0, Part::Increment);
+    // Without an earlier value, the batches are heavy.
+    for earlier_length in [None, Some(10)] {
+        let case = Case {
+            has_memory_limit: true,
+            old_sessions: OldSessions::OfServers,
+            length: 100_000,
+            earlier_length,
+            stall: Stall::Disks,
+            sync: 250 * MILLISECOND,
+            homes: vec![1; 20],
+            first_parts: Some([Part::Increment, Part::ReadCounter].repeat(60)),
+            ..Case::plain(&parts, 1)
+        };
+        let mut replies = case.run(Mode::Mixed).replies.into_iter().flatten();
+        let error = replies.find(|reply| matches!(reply, Value::Error(_)));
+        assert_eq!(error, None, "after a value of {earlier_length:?} bytes");
+    }
+}
