@@ -21,7 +21,7 @@ use std::mem;
 /// The divisor of those limits.
 const PART_FOR_READS: u64 = 4;
 /// An upper bound on the memory of a kept reply besides its values, in bytes.
-pub(crate) const KEPT_REPLY: u64 = 256;
+const KEPT_REPLY: u64 = 256;
 /// A bound beyond the allowance of any batch that carries reads. No cut reports a larger need.
 const NEVER_FITS: u64 = MAX_REPLY as u64;
 
@@ -85,10 +85,6 @@ impl ReplyBounds {
         let (SessionCommand::Once(_, command) | SessionCommand::Always(command)) = &**entry else {
             return Some(0);
         };
-        // An earlier leader may have written longer values, which a light batch has no room for.
-        if !self.is_current && command.asks_for_values() {
-            return None;
-        }
         let own = self.of_execution(machine, command);
         let SessionCommand::Once(id, _) = &**entry else { return Some(own as u64) };
 
@@ -150,17 +146,6 @@ impl ReplyBounds {
         count <= max_count / PART_FOR_READS
             && machine.reply_bytes_of_servers() + added <= room_of_servers
             && kept + added <= max_bytes
-    }
-}
-
-#[test]
-fn a_new_leader_bounds_no_value_before_it_has_applied_the_earlier_entries() {
-    let machine = Machine::new(Default::default());
-    for (get, expected) in [(false, Some(0)), (true, None)] {
-        let condition = quorate_kv::Condition::Always;
-        let set = Command::Set { key: "k".into(), value: "v".into(), condition, get };
-        let entry = LogCommand::new(SessionCommand::Always(set));
-        assert_eq!(ReplyBounds::default().largest(&machine, &entry), expected);
     }
 }
 

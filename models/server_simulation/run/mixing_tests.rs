@@ -251,7 +251,7 @@ impl Case {
         Run { replies, carried_reads: commands.filter(|command| is_carried_read(command)).count() }
     }
 
-    /// Lets each connection expect values of the earlier length, so that its batches can be light.
+    /// Lets each connection expect values of the earlier length, which decides about its allowances.
     fn return_earlier_values(&self, simulation: &mut Simulation, callers: &mut [Caller]) {
         let Some(length) = self.earlier_length else { return };
         // The checks identify a write by its value.
@@ -378,7 +378,7 @@ fn check_large_values_beside_a_long_batch(earlier_length: Option<usize>) {
     for part in [Part::Transaction, Part::TouchValue] {
         let mut heavy = vec![part; 100];
         if earlier_length.is_some() {
-            // A cut at the first write needs no disk, and so would leave no light batch in doubt.
+            // A cut at the first write needs no disk, and so would leave no batch in doubt.
             heavy.insert(0, Part::Increment);
         }
         // The server may read either connection first.
@@ -409,7 +409,7 @@ fn suddenly_larger_values_do_not_pile_up_in_a_stall() {
 }
 
 #[test]
-fn hundreds_of_light_batches_do_not_pile_up_in_a_stall() {
+fn the_values_of_hundreds_of_batches_do_not_pile_up_in_a_stall() {
     // Together, these replies exceed the share of sessions.
     for earlier_length in [4_000, 10] {
         let case = Case {
@@ -484,7 +484,6 @@ fn a_long_repeated_batch_lets_other_connections_confirm_their_replies() {
 fn suddenly_larger_values_of_many_connections_do_not_pile_up_on_slow_disks() {
     let mut parts = vec![Part::TouchValue; 8];
     parts.insert(0, Part::Increment);
-    // Without an earlier value, the batches are heavy.
     for earlier_length in [None, Some(10)] {
         let case = Case {
             has_memory_limit: true,

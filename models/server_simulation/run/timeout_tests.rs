@@ -95,7 +95,7 @@ fn a_batch_that_pauses_before_its_first_reply_has_one_timeout() {
 }
 
 #[test]
-fn resent_light_batches_get_a_reply_in_each_timeout() {
+fn resent_heavy_batches_get_a_reply_in_each_timeout() {
     let plan = Plan { clients: 0, request_timeout: TIMEOUT, buffer: 1 << 20, ..calm_plan() };
     let (mut simulation, leader) = started(plan);
     ask(&mut simulation, leader, &[&format!("MSET n 0 large {}", "v".repeat(5_000))]);
@@ -104,7 +104,7 @@ fn resent_light_batches_get_a_reply_in_each_timeout() {
     let short_values = vec![vec!["GETEX n PERSIST".to_owned()]; callers.len()];
     exchange(&mut simulation, &mut callers, &short_values);
 
-    // The stall leaves all batches in doubt. Each then needs commits for several timeouts.
+    // The stall leaves all batches in doubt.
     simulation.world.plan.sync = Span::exactly(SECOND / 4);
     for machine in 0..3 {
         simulation.world.machines[machine].around.sync = simulation.world.plan.sync;
@@ -117,16 +117,18 @@ fn resent_light_batches_get_a_reply_in_each_timeout() {
         }
     }
 
-    let begun = simulation.world.now;
-    let mut replied_at = vec![begun; callers.len()];
-    while simulation.world.now < begun + 2 * TIMEOUT {
-        for (caller, replied_at) in callers.iter_mut().zip(&mut replied_at) {
+    let mut replied_at = vec![simulation.world.now; callers.len()];
+    let mut missing = vec![101; callers.len()];
+    while missing.iter().any(|count| *count > 0) {
+        for (connection, caller) in callers.iter_mut().enumerate() {
             caller.transfer(usize::MAX);
             while let Some(reply) = caller.take_reply() {
                 assert!(!matches!(reply, Value::Error(_)), "{reply:?}");
-                *replied_at = simulation.world.now;
+                replied_at[connection] = simulation.world.now;
+                missing[connection] -= 1;
             }
-            assert!(simulation.world.now < *replied_at + TIMEOUT, "a command gets no reply");
+            let is_late = replied_at[connection] + TIMEOUT <= simulation.world.now;
+            assert!(missing[connection] == 0 || !is_late, "a command gets no reply");
         }
         pass(&mut simulation, MILLISECOND);
     }

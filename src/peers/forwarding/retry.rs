@@ -486,11 +486,6 @@ impl<C: Wire, Q: Wire, R: Wire> Retry<C, Q, R> {
         self.progress.session()
     }
 
-    /// Lets the next attempt confirm all that it can. Returns the number of earlier replies left.
-    pub(super) fn confirm_earlier(&mut self, session: &mut OwnSession) -> u64 {
-        self.progress.confirm_earlier(session)
-    }
-
     /// Returns the time of the next [`Input::Timer`].
     pub(super) fn timer(&self) -> Option<Instant> {
         match self.state {

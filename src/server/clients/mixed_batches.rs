@@ -8,18 +8,21 @@
 //! **The mixed batches of a server take at most an eighth of either room.** Only a single batch may
 //! take more of the queues. A batch without room runs unmixed.
 //!
-//! A batch is *heavy* if several of its writes return values, as `EXEC` and `GETSET` can, unless it
-//! is [light](light_batches). If a stall leaves it in doubt, it cannot confirm these replies until
-//! all earlier batches of its session have ended, and a mixed one can take a commit for each
-//! request. The replies would pile up until the session evicts some.
+//! A batch is *heavy* if several of its writes return values, as `EXEC` and `GETSET` can. If a stall
+//! leaves it in doubt, it cannot confirm these replies until all earlier batches of its session have
+//! ended, and a mixed one can take a commit for each request. The replies would pile up until the
+//! session evicts some.
 //!
-//! **So a heavy batch is never in flight together with another batch that is mixed.** An unmixed
-//! heavy batch has priority: it proceeds value by value while the mixed ones end, and no new one
-//! starts beside its parts.
+//! **So a heavy batch is never in flight together with another batch that is mixed,** whatever the
+//! size of its values. Instead, the kinds take turns, in the order of the [`WaitingLine`]. No batch
+//! is idle while it waits: a mixed one proceeds unmixed, and a heavy one value by value.
+
+#[cfg(test)]
+mod tests;
 
 use crate::clients::batch::BatchSize;
-use crate::clients::light_batches;
-use quorate_runtime::sync::{Gauge, Mutex};
+use crate::clients::waiting_line::{Kind, Ticket, WaitingLine};
+use quorate_runtime::sync::Mutex;
 use std::sync::Arc;
 
 /// The greatest number of servers in a cluster.
@@ -34,56 +37,52 @@ const MARGIN: u64 = 20;
 /// A batch that needs admission.
 #[derive(Clone, Copy)]
 pub(super) enum Demand {
-    Mixed {
-        size: BatchSize,
-        is_heavy: bool,
-    },
-    /// It is heavy, and not mixed.
+    /// A mixed batch that does not wait for its turn.
+    Mixed(Load),
+    /// The long rest of a mixed batch that was refused, which does.
+    MixedRest(Load),
+    /// A heavy batch that is not mixed. It waits for its turn too.
     Heavy,
-    /// It would be heavy, but the leader keeps its replies within this allowance, in bytes.
-    Light {
-        size: BatchSize,
-        is_mixed: bool,
-        allowance: u64,
-    },
 }
 
-/// What some batches have in flight.
+/// What a batch puts in flight.
 #[derive(Clone, Copy, Default)]
-struct InFlight {
+pub(super) struct Load {
+    /// Its size if it is mixed, and otherwise zero.
+    pub(super) mixed: BatchSize,
+    pub(super) is_heavy: bool,
+}
+
+/// The mixed and heavy batches of a server.
+#[derive(Default)]
+pub(super) struct MixedBatches(Arc<Mutex<Batches>>);
+
+#[derive(Default)]
+struct Batches {
+    /// The size of the mixed batches in flight.
     mixed: BatchSize,
-    /// The number of heavy batches, including those that proceed value by value.
+    /// The number of heavy batches in flight.
     heavy: usize,
-    /// The memory that sessions may need for the replies to light batches, in bytes.
-    light: u64,
+    /// The number of batches that have stayed in flight beyond a cut.
+    slow: usize,
+    line: WaitingLine,
 }
 
-/// The mixed, heavy and light batches of a server.
-pub(super) struct MixedBatches {
-    total: Arc<Mutex<InFlight>>,
-    /// The room for all light batches, in bytes.
-    light_room: Gauge,
-}
-
-impl Default for MixedBatches {
-    fn default() -> MixedBatches {
-        MixedBatches { total: Arc::default(), light_room: Gauge::new(light_batches::MAX_ROOM) }
-    }
-}
-
-/// Counts one batch as in flight, until this is dropped.
+/// What one batch holds among those of its server, until this is dropped.
 pub(super) struct BatchRoom {
-    total: Arc<Mutex<InFlight>>,
-    part: InFlight,
-    is_paused: bool,
+    batches: Arc<Mutex<Batches>>,
+    state: RoomState,
+    /// Its positions in the line. The part of a mixed batch has two if it is heavy.
+    tickets: Vec<Ticket>,
 }
 
-/// The answer to a [`Demand`].
-pub(super) struct Admission {
-    /// Whether the batch may start as it is.
-    pub(super) is_whole: bool,
-    /// What the connection must keep until the batch, or its first part, has ended.
-    pub(super) room: Option<BatchRoom>,
+#[derive(Clone, Copy)]
+enum RoomState {
+    NotAdmitted,
+    InFlight(Load),
+    /// It is in flight, and may stay so for many commits, or until its client reads.
+    Slow(Load),
+    Paused(Load),
 }
 
 /// The size of a server's store and its quota, in bytes. A quota of 0 is none.
@@ -101,198 +100,128 @@ impl StoreUse {
     }
 }
 
-impl InFlight {
-    fn plus(self, part: InFlight) -> InFlight {
-        let requests = self.mixed.requests + part.mixed.requests;
-        let bytes = self.mixed.bytes + part.mixed.bytes;
-        InFlight {
-            mixed: BatchSize { requests, bytes },
-            heavy: self.heavy + part.heavy,
-            light: self.light + part.light,
+impl Load {
+    fn kind(self) -> Kind {
+        match (self.mixed.requests, self.is_heavy) {
+            (0, _) => Kind::Heavy,
+            (_, false) => Kind::Mixed,
+            (_, true) => Kind::MixedAndHeavy,
+        }
+    }
+}
+
+impl Batches {
+    /// Returns whether the queues and the store have room for a batch in its turn.
+    fn have_room_for(&self, load: Load, store: StoreUse) -> bool {
+        if load.kind() == Kind::Heavy {
+            return true;
+        }
+        if self.mixed.requests == 0 || self.exclude(load.kind()) {
+            return store.has_room_for(load.mixed);
+        }
+        let requests = self.mixed.requests + load.mixed.requests;
+        let bytes = self.mixed.bytes + load.mixed.bytes;
+        requests <= MAX_REQUESTS && store.has_room_for(BatchSize { requests, bytes })
+    }
+
+    /// Returns whether the batches in flight exclude one of this kind.
+    fn exclude(&self, kind: Kind) -> bool {
+        match kind {
+            Kind::Mixed => self.heavy > 0,
+            Kind::Heavy => self.mixed.requests > 0,
+            Kind::MixedAndHeavy => self.heavy > 0 || self.mixed.requests > 0,
         }
     }
 
-    /// Returns whether a mixed batch may join these.
-    fn has_room_for(self, part: InFlight, store: StoreUse) -> bool {
-        let sum = self.plus(part);
-        let is_alone = self.mixed.requests == 0 && self.heavy == 0;
-        let fits_beside_others = sum.mixed.requests <= MAX_REQUESTS && sum.heavy == 0;
-        (is_alone || fits_beside_others) && store.has_room_for(sum.mixed)
+    fn add(&mut self, load: Load) {
+        self.mixed.requests += load.mixed.requests;
+        self.mixed.bytes += load.mixed.bytes;
+        self.heavy += usize::from(load.is_heavy);
+    }
+
+    fn remove(&mut self, load: Load) {
+        self.mixed.requests -= load.mixed.requests;
+        self.mixed.bytes -= load.mixed.bytes;
+        self.heavy -= usize::from(load.is_heavy);
     }
 }
 
 impl MixedBatches {
-    /// Adapts the room for light batches to the share for kept replies, in bytes.
-    pub(super) fn set_kept_replies(&self, share: u64) {
-        self.light_room.set(light_batches::room(share));
-    }
-
-    /// Decides how a batch starts, and reserves its room.
-    pub(super) fn admit(&self, demand: Demand, store: StoreUse) -> Admission {
-        let mut total = self.total.lock();
-        let (part, is_whole) = match demand {
-            Demand::Mixed { size, is_heavy } => {
-                let part = InFlight { mixed: size, heavy: usize::from(is_heavy), light: 0 };
-                if !total.has_room_for(part, store) {
-                    return Admission { is_whole: false, room: None };
-                }
-                (part, true)
-            }
-            Demand::Heavy => {
-                (InFlight { heavy: 1, ..InFlight::default() }, total.mixed.requests == 0)
-            }
-            Demand::Light { size, is_mixed, allowance } => {
-                let mixed = if is_mixed { size } else { BatchSize::default() };
-                let light = light_batches::kept_bytes(size.requests, allowance);
-                let part = InFlight { mixed, heavy: 0, light };
-                let fits_sessions = total.light + light <= self.light_room.get();
-                if !fits_sessions || (is_mixed && !total.has_room_for(part, store)) {
-                    return Admission { is_whole: false, room: None };
-                }
-                (part, true)
-            }
-        };
-
-        *total = total.plus(part);
-        Admission {
-            is_whole,
-            room: Some(BatchRoom { total: Arc::clone(&self.total), part, is_paused: false }),
-        }
+    /// Returns the room for a batch, which holds nothing yet.
+    pub(super) fn room(&self) -> BatchRoom {
+        let batches = Arc::clone(&self.0);
+        BatchRoom { batches, state: RoomState::NotAdmitted, tickets: Vec::new() }
     }
 }
 
 impl BatchRoom {
-    /// Frees the room of a mixed batch that pauses without doubt. Its client may read slowly, and
-    /// must not hold up the heavy batches of others. The rest of a light one is heavy.
-    pub(super) fn pause(&mut self) {
-        if self.part.mixed.requests == 0 {
-            return;
+    /// Returns whether the batch may start as it is. If not, it may enter the line. `held` has the
+    /// [tickets](Self::tickets) of the connection's last batch.
+    pub(super) fn admit(&mut self, demand: Demand, held: &[Ticket], store: StoreUse) -> bool {
+        debug_assert!(matches!(self.state, RoomState::NotAdmitted | RoomState::Paused(_)));
+        let mut batches = self.batches.lock();
+        let (load, enters_line) = match demand {
+            Demand::Mixed(load) => (load, false),
+            // Behind a slow batch, it would hold up the others for long, and gain nothing.
+            Demand::MixedRest(load) => (load, batches.slow == 0),
+            Demand::Heavy => (Load { mixed: BatchSize::default(), is_heavy: true }, true),
+        };
+        if !batches.have_room_for(load, store) {
+            return false;
         }
-        self.release();
-        if self.part.light > 0 {
-            self.part = InFlight { heavy: 1, light: 0, ..self.part };
+
+        let Some(ticket) = batches.line.ticket(load.kind(), held) else { return false };
+        if batches.line.is_first(ticket) && !batches.exclude(load.kind()) {
+            batches.add(load);
+            self.state = RoomState::InFlight(load);
+            return true;
         }
+        if enters_line {
+            batches.line.enter(ticket);
+            self.tickets.push(ticket);
+        }
+        false
     }
 
-    /// Returns whether a rest in doubt must wait for the earlier batches of its session.
-    pub(super) fn must_await_earlier(&self) -> bool {
-        self.part.light > 0 || (self.part.heavy > 0 && self.total.lock().light > 0)
+    /// Returns the positions in the line, which the next part of the batch takes again.
+    pub(super) fn tickets(&self) -> &[Ticket] {
+        &self.tickets
+    }
+
+    /// Notes that the batch pauses. Its client may read slowly, so it leaves the line. It frees its
+    /// room too if the rest can do without: that of a mixed batch, unless it is in doubt.
+    pub(super) fn pause(&mut self, is_in_doubt: bool) {
+        let mut batches = self.batches.lock();
+        self.tickets.drain(..).for_each(|ticket| batches.line.leave(ticket));
+
+        let RoomState::InFlight(load) = self.state else { return };
+        if is_in_doubt || load.kind() == Kind::Heavy {
+            batches.slow += 1;
+            self.state = RoomState::Slow(load);
+        } else {
+            batches.remove(load);
+            self.state = RoomState::Paused(load);
+        }
     }
 
     /// Takes the room again. Returns `false` if the rest of the batch must run unmixed.
     pub(super) fn resume(&mut self, store: StoreUse) -> bool {
-        let mut total = self.total.lock();
-        if self.is_paused && total.has_room_for(self.part, store) {
-            *total = total.plus(self.part);
-            self.is_paused = false;
-        }
-        !self.is_paused
-    }
-
-    fn release(&mut self) {
-        if std::mem::replace(&mut self.is_paused, true) {
-            return;
-        }
-        let mut total = self.total.lock();
-        total.mixed.requests -= self.part.mixed.requests;
-        total.mixed.bytes -= self.part.mixed.bytes;
-        total.heavy -= self.part.heavy;
-        total.light -= self.part.light;
+        let RoomState::Paused(load) = self.state else { return true };
+        self.admit(Demand::Mixed(load), &[], store)
     }
 }
 
 impl Drop for BatchRoom {
     fn drop(&mut self) {
-        self.release();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{BatchSize, Demand, MAX_REQUESTS, MixedBatches, StoreUse};
-
-    const UNLIMITED: StoreUse = StoreUse { footprint: 0, quota: 0 };
-
-    fn mixed(requests: usize, bytes: usize) -> Demand {
-        Demand::Mixed { size: BatchSize { requests, bytes }, is_heavy: false }
-    }
-
-    /// Returns which of these simultaneous batches start whole, and checks that they free their room.
-    fn whole<const N: usize>(demands: [Demand; N], store: StoreUse) -> [bool; N] {
-        let batches = MixedBatches::default();
-        let [first, second] = [(); 2].map(|()| {
-            let admissions = demands.map(|demand| batches.admit(demand, store));
-            admissions.map(|admission| admission.is_whole)
-        });
-        assert_eq!(first, second);
-        first
-    }
-
-    #[test]
-    fn only_a_single_batch_exceeds_the_limit() {
-        let demands = [MAX_REQUESTS - 1, 2, 1, 1].map(|requests| mixed(requests, 0));
-        assert_eq!(whole(demands, UNLIMITED), [true, false, true, false]);
-        assert_eq!(whole([mixed(MAX_REQUESTS + 1, 0), mixed(1, 0)], UNLIMITED), [true, false]);
-    }
-
-    #[test]
-    fn batches_share_an_eighth_of_the_room_in_the_store() {
-        let store = StoreUse { footprint: 150_000, quota: 1_000_000 };
-        let demands = [100_000, 60_000, 60_000, 30_000].map(|bytes| mixed(2, bytes));
-        assert_eq!(whole(demands, store), [false, true, false, true]);
-    }
-
-    #[test]
-    fn a_mixed_batch_that_pauses_holds_up_no_heavy_one() {
-        let batches = MixedBatches::default();
-        let mut room = batches.admit(mixed(2, 0), UNLIMITED).room.expect("it is alone");
-        room.pause();
-        let heavy = batches.admit(Demand::Heavy, UNLIMITED);
-        assert!(heavy.is_whole && !room.resume(UNLIMITED));
-
-        drop(heavy);
-        assert!(room.resume(UNLIMITED));
-        assert!(!batches.admit(Demand::Heavy, UNLIMITED).is_whole);
-    }
-
-    fn light(is_mixed: bool, allowance: u64) -> Demand {
-        Demand::Light { size: BatchSize { requests: 2, bytes: 0 }, is_mixed, allowance }
-    }
-
-    #[test]
-    fn light_batches_share_one_room_beside_mixed_ones() {
-        for is_mixed in [false, true] {
-            let large = light(is_mixed, 100_000);
-            let demands = [large, mixed(2, 0), large, large, light(is_mixed, 50_000)];
-            assert_eq!(whole(demands, UNLIMITED), [true, true, true, false, true]);
-            assert_eq!(whole([Demand::Heavy, large], UNLIMITED), [true, !is_mixed]);
+        let mut batches = self.batches.lock();
+        self.tickets.iter().for_each(|ticket| batches.line.leave(*ticket));
+        match self.state {
+            RoomState::NotAdmitted | RoomState::Paused(_) => {}
+            RoomState::InFlight(load) => batches.remove(load),
+            RoomState::Slow(load) => {
+                batches.remove(load);
+                batches.slow -= 1;
+            }
         }
-    }
-
-    #[test]
-    fn the_rest_of_a_light_batch_is_heavy() {
-        let batches = MixedBatches::default();
-        let mut room = batches.admit(light(true, 100), UNLIMITED).room.expect("it is alone");
-        let neighbour = batches.admit(mixed(2, 0), UNLIMITED);
-        room.pause();
-        assert!(neighbour.is_whole && !room.resume(UNLIMITED));
-
-        drop(neighbour);
-        assert!(room.resume(UNLIMITED) && !room.must_await_earlier());
-        let _light = batches.admit(light(false, 100), UNLIMITED);
-        assert!(room.must_await_earlier());
-    }
-
-    #[test]
-    fn a_heavy_batch_is_never_whole_beside_a_mixed_one() {
-        let plain = mixed(2, 0);
-        let heavy = Demand::Heavy;
-        let both = Demand::Mixed { size: BatchSize { requests: 2, bytes: 0 }, is_heavy: true };
-        assert_eq!(whole([both, both, plain, heavy], UNLIMITED), [true, false, false, false]);
-        assert_eq!(whole([heavy, both, plain, heavy], UNLIMITED), [true, false, false, true]);
-        assert_eq!(
-            whole([plain, both, plain, heavy, plain], UNLIMITED),
-            [true, false, true, false, false]
-        );
     }
 }

@@ -219,7 +219,6 @@ impl ClientRegistry {
         self.server.client.set_budget(budget);
         self.server.memory.set_automatic(budget.store);
         self.budget.requests.set_limit(budget.requests);
-        self.mixed_batches.set_kept_replies(budget.kept_replies);
     }
 
     /// Logs a pipeline or a transaction that exceeds the budget.

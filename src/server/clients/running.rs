@@ -21,8 +21,10 @@ mod wait;
 use crate::clients::batch::Batch;
 use crate::clients::context::LoopContext;
 use crate::clients::memory::{Buffered, MemoryAccount};
+use crate::clients::mixed_batches::Demand;
 use crate::clients::pipeline::{Pipeline, Solo};
 use crate::clients::replies::ReplyWriter;
+use crate::clients::waiting_line::Ticket;
 use crate::operator::PendingCommand;
 use attempt::Pending;
 use quorate_kv::ConnectionState;
@@ -52,7 +54,7 @@ pub(super) trait Caller: Buffered {
 /// What a step of the work has achieved.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Step {
-    /// The work waits for results, for memory, or for other batches.
+    /// The work waits for results, or for memory.
     Blocked,
     /// A wait needs nothing until its next check.
     Asleep,
@@ -66,6 +68,8 @@ pub(super) struct Running {
     work: Work,
     /// It outlives its work, because it keeps what the queue has learned about the connection.
     scripts: ScriptBatch,
+    /// The positions of the last batch in the line for admission, which its next part takes again.
+    tickets: Vec<Ticket>,
     /// The results of `WATCH` and the waits change it.
     state: Arc<Mutex<ConnectionState>>,
 }
@@ -80,7 +84,7 @@ enum Work {
 
 impl Running {
     pub(super) fn new(state: Arc<Mutex<ConnectionState>>) -> Running {
-        Running { work: Work::Nothing, scripts: ScriptBatch::default(), state }
+        Running { work: Work::Nothing, scripts: ScriptBatch::default(), tickets: Vec::new(), state }
     }
 
     /// Starts the batch that the pipeline has collected. Returns `false` if there is none.
@@ -93,10 +97,15 @@ impl Running {
     ) -> bool {
         let mut room = None;
         let batch = pipeline.start(|demand| {
-            let admission = store_batch::admit(demand, account, context);
-            room = admission.room;
-            admission.is_whole
+            let room = room.get_or_insert_with(|| context.registry.mixed_batches.room());
+            let is_admitted = room.admit(demand, &self.tickets, store_batch::store_use(context));
+            if is_admitted && let Demand::MixedRest(load) = demand {
+                account.reserve_replies(load.mixed.requests, caller);
+            }
+            is_admitted
         });
+        self.tickets = room.as_ref().map_or_else(Vec::new, |room| room.tickets().to_vec());
+
         match batch {
             None => return false,
             Some(Batch::Store(requests)) => {
@@ -223,9 +232,8 @@ impl Running {
     /// Returns the time at which work that pauses needs a turn.
     pub(super) fn pause_deadline(&self, now: Instant) -> Option<Instant> {
         match &self.work {
-            Work::Store(batch) => batch.pause_deadline(now),
             Work::Wait(wait) => wait.deadline(now),
-            Work::Nothing | Work::Scripts | Work::Operator(_) => None,
+            Work::Nothing | Work::Store(_) | Work::Scripts | Work::Operator(_) => None,
         }
     }
 }

@@ -21,10 +21,7 @@ const ROUNDS: usize = 100;
 fn count_syncs(single: &mut Threadless, mine: &str, theirs: &str, their_rounds: usize) -> u64 {
     let neighbour = single.connect();
     let client = single.connect();
-    // Only a connection that has had a short value starts light batches.
-    for pipe in [&neighbour, &client] {
-        assert_eq!(single.ask(pipe, "SET k value; GETEX k PERSIST")[1], Value::bulk("value"));
-    }
+    assert_eq!(single.ask(&client, "SET k value"), [Value::OK]);
 
     let before = single.syncs;
     let mut replies = Vec::new();

@@ -199,13 +199,6 @@ impl<C: Wire, Q: Wire, R: Wire> Progress<C, Q, R> {
         mem::take(&mut self.kept)
     }
 
-    /// Lets the next attempt confirm all that it can. Returns the number of earlier replies left.
-    pub(super) fn confirm_earlier(&mut self, session: &mut OwnSession) -> u64 {
-        let Numbers::Assigned { first, next } = &mut self.numbers else { return 0 };
-        *first = session.advance(*first, *next);
-        first.number - 1 - first.received
-    }
-
     /// Continues after a pause, with a new allowance.
     pub(super) fn resume(&mut self, allowance: u64) {
         self.drop_returned();

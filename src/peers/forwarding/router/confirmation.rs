@@ -59,12 +59,6 @@ impl<M: Replicated> Router<M> {
         self.wake_waiters();
     }
 
-    /// Lets the rest of a batch that pauses confirm the replies to the batches that have ended
-    /// meanwhile. Returns the number of earlier replies that it still cannot confirm.
-    pub fn confirm_before(&mut self, batch: &mut PendingBatch<M>) -> u64 {
-        batch.retry.confirm_earlier(&mut self.session)
-    }
-
     /// Adds a confirmation of each retired session without a batch to what [`Router::submit`] sends.
     /// Nothing waits for its answer.
     pub fn confirm_retired(&mut self, unused: &M::Command) {

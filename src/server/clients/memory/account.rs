@@ -5,7 +5,7 @@
 //!
 //! Each step first asks for what would make it fast: a long read, a long batch, room for replies
 //! like the last ones. If the share cannot spare that, the step falls back to the least. Without a
-//! limit, nothing is counted, and only reads, mixed batches and light batches have an allowance.
+//! limit, nothing is counted, and only reads and mixed batches have an allowance.
 //!
 //! | step of a request | call | its memory then counts as |
 //! |---|---|---|

@@ -44,11 +44,6 @@ impl RequestTime {
         timeout.min(waited.min(timeout / 2) + spent)
     }
 
-    /// Returns the time in attempts that have brought no reply.
-    pub(crate) fn spent(&self) -> Duration {
-        self.spent
-    }
-
     /// Takes the used time back from an attempt that has ended.
     pub(crate) fn set_spent(&mut self, spent: Duration) {
         self.spent = spent;

@@ -18,6 +18,9 @@ use std::collections::VecDeque;
 const MAX_KEYS_BETWEEN: usize = 64;
 /// The same behind the last write, where carrying saves only a round trip.
 const MAX_KEYS_BEHIND: usize = 16;
+/// The number of syncs up to which deferred requests do not wait to be mixed again. The wait can
+/// take as many, and holds up other connections.
+const FEW_SYNCS: usize = 4;
 /// The maximum size of the keys of a carried read, in bytes.
 const MAX_QUERY: usize = 1024;
 /// The maximum length of a local reply that waits, in bytes. The memory of its request covers it.
@@ -79,9 +82,7 @@ impl Carried {
     pub(super) fn carry_reads(&mut self, batch: &mut BatchBuilder, first: u64) {
         self.keys = 0;
         while let Some(Deferred::Read(query)) = self.deferred.pop_front() {
-            let place = first + batch.len() as u64;
-            batch.add_write(SessionCommand::Always(query.to_carried()), query.size());
-            self.reads.push_back((place, query));
+            self.carry_read(query, batch, first);
         }
     }
 
@@ -91,6 +92,12 @@ impl Carried {
             self.carry_reads(batch, first);
         }
         self.keys = 0;
+    }
+
+    fn carry_read(&mut self, query: Query, batch: &mut BatchBuilder, first: u64) {
+        let place = first + batch.len() as u64;
+        batch.add_write(SessionCommand::Always(query.to_carried()), query.size());
+        self.reads.push_back((place, query));
     }
 
     /// Turns results, from the place `first` on, into those of the client's commands. `has_failed`
@@ -152,6 +159,34 @@ impl Carried {
             }
             if !are_reads && self.has_reply(first + batch.len() as u64) {
                 break;
+            }
+        }
+    }
+
+    /// Returns the number of deferred requests up to the last write, unless they take only a few
+    /// syncs unmixed. They begin at the place `first`.
+    pub(super) fn worth_mixing(&self, first: u64) -> Option<usize> {
+        let is_write = |position: usize| matches!(self.deferred[position], Deferred::Write(_));
+        let follows_reply = |position: usize| {
+            let place = first + position as u64;
+            self.replies.binary_search_by_key(&place, |reply| reply.0).is_ok()
+        };
+        let begins_run =
+            |&position: &usize| position == 0 || !is_write(position - 1) || follows_reply(position);
+
+        let mut writes = (0..self.deferred.len()).filter(|position| is_write(*position));
+        writes.clone().filter(begins_run).nth(FEW_SYNCS)?;
+        writes.next_back().map(|last| last + 1)
+    }
+
+    /// Turns a run, which begins at the place `first`, into a mixed batch with this many of the
+    /// deferred requests.
+    pub(super) fn mix_again(&mut self, count: usize, batch: &mut BatchBuilder, first: u64) {
+        let run = batch.take_reads().into_iter().map(Deferred::Read);
+        for request in Vec::from_iter(run.chain(self.deferred.drain(..count))) {
+            match request {
+                Deferred::Read(query) => self.carry_read(query, batch, first),
+                Deferred::Write(write) => batch.add_write(write, 0),
             }
         }
     }

@@ -47,8 +47,10 @@ fn echo(place: usize) -> Value {
 fn random_kinds(random: &mut Rng) -> Vec<Kind> {
     use Kind::*;
     let mut kinds = Vec::new();
-    for _ in 0..random.usize(1..25) {
-        let choices: &[Kind] = match random.u8(..5) {
+    // Only long batches are mixed again.
+    let batch_length = if random.bool() { 5 } else { 30 };
+    for _ in 0..random.u8(1..5 * batch_length) {
+        let choices: &[Kind] = match random.u8(..batch_length) {
             0 => &[Once, Script, Script, StaleGet, Size, Wait, Hello],
             _ => &[Write, Write, Touch, Get, Get, Echo],
         };
@@ -170,8 +172,7 @@ impl World {
         let mut is_admitted = false;
         let admit = |demand| {
             let is_whole = self.random.u8(..4) > 0;
-            is_admitted = is_whole
-                && matches!(demand, Demand::Mixed { .. } | Demand::Light { is_mixed: true, .. });
+            is_admitted = is_whole && !matches!(demand, Demand::Heavy);
             is_whole
         };
         match self.pipeline.start(admit) {
@@ -197,6 +198,9 @@ impl World {
             let error = if self.meets_fault() {
                 Some(self.fail(&rest, is_in_doubt))
             } else if is_mixed && !is_in_doubt && self.random.u8(..4) == 0 {
+                if self.random.bool() {
+                    self.pipeline.on_rest_not_admitted();
+                }
                 self.random.choice([RouteError::Busy, RouteError::OutOfSpace(0)])
             } else {
                 None
@@ -231,8 +235,7 @@ impl World {
 
         if carried_reads(rest) > 0 {
             let allowances = self.pipeline.allowances(2 * USUAL_ALLOWANCE);
-            let most = self.pipeline.light_allowance.unwrap_or(MIXED_ALLOWANCE);
-            assert_eq!(allowances, need..=most.max(need));
+            assert_eq!(allowances, need..=MIXED_ALLOWANCE.max(need));
         }
     }
 
@@ -462,6 +465,16 @@ fn only_a_mixed_or_heavy_batch_needs_room() {
     pipeline.start(|_| false);
     assert_eq!(pipeline.unanswered, 3);
     collect(&[(Write, 2), (Touch, 1), (Echo, 1)]).start(|_| panic!("it is neither"));
+}
+
+#[test]
+fn only_a_long_rest_is_mixed_again() {
+    use Kind::*;
+    for (between, rounds, requests) in [(Get, 5, 1), (Get, 6, 11), (Echo, 5, 1), (Echo, 6, 6)] {
+        let mut pipeline = collect(&[(Write, 1), (between, 1)].repeat(rounds));
+        pipeline.start(|demand| matches!(demand, Demand::MixedRest(_)));
+        assert_eq!(pipeline.unanswered, requests, "{rounds} rounds with {between:?}");
+    }
 }
 
 #[test]

@@ -8,8 +8,7 @@
 //! | sent | All results arrive. | ended |
 //! | | The leader cuts the batch. | paused |
 //! | | The leader cuts it, and the pipeline takes the rest back. | ended |
-//! | paused | The rest is in doubt, and must await earlier batches. | paused |
-//! | | Its next read is too large for the log. | reading aside |
+//! | paused | Its next read is too large for the log. | reading aside |
 //! | | It gets its room and an allowance. | sent |
 //! | | It is queued for the allowance, and cannot run unmixed. | paused |
 //! | | Otherwise, it gives up. The pipeline unmixes or fails it. | ended |
@@ -19,36 +18,23 @@ use super::attempt::{self, Pending};
 use super::{Caller, Step};
 use crate::clients::batch::{self, Outcome, StoreRequests};
 use crate::clients::context::LoopContext;
-use crate::clients::light_batches::ConfirmationWait;
 use crate::clients::memory::{Grant, MemoryAccount};
-use crate::clients::mixed_batches::{Admission, BatchRoom, Demand, StoreUse};
+use crate::clients::mixed_batches::{BatchRoom, StoreUse};
 use crate::clients::pipeline::Pipeline;
 use quorate_kv::ConnectionState;
 use quorate_peers::forwarding::Requests;
 use quorate_runtime::sync::Mutex;
-use std::time::Instant;
 
 /// A batch that has started.
 pub(super) struct StoreBatch {
     pending: Pending,
-    /// Its room, if it is mixed, heavy or light.
+    /// Its room, if it is mixed or heavy, or a part of such a batch.
     room: Option<BatchRoom>,
-    /// The wait of its rest for the earlier batches of the session.
-    confirmation_wait: Option<ConfirmationWait>,
     /// Its next read, while the router has that as a batch of its own.
     aside: Option<Box<Pending>>,
 }
 
-/// Decides whether a mixed, heavy or light batch may start as it is.
-pub(super) fn admit(demand: Demand, account: &MemoryAccount, context: &LoopContext) -> Admission {
-    // A light batch may have to wait for others, which may need the exemption.
-    if matches!(demand, Demand::Light { .. }) && account.is_exempt() {
-        return Admission { is_whole: false, room: None };
-    }
-    context.registry.mixed_batches.admit(demand, store_use(context))
-}
-
-fn store_use(context: &LoopContext) -> StoreUse {
+pub(super) fn store_use(context: &LoopContext) -> StoreUse {
     let server = &context.registry.server;
     StoreUse { footprint: server.store.footprint(), quota: server.memory.effective() }
 }
@@ -68,7 +54,7 @@ impl StoreBatch {
             // It needs less room unmixed, and can wait for that.
             pending.fail_when_busy();
         }
-        StoreBatch { pending, room, confirmation_wait: None, aside: None }
+        StoreBatch { pending, room, aside: None }
     }
 
     /// Passes the results of the attempt to the pipeline, if they have arrived.
@@ -113,7 +99,7 @@ impl StoreBatch {
             account.on_reply();
         }
         let step = match self.pending.allowances() {
-            Some(allowances) => self.on_cut(*allowances.start(), pipeline, account, context),
+            Some(allowances) => self.on_cut(*allowances.start(), pipeline, context),
             None => Step::Ended,
         };
 
@@ -125,24 +111,14 @@ impl StoreBatch {
     }
 
     /// Lets the pipeline decide about the rest, whose next reply needs this allowance.
-    fn on_cut(
-        &mut self,
-        need: u64,
-        pipeline: &mut Pipeline,
-        account: &mut MemoryAccount,
-        context: &mut LoopContext,
-    ) -> Step {
+    fn on_cut(&mut self, need: u64, pipeline: &mut Pipeline, context: &mut LoopContext) -> Step {
         let is_in_doubt = self.pending.writes_in_doubt().is_some();
         if is_in_doubt {
             // The rest keeps its numbers, and can take a commit for each request.
             context.router.retire_session_of(&self.pending);
-            let must_wait = self.room.as_ref().is_some_and(BatchRoom::must_await_earlier);
-            if must_wait && !account.is_exempt() {
-                let begun = context.now - account.time().spent();
-                self.confirmation_wait = Some(ConfirmationWait::new(begun));
-            }
-        } else if let Some(room) = &mut self.room {
-            room.pause();
+        }
+        if let Some(room) = &mut self.room {
+            room.pause(is_in_doubt);
         }
 
         if pipeline.on_cut(need, self.pending.requests(), is_in_doubt) {
@@ -162,10 +138,6 @@ impl StoreBatch {
         context: &mut LoopContext,
     ) -> Step {
         let Some(allowances) = self.current().allowances() else { return Step::Advanced };
-        if !self.confirm_earlier(account, context) {
-            return Step::Blocked;
-        }
-
         let grant = if let Some(read) = &mut self.aside {
             attempt::resume(read, allowances, account, caller, context)
         } else if let Some(query) = pipeline.read_aside() {
@@ -187,27 +159,11 @@ impl StoreBatch {
         }
     }
 
-    /// Lets a rest in doubt confirm the replies to earlier batches. Returns `false` while it waits
-    /// for those.
-    fn confirm_earlier(&mut self, account: &mut MemoryAccount, context: &mut LoopContext) -> bool {
-        let Some(wait) = &self.confirmation_wait else { return true };
-        let unconfirmed = context.router.confirm_before(&mut self.pending);
-        let is_over = wait.is_over(unconfirmed, context.now, context.timeout());
-        if !is_over && !context.is_out_of_time() {
-            return false;
-        }
-
-        let time = account.time();
-        time.set_spent(time.spent().max(wait.time_spent(context.now, context.timeout())));
-        self.confirmation_wait = None;
-        true
-    }
-
     /// Sends the rest, if it gets its room again, and an allowance up to the wanted one.
     fn resume_rest(
         &mut self,
         wanted: u64,
-        pipeline: &Pipeline,
+        pipeline: &mut Pipeline,
         account: &mut MemoryAccount,
         caller: &impl Caller,
         context: &mut LoopContext,
@@ -218,6 +174,7 @@ impl StoreBatch {
             && !room.resume(store_use(context))
         {
             debug_assert!(can_unmix, "only a rest that can run unmixed leaves its room");
+            pipeline.on_rest_not_admitted();
             return attempt::withdraw(account, caller);
         }
 
@@ -252,10 +209,5 @@ impl StoreBatch {
 
     fn current_mut(&mut self) -> &mut Pending {
         self.aside.as_deref_mut().unwrap_or(&mut self.pending)
-    }
-
-    /// Returns the time at which a rest in doubt looks at the earlier batches again.
-    pub(super) fn pause_deadline(&self, now: Instant) -> Option<Instant> {
-        self.confirmation_wait.as_ref().map(|wait| wait.deadline(now))
     }
 }
