@@ -251,7 +251,7 @@ impl Case {
         Run { replies, carried_reads: commands.filter(|command| is_carried_read(command)).count() }
     }
 
-    /// Lets each connection expect values of the earlier length, which decides about its allowances.
+    /// Lets each connection expect values of the earlier length, which sets its allowances.
     fn return_earlier_values(&self, simulation: &mut Simulation, callers: &mut [Caller]) {
         let Some(length) = self.earlier_length else { return };
         // The checks identify a write by its value.

@@ -101,6 +101,7 @@ fn resent_heavy_batches_get_a_reply_in_each_timeout() {
     ask(&mut simulation, leader, &[&format!("MSET n 0 large {}", "v".repeat(5_000))]);
     let connect = |_| Caller::connect(&mut simulation.world, (leader + 1) % 3).expect("it runs");
     let mut callers = Vec::from_iter((0..4).map(connect));
+    // These values make the first allowances too small.
     let short_values = vec![vec!["GETEX n PERSIST".to_owned()]; callers.len()];
     exchange(&mut simulation, &mut callers, &short_values);
 

@@ -13,9 +13,9 @@
 //! ended, and a mixed one can take a commit for each request. The replies would pile up until the
 //! session evicts some.
 //!
-//! **So a heavy batch is never in flight together with another batch that is mixed,** whatever the
-//! size of its values. Instead, the kinds take turns, in the order of the [`WaitingLine`]. No batch
-//! is idle while it waits: a mixed one proceeds unmixed, and a heavy one value by value.
+//! **So a heavy batch is never in flight together with another batch that is mixed,** whatever
+//! the size of its values. Instead, the kinds take turns, in the order of the [`WaitingLine`]. No
+//! batch is idle while it waits: a mixed one proceeds unmixed, and a heavy one value by value.
 
 #[cfg(test)]
 mod tests;
@@ -72,8 +72,8 @@ struct Batches {
 pub(super) struct BatchRoom {
     batches: Arc<Mutex<Batches>>,
     state: RoomState,
-    /// Its positions in the line. The part of a mixed batch has two if it is heavy.
-    tickets: Vec<Ticket>,
+    /// Its position in the line.
+    ticket: Option<Ticket>,
 }
 
 #[derive(Clone, Copy)]
@@ -150,15 +150,16 @@ impl MixedBatches {
     /// Returns the room for a batch, which holds nothing yet.
     pub(super) fn room(&self) -> BatchRoom {
         let batches = Arc::clone(&self.0);
-        BatchRoom { batches, state: RoomState::NotAdmitted, tickets: Vec::new() }
+        BatchRoom { batches, state: RoomState::NotAdmitted, ticket: None }
     }
 }
 
 impl BatchRoom {
-    /// Returns whether the batch may start as it is. If not, it may enter the line. `held` has the
-    /// [tickets](Self::tickets) of the connection's last batch.
-    pub(super) fn admit(&mut self, demand: Demand, held: &[Ticket], store: StoreUse) -> bool {
+    /// Returns whether the batch may start as it is. If not, it may enter the line. `held` is the
+    /// [ticket](Self::ticket) of the connection's last batch.
+    pub(super) fn admit(&mut self, demand: Demand, held: Option<Ticket>, store: StoreUse) -> bool {
         debug_assert!(matches!(self.state, RoomState::NotAdmitted | RoomState::Paused(_)));
+        debug_assert!(self.ticket.is_none());
         let mut batches = self.batches.lock();
         let (load, enters_line) = match demand {
             Demand::Mixed(load) => (load, false),
@@ -178,21 +179,23 @@ impl BatchRoom {
         }
         if enters_line {
             batches.line.enter(ticket);
-            self.tickets.push(ticket);
+            self.ticket = Some(ticket);
         }
         false
     }
 
-    /// Returns the positions in the line, which the next part of the batch takes again.
-    pub(super) fn tickets(&self) -> &[Ticket] {
-        &self.tickets
+    /// Returns the position in the line, which the next part of the batch takes again.
+    pub(super) fn ticket(&self) -> Option<Ticket> {
+        self.ticket
     }
 
-    /// Notes that the batch pauses. Its client may read slowly, so it leaves the line. It frees its
-    /// room too if the rest can do without: that of a mixed batch, unless it is in doubt.
+    /// Notes that the batch pauses. Its client may read slowly, so a mixed one leaves the line, or
+    /// frees its room unless it is in doubt. A heavy one keeps either, because it is cut often.
     pub(super) fn pause(&mut self, is_in_doubt: bool) {
         let mut batches = self.batches.lock();
-        self.tickets.drain(..).for_each(|ticket| batches.line.leave(ticket));
+        if let Some(ticket) = self.ticket.take_if(|ticket| ticket.kind() != Kind::Heavy) {
+            batches.line.leave(ticket);
+        }
 
         let RoomState::InFlight(load) = self.state else { return };
         if is_in_doubt || load.kind() == Kind::Heavy {
@@ -207,14 +210,16 @@ impl BatchRoom {
     /// Takes the room again. Returns `false` if the rest of the batch must run unmixed.
     pub(super) fn resume(&mut self, store: StoreUse) -> bool {
         let RoomState::Paused(load) = self.state else { return true };
-        self.admit(Demand::Mixed(load), &[], store)
+        self.admit(Demand::Mixed(load), None, store)
     }
 }
 
 impl Drop for BatchRoom {
     fn drop(&mut self) {
         let mut batches = self.batches.lock();
-        self.tickets.iter().for_each(|ticket| batches.line.leave(*ticket));
+        if let Some(ticket) = self.ticket {
+            batches.line.leave(ticket);
+        }
         match self.state {
             RoomState::NotAdmitted | RoomState::Paused(_) => {}
             RoomState::InFlight(load) => batches.remove(load),

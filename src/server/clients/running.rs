@@ -21,7 +21,7 @@ mod wait;
 use crate::clients::batch::Batch;
 use crate::clients::context::LoopContext;
 use crate::clients::memory::{Buffered, MemoryAccount};
-use crate::clients::mixed_batches::Demand;
+use crate::clients::mixed_batches::{BatchRoom, Demand};
 use crate::clients::pipeline::{Pipeline, Solo};
 use crate::clients::replies::ReplyWriter;
 use crate::clients::waiting_line::Ticket;
@@ -68,8 +68,8 @@ pub(super) struct Running {
     work: Work,
     /// It outlives its work, because it keeps what the queue has learned about the connection.
     scripts: ScriptBatch,
-    /// The positions of the last batch in the line for admission, which its next part takes again.
-    tickets: Vec<Ticket>,
+    /// The position of the last batch in the line for admission, which its next part takes again.
+    ticket: Option<Ticket>,
     /// The results of `WATCH` and the waits change it.
     state: Arc<Mutex<ConnectionState>>,
 }
@@ -84,7 +84,7 @@ enum Work {
 
 impl Running {
     pub(super) fn new(state: Arc<Mutex<ConnectionState>>) -> Running {
-        Running { work: Work::Nothing, scripts: ScriptBatch::default(), tickets: Vec::new(), state }
+        Running { work: Work::Nothing, scripts: ScriptBatch::default(), ticket: None, state }
     }
 
     /// Starts the batch that the pipeline has collected. Returns `false` if there is none.
@@ -98,13 +98,13 @@ impl Running {
         let mut room = None;
         let batch = pipeline.start(|demand| {
             let room = room.get_or_insert_with(|| context.registry.mixed_batches.room());
-            let is_admitted = room.admit(demand, &self.tickets, store_batch::store_use(context));
+            let is_admitted = room.admit(demand, self.ticket, store_batch::store_use(context));
             if is_admitted && let Demand::MixedRest(load) = demand {
                 account.reserve_replies(load.mixed.requests, caller);
             }
             is_admitted
         });
-        self.tickets = room.as_ref().map_or_else(Vec::new, |room| room.tickets().to_vec());
+        self.ticket = room.as_ref().and_then(BatchRoom::ticket);
 
         match batch {
             None => return false,

@@ -1,11 +1,11 @@
 //! The order in which batches start if their kinds [exclude each other](super::mixed_batches).
 //!
 //! **The promise: the batch with the oldest ticket starts before any batch of another kind.**
-//! Batches that may run together share a ticket, and a kind gets no second one. So the wait does not
-//! grow with the number of connections.
+//! Batches that may run together share a ticket, and a kind gets no second one. So their wait does
+//! not grow with the number of connections. That of batches which run alone does.
 //!
-//! A batch stands in the line only while a part of it is in flight, so a client that reads slowly
-//! holds up nobody. It keeps its ticket between two parts.
+//! A batch leaves the line at the end of each part, because its client may read slowly. The next
+//! part shows the same ticket.
 
 use std::collections::BTreeMap;
 
@@ -25,6 +25,12 @@ pub(super) struct Ticket {
     kind: Kind,
 }
 
+impl Ticket {
+    pub(super) fn kind(self) -> Kind {
+        self.kind
+    }
+}
+
 #[derive(Default)]
 pub(super) struct WaitingLine {
     /// The number of batches that stand in the line with each ticket.
@@ -33,16 +39,16 @@ pub(super) struct WaitingLine {
 }
 
 impl WaitingLine {
-    /// Returns the ticket for a batch whose last part has held these. Returns `None` if the ticket
-    /// of its kind belongs to another batch, and cannot be shared.
-    pub(super) fn ticket(&mut self, kind: Kind, held: &[Ticket]) -> Option<Ticket> {
-        let own = held.iter().find(|ticket| ticket.kind == kind);
-        let of_others = self.waiting.keys().find(|ticket| ticket.kind == kind);
+    /// Returns the ticket for a batch whose last part has held this one. Returns `None` if the
+    /// ticket of its kind belongs to another batch, and cannot be shared.
+    pub(super) fn ticket(&mut self, kind: Kind, held: Option<Ticket>) -> Option<Ticket> {
+        let own = held.filter(|ticket| ticket.kind == kind);
+        let of_others = self.waiting.keys().copied().find(|ticket| ticket.kind == kind);
         if kind == Kind::MixedAndHeavy && of_others.is_some() {
             return None;
         }
 
-        let oldest = own.into_iter().chain(of_others).min().copied();
+        let oldest = own.into_iter().chain(of_others).min();
         oldest.or_else(|| {
             self.last_number += 1;
             Some(Ticket { number: self.last_number, kind })

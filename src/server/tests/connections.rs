@@ -92,3 +92,14 @@ fn a_stop_answers_a_pipeline_of_several_reads_behind_a_write_or_script_that_hang
         assert_eq!(client.replies().len(), 900, "{write}");
     }
 }
+
+#[test]
+fn nothing_runs_behind_a_quit_that_has_waited_for_a_batch() {
+    let mut single = Threadless::start();
+    let client = single.connect();
+    client.send(&encode_all("GET k; QUIT; PING"));
+    for _ in 0..10 {
+        single.step();
+    }
+    assert_eq!(client.replies(), [Value::Null, Value::OK]);
+}

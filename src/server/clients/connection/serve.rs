@@ -92,6 +92,9 @@ impl<S: Stream> Connection<S> {
         if let Some(pause) = self.handle_waiting(context) {
             return pause;
         }
+        if self.transport.is_closing() {
+            return Pause::LimitReached;
+        }
 
         let max_commands = context.registry.settings().pipeline.clamp(1, MAX_BATCH);
         let state = Arc::clone(&self.state);

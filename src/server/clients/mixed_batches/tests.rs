@@ -1,6 +1,6 @@
 //! Tests the room of batches, and that their kinds take turns.
 
-use super::{BatchRoom, BatchSize, Demand, Load, MAX_REQUESTS, MixedBatches, StoreUse, Ticket};
+use super::{BatchRoom, BatchSize, Demand, Load, MAX_REQUESTS, MixedBatches, StoreUse};
 use fastrand::Rng;
 
 const UNLIMITED: StoreUse = StoreUse { footprint: 0, quota: 0 };
@@ -13,7 +13,7 @@ fn mixed(requests: usize, bytes: usize) -> Demand {
 
 fn ask(batches: &MixedBatches, demand: Demand, store: StoreUse) -> (BatchRoom, bool) {
     let mut room = batches.room();
-    let is_whole = room.admit(demand, &[], store);
+    let is_whole = room.admit(demand, None, store);
     (room, is_whole)
 }
 
@@ -57,6 +57,18 @@ fn a_mixed_batch_that_pauses_holds_up_no_heavy_one() {
 }
 
 #[test]
+fn only_the_part_of_a_heavy_batch_stays_in_the_line_while_it_pauses() {
+    let rest = Demand::MixedRest(PLAIN);
+    for (running, waiting, stays) in [(rest, Demand::Heavy, true), (Demand::Heavy, rest, false)] {
+        let batches = MixedBatches::default();
+        let _first = ask(&batches, running, UNLIMITED);
+        let (mut part, _) = ask(&batches, waiting, UNLIMITED);
+        part.pause(false);
+        assert_eq!(ask(&batches, running, UNLIMITED).1, !stays);
+    }
+}
+
+#[test]
 fn a_rest_whose_turn_is_far_holds_up_nobody() {
     let rest = Demand::MixedRest(PLAIN);
     let full = StoreUse { footprint: 1_000, quota: 1_000 };
@@ -94,17 +106,17 @@ struct Sender {
 
 impl Sender {
     fn start_next(&mut self, batches: &MixedBatches) {
-        let tickets: Vec<Ticket> = self.room.tickets().to_vec();
+        let ticket = self.room.ticket();
         self.room = batches.room();
         let load = Load { is_heavy: self.is_heavy, ..PLAIN };
         let demand = if self.is_mixed { Demand::MixedRest(load) } else { Demand::Heavy };
-        let is_whole = self.room.admit(demand, &tickets, UNLIMITED);
+        let is_whole = self.room.admit(demand, ticket, UNLIMITED);
         self.parts = if is_whole { 0 } else { self.parts + 1 };
     }
 }
 
 #[test]
-fn the_wait_for_a_turn_does_not_grow_with_the_number_of_connections() {
+fn the_wait_for_a_turn_does_not_grow_with_the_batches_that_share_one() {
     for seed in 0..40 {
         let mut random = Rng::with_seed(seed);
         let batches = MixedBatches::default();
@@ -124,7 +136,7 @@ fn the_wait_for_a_turn_does_not_grow_with_the_number_of_connections() {
                 let has_mixed = whole.iter().any(|sender| sender.is_mixed);
                 assert!(whole.len() == 1 || !(has_heavy && has_mixed), "seed {seed}");
             }
-            // The turn of each of the three kinds takes a sync to begin, one to run, and one to end.
+            // Each of the three turns takes a sync to begin, one to run, and one to end.
             assert!(senders.iter().all(|sender| sender.parts <= 9), "seed {seed}");
         }
     }

@@ -18,9 +18,6 @@ use std::collections::VecDeque;
 const MAX_KEYS_BETWEEN: usize = 64;
 /// The same behind the last write, where carrying saves only a round trip.
 const MAX_KEYS_BEHIND: usize = 16;
-/// The number of syncs up to which deferred requests do not wait to be mixed again. The wait can
-/// take as many, and holds up other connections.
-const FEW_SYNCS: usize = 4;
 /// The maximum size of the keys of a carried read, in bytes.
 const MAX_QUERY: usize = 1024;
 /// The maximum length of a local reply that waits, in bytes. The memory of its request covers it.
@@ -44,6 +41,16 @@ pub(super) struct Carried {
 enum Deferred {
     Read(Query),
     Write(Write),
+}
+
+/// The first deferred requests, up to the end of a run of writes.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Runs {
+    pub(super) requests: usize,
+    /// The number of runs of writes. Each takes a sync unmixed.
+    pub(super) syncs: usize,
+    /// The number of writes that leave values.
+    pub(super) values: usize,
 }
 
 /// Returns whether a local reply may wait in a batch. An error may announce a failure.
@@ -163,20 +170,27 @@ impl Carried {
         }
     }
 
-    /// Returns the number of deferred requests up to the last write, unless they take only a few
-    /// syncs unmixed. They begin at the place `first`.
-    pub(super) fn worth_mixing(&self, first: u64) -> Option<usize> {
-        let is_write = |position: usize| matches!(self.deferred[position], Deferred::Write(_));
-        let follows_reply = |position: usize| {
+    /// Returns the deferred runs before the first heavy one. They begin at the place `first`.
+    pub(super) fn runs_before_heavy(&self, first: u64) -> Runs {
+        let mut runs = Runs::default();
+        let mut earlier = runs;
+        for (position, request) in self.deferred.iter().enumerate() {
+            let Deferred::Write(write) = request else { continue };
             let place = first + position as u64;
-            self.replies.binary_search_by_key(&place, |reply| reply.0).is_ok()
-        };
-        let begins_run =
-            |&position: &usize| position == 0 || !is_write(position - 1) || follows_reply(position);
+            let follows_read = position > runs.requests;
+            let follows_reply = self.replies.binary_search_by_key(&place, |reply| reply.0).is_ok();
+            if position == 0 || follows_read || follows_reply {
+                earlier = runs;
+                runs.syncs += 1;
+            }
 
-        let mut writes = (0..self.deferred.len()).filter(|position| is_write(*position));
-        writes.clone().filter(begins_run).nth(FEW_SYNCS)?;
-        writes.next_back().map(|last| last + 1)
+            runs.requests = position + 1;
+            runs.values += usize::from(batch::leaves_values(write));
+            if runs.values - earlier.values > 1 {
+                return earlier;
+            }
+        }
+        runs
     }
 
     /// Turns a run, which begins at the place `first`, into a mixed batch with this many of the

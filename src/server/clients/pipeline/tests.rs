@@ -478,6 +478,22 @@ fn only_a_long_rest_is_mixed_again() {
 }
 
 #[test]
+fn a_rest_is_mixed_again_up_to_a_heavy_run_and_states_its_own_load() {
+    use Kind::*;
+    for (write, is_heavy) in [(Write, false), (Touch, true)] {
+        let mut runs = [(write, 1), (Get, 1)].repeat(6);
+        runs.extend([(Write, 1), (Touch, 2)]);
+        let mut pipeline = collect(&runs);
+        pipeline.start(|demand| {
+            let Demand::MixedRest(load) = demand else { return false };
+            assert_eq!((load.mixed.requests, load.is_heavy), (11, is_heavy));
+            true
+        });
+        assert_eq!(pipeline.unanswered, 11);
+    }
+}
+
+#[test]
 fn a_stop_refuses_only_behind_the_collected_batch() {
     let mut pipeline = collect(&[(Kind::Write, 1), (Kind::Get, 17)]);
     pipeline.stop();
