@@ -12,6 +12,7 @@
 //! grow with the simulated latencies and packet losses.
 
 pub(crate) mod bystanders;
+pub(crate) mod catch_up;
 pub(crate) mod change_reports;
 pub(crate) mod client_connections;
 pub(crate) mod clock_refusals;
@@ -59,6 +60,7 @@ use crate::violation::Violation;
 use crate::world::World;
 use crate::world::claims::{Claim, DatedClaim};
 use crate::world::committed::CommittedLog;
+use catch_up::CatchUp;
 use clock_refusals::ClockRefusals;
 use early_elections::EarlyElections;
 use formats::Formats;
@@ -74,6 +76,7 @@ use stable_leader::StableLeader;
 /// The checks that have a state. The others are functions.
 pub(crate) struct Checks {
     pub(crate) reference: Reference,
+    pub(crate) catch_up: CatchUp,
     pub(crate) clock_refusals: ClockRefusals,
     pub(crate) early_elections: EarlyElections,
     pub(crate) formats: Formats,
@@ -90,6 +93,7 @@ impl Checks {
     pub(crate) fn new(thresholds: &Thresholds) -> Checks {
         Checks {
             reference: Reference::new(thresholds),
+            catch_up: CatchUp::default(),
             clock_refusals: ClockRefusals::default(),
             early_elections: EarlyElections::default(),
             formats: Formats::default(),

@@ -12,6 +12,8 @@ use std::fmt;
 pub(crate) enum Rule {
     /// Small requests succeed beside slow and large ones.
     Bystanders,
+    /// Each entry crosses a connection about once.
+    CatchUp,
     /// A server keeps the connections of its clients.
     ClientConnections,
     /// Each client has a success in the promised time.
@@ -77,6 +79,7 @@ pub(crate) enum Rule {
 /// All rules, with their names in reports.
 const RULES: &[(Rule, &str)] = &[
     (Rule::Bystanders, "bystanders"),
+    (Rule::CatchUp, "catch-up"),
     (Rule::ClientConnections, "client connections"),
     (Rule::ClientService, "service of clients"),
     (Rule::ClockRefusals, "CLOCKSKEW"),

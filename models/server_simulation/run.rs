@@ -7,6 +7,8 @@
 //! calls them for each event.
 
 #[cfg(test)]
+mod catch_up_tests;
+#[cfg(test)]
 mod coverage_tests;
 #[cfg(test)]
 mod digest_tests;

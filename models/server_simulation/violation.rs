@@ -81,6 +81,8 @@ pub(crate) const NEW_FORMATS_WAIT: &str = "NewFormatsWait";
 pub(crate) const PIPELINES_KEEP_THEIR_ORDER: &str = "PipelinesKeepTheirOrder";
 /// Small requests succeed beside slow and large ones.
 pub(crate) const BYSTANDERS_ARE_SERVED: &str = "BystandersAreServed";
+/// Each entry crosses a connection about once.
+pub(crate) const ENTRIES_CROSS_ONCE: &str = "EntriesCrossOnce";
 
 /// The names of all checks, with a sentence about each.
 pub const ALL_CHECKS: &[(&str, &str)] = &[
@@ -113,6 +115,7 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (NEW_FORMATS_WAIT, "no entry or snapshot needs a later version than the cluster has"),
     (PIPELINES_KEEP_THEIR_ORDER, "the commands of a pipeline take effect in order, and once"),
     (BYSTANDERS_ARE_SERVED, "small requests succeed while slow and large ones fill the memory"),
+    (ENTRIES_CROSS_ONCE, "each entry crosses the connection to a follower about once"),
 ];
 
 /// The first 16 of [`ALL_CHECKS`]. The length is part of the type, so it cannot grow.

@@ -124,8 +124,14 @@ impl Simulation {
             checks::wrong_settings::check(world, number)?;
             world.note_serving(number);
         }
+        // Entries of an old connection can arrive in the same run that accepts a new one.
+        let arrivals = std::mem::take(&mut world.committed.lock().news.arrivals);
+        for arrival in arrivals {
+            checks.catch_up.note_arrival(world, arrival);
+        }
         for event in world.machines[number].take_peer_events() {
             tracing::info!("{}: {event}", server_id(number));
+            checks.catch_up.note_connection(server_id(number), &event);
             checks::copies::check(world, &event)?;
             checks::peer_connections::check(world, number, &event)?;
         }
@@ -200,6 +206,7 @@ impl Simulation {
             self.stores_due_at = world.now + (world.plan.end() / COMPARISONS).max(SECOND);
             checks.check_stores(world, coverage)?;
         }
+        checks.catch_up.check(world, coverage)?;
         checks::damaged_snapshots::check(world, coverage)?;
         checks::rollbacks::check_reports(world, coverage)?;
 

@@ -5,6 +5,7 @@
 //! to operators.
 
 use crate::time::Time;
+use crate::world::arrivals::Arrival;
 use crate::world::claims::{Claim, DatedClaim};
 use crate::world::clock::simulated_time;
 use quorate_core::{
@@ -50,6 +51,7 @@ pub(crate) struct News {
     /// Whether a server has appended or removed a membership.
     pub(crate) has_new_membership: bool,
     pub(crate) claims: Vec<DatedClaim>,
+    pub(crate) arrivals: Vec<Arrival>,
 }
 
 /// An entry of the committed log.
@@ -196,6 +198,9 @@ impl Recorder<LogCommand> for Collector {
 
     fn record(&mut self, state: &State<LogCommand>, input: &Input<LogCommand>) {
         self.audit.iter_mut().for_each(|audit| audit.record(state, input));
+        if let Input::Receive(envelope) = input {
+            self.log.lock().news.arrivals.extend(Arrival::of(state, envelope));
+        }
         if let Input::Receive(Envelope { term, message, .. }) = input
             && let Message::InstallSnapshot(Snapshot { last, .. }) = message
             && *term >= state.current_term
