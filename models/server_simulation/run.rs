@@ -18,6 +18,8 @@ mod events;
 #[cfg(test)]
 mod full_log_tests;
 #[cfg(test)]
+mod log_limit_tests;
+#[cfg(test)]
 mod mixing_tests;
 mod overload;
 #[cfg(test)]

@@ -1,8 +1,10 @@
-//! Tests that a leader whose log stays full hands over, and that leadership then comes to rest.
+//! Tests that a leader whose log stays full hands over if a quorum can do better, and that
+//! leadership then comes to rest.
 
+use crate::coverage::Rule;
 use crate::plan::{FaultKind, Plan};
 use crate::run::Simulation;
-use crate::testing::{ask, begin, calm_plan, pass};
+use crate::testing::{ask, assert_judged, begin, calm_plan, pass};
 use crate::time::SECOND;
 use quorate_kv::resp::Value;
 use quorate_runtime::Budget;
@@ -77,4 +79,51 @@ fn each_server_tries_each_successor_once_a_minute_if_all_disks_are_full() {
     assert_eq!(ask(&mut simulation, leader, &["STRLEN large"]), [Value::Integer(30_000)]);
     pass(&mut simulation, 25 * SECOND);
     assert_eq!(term(&simulation), before + 12);
+}
+
+/// Hangs the leader's disk during its snapshot, and gives the next servers these faults.
+fn assert_leader_stays_beside(faults: &[FaultKind]) {
+    let (mut simulation, leader) = cluster(3);
+    let before = term(&simulation);
+    fill_log(&mut simulation, leader);
+    begin(&mut simulation, FaultKind::HungDisk, leader, 100);
+    for (distance, kind) in (1..).zip(faults) {
+        begin(&mut simulation, *kind, (leader + distance) % 3, 100);
+    }
+
+    pass(&mut simulation, 12 * SECOND);
+    assert_judged(&simulation, Rule::HandOvers);
+    assert_eq!(term(&simulation), before);
+    for server in [leader, (leader + 2) % 3] {
+        assert_eq!(ask(&mut simulation, server, &["STRLEN large"]), [Value::Integer(30_000)]);
+    }
+
+    // The followers take over as soon as they can.
+    for distance in [1, 2] {
+        simulation.end_fault((leader + distance) % 3).expect("no violation");
+    }
+    pass(&mut simulation, 5 * SECOND);
+    assert_eq!(ask(&mut simulation, (leader + 2) % 3, &["INCR n"]), [Value::Integer(1)]);
+}
+
+#[test]
+fn a_stuck_leader_serves_reads_while_a_follower_is_down() {
+    assert_leader_stays_beside(&[FaultKind::Kill]);
+}
+
+#[test]
+fn a_stuck_leader_serves_reads_while_all_disks_hang() {
+    assert_leader_stays_beside(&[FaultKind::HungDisk; 2]);
+}
+
+#[test]
+fn a_majority_takes_over_from_a_hung_leader_that_reaches_only_a_part_of_it() {
+    let (mut simulation, leader) = cluster(3);
+    fill_log(&mut simulation, leader);
+    begin(&mut simulation, FaultKind::HungDisk, leader, 100);
+    let peer = (leader + 2) % 3;
+    begin(&mut simulation, FaultKind::CutLink { peer, is_two_way: true }, leader, 100);
+
+    pass(&mut simulation, 8 * SECOND);
+    assert_eq!(ask(&mut simulation, peer, &["INCR n"]), [Value::Integer(1)]);
 }
