@@ -40,6 +40,7 @@ pub(crate) mod races;
 pub(crate) mod recovery;
 pub(crate) mod reference;
 pub(crate) mod removals;
+pub(crate) mod removed_followers;
 pub(crate) mod request_timeouts;
 pub(crate) mod rollbacks;
 pub(crate) mod script_times;
@@ -71,6 +72,7 @@ use hand_overs::HandOvers;
 use memory::MemoryShares;
 use quota::Quota;
 use reference::Reference;
+use removed_followers::RemovedFollowers;
 use script_times::ScriptTimes;
 use service::Service;
 use single_effects::SingleEffects;
@@ -87,6 +89,7 @@ pub(crate) struct Checks {
     pub(crate) formats: Formats,
     pub(crate) hand_overs: HandOvers,
     pub(crate) memory: MemoryShares,
+    pub(crate) removed_followers: RemovedFollowers,
     pub(crate) script_times: ScriptTimes,
     pub(crate) service: Service,
     pub(crate) slow_links: SlowLinks,
@@ -106,6 +109,7 @@ impl Checks {
             formats: Formats::default(),
             hand_overs: HandOvers::default(),
             memory: MemoryShares::default(),
+            removed_followers: RemovedFollowers::default(),
             script_times: ScriptTimes::default(),
             service: Service::default(),
             slow_links: SlowLinks::default(),

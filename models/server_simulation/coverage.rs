@@ -62,6 +62,8 @@ pub(crate) enum Rule {
     Races,
     /// A removed server learns of its removal.
     Removals,
+    /// A removed server gets no more entries.
+    RemovedFollowers,
     /// Each request gets a reply in time.
     RequestTimeouts,
     /// A leader reports a disk that went back in time.
@@ -108,6 +110,7 @@ const RULES: &[(Rule, &str)] = &[
     (Rule::Quota, "quota"),
     (Rule::Races, "races"),
     (Rule::Removals, "removals"),
+    (Rule::RemovedFollowers, "removed followers"),
     (Rule::RequestTimeouts, "request timeouts"),
     (Rule::RollbackReports, "rollback reports"),
     (Rule::ScriptTimes, "TIME in scripts"),

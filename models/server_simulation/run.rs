@@ -25,6 +25,8 @@ mod overload;
 #[cfg(test)]
 mod refusal_tests;
 #[cfg(test)]
+mod removal_tests;
+#[cfg(test)]
 mod timeout_tests;
 
 use crate::checks;

@@ -41,7 +41,7 @@ pub(crate) const CLUSTER_RECOVERS: &str = "ClusterRecovers";
 pub(crate) const CORRECT_SERVERS_CONNECT: &str = "CorrectServersConnect";
 /// A server that gets no answer from its peers starts no elections.
 pub(crate) const ISOLATED_SERVERS_WAIT: &str = "IsolatedServersWait";
-/// A removed server learns of its removal, and starts no elections.
+/// A removed server learns of its removal, starts no elections, and soon gets no more entries.
 pub(crate) const REMOVED_SERVERS_REST: &str = "RemovedServersRest";
 /// A membership change completes.
 pub(crate) const CHANGES_COMPLETE: &str = "ChangesComplete";
@@ -95,7 +95,10 @@ pub const ALL_CHECKS: &[(&str, &str)] = &[
     (CLUSTER_RECOVERS, "all servers work again after the last fault"),
     (CORRECT_SERVERS_CONNECT, "servers with correct settings never refuse each other"),
     (ISOLATED_SERVERS_WAIT, "a server that gets no answer from its peers starts no elections"),
-    (REMOVED_SERVERS_REST, "a removed server learns of its removal, and starts no elections"),
+    (
+        REMOVED_SERVERS_REST,
+        "a removed server is informed and disconnected, and starts no elections",
+    ),
     (CHANGES_COMPLETE, "a membership change completes unless the new server is lost"),
     (WRONG_SETTINGS_ARE_REFUSED, "a server with wrong settings does not serve clients"),
     (DAMAGE_IS_DETECTED, "a damaged log is refused, or opens without a loss"),

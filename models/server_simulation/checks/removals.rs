@@ -1,6 +1,7 @@
 //! A removed server learns of its removal, and starts no elections. Nothing excuses the elections.
 
 use crate::address::server_id;
+use crate::checks::removed_followers::Removal;
 use crate::coverage::{Coverage, Rule};
 use crate::time::{SECOND, Time};
 use crate::violation::{REMOVED_SERVERS_REST, Violation};
@@ -13,6 +14,8 @@ enum Excuse {
     Fault,
     /// The removal or a fault is too recent, or a link is cut.
     NoTimeToLearn,
+    /// The leader does not refuse the server yet, and a later change has ended its replication.
+    GracePeriod,
     /// After a restart, the server can learn of its removal only from a server that it knows.
     KnowsNoMember,
 }
@@ -54,12 +57,23 @@ fn excuse(world: &World, number: usize) -> Option<Excuse> {
     if !has_had_time_to_learn(world, number) {
         return Some(Excuse::NoTimeToLearn);
     }
+    if awaits_refusal(world, number) {
+        return Some(Excuse::GracePeriod);
+    }
 
     let known = status.cluster.membership.configuration.members();
     if !world.placed().any(|member| known.contains(member.id)) {
         return Some(Excuse::KnowsNoMember);
     }
     None
+}
+
+/// Returns whether only a refusal can inform the server, and that of the leader is not due yet.
+fn awaits_refusal(world: &World, number: usize) -> bool {
+    let Some(removal) = Removal::of(world, server_id(number)) else { return false };
+    let delivery = SECOND / 2 + 2 * world.plan.retransmission();
+    world.now <= removal.disconnected_by + delivery
+        && world.statuses().any(|status| status.cluster.index > removal.index)
 }
 
 fn has_had_time_to_learn(world: &World, number: usize) -> bool {

@@ -209,6 +209,7 @@ impl Simulation {
         checks.catch_up.check(world, coverage)?;
         checks::damaged_snapshots::check(world, coverage)?;
         checks::rollbacks::check_reports(world, coverage)?;
+        checks.removed_followers.check(world, coverage)?;
 
         for client in 0..workload.clients.len() {
             if let Some(silence) = workload.end_silence(world, client) {
