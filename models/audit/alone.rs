@@ -4,7 +4,7 @@
 //! were sent. Its steps are the same as in the whole cluster, apart from the numbering of commands.
 
 use crate::input::{RecordedInput, without_commands};
-use crate::part::part_of;
+use crate::part::{is_bare_heartbeat_of, part_of};
 use crate::recording::reader::{Event, Recording, Unreadable};
 use crate::replica::Replica;
 use crate::restore;
@@ -86,8 +86,11 @@ impl<'a> Alone<'a> {
             let next = self.recording.peek()?;
             let is_gap = matches!(next, Some(Event::Begin(it)) if self.replica.has_gap_before(it));
             let Some(sent) = self.advance()?.filter(|_| !is_gap) else { return Ok(true) };
-            let is_it =
-                |sent| without_commands(sent) == *message || part_of(sent, message).is_some();
+            let is_it = |sent| {
+                without_commands(sent) == *message
+                    || part_of(sent, message).is_some()
+                    || is_bare_heartbeat_of(sent, message)
+            };
             if sent.iter().any(is_it) {
                 return Ok(true);
             }

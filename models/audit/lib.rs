@@ -52,7 +52,7 @@
 //! # Reading order
 //! 1. The inputs of a core without the content of commands: `input`.
 //! 2. The replay of one server and of the cluster: `replica`, `run`. A server may receive a
-//!    `part` of a message.
+//!    `part` of a message, which then stays among the `split_messages` for a while.
 //! 3. The checks of each step: `WindowChecker` of `quorate-specification`, and its
 //!    `Monitor` for the properties of [`audit_with`].
 //! 4. The audit of running servers: `live`.
@@ -74,6 +74,7 @@ mod replica;
 mod report;
 mod restore;
 mod run;
+mod split_messages;
 #[cfg(test)]
 mod testing;
 

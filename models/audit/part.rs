@@ -1,4 +1,4 @@
-//! Recognises the parts of an AppendEntries that was too large for one frame.
+//! Recognises the parts of an AppendEntries that was too large to be sent whole.
 //!
 //! The transport halves such a message until its parts fit. The sender records the step that sent
 //! the whole message, and the receiver records the parts. Each part has consecutive entries of the
@@ -7,7 +7,7 @@
 
 use crate::input::without_commands;
 use quorate_cluster::Envelope;
-use quorate_core::{LogPosition, Message};
+use quorate_core::{Index, LogPosition, Message, Round};
 
 /// Returns a received message with its commands, if it is a proper part of a sent one.
 pub(crate) fn part_of(whole: &Envelope, received: &quorate_core::Envelope<()>) -> Option<Envelope> {
@@ -35,4 +35,24 @@ pub(crate) fn part_of(whole: &Envelope, received: &quorate_core::Envelope<()>) -
     };
     let part = Envelope { from, to, term, message };
     (without_commands(&part) == *received).then_some(part)
+}
+
+/// Returns the read round of a heartbeat at index 0, which states nothing else.
+pub(crate) fn bare_round(message: &Message<()>) -> Option<Round> {
+    let Message::AppendEntries { previous, entries, commit_index, round } = message else {
+        return None;
+    };
+    let is_bare =
+        *previous == LogPosition::default() && entries.is_empty() && *commit_index == Index::ZERO;
+    is_bare.then_some(*round)
+}
+
+/// Returns whether a received message is the heartbeat at index 0 that a sent one implies.
+pub(crate) fn is_bare_heartbeat_of(
+    whole: &Envelope,
+    received: &quorate_core::Envelope<()>,
+) -> bool {
+    let Message::AppendEntries { round, .. } = whole.message else { return false };
+    (whole.from, whole.to, whole.term) == (received.from, received.to, received.term)
+        && bare_round(&received.message) == Some(round)
 }

@@ -3,20 +3,19 @@
 //! Messages are identified by their content. The protocol does not distinguish equal messages, so
 //! no message needs a number. Each one arrives at most as often as it was sent, except for the
 //! signs of life that a connection repeats ([`is_sign_of_life`]). A read round may also overtake
-//! its AppendEntries, in a heartbeat at index 0.
+//! its AppendEntries, in a heartbeat at index 0. A repeated heartbeat has that form too, except
+//! in the recordings of earlier releases, which repeat it unchanged.
 
 use crate::compat::Version;
 use crate::input::{RecordedInput, with_commands, without_commands};
-use crate::part::part_of;
+use crate::part::{bare_round, part_of};
 use crate::recording::summary::Summary;
 use crate::replica::{self, Replica};
 use crate::restore;
+use crate::split_messages::SplitMessages;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, ActionResult, Command, Envelope, Server, Setup};
-use quorate_core::{
-    Index, Input, LogPosition, Message, Parameters, Proposal, RequestId, Round, ServerId, State,
-    Term,
-};
+use quorate_core::{Input, Message, Parameters, Proposal, RequestId, Round, ServerId, State, Term};
 use quorate_runtime::is_sign_of_life;
 use quorate_specification::custom::{Monitor, Properties};
 use quorate_specification::{ASSERTIONS, Violation, WindowChecker};
@@ -64,6 +63,7 @@ pub(crate) struct Run {
     replicas: Vec<Replica>,
     /// The messages that were sent and not received, by their content.
     sent: FxHashMap<quorate_core::Envelope<()>, Sent>,
+    split: SplitMessages,
     /// The last signs of life that have arrived from one server at another.
     repeatable: FxHashMap<(ServerId, ServerId), VecDeque<Arrived>>,
     /// The newest read round that a leader has sent to a follower in a term.
@@ -89,6 +89,7 @@ impl Run {
         Run {
             replicas: setup.ids().map(new).collect(),
             sent: FxHashMap::default(),
+            split: SplitMessages::default(),
             repeatable: FxHashMap::default(),
             rounds: FxHashMap::default(),
             since_resumed: None,
@@ -154,6 +155,12 @@ impl Run {
     #[cfg(test)]
     pub(crate) fn has_server_behind(&self) -> bool {
         !self.checker.behind().is_empty()
+    }
+
+    /// Returns the number of different messages in flight.
+    #[cfg(test)]
+    pub(crate) fn messages_in_flight(&self) -> usize {
+        self.sent.len()
     }
 
     /// Changes the history of the checker, so that a property does not hold.
@@ -375,20 +382,22 @@ impl Run {
 
     /// Returns a message with its commands, if it is a part of one in flight. The whole stays in
     /// flight for its other parts. This reads all messages, including the lost ones.
-    fn part(&self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
-        self.sent.values().find_map(|sent| part_of(&sent.envelope, message))
+    fn part(&mut self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
+        let (whole, part) = self
+            .sent
+            .iter()
+            .find_map(|(whole, sent)| part_of(&sent.envelope, message).map(|part| (whole, part)))?;
+        if let Some(outdated) = self.split.note(whole) {
+            self.sent.remove(&outdated);
+        }
+        Some(part)
     }
 
     /// Returns a heartbeat at index 0, if it states only a read round that its sender has reached.
     fn round(&self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
-        let Message::AppendEntries { previous, entries, commit_index, round } = &message.message
-        else {
-            return None;
-        };
-        let is_bare = (*previous, *commit_index) == (LogPosition::default(), Index::ZERO)
-            && entries.is_empty();
+        let round = bare_round(&message.message)?;
         let newest = self.rounds.get(&(message.from, message.to, message.term))?;
-        (is_bare && Round::ZERO < *round && round <= newest).then(|| restore::message(message))
+        (round <= *newest).then(|| restore::message(message))
     }
 
     fn next_request(&mut self) -> RequestId {
@@ -431,9 +440,7 @@ impl Run {
         repeat: impl Fn(&mut Server),
     ) -> Result<(), Violation> {
         for envelope in result.step.iter().flat_map(|step| &step.effects.send) {
-            if let Message::AppendEntries { round, .. } = envelope.message
-                && round > Round::ZERO
-            {
+            if let Message::AppendEntries { round, .. } = envelope.message {
                 self.rounds.insert((envelope.from, envelope.to, envelope.term), round);
             }
             let sent = self.sent.entry(without_commands(envelope));

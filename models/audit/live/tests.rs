@@ -1,10 +1,11 @@
 use super::{Finding, LiveAudit};
+use crate::split_messages::KEPT;
 use crate::testing::{RecordedCluster, n};
 use crate::{DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE, MESSAGES_WERE_SENT};
 use quorate_cluster::{Action, Command, Entry, Envelope, NetworkKind, Setup};
 use quorate_core::{
-    CommitNotice, Configuration, Input, Message, Parameters, Payload, RequestId, Round, ServerSet,
-    Term,
+    CommitNotice, Configuration, Index, Input, LogPosition, Message, Parameters, Payload,
+    RequestId, Round, ServerSet, Term,
 };
 use quorate_specification::{Scenario, replay};
 
@@ -104,6 +105,40 @@ fn parts_of_a_message_were_sent() {
     let mut audited = with_leader();
     audited.recorded.write_in_parts(|_| ());
     assert_eq!(audited.audit.finding(), None);
+}
+
+#[test]
+fn split_messages_do_not_accumulate() {
+    let mut audited = with_leader();
+    for _ in 0..KEPT + 20 {
+        audited.recorded.write_in_parts(|_| ());
+    }
+    assert_eq!(audited.audit.finding(), None);
+    assert_eq!(audited.audit.lock().run.messages_in_flight(), KEPT);
+}
+
+#[test]
+fn heartbeat_of_a_leader_may_be_repeated_unchanged_or_at_index_zero() {
+    let mut audited = with_leader();
+    audited.recorded.perform(&Action::HeartbeatTimeout(n(1)));
+    let in_flight = &audited.recorded.cluster.network.in_flight;
+    let unchanged = in_flight.keys().find(|sent| sent.to == n(2)).cloned().expect("a heartbeat");
+    audited.recorded.settle();
+
+    let message = Message::AppendEntries {
+        previous: LogPosition::default(),
+        entries: Vec::new(),
+        commit_index: Index::ZERO,
+        round: Round::ZERO,
+    };
+    let bare = Envelope { from: n(1), to: n(2), term: Term(1), message };
+    for copy in [&unchanged, &unchanged, &bare, &bare] {
+        audited.recorded.record(n(2), &Input::Receive(copy.clone()));
+        assert_eq!(audited.audit.finding(), None);
+    }
+
+    audited.recorded.record(n(2), &Input::Receive(Envelope { from: n(3), ..bare }));
+    assert_finds(&audited, 2, MESSAGES_WERE_SENT, "n3>n2@1 AppendEntries");
 }
 
 #[test]
