@@ -286,7 +286,7 @@ impl<S: Stream> Accepted<S> {
         if let Some(payload) = self.sign_of_life.due(pending > 0 && decoded.is_ok(), context.now)
             && let Ok(Content::Packet(packet)) = message::decode::<P>(payload)
         {
-            received.packets.push((origin, packet));
+            received.packets.push((origin, packet.repeated()));
         }
         decoded
     }

@@ -247,7 +247,8 @@ pub struct PeerStatus {
     pub waiting: usize,
     /// Packets handed to the operating system.
     pub sent: u64,
-    /// Packets dropped because the output buffer was full, or because they cannot be sent.
+    /// Packets dropped because the output buffer was full, because they repeat unsent entries or
+    /// follow dropped ones, or because they cannot be sent.
     pub dropped: u64,
     /// Packets in the output buffer when the connection ended.
     pub lost: u64,

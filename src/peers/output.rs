@@ -5,6 +5,7 @@
 //! Packets for a peer without a connection wait for the end of the current attempt to connect.
 
 use crate::frame::{self, FrameError};
+use crate::gap::Gap;
 use crate::message::{self, CLOCK, KEEPALIVE, MessageKind, PeerMessage, Unsendable};
 use crate::socket::{Socket, Stream};
 use std::collections::VecDeque;
@@ -31,6 +32,7 @@ pub(crate) struct Output<S> {
     packets: VecDeque<usize>,
     /// The last long batch of entries, and the value of `added` after it.
     long_batch: Option<(MessageKind, usize)>,
+    gap: Gap,
     /// The bytes of large packets that a slow link may still hold. The system and proxies buffer
     /// megabytes, so this is an estimate.
     in_transit: usize,
@@ -52,7 +54,7 @@ pub(crate) struct SendLimits {
 pub(crate) struct Sent {
     /// The number of packets that the socket has taken.
     pub(crate) written: usize,
-    /// The number of packets for which there was no room, or of which a copy is unsent.
+    /// The number of packets that found no room, follow a gap, or have an unsent copy.
     pub(crate) dropped: usize,
     /// The reasons why packets cannot be sent at all.
     pub(crate) unsendable: Vec<Unsendable>,
@@ -67,6 +69,7 @@ impl<S> Default for Output<S> {
             added: 0,
             packets: VecDeque::new(),
             long_batch: None,
+            gap: Gap::default(),
             in_transit: 0,
             error: None,
         }
@@ -143,9 +146,11 @@ impl<S: Stream> Output<S> {
         };
         for packet in packets {
             let (before, kind) = (buffer.len(), packet.kind());
+            let has_room = before - written < max_unsent;
+            let is_admitted = self.gap.admit(kind, has_room);
             // A leader repeats a probe with each heartbeat. The copies would fill a slow link.
             let is_copy = |(long, end)| long == kind && self.added - end < before - written;
-            if before - written >= max_unsent || self.long_batch.is_some_and(is_copy) {
+            if !is_admitted || self.long_batch.is_some_and(is_copy) {
                 sent.dropped += 1;
                 continue;
             }

@@ -109,7 +109,7 @@ impl Detector {
         if held >= acknowledged {
             return self.keep_suspects(|suspect| suspect != follower);
         }
-        // Every log accepts the heartbeat of an overtaking read.
+        // Every log accepts a repeated heartbeat, and that of an overtaking read.
         if !rejects {
             return;
         }
@@ -184,10 +184,9 @@ impl Detector {
             return;
         }
 
-        let was_rejecting = self.rejects_since.is_some();
         let is_rejection = |envelope: &Envelope<C>| match envelope.message {
-            // Every log accepts the heartbeat of an overtaking read.
-            Message::AppendAccepted { match_index: Index::ZERO, .. } => Some(was_rejecting),
+            // Every log accepts a repeated heartbeat, and that of an overtaking read.
+            Message::AppendAccepted { match_index: Index::ZERO, .. } => None,
             Message::AppendAccepted { .. } => Some(false),
             Message::AppendRejected { .. } => Some(true),
             _ => None,

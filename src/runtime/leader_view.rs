@@ -57,7 +57,7 @@ impl LeaderView {
             self.commit = Some(Evidence { index: commit_index, round, batches });
         }
 
-        // The heartbeat of an overtaking read names index 0, and says nothing about the log.
+        // A repeated or overtaking heartbeat names index 0, and says nothing about the log.
         if last > Index::ZERO {
             self.ordered_round = self.ordered_round.max(round);
             let is_quiet = entries.is_empty()

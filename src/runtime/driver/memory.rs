@@ -27,6 +27,10 @@ use std::time::Duration;
 /// The number of messages that the share of unapplied entries holds at least.
 const MESSAGES: u64 = 3;
 
+/// The weight above which a message is split, even without a memory limit. A slow link delivers
+/// only whole messages, and each heartbeat repeats a probe.
+const MESSAGE_BYTES: u64 = 2 * 1024 * 1024;
+
 /// How much of its share the log takes, in quarters.
 #[derive(Clone, Copy)]
 pub(super) enum Level {
@@ -138,14 +142,15 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         !(is_full && can_make_room) && entries.after(self.state.durable.index) < budget.unapplied
     }
 
-    /// Splits the messages whose entries a follower could not take within its shares.
+    /// Splits the messages that are too heavy for a slow link, or for the shares of a follower.
     pub(super) fn split_heavy_messages(&mut self) {
         let LogGate { budget, entries: memory, .. } = &self.memory;
-        let Some(leader) = self.state.role.leader().filter(|_| budget.is_limited()) else { return };
+        let Some(leader) = self.state.role.leader() else { return };
+        let limit = MESSAGE_BYTES.min(budget.unapplied / MESSAGES);
         let is_heavy = |envelope: &Envelope<M::Command>| match &envelope.message {
             Message::AppendEntries { previous, entries, .. } => {
                 let last = previous.index.plus(entries.len() as u64);
-                memory.between(previous.index, last) > budget.unapplied / MESSAGES
+                memory.between(previous.index, last) > limit
             }
             _ => false,
         };

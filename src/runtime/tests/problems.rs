@@ -145,6 +145,31 @@ fn leader_reports_a_follower_whose_disk_went_back_in_time() {
 }
 
 #[test]
+fn repeated_heartbeats_neither_raise_nor_clear_an_alarm() {
+    let mut simulation = start();
+    drop(simulation.servers.pop());
+    simulation.disks[2] = Disk::new();
+    let restarted = simulation.start_server(2);
+    simulation.servers.push(restarted);
+    let repeated = || Message::AppendEntries {
+        previous: LogPosition::default(),
+        entries: Vec::new(),
+        commit_index: Index::ZERO,
+        round: Round::ZERO,
+    };
+
+    // After one rejection, the missing entries may be on a slow link.
+    simulation.send_heartbeats(1);
+    simulation.clocks[2].advance(Duration::from_secs(2));
+    simulation.deliver(1, 3, repeated());
+    assert_eq!(simulation.problems()[2], []);
+
+    simulation.send_heartbeats(1);
+    simulation.deliver(1, 3, repeated());
+    assert!(matches!(simulation.problems()[2][..], [Problem::MissingEntries { .. }]));
+}
+
+#[test]
 fn late_rejections_are_no_problem() {
     let mut simulation = start();
     let (hint, round) = (LogPosition::default(), Round::ZERO);

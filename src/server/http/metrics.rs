@@ -208,7 +208,7 @@ impl Metrics {
         out.gauges("peer_waiting", help, &each(|peer| peer.waiting as u64))?;
         let help = "Packets handed to the operating system.";
         out.counters("peer_sent", help, &each(|peer| peer.sent))?;
-        let help = "Packets dropped because the output buffer was full or they were too large.";
+        let help = "Packets dropped because of a backlog in the output buffer, or as too large.";
         out.counters("peer_dropped", help, &each(|peer| peer.dropped))?;
         let help = "Packets in the output buffer when the connection ended.";
         out.counters("peer_lost", help, &each(|peer| peer.lost))?;
