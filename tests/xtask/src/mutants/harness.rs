@@ -4,6 +4,7 @@
 //! - `check: loom TEST...` names tests of the runtime's threads, which run under loom.
 //! - `check: loom-peers TEST...` names such tests of the peers.
 //! - `check: test PROGRAM TEST...` names tests of another test program.
+//! - `check: unit PACKAGE TEST...` names tests in the library of a package.
 //!
 //! A failed test corresponds to a violated property in the report of a check.
 
@@ -16,6 +17,7 @@ use std::process::{Command, Output};
 const LOOM_WORD: &str = "loom";
 const PEERS_LOOM_WORD: &str = "loom-peers";
 const TEST_WORD: &str = "test";
+const UNIT_WORD: &str = "unit";
 
 /// Returns the test command and the names of the tests, unless the patch names a check.
 pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
@@ -32,6 +34,11 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
         (TEST_WORD, [program, tests @ ..]) => {
             let mut command = Command::new("cargo");
             command.args(["test", "--locked", "--workspace", "--test", program]);
+            (command, tests, target.join("build"))
+        }
+        (UNIT_WORD, [package, tests @ ..]) => {
+            let mut command = Command::new("cargo");
+            command.args(["test", "--locked", "--package", package, "--lib"]);
             (command, tests, target.join("build"))
         }
         _ => return None,
@@ -111,6 +118,7 @@ fn headers_can_name_tests() {
     };
     assert_eq!(count("loom servers::a servers::b"), Some(2));
     assert_eq!(count("test wal faults::a"), Some(1));
+    assert_eq!(count("unit quorate-simulation run::a"), Some(1));
     for other in ["check elections", "loom", "test wal", "test", ""] {
         assert_eq!(count(other), None, "{other:?}");
     }

@@ -162,7 +162,7 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let is_command = is_check(&check) || is_simulation(&check) || is_replay(&check);
     if !is_command && harness::tests_of(&check).is_none() {
         let expected = "the arguments of a check command or of simulate-servers, loom and its tests, \
-                        or test, a test program and its tests";
+                        test with a program and its tests, or unit with a package and its tests";
         return Err(format!("check: {check:?}; expected {expected}"));
     }
     let expected = read_expected(&mut header)?;
