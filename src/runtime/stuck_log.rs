@@ -4,14 +4,23 @@
 //! notice a hung disk, and its followers see nothing wrong.
 //!
 //! **The promise: once that snapshot has failed or stood still for four election timeouts and some
-//! syncs, the leader transfers its leadership to a voter that has caught up.** A long snapshot that
-//! advances causes no transfer.
+//! syncs, the leader transfers its leadership if its followers are a working quorum without it.**
+//! Otherwise it stays, because it still serves reads. It does not count itself: its disk may store
+//! no vote, and its log has no room for the commands of a successor. A long snapshot that advances
+//! causes no transfer.
+//!
+//! Without writes, a follower with a hung disk looks caught up. So the leader first *tests the
+//! disks* with one entry, which repeats the membership: the core has no other input for an entry
+//! without a command. Reads do not wait for an uncommitted entry. The entry also lets rules 3 and 4
+//! of `slow_disks` depose a hung leader that cannot hand over. Old clusters skip the test, because
+//! a write silences their hung followers, which ends the reads too.
 //!
 //! The leader cannot know whether its successor has room. So leadership goes around in the order of
 //! the ids, and a server tries each successor once a minute, unless it saves a snapshot in between.
 //! That bounds the transfers if all disks are full. They leave no write in doubt.
 
 use crate::config::Timing;
+use crate::versions;
 use quorate_core::{Index, ServerId, State, Term};
 use std::time::Duration;
 
@@ -32,12 +41,38 @@ pub(crate) struct DueSnapshot {
     pub(crate) bytes: Option<u64>,
 }
 
+/// The next step of a leader whose log is stuck.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Remedy {
+    /// It appends its membership again.
+    TestDisks,
+    /// It hands over to this server.
+    Transfer(ServerId),
+}
+
+/// A test of the disks that a leader has asked its core for.
+#[derive(Clone, Copy)]
+struct DiskTest {
+    /// The index of its entry.
+    index: Index,
+    /// The server whose turn it was.
+    successor: ServerId,
+}
+
 /// A time in which a leader has waited for a snapshot that did not advance.
 #[derive(Clone, Copy)]
 struct Standstill {
     snapshot: DueSnapshot,
     term: Term,
     since: Duration,
+    test: Option<DiskTest>,
+}
+
+impl Standstill {
+    /// Returns the test, unless the core has refused its entry.
+    fn appended_test<C>(&self, state: &State<C>) -> Option<DiskTest> {
+        self.test.filter(|test| state.log.last_membership_index() >= test.index)
+    }
 }
 
 /// A transfer that this server has begun.
@@ -64,22 +99,33 @@ impl StuckLog {
         self.standstill = None;
     }
 
-    /// Notes a heartbeat at which the full log waits for a snapshot. Returns the server to which
-    /// this leader must hand over. `sync_time` is what a working disk needs for a sync.
+    /// Returns whether a quorum and the intended successor have stored the entry of the test. The
+    /// transfer must then not wait for a heartbeat: a leader with a hung disk cannot apply that
+    /// entry, so the next read would never end, and block the transfer.
+    pub(crate) fn has_passed_test<C>(&self, state: &State<C>) -> bool {
+        let test = self.standstill.and_then(|standstill| standstill.appended_test(state));
+        test.is_some_and(|test| is_ready(state, test.successor) && has_ready_quorum(state))
+    }
+
+    /// Notes that the full log waits for a snapshot, and returns what this leader must do.
+    /// `sync_time` is what a working disk needs for a sync.
     pub(crate) fn on_waiting<C>(
         &mut self,
         snapshot: DueSnapshot,
         state: &State<C>,
+        cluster_version: u16,
         sync_time: Duration,
         now: Duration,
-    ) -> Option<ServerId> {
+    ) -> Option<Remedy> {
         let term = state.current_term;
         self.standstill.take_if(|before| before.snapshot != snapshot || before.term != term);
-        let standstill = *self.standstill.get_or_insert(Standstill { snapshot, term, since: now });
+        let standstill =
+            self.standstill.get_or_insert(Standstill { snapshot, term, since: now, test: None });
+        let is_tested = standstill.appended_test(state).is_some();
 
         let patience =
             PATIENCE_IN_TIMEOUTS * self.timing.election_max + PATIENCE_IN_SYNCS * sync_time;
-        if now < standstill.since + patience {
+        if !is_tested && now < standstill.since + patience {
             return None;
         }
 
@@ -94,19 +140,40 @@ impl StuckLog {
             cause.term < term && cause.snapshot.after == snapshot.after && now < *at + PAUSE
         });
         let successor = successor(state, &self.transfers)?;
-        self.transfers.push(Transfer { successor, cause: standstill, at: now });
-        Some(successor)
+
+        if !is_tested && cluster_version >= versions::HUNG_FOLLOWERS_ANSWER {
+            standstill.test = Some(DiskTest { index: state.log.last_index().next(), successor });
+            return Some(Remedy::TestDisks);
+        }
+        if !has_ready_quorum(state) {
+            return None;
+        }
+
+        standstill.test = None;
+        self.transfers.push(Transfer { successor, cause: *standstill, at: now });
+        Some(Remedy::Transfer(successor))
     }
 }
 
 /// Returns the next voter that has caught up, and has not had its turn.
 fn successor<C>(state: &State<C>, earlier: &[Transfer]) -> Option<ServerId> {
-    let leader = state.role.leader()?;
     let is_untried = |voter: &ServerId| earlier.iter().all(|transfer| transfer.successor != *voter);
-    let is_ready = |voter: &ServerId| {
-        let stored = leader.progress_of(*voter).map(|progress| progress.match_index);
-        leader.recently_heard.contains(*voter) && stored == Some(state.log.last_index())
-    };
-    let ready = state.configuration().voters().iter().filter(is_untried).filter(is_ready);
+    let untried = state.configuration().voters().iter().filter(is_untried);
+    let ready = untried.filter(|voter| is_ready(state, *voter));
     ready.min_by_key(|voter| (*voter < state.id, *voter))
 }
+
+/// Returns whether the followers that have caught up are a quorum without their leader.
+fn has_ready_quorum<C>(state: &State<C>) -> bool {
+    state.configuration().has_majority(|voter| is_ready(state, voter))
+}
+
+/// Returns whether a server follows this one, answers, and has stored the whole log.
+fn is_ready<C>(state: &State<C>, server: ServerId) -> bool {
+    let Some(leader) = state.role.leader() else { return false };
+    let stored = leader.progress_of(server).map(|progress| progress.match_index);
+    leader.recently_heard.contains(server) && stored == Some(state.log.last_index())
+}
+
+#[cfg(test)]
+mod tests;

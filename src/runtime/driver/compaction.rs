@@ -9,6 +9,7 @@ use crate::events::ElectionCause;
 use crate::inbox::Inbox;
 use crate::machine::StateMachine;
 use crate::snapshots::Attempt;
+use crate::stuck_log::Remedy;
 use crate::transport::{Delivery, Transport};
 use quorate_core::{Index, Input, LogPosition, Snapshot, Successor};
 
@@ -44,7 +45,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
     }
 
-    /// Hands over if the log of this leader is full, and its snapshot does not advance.
+    /// Hands over if the log of this leader is stuck, and a quorum can do better.
     pub(super) fn watch_full_log(&mut self) {
         let is_full = self.has_filled(Level::Full) || self.is_log_full();
         let awaited = if is_full { self.snapshots.due() } else { None };
@@ -52,9 +53,17 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
         let sync_time = self.slow_disks.best_sync_time();
         let now = self.timers.now();
-        if let Some(successor) = self.stuck_log.on_waiting(snapshot, &self.state, sync_time, now) {
-            self.status.publish_election_cause(ElectionCause::LogIsStuck(successor));
-            self.step(Input::Transfer(Successor::Server(successor)));
+        let membership = self.operator.membership(&self.state);
+        match self.stuck_log.on_waiting(snapshot, &self.state, membership.version, sync_time, now) {
+            None => {}
+            Some(Remedy::TestDisks) => {
+                let unchanged = membership.clone();
+                self.step(Input::Change(unchanged));
+            }
+            Some(Remedy::Transfer(successor)) => {
+                self.status.publish_election_cause(ElectionCause::LogIsStuck(successor));
+                self.step(Input::Transfer(Successor::Server(successor)));
+            }
         }
     }
 

@@ -10,11 +10,13 @@
 //!   Without a proposer, only the core limits the writes.
 //! - A follower whose share is full accepts no further commands, provided that a snapshot of the
 //!   entries that are already committed can make room.
+//!   `log_limit` has the corresponding rule for its disk.
 
 use super::Driver;
 use crate::budget::{Budget, Memory};
 use crate::clock::Clock;
 use crate::config::Timing;
+use crate::log_limit::FollowerLog;
 use crate::log_memory::LogMemory;
 use crate::machine::{SnapshotRule, StateMachine, StateSize};
 use crate::transport::{Transport, is_sign_of_life};
@@ -110,7 +112,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         &mut self,
         envelope: Envelope<M::Command>,
     ) -> Option<Envelope<M::Command>> {
-        if self.has_room_for(&envelope.message) {
+        if self.has_room_for(&envelope.message) && self.has_disk_room_for(&envelope) {
             return Some(envelope);
         }
 
@@ -121,6 +123,24 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
         self.memory.quiet_until = now + self.memory.timing.heartbeat / 2;
         T::without_entries(&envelope)
+    }
+
+    /// Returns whether the limit of the log on disk lets this follower take a message.
+    fn has_disk_room_for(&self, envelope: &Envelope<M::Command>) -> bool {
+        let Some(snapshot_end) = self.snapshots.failed_after() else { return true };
+        // If the transport cannot strip the entries, a refusal would drop the heartbeats too.
+        if is_sign_of_life(&envelope.message) || T::without_entries(envelope).is_none() {
+            return true;
+        }
+
+        let entries = &self.memory.entries;
+        let log = FollowerLog {
+            durable: self.log_bytes,
+            pending: entries.after(self.state.durable.index),
+            committed: entries.between(snapshot_end, self.state.commit_index),
+            uncommitted: entries.after(self.state.commit_index),
+        };
+        !log.is_full(self.limits.max_log_bytes)
     }
 
     /// Returns whether this follower can take the entries of a message.
