@@ -96,7 +96,8 @@ fn excuse(world: &World, watched: Watched, status: &Status) -> Option<Excuse> {
 /// Returns whether the present faults that had begun by a time leave no quorum that can write.
 fn lacks_quorum_since(world: &World, time: Time) -> bool {
     let may_write = |server: ServerId| {
-        let Some(fault) = world.machines[machine_of(server)].fault else { return true };
+        let machine = world.machines.get(machine_of(server));
+        let Some(fault) = machine.and_then(|machine| machine.fault) else { return true };
         fault.at > time || !matches!(fault.kind, HungDisk | Kill | SilentKill | PowerFailure)
     };
     !world.members.can_decide(may_write)
