@@ -49,8 +49,9 @@ enum Phase {
     Probing(Process),
     /// Packets of this server arrive.
     Open(ServerId, Origin),
-    /// The other side has asked who this server is. It may request a snapshot.
-    Asked,
+    /// The other side has asked who this server is. It may request a snapshot. It has an id unless
+    /// it is an operator's tool.
+    Asked(Option<ServerId>),
     /// The connection lingers, so that the other side can read the last bytes.
     Lingering,
 }
@@ -77,7 +78,7 @@ impl<S: Stream> Accepted<S> {
     pub(crate) fn peer(&self) -> Option<ServerId> {
         match self.phase {
             Phase::Open(peer, _) => Some(peer),
-            Phase::Greeting | Phase::Probing(_) | Phase::Asked | Phase::Lingering => None,
+            Phase::Greeting | Phase::Probing(_) | Phase::Asked(_) | Phase::Lingering => None,
         }
     }
 
@@ -123,9 +124,18 @@ impl<S: Stream> Accepted<S> {
                     context.events.push(Event::Ended { peer, why: format!("refused: {why}") });
                 })
             }
-            Phase::Asked => {
+            Phase::Asked(server) => {
                 let request = self.input.next_frame().ok().flatten();
-                context.requested = request.and_then(snapshots::requested);
+                let requested = request.and_then(snapshots::requested);
+                if requested.is_some()
+                    && let Some(server) = server
+                    && let Some(index) = context.local.removal_of(server)
+                {
+                    // The other side would take any frame for the beginning of the snapshot.
+                    self.report_refusal(&Refusal::Removed { server, index }, context);
+                    return Next::Close;
+                }
+                context.requested = requested;
                 Ok(())
             }
             Phase::Probing(_) | Phase::Lingering => {
@@ -235,7 +245,8 @@ impl<S: Stream> Accepted<S> {
                 }
                 self.answer_last(answer, context);
                 if who.stage == Stage::Asking {
-                    self.phase = Phase::Asked;
+                    let is_server = !who.cluster.is_empty();
+                    self.phase = Phase::Asked(is_server.then_some(peer));
                     self.deadline = context.now + context.peers.config.timings.handshake;
                 }
             }
@@ -395,7 +406,7 @@ impl<S: Stream> Accepted<S> {
             Phase::Greeting | Phase::Probing(_) => {
                 context.events.push(Event::NotAdmitted { address: self.address, why });
             }
-            Phase::Asked | Phase::Lingering => {}
+            Phase::Asked(_) | Phase::Lingering => {}
         }
         self.phase = Phase::Lingering;
         Next::Close

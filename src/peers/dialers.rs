@@ -121,14 +121,16 @@ impl<S> Dialers<S> {
         }
     }
 
-    /// Returns the slots of guests that are not connected.
+    /// Returns the slots of guests that are refused, or have not connected in time.
     pub(crate) fn lost_guests(
         &self,
         is_connected: impl Fn(ServerId) -> bool,
+        is_refused: impl Fn(ServerId) -> bool,
         now: Instant,
     ) -> Vec<usize> {
         let is_lost = |entry: &DialerEntry<S>| {
-            entry.guest_from.is_some_and(|from| from <= now) && !is_connected(entry.peer.id)
+            let Some(from) = entry.guest_from else { return false };
+            is_refused(entry.peer.id) || (from <= now && !is_connected(entry.peer.id))
         };
         self.all.iter().filter(|(_, entry)| is_lost(entry)).map(|(slot, _)| *slot).collect()
     }

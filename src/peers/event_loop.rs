@@ -28,7 +28,7 @@ use crate::snapshots::SnapshotRequest;
 use crate::socket::{Next, Readiness};
 use crate::turn::{Context, Dial, Messages, NewPeer, Received};
 use quorate_core::{Conflict, ServerId, Stage};
-use quorate_runtime::{ClusterStatus, Timing, versions};
+use quorate_runtime::{ClusterStatus, RetiredIds, Timing, versions};
 use std::fmt;
 use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -253,8 +253,8 @@ impl<D: Dial> EventLoop<D> {
         received: &mut Received<P>,
     ) {
         messages.has_new_cluster = false;
-        if let Some(cluster) = self.peers.take_new_cluster() {
-            self.follow(cluster, now);
+        if let Some((cluster, retired)) = self.peers.take_new_cluster() {
+            self.follow(cluster, retired, now);
         }
         if self.peers.reverse.take_notice() {
             self.accepted.iter_mut().flatten().for_each(Accepted::write_reverse);
@@ -442,9 +442,10 @@ impl<D: Dial> EventLoop<D> {
     }
 
     /// Updates the connections after a membership change.
-    fn follow(&mut self, cluster: Arc<ClusterStatus>, now: Instant) {
+    fn follow(&mut self, cluster: Arc<ClusterStatus>, retired: RetiredIds, now: Instant) {
         self.dialers.follow(&cluster, self.local.me.id(), &self.peers, now);
         self.local.cluster = Some(cluster);
+        self.local.retired = retired;
         self.peers.exits().forget(|peer| self.local.removal_of(peer).is_some());
         for slot in 0..self.accepted.len() {
             let peer = self.accepted[slot].as_ref().and_then(Accepted::peer);
@@ -454,12 +455,13 @@ impl<D: Dial> EventLoop<D> {
         }
     }
 
-    /// Closes the connections to guests that have disconnected.
+    /// Closes the connections to guests that have disconnected, or that this server refuses.
     fn end_guests(&mut self, now: Instant) {
         let accepted = &self.accepted;
         let is_connected =
             |peer| accepted.iter().flatten().any(|accepted| accepted.peer() == Some(peer));
-        for slot in self.dialers.lost_guests(is_connected, now) {
+        let is_refused = |peer| self.local.removal_of(peer).is_some();
+        for slot in self.dialers.lost_guests(is_connected, is_refused, now) {
             let why = "it is no server of the cluster at this address";
             self.dial(slot, now, |dialer, peer, context| dialer.stop(peer, context, why));
             self.dialers.remove(slot, &self.peers);

@@ -4,7 +4,7 @@
 use crate::clock_exchange::ClockExchange;
 use crate::handshake::{Identity, Refusal};
 use quorate_core::{Conflict, Founding, Index, ServerId, Stage};
-use quorate_runtime::ClusterStatus;
+use quorate_runtime::{ClusterStatus, RetiredIds};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
@@ -20,6 +20,8 @@ pub(crate) struct Local {
     pub(crate) conflict: Option<Conflict>,
     /// The members of the cluster, once the protocol core knows them.
     pub(crate) cluster: Option<Arc<ClusterStatus>>,
+    /// The ids that the last committed membership has retired.
+    pub(crate) retired: RetiredIds,
     /// The system clock in this turn, in milliseconds since 1970.
     pub(crate) unix_time: Option<u64>,
     /// See [`ClockReading::slew`](crate::ClockReading::slew).
@@ -46,6 +48,7 @@ impl Local {
             founding,
             conflict: None,
             cluster: None,
+            retired: RetiredIds::default(),
             unix_time: None,
             slew: 0,
             removed_at: None,
@@ -88,13 +91,13 @@ impl Local {
         Ok(false)
     }
 
-    /// Returns the index of a committed configuration without this server, if it was removed. A
-    /// leader still sends its log to servers that it has just removed.
+    /// Returns the index of a committed configuration without a server, if this one must refuse it.
     pub(crate) fn removal_of(&self, server: ServerId) -> Option<Index> {
-        let cluster = self.cluster.as_ref().filter(|cluster| cluster.is_committed)?;
-        let is_removed =
-            cluster.membership.has_removed(server) && !cluster.leaving.contains(server);
-        is_removed.then_some(cluster.index)
+        let cluster = self.cluster.as_ref()?;
+        if cluster.leaving.contains(server) {
+            return None;
+        }
+        self.retired.removal_of(server)
     }
 
     /// Notes that a peer knows a committed configuration without this server. Returns whether that

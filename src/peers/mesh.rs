@@ -31,7 +31,7 @@ use mio::net::TcpStream;
 use quorate_core::{Envelope, ServerId, Stage};
 use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::sync::thread::{self, JoinHandle};
-use quorate_runtime::{ClusterStatus, SnapshotSource};
+use quorate_runtime::{ClusterStatus, RetiredIds, SnapshotSource};
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
@@ -387,7 +387,11 @@ impl<P: PeerMessage> Network<P> for Mesh<P> {
     }
 
     fn follow(&self, cluster: &Arc<ClusterStatus>) {
-        self.sender.follow(cluster);
+        self.follow_with(cluster, &RetiredIds::of_status(cluster));
+    }
+
+    fn follow_with(&self, cluster: &Arc<ClusterStatus>, retired: &RetiredIds) {
+        self.sender.follow_with(cluster, retired);
         let _ = self.inbox.push(|messages| messages.has_new_cluster = true);
     }
 

@@ -7,7 +7,7 @@ use crate::certificates::Certificates;
 use crate::clocks::{ClockBounds, ClockReading};
 use crate::handshake::{Identity, RETIRED};
 use quorate_core::{Index, ServerId};
-use quorate_runtime::{ClusterStatus, Origin, SnapshotSource, SnapshotStore};
+use quorate_runtime::{ClusterStatus, Origin, RetiredIds, SnapshotSource, SnapshotStore};
 use std::fmt;
 use std::io::{self, Write};
 use std::net::SocketAddr;
@@ -28,6 +28,12 @@ pub trait Network<P>: Send + Sync {
 
     /// Connects to the current members of the cluster, and ends the connections to others.
     fn follow(&self, cluster: &Arc<ClusterStatus>);
+
+    /// Acts like `follow`, and refuses the retired ids even while a change is pending.
+    #[doc(hidden)]
+    fn follow_with(&self, cluster: &Arc<ClusterStatus>, _retired: &RetiredIds) {
+        self.follow(cluster);
+    }
 
     /// Returns this server.
     fn me(&self) -> &Identity;

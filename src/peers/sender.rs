@@ -14,7 +14,7 @@ use crate::reverse_channel::ReverseChannels;
 use crate::socket::Stream;
 use quorate_core::ServerId;
 use quorate_runtime::sync::{Guard, Mutex, RwLock};
-use quorate_runtime::{ClusterStatus, SnapshotSource};
+use quorate_runtime::{ClusterStatus, RetiredIds, SnapshotSource};
 use std::mem;
 use std::sync::Arc;
 use std::time::Instant;
@@ -37,6 +37,7 @@ pub struct Peers<S> {
 #[derive(Default)]
 struct Listing {
     cluster: Option<Arc<ClusterStatus>>,
+    retired: RetiredIds,
     overrides: Arc<Overrides>,
     /// Whether the event loop has not seen the last change.
     is_new: bool,
@@ -108,10 +109,14 @@ impl<S> Peers<S> {
         *self.all.write() = all;
     }
 
-    /// Returns the members of the cluster if they or the overrides have changed since the last call.
-    pub(crate) fn take_new_cluster(&self) -> Option<Arc<ClusterStatus>> {
+    /// Returns the members of the cluster and the retired ids, if they or the overrides have
+    /// changed since the last call.
+    pub(crate) fn take_new_cluster(&self) -> Option<(Arc<ClusterStatus>, RetiredIds)> {
         let mut listing = self.listing.lock();
-        if mem::take(&mut listing.is_new) { listing.cluster.clone() } else { None }
+        if !mem::take(&mut listing.is_new) {
+            return None;
+        }
+        Some((listing.cluster.clone()?, listing.retired.clone()))
     }
 
     pub(crate) fn has_new_cluster(&self) -> bool {
@@ -202,11 +207,16 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
         &self.peers.config.certificates
     }
 
-    /// The event loop acts in its next turn.
     fn follow(&self, cluster: &Arc<ClusterStatus>) {
+        self.follow_with(cluster, &RetiredIds::of_status(cluster));
+    }
+
+    /// The event loop acts in its next turn.
+    fn follow_with(&self, cluster: &Arc<ClusterStatus>, retired: &RetiredIds) {
         self.peers.clocks().follow(cluster.membership.configuration);
         let mut listing = self.peers.listing.lock();
         listing.cluster = Some(Arc::clone(cluster));
+        listing.retired = retired.clone();
         listing.is_new = true;
     }
 

@@ -11,8 +11,9 @@ pub struct ClusterStatus {
     pub index: Index,
     /// Whether this entry is known to be committed.
     pub is_committed: bool,
-    /// The servers that are not members, but still exchange messages with this one. A leader sends
-    /// its log to those that it has just removed. It may also have removed itself.
+    /// The servers that are not members, but still exchange messages with this one. A leader keeps
+    /// a follower until one request timeout after its removal commits. It may also have removed
+    /// itself.
     pub leaving: ServerSet,
 }
 

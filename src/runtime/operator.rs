@@ -7,7 +7,9 @@ use crate::changes::{
 };
 use crate::cluster_status::ClusterStatus;
 use crate::error::Error;
+use crate::leaving::Leaving;
 use crate::problem::Problem;
+use crate::retired_ids::RetiredIds;
 use crate::transport::{Delivery, Origin};
 use quorate_core::{
     ChangeRefusal, Configuration, Index, Input, Membership, ServerId, ServerSet, State, Successor,
@@ -30,7 +32,13 @@ pub(crate) struct OperatorState {
     /// The newest version that each member has announced.
     announced: Vec<(ServerId, u16)>,
     /// The values that identify the last published status.
-    published: Option<(Index, Term, bool, ServerSet)>,
+    published: Option<(Index, Term, ServerSet)>,
+    /// The index of the first membership that was not committed at the last status.
+    first_pending: Option<Index>,
+    /// The ids that were retired at the last status.
+    pub(crate) retired: RetiredIds,
+    /// The servers that are not refused yet.
+    pub(crate) leaving: Leaving,
     /// The index of a committed configuration without this server, if it was removed.
     pub(crate) removed: Option<Index>,
     /// The commit index at the last heartbeat.
@@ -53,6 +61,9 @@ impl OperatorState {
             hold_version,
             announced: Vec::new(),
             published: None,
+            first_pending: None,
+            retired: RetiredIds::default(),
+            leaving: Leaving::default(),
             removed: None,
             last_commit: Index::ZERO,
             earlier_commit: Index::ZERO,
@@ -87,20 +98,23 @@ impl OperatorState {
     pub(crate) fn new_status<C>(&mut self, state: &State<C>) -> Option<Arc<ClusterStatus>> {
         let index = state.log.last_membership_index();
         let term = state.log.term_at(index).unwrap_or_default();
-        let identity = Some((index, term, state.membership_is_committed(), leaving(state)));
+        let identity = Some((index, term, self.leaving.servers(state)));
         let is_new = mem::replace(&mut self.published, identity) != identity;
-        is_new.then(|| self.status(state))
+        let has_committed = self.first_pending.is_some_and(|first| first <= state.commit_index);
+        (is_new || has_committed).then(|| self.status(state))
     }
 
-    /// Returns the members of the cluster. Notes if this server was removed.
+    /// Returns the members of the cluster. Notes the retired ids, which may include this server's.
     pub(crate) fn status<C>(&mut self, state: &State<C>) -> Arc<ClusterStatus> {
         let index = state.log.last_membership_index();
         let is_committed = state.membership_is_committed();
         let membership = self.membership(state).clone();
-        if is_committed && membership.has_removed(state.id) {
-            self.removed = Some(index);
-        }
-        Arc::new(ClusterStatus { membership, index, is_committed, leaving: leaving(state) })
+        let leaving = self.leaving.servers(state);
+
+        self.first_pending = first_pending(state);
+        self.retired = RetiredIds::of_state(state, &self.founders);
+        self.removed = self.retired.removal_of(state.id).or(self.removed);
+        Arc::new(ClusterStatus { membership, index, is_committed, leaving })
     }
 
     /// Notes the commit index at a heartbeat, against which a successor is measured.
@@ -352,12 +366,12 @@ fn distance_of<C>(state: &State<C>, server: ServerId) -> String {
     }
 }
 
-/// Returns the leader and its followers, if they are not members.
-fn leaving<C>(state: &State<C>) -> ServerSet {
-    let configuration = state.configuration();
-    let followers = state.role.leader().into_iter().flat_map(|leader| &leader.progress);
-    let servers = followers.map(|progress| progress.server).chain(state.leader_of_term());
-    servers.filter(|server| !configuration.has_member(*server)).collect()
+/// Returns the index of the first membership that is not known to be committed.
+fn first_pending<C>(state: &State<C>) -> Option<Index> {
+    if state.membership_is_committed() {
+        return None;
+    }
+    state.log.memberships().map(|(index, _)| index).find(|index| *index > state.commit_index)
 }
 
 impl From<Error> for ChangeError {
@@ -368,10 +382,35 @@ impl From<Error> for ChangeError {
 
 #[cfg(test)]
 mod tests {
-    use super::{ChangeProgress, outcome};
+    use super::{ChangeProgress, Membership, OperatorState, outcome};
     use quorate_core::{
         ChangeRefusal, Configuration, Entry, Index, Payload, ServerId, ServerSet, State, Term,
     };
+
+    #[test]
+    fn exactly_the_committed_removals_count() {
+        let ids = [1, 2, 3].map(|number| ServerId::new(number).unwrap());
+        let first = |count: usize| {
+            let voters = Configuration::new(ids[..count].iter().copied().collect()).unwrap();
+            Membership { greatest_id: Some(ids[2]), ..Membership::from(voters) }
+        };
+        let mut operator = OperatorState::new(first(3), 1, false);
+        let mut state = State::<()>::new(ids[2], first(3).configuration);
+        for count in [2, 1] {
+            let payload = Payload::Membership(Box::new(first(count)));
+            state.log.push(Entry { term: Term(1), payload });
+        }
+
+        let removals = [[None, None, None], [None, None, Some(1)], [None, Some(2), Some(2)]];
+        for (committed, expected) in (0..).zip(removals) {
+            let expected = expected.map(|removal| removal.map(Index));
+            state.commit_index = Index(committed);
+            assert!(operator.new_status(&state).is_some());
+            assert_eq!(ids.map(|id| operator.retired.removal_of(id)), expected);
+            assert_eq!(operator.removed, expected[2]);
+            assert!(operator.new_status(&state).is_none());
+        }
+    }
 
     #[test]
     fn committed_change_is_no_longer_under_way() {

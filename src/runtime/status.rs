@@ -46,7 +46,8 @@ pub struct Status {
     pub commit_index: Index,
     /// The highest index applied to the state machine.
     pub last_applied: Index,
-    /// The progress of each peer by increasing id, if this server is the leader.
+    /// The progress of each peer by increasing id, if this server is the leader. A removed server is
+    /// listed only while it is [leaving](ClusterStatus::leaving).
     pub followers: Vec<FollowerStatus>,
     /// The number of writes that are not durable yet.
     pub pending_writes: usize,
@@ -245,7 +246,7 @@ impl Status {
         status
     }
 
-    /// Copies the fields that describe the state of the core.
+    /// Copies the fields that describe the state of the core. `cluster` must be up to date.
     pub(crate) fn update<C>(&mut self, state: &State<C>) {
         self.role = match &state.role {
             Role::Follower(_) => RoleName::Follower,
@@ -267,6 +268,10 @@ impl Status {
         if let Role::Leader(leader) = &state.role {
             self.followers.extend(leader.progress.iter().map(FollowerStatus::of));
         }
+        // The core keeps the progress of a disconnected server, which would seem to fall behind.
+        let ClusterStatus { membership, leaving, .. } = &*self.cluster;
+        let is_peer = |id| membership.configuration.has_member(id) || leaving.contains(id);
+        self.followers.retain(|follower| is_peer(follower.server));
     }
 }
 

@@ -4,5 +4,6 @@ mod common;
 mod founding;
 mod messages;
 mod peers;
+mod removals;
 mod snapshots;
 mod tls;

@@ -76,9 +76,12 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
         self.counters.metrics.requests = *self.applier.metrics();
         self.counters.leader_view.batches += 1;
+
+        let grace_period = self.memory.timing.request_timeout;
+        self.operator.leaving.update(&self.state, grace_period, || self.timers.now());
         let new_cluster = self.operator.new_status(&self.state);
         if let Some(cluster) = &new_cluster {
-            self.transport.cluster_changed(cluster);
+            self.transport.cluster_changed_with(cluster, &self.operator.retired);
         }
 
         // These are computed first, because the closure runs under the lock of the status.
@@ -90,11 +93,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
 
         let counters = &self.counters;
         self.status.publish(&mut self.events.events, counters.leader_view, |status| {
-            status.update(&self.state);
-            status.last_applied = last_applied;
             if let Some(cluster) = new_cluster {
                 status.cluster = cluster;
             }
+            status.update(&self.state);
+            status.last_applied = last_applied;
             status.removed = self.operator.removed;
             status.metrics = counters.metrics;
             status.log_bytes = self.log_bytes;

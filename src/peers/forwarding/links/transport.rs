@@ -7,7 +7,8 @@ use crate::replicated::Replicated;
 use crate::rewrite;
 use quorate_core::{Envelope, ServerId, Snapshot};
 use quorate_runtime::{
-    ClusterStatus, MessageSink, Part, SnapshotData, SnapshotSource, SnapshotStore, Transport,
+    ClusterStatus, MessageSink, Part, RetiredIds, SnapshotData, SnapshotSource, SnapshotStore,
+    Transport,
 };
 use std::io;
 use std::sync::{Arc, Weak};
@@ -92,13 +93,17 @@ impl<M: Replicated> Transport for PeerTransport<M> {
     }
 
     fn cluster_changed(&mut self, cluster: &Arc<ClusterStatus>) {
+        self.cluster_changed_with(cluster, &RetiredIds::of_status(cluster));
+    }
+
+    fn cluster_changed_with(&mut self, cluster: &Arc<ClusterStatus>, retired: &RetiredIds) {
         self.links.cluster_version.set(cluster.membership.version.into());
         self.links.members.set(cluster.membership.configuration.members().len() as u64);
-        if cluster.is_committed && cluster.membership.has_removed(self.links.id) {
-            self.links.removed_at.lock().get_or_insert(cluster.index);
+        if let Some(index) = retired.removal_of(self.links.id) {
+            self.links.removed_at.lock().get_or_insert(index);
         }
         if let Some(network) = self.links.network().as_ref() {
-            network.follow(cluster);
+            network.follow_with(cluster, retired);
         }
     }
 
