@@ -13,6 +13,7 @@ use crate::clock_exchange::CLOCK_EXCHANGE;
 use crate::duplicates::Process;
 use crate::frame::Decoder;
 use crate::handshake::{self, HandshakeError, Hello, LIMIT, Supplement};
+use crate::host_addresses::AnsweredIp;
 use crate::message::PACKET;
 use crate::network::Event;
 use crate::output::Output;
@@ -58,6 +59,8 @@ pub(crate) struct Dialer {
     reported: BTreeMap<String, String>,
     /// The peer that has last answered.
     origin: Option<Origin>,
+    /// Its IP address, if it was dialed by a name.
+    answered_ip: Option<AnsweredIp>,
     /// The payloads of packets that have arrived on the reverse channel in this turn.
     overtaking: Vec<Vec<u8>>,
 }
@@ -138,6 +141,7 @@ impl Dialer {
             exit_checks: 0,
             reported: BTreeMap::new(),
             origin: None,
+            answered_ip: None,
             overtaking: Vec::new(),
         }
     }
@@ -185,7 +189,11 @@ impl Dialer {
                 // A dialer without an address waits for `redial`.
                 self.deadline = None;
                 let Some(address) = next else { return };
-                context.sockets.dial(self.slot, &address, context.peers.config.timings.connect);
+                let limit = context.peers.config.timings.connect;
+                match self.answered_ip.as_ref().filter(|answered| answered.name == address) {
+                    Some(answered) => context.sockets.dial_again(self.slot, answered, limit),
+                    None => context.sockets.dial(self.slot, &address, limit),
+                }
                 (self.address, self.begun) = (address, context.now);
                 (self.phase, self.must_redial) = (Phase::Dialing, false);
             }
@@ -260,6 +268,11 @@ impl Dialer {
         dialed: io::Result<D::Stream>,
     ) {
         self.note_refusal(peer, context, dialed.as_ref().err());
+        if let Some(answered) = &mut self.answered_ip
+            && answered.name == self.address
+        {
+            answered.note_attempt(dialed.as_ref().err().map(io::Error::kind));
+        }
         match dialed {
             Ok(_) => peer.addresses().vacant.remove(&self.address),
             Err(_) => peer.addresses().vacant.insert(self.address.clone()),
@@ -402,6 +415,8 @@ impl Dialer {
         let Supplement { is_advertised, relayed, .. } = Supplement::of_welcome(answer);
         context.relayed = relayed;
         self.origin = Some(who.origin());
+        let ip = output.socket.as_ref().and_then(|socket| socket.stream.peer_ip());
+        self.answered_ip = ip.and_then(|ip| AnsweredIp::new(&self.address, ip));
         self.answers.set_limit(reverse_channel::MAX_FRAME);
         let (address, announced) = (self.address.clone(), who.member.addresses);
         let incarnation = who.incarnation;

@@ -17,6 +17,7 @@ use crate::certificates::Certificates;
 use crate::clocks::{ClockBounds, ClockReading};
 use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
+use crate::host_addresses::{AnsweredIp, connect_to_any};
 use crate::message::PeerMessage;
 use crate::network::{Event, Handlers, Network, PeerStatus};
 use crate::peer::Config;
@@ -33,7 +34,7 @@ use quorate_runtime::mailbox::Mailbox;
 use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{ClusterStatus, RetiredIds, SnapshotSource};
 use std::fmt;
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -104,10 +105,27 @@ impl Sockets for PeerSockets {
 
 impl Dial for PeerSockets {
     fn dial(&mut self, peer: usize, address: &str, limit: Duration) {
+        self.spawn_dial(peer, address, None, limit);
+    }
+
+    fn dial_again(&mut self, peer: usize, answered: &AnsweredIp, limit: Duration) {
+        self.spawn_dial(peer, &answered.name, Some(answered.clone()), limit);
+    }
+}
+
+impl PeerSockets {
+    /// Connects on a new thread, which reports to the inbox.
+    fn spawn_dial(
+        &self,
+        peer: usize,
+        address: &str,
+        answered: Option<AnsweredIp>,
+        limit: Duration,
+    ) {
         let (inbox, address) = (Arc::clone(&self.inbox), address.to_owned());
         let (certificates, stalled) = (self.certificates.clone(), self.stalled);
         let dial = move || {
-            let dialed = dial(&address, &certificates, limit, stalled);
+            let dialed = dial(&address, answered.as_ref(), &certificates, limit, stalled);
             let _ = inbox.push(|messages| messages.dialed.push((peer, dialed)));
         };
         let thread = thread::Builder::new().name("peer-dialer".into()).spawn(dial);
@@ -121,25 +139,21 @@ impl Dial for PeerSockets {
 /// to the TLS handshake.
 fn dial(
     address: &str,
+    answered: Option<&AnsweredIp>,
     certificates: &Certificates,
     limit: Duration,
     stalled: Duration,
 ) -> io::Result<MaybeTlsStream> {
-    let mut last = io::Error::new(ErrorKind::NotFound, "the name has no address");
-    for address in address.to_socket_addrs()? {
-        match net::TcpStream::connect_timeout(&address, limit) {
-            Ok(stream) => {
-                stream.set_nodelay(true)?;
-                limit_retransmission(&stream, stalled)?;
-                let tcp = TcpStream::from_std(stream);
-                let mut stream = certificates.dialed(tcp, Instant::now() + limit)?;
-                stream.unblock()?;
-                return Ok(stream);
-            }
-            Err(error) => last = error,
-        }
-    }
-    Err(last)
+    let addresses: Vec<SocketAddr> = address.to_socket_addrs()?.collect();
+    let connect = |address: &SocketAddr| net::TcpStream::connect_timeout(address, limit);
+    let stream = connect_to_any(&addresses, answered, connect)?;
+    stream.set_nodelay(true)?;
+    limit_retransmission(&stream, stalled)?;
+
+    let tcp = TcpStream::from_std(stream);
+    let mut stream = certificates.dialed(tcp, Instant::now() + limit)?;
+    stream.unblock()?;
+    Ok(stream)
 }
 
 /// Makes the system end a connection that acknowledges nothing. By default, it would retransmit for

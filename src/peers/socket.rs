@@ -8,6 +8,7 @@
 //! never block, and get the current time from their callers. So a simulation can call them, too.
 
 use std::io::{self, ErrorKind, Read, Write};
+use std::net::IpAddr;
 
 /// The maximum size of an empty output buffer that is kept.
 const MAX_BUFFER: usize = 1024 * 1024;
@@ -29,6 +30,12 @@ pub trait Stream: Read + Write + Send + 'static {
     /// Returns the port of this side, if it has one.
     #[doc(hidden)]
     fn local_port(&self) -> Option<u16> {
+        None
+    }
+
+    /// Returns the IP address of the other side, if it has one.
+    #[doc(hidden)]
+    fn peer_ip(&self) -> Option<IpAddr> {
         None
     }
 

@@ -17,7 +17,7 @@ use rustls::server::ParsedCertificate;
 use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 use socket2::SockRef;
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::Shutdown;
+use std::net::{IpAddr, Shutdown};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -275,6 +275,10 @@ impl Stream for MaybeTlsStream {
 
     fn local_port(&self) -> Option<u16> {
         self.tcp.local_addr().ok().map(|address| address.port())
+    }
+
+    fn peer_ip(&self) -> Option<IpAddr> {
+        self.tcp.peer_addr().ok().map(|address| address.ip())
     }
 
     fn is_certified_for(&self, name: &str) -> bool {

@@ -1,6 +1,7 @@
 //! The inputs and outputs of one turn of the event loop.
 
 use crate::handshake::Identity;
+use crate::host_addresses::AnsweredIp;
 use crate::local::Local;
 use crate::network::{Event, Handlers};
 use crate::sender::Peers;
@@ -17,6 +18,11 @@ pub trait Dial: Sockets {
     /// Begins to connect to `host:port`. The outcome arrives in [`Messages::dialed`] with the same
     /// number. `limit` applies to each address of the host.
     fn dial(&mut self, peer: usize, address: &str, limit: Duration);
+
+    /// Acts like `dial`, for a name under which the peer has answered before.
+    fn dial_again(&mut self, peer: usize, answered: &AnsweredIp, limit: Duration) {
+        self.dial(peer, &answered.name, limit);
+    }
 }
 
 /// Messages from other threads to the event loop.

@@ -2,6 +2,7 @@
 
 mod common;
 mod founding;
+mod host_addresses;
 mod messages;
 mod peers;
 mod removals;
