@@ -120,6 +120,9 @@ impl Service {
         if promise == Err(Excuse::CutFromLeader) || short_timeout(world).is_some() {
             *counts_from = world.now;
         }
+        // No server can answer a request that its client has abandoned, and the next one needs its
+        // own time. A connection that the server closes does not restart the wait.
+        *counts_from = client.abandoned_at.max(*counts_from);
         // The promise is that of one write. A script takes several in a row: those of the groups
         // before it, and one for each conflict.
         if client.awaits_script()
@@ -408,6 +411,37 @@ mod tests {
         simulation.workload.move_clients(&mut simulation.world, follower);
         let Simulation { world, workload, checks, coverage, .. } = &mut simulation;
         checks.service.check(world, workload, coverage).expect("no violation");
+    }
+
+    #[test]
+    fn the_wait_for_an_abandoned_request_does_not_count_against_the_next_one() {
+        let (mut simulation, leader) = started(Plan { request_timeout: 5 * SECOND, ..calm_plan() });
+        simulation.workload.clients.iter_mut().for_each(|client| client.next_at = Time::MAX);
+        simulation.run_until(6 * SECOND).expect("no violation");
+        // This disk is too fast for a step-down, and too slow for the impatient client.
+        simulation.world.machines[leader].around.sync = Span::exactly(280 * MILLISECOND);
+        let number = (leader + 1) % 3;
+        let promise = simulation.world.plan.promise();
+
+        let begun = simulation.world.now;
+        while simulation.world.now < begun + promise + SECOND {
+            let Simulation { world, workload, .. } = &mut simulation;
+            workload.clients[number].break_off(world.now, &mut workload.recorder);
+            workload.client_has_dialed(world, number);
+            let client = &mut workload.clients[number];
+            client.next_at = Time::MAX;
+            let words = ["SET", "key", "value"].map(String::from);
+            client.request(Call::Status("OK"), &words, world.now);
+            client.flush();
+            simulation.run_for(150 * MILLISECOND).expect("no violation");
+        }
+        assert!(simulation.workload.clients[number].served_at <= begun);
+
+        // The request for which the client stays has the usual promise.
+        let Simulation { world, workload, checks, coverage, .. } = &mut simulation;
+        world.now += promise + MILLISECOND;
+        let violation = checks.service.check(world, workload, coverage).expect_err("no reply");
+        assert!(violation.to_string().contains(&format!("client {number} of")), "{violation}");
     }
 
     #[test]

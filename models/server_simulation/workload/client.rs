@@ -52,6 +52,8 @@ pub(crate) struct Client {
     pub(crate) planned_at: Time,
     /// The time since which no request has succeeded, if one was sent.
     pub(crate) waits_since: Option<Time>,
+    /// The last time at which it has chosen to leave while requests were unanswered.
+    pub(crate) abandoned_at: Time,
     /// The timeout of its last WAITWATCH. Until then, it waits by its own choice.
     blocked_until: Time,
     /// The time of the last reply.
@@ -101,6 +103,7 @@ impl Client {
             next_at: 0,
             planned_at: Time::MAX,
             waits_since: None,
+            abandoned_at: 0,
             blocked_until: 0,
             replied_at: 0,
             served_at: 0,
@@ -179,6 +182,9 @@ impl Client {
 
     /// Leaves in the middle of a command, and sometimes of a transaction.
     pub(crate) fn break_off(&mut self, now: Time, recorder: &mut Recorder) {
+        if !self.pending.is_empty() {
+            self.abandoned_at = now;
+        }
         if self.random.bool() {
             for (call, words) in recorder.unfinished_transaction(now) {
                 self.request(call, &words, now);
