@@ -46,8 +46,8 @@ pub struct Status {
     pub commit_index: Index,
     /// The highest index applied to the state machine.
     pub last_applied: Index,
-    /// The progress of each peer by increasing id, if this server is the leader. A removed server is
-    /// listed only while it is [leaving](ClusterStatus::leaving).
+    /// The progress of each peer by increasing id, if this server is the leader. A removed server
+    /// is listed only while it is [leaving](ClusterStatus::leaving).
     pub followers: Vec<FollowerStatus>,
     /// The number of writes that are not durable yet.
     pub pending_writes: usize,
