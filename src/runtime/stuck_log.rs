@@ -4,16 +4,17 @@
 //! notice a hung disk, and its followers see nothing wrong.
 //!
 //! **The promise: once that snapshot has failed or stood still for four election timeouts and some
-//! syncs, the leader transfers its leadership if its followers are a working quorum without it.**
-//! Otherwise it stays, because it still serves reads. It does not count itself: its disk may store
-//! no vote, and its log has no room for the commands of a successor. A long snapshot that advances
-//! causes no transfer.
+//! syncs, the leader transfers its leadership if a quorum can store votes.** Otherwise it stays,
+//! because it still serves reads. A long snapshot that advances causes no transfer.
 //!
 //! Without writes, a follower with a hung disk looks caught up. So the leader first *tests the
 //! disks* with one entry, which repeats the membership: the core has no other input for an entry
 //! without a command. Reads do not wait for an uncommitted entry. The entry also lets rules 3 and 4
-//! of `slow_disks` depose a hung leader that cannot hand over. Old clusters skip the test, because
-//! a write silences their hung followers, which ends the reads too.
+//! of `slow_disks` depose a hung leader that cannot hand over. Each server that has stored the
+//! entry counts towards the quorum, including the leader.
+//!
+//! Old clusters skip the test, because a write silences their hung followers, which ends the reads
+//! too. Their leader counts itself if its snapshot has failed: a hung disk returns no error.
 //!
 //! The leader cannot know whether its successor has room. So leadership goes around in the order of
 //! the ids, and a server tries each successor once a minute, unless it saves a snapshot in between.
@@ -66,12 +67,28 @@ struct Standstill {
     term: Term,
     since: Duration,
     test: Option<DiskTest>,
+    /// The earliest time at which an aborted transfer is repeated.
+    retry_at: Duration,
+    /// The wait after the next transfer. It doubles, because each test adds an entry to a full log.
+    backoff: Duration,
 }
 
 impl Standstill {
     /// Returns the test, unless the core has refused its entry.
     fn appended_test<C>(&self, state: &State<C>) -> Option<DiskTest> {
         self.test.filter(|test| state.log.last_membership_index() >= test.index)
+    }
+
+    /// Returns whether the servers whose disks are known to work are a quorum.
+    fn has_ready_quorum<C>(&self, state: &State<C>) -> bool {
+        let is_own_disk_ready = match self.appended_test(state) {
+            Some(test) => state.durable.index >= test.index,
+            None => self.snapshot.bytes.is_none() && state.pending_writes.is_empty(),
+        };
+        let counts = |voter: ServerId| {
+            if voter == state.id { is_own_disk_ready } else { is_ready(state, voter) }
+        };
+        state.configuration().has_majority(counts)
     }
 }
 
@@ -103,8 +120,9 @@ impl StuckLog {
     /// transfer must then not wait for a heartbeat: a leader with a hung disk cannot apply that
     /// entry, so the next read would never end, and block the transfer.
     pub(crate) fn has_passed_test<C>(&self, state: &State<C>) -> bool {
-        let test = self.standstill.and_then(|standstill| standstill.appended_test(state));
-        test.is_some_and(|test| is_ready(state, test.successor) && has_ready_quorum(state))
+        let Some(standstill) = &self.standstill else { return false };
+        let Some(test) = standstill.appended_test(state) else { return false };
+        is_ready(state, test.successor) && standstill.has_ready_quorum(state)
     }
 
     /// Notes that the full log waits for a snapshot, and returns what this leader must do.
@@ -119,13 +137,19 @@ impl StuckLog {
     ) -> Option<Remedy> {
         let term = state.current_term;
         self.standstill.take_if(|before| before.snapshot != snapshot || before.term != term);
-        let standstill =
-            self.standstill.get_or_insert(Standstill { snapshot, term, since: now, test: None });
+        let standstill = self.standstill.get_or_insert(Standstill {
+            snapshot,
+            term,
+            since: now,
+            test: None,
+            retry_at: now,
+            backoff: self.timing.election_min,
+        });
         let is_tested = standstill.appended_test(state).is_some();
 
         let patience =
             PATIENCE_IN_TIMEOUTS * self.timing.election_max + PATIENCE_IN_SYNCS * sync_time;
-        if !is_tested && now < standstill.since + patience {
+        if !is_tested && now < standstill.retry_at.max(standstill.since + patience) {
             return None;
         }
 
@@ -145,11 +169,13 @@ impl StuckLog {
             standstill.test = Some(DiskTest { index: state.log.last_index().next(), successor });
             return Some(Remedy::TestDisks);
         }
-        if !has_ready_quorum(state) {
+        if !standstill.has_ready_quorum(state) {
             return None;
         }
 
         standstill.test = None;
+        standstill.retry_at = now + standstill.backoff;
+        standstill.backoff = PAUSE.min(2 * standstill.backoff);
         self.transfers.push(Transfer { successor, cause: *standstill, at: now });
         Some(Remedy::Transfer(successor))
     }
@@ -161,11 +187,6 @@ fn successor<C>(state: &State<C>, earlier: &[Transfer]) -> Option<ServerId> {
     let untried = state.configuration().voters().iter().filter(is_untried);
     let ready = untried.filter(|voter| is_ready(state, *voter));
     ready.min_by_key(|voter| (*voter < state.id, *voter))
-}
-
-/// Returns whether the followers that have caught up are a quorum without their leader.
-fn has_ready_quorum<C>(state: &State<C>) -> bool {
-    state.configuration().has_majority(|voter| is_ready(state, voter))
 }
 
 /// Returns whether a server follows this one, answers, and has stored the whole log.

@@ -127,3 +127,26 @@ fn a_majority_takes_over_from_a_hung_leader_that_reaches_only_a_part_of_it() {
     pass(&mut simulation, 8 * SECOND);
     assert_eq!(ask(&mut simulation, peer, &["INCR n"]), [Value::Integer(1)]);
 }
+
+#[test]
+fn a_leader_with_a_full_disk_hands_over_beside_a_cut_link() {
+    let (mut simulation, leader) = cluster(3);
+    let peer = (leader + 2) % 3;
+    begin(&mut simulation, FaultKind::FullDisk, leader, 100);
+    begin(&mut simulation, FaultKind::CutLink { peer, is_two_way: true }, leader, 100);
+    fill_log(&mut simulation, leader);
+
+    pass(&mut simulation, 5 * SECOND);
+    assert_eq!(simulation.world.leader(), Some((leader + 1) % 3));
+    assert_eq!(ask(&mut simulation, peer, &["INCR n"]), [Value::Integer(1)]);
+}
+
+#[test]
+fn the_leader_of_two_voters_hands_over_if_its_disk_is_full() {
+    let (mut simulation, leader) = cluster(2);
+    begin(&mut simulation, FaultKind::FullDisk, leader, 100);
+    fill_log(&mut simulation, leader);
+
+    pass(&mut simulation, 4 * SECOND);
+    assert_eq!(simulation.world.leader(), Some((leader + 1) % 2));
+}

@@ -17,6 +17,7 @@ struct Stuck {
     state: State<()>,
     log: StuckLog,
     version: u16,
+    snapshot: DueSnapshot,
     now: Duration,
 }
 
@@ -26,7 +27,8 @@ impl Stuck {
         let voters = Configuration::new((1..=3).map(n).collect()).expect("three servers");
         let state = State::new(n(1), voters);
         let log = StuckLog::new(Timing::default());
-        let mut stuck = Stuck { state, log, version, now: Duration::ZERO };
+        let snapshot = DueSnapshot { after: Index::ZERO, bytes: Some(0) };
+        let mut stuck = Stuck { state, log, version, snapshot, now: Duration::ZERO };
 
         stuck.step(Input::ElectionTimeout);
         stuck.step(Input::Persisted(1));
@@ -59,8 +61,7 @@ impl Stuck {
     /// Returns the decision at a heartbeat after a long time.
     fn wait(&mut self) -> Option<Remedy> {
         self.now += Duration::from_secs(10);
-        let snapshot = DueSnapshot { after: Index::ZERO, bytes: None };
-        self.log.on_waiting(snapshot, &self.state, self.version, Duration::ZERO, self.now)
+        self.log.on_waiting(self.snapshot, &self.state, self.version, Duration::ZERO, self.now)
     }
 }
 
@@ -71,10 +72,9 @@ fn a_transfer_waits_until_a_quorum_of_followers_has_stored_a_new_entry() {
     stuck.append_test();
     assert_eq!(stuck.wait(), None);
 
-    stuck.step(Input::Persisted(1));
     stuck.acknowledge(2);
     assert!(!stuck.log.has_passed_test(&stuck.state));
-    assert_eq!(stuck.wait(), None, "the leader does not count");
+    assert_eq!(stuck.wait(), None, "the leader's disk may hang");
 
     stuck.acknowledge(3);
     assert!(stuck.log.has_passed_test(&stuck.state));
@@ -98,4 +98,33 @@ fn an_old_cluster_needs_the_quorum_but_gets_no_entry() {
         stuck.acknowledge(3);
         assert_eq!(stuck.wait(), Some(Remedy::Transfer(n(2))));
     }
+}
+
+#[test]
+fn a_leader_counts_once_it_has_stored_the_new_entry() {
+    let mut stuck = Stuck::new(HUNG_FOLLOWERS_ANSWER, &[2]);
+    assert_eq!(stuck.wait(), Some(Remedy::TestDisks));
+    stuck.append_test();
+    stuck.acknowledge(2);
+    assert_eq!(stuck.wait(), None);
+
+    stuck.step(Input::Persisted(1));
+    assert!(stuck.log.has_passed_test(&stuck.state));
+    assert_eq!(stuck.wait(), Some(Remedy::Transfer(n(2))));
+}
+
+#[test]
+fn the_leader_of_an_old_cluster_counts_if_its_snapshot_has_failed() {
+    let mut stuck = Stuck::new(0, &[2]);
+    stuck.snapshot.bytes = None;
+    assert_eq!(stuck.wait(), None, "the failure begins another standstill");
+    assert_eq!(stuck.wait(), Some(Remedy::Transfer(n(2))));
+}
+
+#[test]
+fn aborted_transfers_slow_down_to_one_a_minute() {
+    let mut stuck = Stuck::new(0, &[2, 3]);
+    let mut transfers_in_ten_minutes = || (0..60).filter_map(|_| stuck.wait()).count();
+    assert!(transfers_in_ten_minutes() > 10);
+    assert_eq!(transfers_in_ten_minutes(), 10);
 }
