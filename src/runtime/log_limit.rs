@@ -8,9 +8,17 @@
 //!
 //! The margin lets a leader whose snapshots fail too stop first. Its followers then have all its
 //! commands, so that no later no-op or membership change waits behind one.
+//!
+//! A restart forgets the failure. So a log that starts beyond the margin is limited during its
+//! first snapshot too. It is not limited before: without new commits, no snapshot may be possible.
 
 /// The limit of the log divided by the margin of a follower.
 const MARGIN_DIVISOR: u64 = 8;
+
+/// Returns the limit of the log plus the margin of a follower.
+pub(crate) fn with_margin(limit: u64) -> u64 {
+    limit.saturating_add(limit / MARGIN_DIVISOR)
+}
 
 /// The log of a follower. Sizes are in bytes, and those of entries are estimated by their memory.
 #[derive(Clone, Copy, Default)]
@@ -32,7 +40,7 @@ impl FollowerLog {
         if self.uncommitted >= limit && self.committed < limit {
             return false;
         }
-        self.durable + self.pending >= limit.saturating_add(limit / MARGIN_DIVISOR)
+        self.durable + self.pending >= with_margin(limit)
     }
 }
 

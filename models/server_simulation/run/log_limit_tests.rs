@@ -124,3 +124,21 @@ fn after_refused_commands_and_an_election_a_quorum_needs_room() {
     assert!(serves_reads(&mut simulation, leader));
     assert_eq!(simulation.workload.operator.replacements, (1, 1));
 }
+
+/// The guide states this limit: a full follower uses up the one failure that three servers survive.
+#[test]
+fn after_the_loss_of_the_leader_writes_wait_for_the_only_full_disk() {
+    let (mut simulation, leader) = with_full_disks(&[2]);
+    assert_eq!(write_until_error(&mut simulation, leader), None);
+    begin(&mut simulation, FaultKind::Kill, leader, 1_000);
+    pass(&mut simulation, 3 * SECOND);
+
+    let free = (leader + 1) % 3;
+    let replies = ask(&mut simulation, free, &["SET key early"]);
+    assert!(matches!(replies[..], [Value::Error(_)]), "{replies:?}");
+
+    simulation.end_fault((leader + 2) % 3).expect("no violation");
+    pass(&mut simulation, 10 * SECOND);
+    assert_eq!(ask(&mut simulation, free, &["SET key late"]), [Value::OK]);
+    assert!(serves_reads(&mut simulation, free));
+}
