@@ -12,8 +12,8 @@ pub struct ClusterStatus {
     /// Whether this entry is known to be committed.
     pub is_committed: bool,
     /// The servers that are not members, but still exchange messages with this one. A leader keeps
-    /// a follower until one request timeout after its removal commits. It may also have removed
-    /// itself.
+    /// a removed follower: with the built-in transport until one request timeout after the removal
+    /// commits, and otherwise until the next change. It may also have removed itself.
     pub leaving: ServerSet,
 }
 

@@ -7,6 +7,9 @@
 //!
 //! The core replicates to a removed follower until the next change, which may come at once or
 //! never. The grace period does not depend on that. To the core, its end is message loss.
+//!
+//! Only a transport that refuses removed servers has grace periods. With any other, a follower that
+//! was away learns of its removal from the log, so it stays while the core replicates to it.
 
 use quorate_core::{Index, ServerId, ServerSet, State};
 use std::time::Duration;
@@ -36,19 +39,15 @@ impl Leaving {
         grace_period: Duration,
         now: impl Fn() -> Duration,
     ) {
-        let Some(leader) = state.role.leader() else {
+        if !state.role.is_leader() {
             *self = Leaving::default();
             return;
-        };
+        }
 
         let index = state.log.last_membership_index();
         if self.seen != index {
             self.seen = index;
-            for server in leader.progress.iter().map(|progress| progress.server) {
-                if !state.configuration().has_member(server) {
-                    self.followers.push(RemovedFollower { server, index, until: None });
-                }
-            }
+            self.add_removed(state);
         }
 
         for follower in &mut self.followers {
@@ -57,6 +56,22 @@ impl Leaving {
             }
         }
         self.followers.retain(|follower| follower.until.is_none_or(|until| now() < until));
+    }
+
+    /// Keeps exactly the removed followers to which the core replicates, without grace periods.
+    pub(crate) fn follow_core<C>(&mut self, state: &State<C>) {
+        self.followers.clear();
+        self.add_removed(state);
+    }
+
+    fn add_removed<C>(&mut self, state: &State<C>) {
+        let Some(leader) = state.role.leader() else { return };
+        let index = state.log.last_membership_index();
+        for server in leader.progress.iter().map(|progress| progress.server) {
+            if !state.configuration().has_member(server) {
+                self.followers.push(RemovedFollower { server, index, until: None });
+            }
+        }
     }
 
     /// Returns the servers that are leaving.
@@ -126,6 +141,19 @@ mod tests {
                 assert_eq!(is_leaving(&mut leaving, &state, seconds), expected, "at {seconds} s");
             }
         }
+    }
+
+    #[test]
+    fn without_refusals_a_follower_stays_until_the_next_change() {
+        let mut state = removing_leader();
+        sync(&mut state);
+        let mut leaving = Leaving::default();
+        leaving.follow_core(&state);
+        assert!(leaving.servers(&state).contains(id(2)));
+
+        step(&mut state, Input::Change(alone().with_learner(id(3)).unwrap().into()));
+        leaving.follow_core(&state);
+        assert!(leaving.servers(&state).is_empty());
     }
 
     #[test]

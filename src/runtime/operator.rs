@@ -368,10 +368,10 @@ fn distance_of<C>(state: &State<C>, server: ServerId) -> String {
 
 /// Returns the index of the first membership that is not known to be committed.
 fn first_pending<C>(state: &State<C>) -> Option<Index> {
-    if state.membership_is_committed() {
-        return None;
-    }
-    state.log.memberships().map(|(index, _)| index).find(|index| *index > state.commit_index)
+    let uncommitted = state.commit_index.next().0..=state.log.last_membership_index().0;
+    uncommitted.map(Index).find(|index| {
+        state.log.get(*index).is_some_and(|entry| entry.payload.membership().is_some())
+    })
 }
 
 impl From<Error> for ChangeError {

@@ -77,8 +77,12 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         self.counters.metrics.requests = *self.applier.metrics();
         self.counters.leader_view.batches += 1;
 
-        let grace_period = self.memory.timing.request_timeout;
-        self.operator.leaving.update(&self.state, grace_period, || self.timers.now());
+        if self.transport.refuses_removed_servers() {
+            let grace_period = self.memory.timing.request_timeout;
+            self.operator.leaving.update(&self.state, grace_period, || self.timers.now());
+        } else {
+            self.operator.leaving.follow_core(&self.state);
+        }
         let new_cluster = self.operator.new_status(&self.state);
         if let Some(cluster) = &new_cluster {
             self.transport.cluster_changed_with(cluster, &self.operator.retired);

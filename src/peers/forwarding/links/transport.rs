@@ -92,6 +92,10 @@ impl<M: Replicated> Transport for PeerTransport<M> {
         rewrite::without_entries(whole)
     }
 
+    fn refuses_removed_servers(&self) -> bool {
+        true
+    }
+
     fn cluster_changed(&mut self, cluster: &Arc<ClusterStatus>) {
         self.cluster_changed_with(cluster, &RetiredIds::of_status(cluster));
     }
