@@ -33,6 +33,8 @@ struct Watched {
     term: Term,
     /// The last tick at which it was not waiting for a snapshot as the leader of this term.
     unhindered_at: Time,
+    /// Whether a task of the operator was under way.
+    had_open_change: bool,
 }
 
 /// Follows the leader from tick to tick.
@@ -77,17 +79,21 @@ fn watch(world: &World, before: Option<Watched>) -> Option<Watched> {
         Some(before) if before.term == term => before.unhindered_at,
         _ => world.now.saturating_sub(TICK),
     };
-    Some(Watched { machine, term, unhindered_at })
+    let had_open_change = world.disturbances.has_open_change();
+    Some(Watched { machine, term, unhindered_at, had_open_change })
 }
 
 fn excuse(world: &World, watched: Watched, status: &Status) -> Option<Excuse> {
-    if world.plan.changes.iter().any(|change| change.at <= world.now) {
+    let is_voter = status.cluster.membership.configuration.has_voter(status.id);
+    if watched.had_open_change || world.disturbances.has_open_change() || !is_voter {
         return Some(Excuse::Operator);
     }
     if status.cluster.membership.version < NEWEST_VERSION {
         return Some(Excuse::OldVersion);
     }
-    if !lacks_quorum_since(world, watched.unhindered_at + PATIENCE) {
+    // A whole task of the operator, and then a fault, can lie between two ticks.
+    let last_tick = world.now.saturating_sub(TICK);
+    if !lacks_quorum_since(world, last_tick.min(watched.unhindered_at + PATIENCE)) {
         return Some(Excuse::RecentFault);
     }
     None

@@ -6,6 +6,8 @@ use crate::coverage::{Coverage, Rule};
 use crate::time::{SECOND, Time};
 use crate::violation::{REMOVED_SERVERS_REST, Violation};
 use crate::world::World;
+use crate::world::machine::Machine;
+use quorate_core::ServerSet;
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -14,7 +16,8 @@ enum Excuse {
     Fault,
     /// The removal or a fault is too recent, or a link is cut.
     NoTimeToLearn,
-    /// The leader does not refuse the server yet, and a later change has ended its replication.
+    /// Only the leader can inform the server. It does not refuse it yet, and a later change has
+    /// ended its replication.
     GracePeriod,
     /// After a restart, the server can learn of its removal only from a server that it knows.
     KnowsNoMember,
@@ -57,23 +60,32 @@ fn excuse(world: &World, number: usize) -> Option<Excuse> {
     if !has_had_time_to_learn(world, number) {
         return Some(Excuse::NoTimeToLearn);
     }
-    if awaits_refusal(world, number) {
-        return Some(Excuse::GracePeriod);
-    }
 
     let known = status.cluster.membership.configuration.members();
+    if awaits_refusal(world, number, known) {
+        return Some(Excuse::GracePeriod);
+    }
     if !world.placed().any(|member| known.contains(member.id)) {
         return Some(Excuse::KnowsNoMember);
     }
     None
 }
 
-/// Returns whether only a refusal can inform the server, and that of the leader is not due yet.
-fn awaits_refusal(world: &World, number: usize) -> bool {
+/// Returns whether only the leader's refusal can inform the server, and is not due yet.
+fn awaits_refusal(world: &World, number: usize, known: ServerSet) -> bool {
     let Some(removal) = Removal::of(world, server_id(number)) else { return false };
     let delivery = SECOND / 2 + 2 * world.plan.retransmission();
-    world.now <= removal.disconnected_by + delivery
-        && world.statuses().any(|status| status.cluster.index > removal.index)
+    if world.now > removal.disconnected_by + delivery {
+        return false;
+    }
+
+    let informed: Vec<_> = world
+        .placed()
+        .filter(|member| known.contains(member.id) && !member.is_unreachable())
+        .filter_map(Machine::status)
+        .filter(|status| status.commit_index >= removal.index)
+        .collect();
+    matches!(&informed[..], [only] if only.leads() && only.cluster.index > removal.index)
 }
 
 fn has_had_time_to_learn(world: &World, number: usize) -> bool {

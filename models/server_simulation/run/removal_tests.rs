@@ -76,8 +76,11 @@ fn a_removed_follower_gets_entries_for_one_request_timeout() {
 #[test]
 fn a_pending_change_hides_no_earlier_removal() {
     // Of two servers, only the leader is left to inform the removed one.
-    for servers in [2, 3] {
-        let (mut simulation, leader) = idle_cluster(servers);
+    // Of three, the follower must do so within the leader's grace period.
+    for (servers, request_timeout) in [(2, REQUEST_TIMEOUT), (3, REQUEST_TIMEOUT), (3, 10 * SECOND)]
+    {
+        let plan = Plan { servers, clients: 0, request_timeout, ..calm_plan() };
+        let (mut simulation, leader) = started(plan);
         let removed = (leader + 1) % servers;
         begin(&mut simulation, FaultKind::Kill, removed, 1);
         remove(&mut simulation, leader, removed);

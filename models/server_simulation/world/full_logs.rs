@@ -2,7 +2,7 @@
 
 use crate::world::World;
 use crate::world::machine::Machine;
-use quorate_runtime::{LogState, Problem};
+use quorate_runtime::Problem;
 
 impl Machine {
     /// Returns whether the server's last attempt to save a snapshot has failed.
@@ -10,32 +10,42 @@ impl Machine {
         let Some(server) = self.server() else { return false };
         server.client().problems().contains(&Problem::SnapshotFailed)
     }
+
+    /// Returns whether the log gets no snapshot, and fills a share of memory or a limit on disk.
+    fn is_stuck_at(&self, share: Option<u64>, limit: u64) -> bool {
+        if !self.has_failed_snapshot() && !self.around.disk_hangs() {
+            return false;
+        }
+
+        let Some(server) = self.server() else { return false };
+        let memory = server.client().memory().log();
+        share.is_some_and(|share| memory >= share) || server.client().status().log_bytes >= limit
+    }
 }
 
 impl World {
     /// Records that these servers have not worked until now.
     pub(crate) fn note_stuck_logs(&mut self) {
+        // To replace a stuck leader, a server needs room as a leader, which has no margin.
+        let needs_successor = self.leader().is_some_and(|leader| self.is_stuck_as_leader(leader));
         for number in 0..self.machines.len() {
-            if !self.has_stuck_log(number) {
-                continue;
-            }
-            self.disturbances.note_recovery(number, self.now);
-            // A leader cannot tell a cut link from a stopped server, beside which it must stay.
-            if self.has_cut(number, None) {
-                self.note_fault_of(number);
+            if self.is_stuck_as_follower(number)
+                || (needs_successor && self.is_stuck_as_leader(number))
+            {
+                self.disturbances.note_recovery(number, self.now);
             }
         }
     }
 
-    fn has_stuck_log(&self, number: usize) -> bool {
-        let machine = &self.machines[number];
-        if !machine.has_failed_snapshot() && !machine.around.disk_hangs() {
-            return false;
-        }
+    fn is_stuck_as_leader(&self, number: usize) -> bool {
+        let share = self.thresholds.budget.map(|budget| budget.log);
+        self.machines[number].is_stuck_at(share, self.plan.max_log_bytes)
+    }
 
-        let Some(server) = machine.server() else { return false };
-        let memory = server.client().memory().log();
-        let fills_share = self.thresholds.budget.is_some_and(|budget| memory >= budget.log);
-        fills_share || server.client().status().log_state == LogState::Full
+    fn is_stuck_as_follower(&self, number: usize) -> bool {
+        let share =
+            self.thresholds.budget.map(|budget| budget.log.saturating_add(budget.unapplied));
+        let limit = self.plan.max_log_bytes;
+        self.machines[number].is_stuck_at(share, limit.saturating_add(limit / 8))
     }
 }
