@@ -18,7 +18,9 @@ pub(crate) fn part_of(whole: &Envelope, received: &quorate_core::Envelope<()>) -
     let Message::AppendEntries { previous: wanted, entries: some, .. } = &received.message else {
         return None;
     };
-    if some.len() >= entries.len() {
+    if (from, to, term) != (received.from, received.to, received.term)
+        || some.len() >= entries.len()
+    {
         return None;
     }
     let start = usize::try_from(wanted.index.0.checked_sub(previous.index.0)?).ok()?;

@@ -61,7 +61,9 @@ type Arrived = (quorate_core::Envelope<()>, Envelope);
 #[derive(Debug)]
 pub(crate) struct Run {
     replicas: Vec<Replica>,
-    /// The messages that were sent and not received, by their content.
+    /// The messages that were sent and not received, by their content. Lost ones stay, because they
+    /// look like late ones: a transport may reorder messages, and the replay of a sender may be any
+    /// distance ahead of its receiver's.
     sent: FxHashMap<quorate_core::Envelope<()>, Sent>,
     split: SplitMessages,
     /// The last signs of life that have arrived from one server at another.

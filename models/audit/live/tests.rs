@@ -118,6 +118,22 @@ fn split_messages_do_not_accumulate() {
 }
 
 #[test]
+fn message_that_seems_lost_may_arrive_after_many_later_ones() {
+    let mut audited = with_leader();
+    let requests = vec![audited.recorded.cluster.next_request()];
+    audited.recorded.perform(&Action::Propose { server: n(1), requests });
+    let in_flight = &audited.recorded.cluster.network.in_flight;
+    let late = in_flight.keys().find(|sent| sent.to == n(3)).cloned().expect("a batch");
+    audited.recorded.settle_with(|server| server != n(3));
+
+    for _ in 0..KEPT + 20 {
+        audited.recorded.write(1);
+    }
+    audited.recorded.record(n(3), &Input::Receive(late));
+    assert_eq!(audited.audit.finding(), None);
+}
+
+#[test]
 fn heartbeat_of_a_leader_may_be_repeated_unchanged_or_at_index_zero() {
     let mut audited = with_leader();
     audited.recorded.perform(&Action::HeartbeatTimeout(n(1)));
