@@ -38,7 +38,8 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
         }
         (UNIT_WORD, [package, tests @ ..]) => {
             let mut command = Command::new("cargo");
-            command.args(["test", "--locked", "--package", package, "--lib"]);
+            // These tests take far less time than an optimised build of the simulation.
+            command.args(["test", "--locked", "--profile=mutants", "--package", package, "--lib"]);
             (command, tests, target.join("build"))
         }
         _ => return None,
