@@ -42,8 +42,10 @@ impl Lagging {
         let follower = (leader + 1) % 3;
         begin(&mut simulation, FaultKind::Kill, follower, LASTING);
 
-        let write = format!("SET key {}", "v".repeat(length));
-        let writes = vec![write.as_str(); count];
+        // The checks identify a write by its value.
+        let write = |number: usize| format!("SET key {number:06}{}", "v".repeat(length - 6));
+        let lines = Vec::from_iter((0..count).map(write));
+        let writes = Vec::from_iter(lines.iter().map(String::as_str));
         for reply in ask(&mut simulation, leader, &writes) {
             assert_eq!(reply, Value::OK);
         }

@@ -34,8 +34,9 @@ fn with_full_disks(distances: &[usize]) -> (Simulation, usize) {
 
 /// Writes more than a log holds, with a tick after each write. Returns the first error.
 fn write_until_error(simulation: &mut Simulation, server: usize) -> Option<Value> {
-    let write = format!("SET filler {}", "v".repeat(10_000));
     for _ in 0..30 {
+        // The checks identify a write by its value.
+        let write = format!("SET filler {:v<10000}", simulation.world.now);
         let reply = ask(simulation, server, &[&write]).remove(0);
         if reply != Value::OK {
             return Some(reply);
