@@ -411,7 +411,9 @@ fn suddenly_larger_values_do_not_pile_up_in_a_stall() {
 #[test]
 fn the_values_of_hundreds_of_batches_do_not_pile_up_in_a_stall() {
     // Together, these replies exceed the share of sessions.
-    for earlier_length in [4_000, 10] {
+    for (part, earlier_length) in [(Part::TouchValue, 10), (Part::Transaction, 4_000)] {
+        let mut parts = vec![part; 16];
+        parts.insert(0, Part::Increment);
         let case = Case {
             has_memory_limit: true,
             old_sessions: OldSessions::OfServers,
@@ -420,7 +422,7 @@ fn the_values_of_hundreds_of_batches_do_not_pile_up_in_a_stall() {
             stall: Stall::Disks,
             homes: vec![1; 241],
             first_parts: Some([Part::Increment, Part::ReadCounter].repeat(60)),
-            ..Case::plain(&[Part::Transaction], 8)
+            ..Case::plain(&parts, 1)
         };
         case.succeeds();
     }
