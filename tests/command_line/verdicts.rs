@@ -125,3 +125,55 @@ fn hints_have_remedies_that_work() {
     let text = session.run(&format!("{check} --invariant a.tla")).stdout;
     assert!(text.contains("the conjunct `currentTerm[i] = 0`") && !text.contains("hint"), "{text}");
 }
+
+/// Fails between a candidate's timeout and its sync, and so in no state if syncs are immediate.
+const OWN_VOTE: &str = r"\A i \in Server : state[i] = Candidate => i \in votesGranted[i]";
+
+const NO_COMMIT: &str = r"\A i \in Server : commitIndex[i] = 0";
+
+/// A model in which two servers elect a leader and commit its no-op.
+const ONE_ELECTION: &str = "check small --servers 2 --crashes 0 --commands 0 --invariant a.tla";
+
+#[test]
+fn the_verdict_on_an_invariant_does_not_depend_on_the_others() {
+    let mut session = Session::new("verdicts_independent");
+    let durable_log = r"\A i \in Server : log[i] = durableLog[i]";
+    for (one, other) in [(OWN_VOTE, NO_COMMIT), (NO_COMMIT, durable_log), (durable_log, OWN_VOTE)] {
+        session.write("a.tla", format!("One == {one}\nOther == {other}"));
+        for sync in ["whole-queue", "one-write", "any-prefix", "at-once"] {
+            for mode in ["", "--plain"] {
+                let line = format!("{ONE_ELECTION} --sync {sync} {mode} --format json");
+                let mut run = |option: &str| -> Value {
+                    let stdout = session.run(&format!("{line} {option}")).stdout;
+                    serde_json::from_str(&stdout).expect("one JSON object")
+                };
+
+                let together = run("--continue");
+                let verdicts = together["verdicts"].as_array().expect("a list");
+                for name in ["One", "Other"] {
+                    let found = verdicts.iter().find(|verdict| verdict["property"] == name);
+                    let alone = run(&format!("--property {name}"));
+                    assert_eq!(found.expect(name)["verdict"], alone["verdict"], "{name}: {line}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn a_failure_inside_an_atomic_step_hides_no_violation() {
+    let mut session = Session::new("verdicts_atomic");
+    let undefined = format!(r"({OWN_VOTE}) \/ \A i \in Server : log[i][9].term = 1");
+    for mode in ["", "--plain"] {
+        let line = format!("{ONE_ELECTION} --sync at-once --end-to-end no {mode}");
+        for formula in [OWN_VOTE, undefined.as_str()] {
+            session.write("a.tla", format!("Holds == {formula}"));
+            let wiped = report(&mut session, &format!("{line} --wipes 1"), 1);
+            assert_eq!(wiped["violation"]["property"], "TermMonotonic", "{formula} {mode}");
+        }
+
+        session.write("a.tla", format!(r"Both == ({OWN_VOTE}) /\ ({NO_COMMIT})"));
+        let text = session.run(&line).stdout;
+        assert!(text.starts_with("VIOLATED Both after 9 steps") && text.contains(" 9. "), "{text}");
+    }
+}

@@ -36,24 +36,19 @@ pub struct Step {
 
 impl Counterexample {
     /// Repeats a path on the core and describes it. `extra_check` and `custom` must be those of
-    /// the search.
+    /// the search. Adds the reason of a failed assertion, of an asymmetry, or of a failed recovery.
     pub(crate) fn of_path(
         bounds: &Bounds,
-        property: &'static str,
+        violation: Violation,
         actions: &[Action],
         is_shortest: bool,
         extra_check: Option<&dyn ExtraCheck>,
         custom: &Properties,
     ) -> Counterexample {
+        let Violation { property, mut why } = violation;
         let setup = bounds.setup();
         let mut cluster = Cluster::new(&setup);
         let mut refinement = Refinement::new(&cluster);
-        let goal = quorate_specification::reachability::find(property);
-        let info = properties::find(property).or(goal.map(|goal| &goal.never));
-        let is_it = |violation: &Violation| violation.property == property;
-        // Only a custom property can fail in the initial state.
-        let at_start = custom.violations_in(&cluster).find(is_it);
-        let mut why = at_start.map(|violation| violation.why).unwrap_or_default();
         let mut steps = Vec::new();
         for action in actions {
             let before = cluster.clone();
@@ -69,22 +64,15 @@ impl Counterexample {
             let after = &cluster;
             let transition = Transition { before: &before, action, result: &result, after };
             steps.push(Step { action: action.to_string(), did: describe(&transition) });
-            let refinement_before = refinement.clone();
-            let diverged = refinement.check(&transition, extra_check).err();
-            let broken = match info {
-                Some(info) => info.step(&transition).and_then(|()| info.state(after)).err(),
-                None if property == SYMMETRY => {
-                    asymmetry(&setup, &transition, &refinement_before, custom)
-                }
-                None => {
-                    let mut violations = diverged.into_iter().chain(custom.violations(&transition));
-                    violations.find(is_it).map(|violation| violation.why)
-                }
-            };
-            if let Some(found) = broken {
+            if property != SYMMETRY {
+                continue;
+            }
+            if let Some(found) = asymmetry(&setup, &transition, &refinement, custom) {
                 why = found;
                 break;
             }
+            // The test of the next step needs only the abstract state, and no verdict.
+            let _ = refinement.check(&transition, extra_check);
         }
         if let Some(possibility) = Possibility::named(property) {
             why = possibility.check(&setup, &cluster).err().map_or(why, |violation| violation.why);

@@ -90,15 +90,9 @@ impl Liveness<'_> {
             Claim::Formula(formula) if formula.is_leads_to() => {
                 let hook = StartHook::new(scope, None);
                 if let Some((run, Some(error))) = self.search_bits(formula, &hook, options)? {
-                    let found = Counterexample::of_path(
-                        &scope.bounds,
-                        error.property,
-                        &run,
-                        false,
-                        None,
-                        custom,
-                    );
-                    return Err(violated(Counterexample { why: error.why, ..found }));
+                    let found =
+                        Counterexample::of_path(&scope.bounds, error, &run, false, None, custom);
+                    return Err(violated(found));
                 }
                 self.search_calm(claim, &hook.take())?
             }

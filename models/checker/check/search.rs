@@ -153,11 +153,11 @@ pub(super) fn report(
 ) -> Report {
     let counterexample = result.violation.map(|found| {
         let is_shortest = shortest.is_some() || options.search == Search::Bfs;
-        let (property, actions) = shortest.unwrap_or(found);
+        let (violation, actions) = shortest.unwrap_or(found);
         let extra_check = options.extra_check.as_deref();
         Box::new(Counterexample::of_path(
             &scope.bounds,
-            property,
+            violation,
             &actions,
             is_shortest,
             extra_check,
@@ -213,7 +213,7 @@ pub(super) struct SearchResult {
 impl SearchResult {
     /// Returns whether there is a violation to shorten. The caller shortens the run to a start.
     pub(super) fn needs_shortening(&self, hook: Hook<'_>) -> bool {
-        self.violation.as_ref().is_some_and(|(property, _)| *property != CONTRADICTED)
+        self.violation.as_ref().is_some_and(|(found, _)| found.property != CONTRADICTED)
             && hook.is_none_or(|hook| hook.wanted.is_none())
     }
 
@@ -274,7 +274,7 @@ pub(super) fn shorten(
     Watcher::new(options, Instant::now(), true, watch)
         .explore(Engine::BreadthFirst, scope, custom, hook)
         .violation
-        .filter(|(property, _)| *property != CONTRADICTED)
+        .filter(|(found, _)| found.property != CONTRADICTED)
 }
 
 /// Runs a search and watches it.
@@ -459,7 +459,7 @@ fn first_violation<M: ProtocolModel>(
 ) -> Option<ViolatingPath> {
     let found = found.into_iter().map(|(name, path)| model.explain(name, path));
     let rank = |name: &str| crate::property_names().take_while(|known| *known != name).count();
-    found.min_by_key(|(name, actions)| (actions.len(), rank(name)))
+    found.min_by_key(|(violation, actions)| (actions.len(), rank(violation.property)))
 }
 
 /// Returns the limit that a search has reached, if any. A [`ProcessLimit`] applies whatever the

@@ -2,17 +2,15 @@
 
 use super::action_names;
 use super::model::FastModel;
-use super::parts::Ghost;
 use super::state::{FastAction, FastState};
 use crate::hashing::fingerprint;
 use crate::model::assumptions::{Assumption, CONTRADICTED, Contradiction};
-use crate::model::atomic_step::{AtomicStep, PerformedAction};
+use crate::model::atomic_step::PerformedAction;
+use crate::model::explanation::{Criteria, Explanation, without_reason};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
 use crate::{SYMMETRY, SearchStatus};
-use quorate_cluster::Cluster;
 use quorate_search::{Fingerprint, Resumable, Searchable};
-use quorate_specification::ASSERTIONS;
 use quorate_specification::custom::Properties;
 use stateright::Path;
 
@@ -82,57 +80,33 @@ impl ProtocolModel for FastModel {
     fn explain(&self, _: &'static str, path: Path<FastState, FastAction>) -> ViolatingPath {
         let parts = &self.steps.parts;
         let checks = &self.steps.checks;
-        let setup = &parts.setup;
-        let bounds = &self.steps.bounds;
-        let mut cluster = Cluster::new(setup);
-        let mut refinement = Ghost::initial(&cluster, checks.refinement).refinement;
-        let mut actions = Vec::new();
-        if let Err(violation) = checks.custom.check_state(&cluster) {
-            return (violation.property, actions);
-        }
+        let steps = path.into_vec();
+        let is_marked = steps.last().is_some_and(|(state, _)| state.is_violated);
+        let path = steps
+            .into_iter()
+            .filter_map(|(state, action)| action.map(|action| parts.action(&state, action)));
 
-        let mut is_marked = false;
-        for (state, action) in path.into_vec() {
-            is_marked = state.is_violated;
-            let Some(action) = action.map(|action| parts.action(&state, action)) else { break };
-            let step = AtomicStep::perform(cluster.clone(), &setup.parameters, bounds, action);
-            let AtomicStep { performed, failed } = step.expect("no action needs a dropped message");
-
-            for performed in performed {
-                actions.push(performed.action.clone());
-                let transition = performed.transition();
-                let broken = checks.properties.iter().find(|property| {
-                    let step = property.step(&transition);
-                    step.and_then(|()| property.state(&performed.after)).is_err()
-                });
-                if let Some(property) = broken {
-                    return (property.name, actions);
-                }
-
-                let diverged = refinement.as_mut().and_then(|refinement| {
-                    refinement.check(&transition, checks.extra.as_deref()).err()
-                });
-                if let Some(violation) = diverged.or(checks.custom.check_next(&transition).err()) {
-                    return (violation.property, actions);
-                }
-                cluster = performed.after;
-            }
-            if let Some((_, failed)) = failed {
-                actions.push(failed);
-                return (ASSERTIONS, actions);
-            }
-        }
+        let criteria = Criteria {
+            properties: &checks.properties,
+            custom: &checks.custom,
+            checks_refinement: checks.refinement,
+            extra_check: checks.extra.as_deref(),
+        };
+        let (actions, mut cluster) = match criteria.explain(&self.steps.bounds, path.collect()) {
+            Explanation::Violated(found) => return found,
+            Explanation::Passed { actions, end } => (actions, end),
+        };
 
         // No check of a step shows the remaining violations.
         if self.steps.scope.contradiction().is_some() {
-            return (CONTRADICTED, actions);
+            return (without_reason(CONTRADICTED), actions);
         }
         if is_marked && checks.rename.is_some() {
-            return (SYMMETRY, actions);
+            return (without_reason(SYMMETRY), actions);
         }
         let recovery = self.states.recovery.as_ref();
         if let Some(property) = recovery.and_then(|recovery| recovery.check.violated(&cluster)) {
-            return (property, actions);
+            return (without_reason(property), actions);
         }
 
         // The search tested the recovery without the dead fields. If it fails only in that way, the
@@ -141,7 +115,7 @@ impl ProtocolModel for FastModel {
         if recovery.is_some_and(|recovery| recovery.check.violated(&cluster).is_some()) {
             let why = "the recovery of the cluster depends on `recently_heard`";
             self.steps.scope.contradict(Contradiction::new(Assumption::DeadFields, why));
-            return (CONTRADICTED, actions);
+            return (without_reason(CONTRADICTED), actions);
         }
         unreachable!("whole clusters do not show the violation that the fast model reports")
     }

@@ -226,7 +226,7 @@ fn finds_asymmetry(model: FastModel) -> bool {
     let checker = model.checker().spawn_bfs().join();
     let found = checker.discoveries().into_iter();
     let violated: Vec<&str> =
-        found.map(|(name, path)| checker.model().explain(name, path).0).collect();
+        found.map(|(name, path)| checker.model().explain(name, path).0.property).collect();
     assert!(checker.model().status().validated() > 0);
     assert!(violated.is_empty() || violated == [SYMMETRY]);
     !violated.is_empty()

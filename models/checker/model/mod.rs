@@ -3,7 +3,7 @@
 //! Begin with `plain`, which is the stateright model. `bounds` and `budget_use` make it finite, and
 //! `atomic_step` performs its steps. `assumptions` says what the reductions rely on, and `symmetry`
 //! is the thorough test of one of them. `recoveries` tests liveness. `periods` and `timed` add the
-//! order of timers.
+//! order of timers. `explanation` finds the property that a path violates.
 
 pub(crate) mod additions;
 pub(crate) mod assumptions;
@@ -12,6 +12,7 @@ mod bounds;
 mod bounds_in_words;
 mod budget_use;
 pub(crate) mod counters;
+pub(crate) mod explanation;
 pub(crate) mod periods;
 mod plain;
 pub(crate) mod protocol_model;

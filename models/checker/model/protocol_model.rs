@@ -6,12 +6,13 @@ use crate::model::recoveries::TestedServers;
 use crate::model::status::Notes;
 use quorate_cluster::Action;
 use quorate_search::{Fingerprint, Resumable};
+use quorate_specification::Violation;
 use quorate_specification::custom::{Defined, Properties};
 use stateright::{Model, Path};
 use std::hash::Hash;
 
-/// A violated property, and the actions that lead to the violation.
-pub(crate) type ViolatingPath = (&'static str, Vec<Action>);
+/// A violation, and the actions that lead to it.
+pub(crate) type ViolatingPath = (Violation, Vec<Action>);
 
 /// A model of the protocol that a check can search.
 pub(crate) trait ProtocolModel: Resumable + Model<State: Hash> {

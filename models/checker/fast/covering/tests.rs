@@ -160,8 +160,8 @@ fn runs_to_goals_are_runs_of_the_plain_model_without_needless_actions() {
     ] {
         let goal = reachability::find(name).expect("a goal");
         let model = FastModel::with_goal(bounds, Reductions::ALL, goal, status());
-        let (property, actions) = violation(&model, 2);
-        assert_eq!(property, name);
+        let (found, actions) = violation(&model, 2);
+        assert_eq!(found.property, name);
         let mut plain = PlainModel::new(bounds, None, status());
         plain.checked = vec![&goal.never];
         let reaches_goal = |left_out: usize| {
@@ -182,12 +182,12 @@ fn runs_to_goals_are_runs_of_the_plain_model_without_needless_actions() {
 fn a_violation_in_a_state_is_retraced() {
     let bounds = Bounds { elections: 2, wipes: 1, ..Bounds::LEAST };
     let model = FastModel::new(bounds, Reductions::ALL, Some("ElectionSafety"), status());
-    let (property, actions) = violation(&model, 1);
+    let (found, actions) = violation(&model, 1);
     let mut cluster = Cluster::new(&bounds.setup());
     for action in &actions {
         cluster.perform(&bounds.setup().parameters, action).expect("a valid action");
     }
-    assert_eq!(property, "ElectionSafety");
+    assert_eq!(found.property, "ElectionSafety");
     assert!(cluster.history.leaders.values().any(|leaders| leaders.len() == 2), "{cluster}");
 }
 

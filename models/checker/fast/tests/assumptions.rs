@@ -28,7 +28,7 @@ fn step_that_reads_an_erased_field_ends_the_search() {
     wrong.steps.parts.forgets_recently_heard = true;
     let checker = wrong.checker().spawn_bfs().join();
     let (name, path) = checker.discoveries().into_iter().next().expect("a discovery");
-    assert_eq!(checker.model().explain(name, path).0, CONTRADICTED);
+    assert_eq!(checker.model().explain(name, path).0.property, CONTRADICTED);
     let found = checker.model().steps.scope.contradiction().expect("a contradiction");
     assert_eq!(found.assumption, Assumption::DeadFields);
     assert!(found.why.contains("election_timeout"), "{}", found.why);

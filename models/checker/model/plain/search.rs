@@ -1,14 +1,14 @@
 //! What our search engines need of the plain model besides stateright's interface: fingerprints,
 //! checkpoints, and the explanation of a violation.
 
-use super::verdicts::CUSTOM;
 use super::{PlainModel, PlainState};
 use crate::SearchStatus;
 use crate::hashing::fingerprint;
 use crate::model::atomic_step::{AtomicStep, PerformedAction};
+use crate::model::explanation::{Criteria, Explanation, without_reason};
 use crate::model::protocol_model::{self, ProtocolModel, ViolatingPath};
 use crate::model::recoveries::TestedServers;
-use quorate_cluster::{Action, Cluster};
+use quorate_cluster::Action;
 use quorate_search::{Fingerprint, Resumable, Searchable};
 use quorate_specification::custom::Properties;
 use quorate_specification::recovery::RECOVERABILITY;
@@ -85,33 +85,21 @@ impl PlainModel {
         discovered: &'static str,
         path: Vec<Action>,
     ) -> ViolatingPath {
-        let mut cluster = Cluster::new(&self.setup);
-        let mut actions = Vec::new();
-
-        // Only a repetition of the path shows which of the custom properties fails.
-        let none = Properties::default();
-        let custom = if discovered == CUSTOM { &self.custom } else { &none };
-        if let Err(violation) = custom.check_state(&cluster) {
-            return (violation.property, actions);
-        }
-
-        for action in path {
-            let parameters = &self.setup.parameters;
-            let step = AtomicStep::perform(cluster.clone(), parameters, &self.bounds, action);
-            let AtomicStep { performed, failed } = step.expect("the search performed this action");
-            for performed in performed {
-                let verdict = custom.check_next(&performed.transition());
-                actions.push(performed.action);
-                if let Err(violation) = verdict {
-                    return (violation.property, actions);
-                }
-                cluster = performed.after;
+        let properties = Vec::from_iter(self.checked.iter().copied().chain(self.custom.types()));
+        let criteria = Criteria {
+            properties: &properties,
+            custom: &self.custom,
+            checks_refinement: self.checks_refinement,
+            extra_check: self.extra_check.as_deref(),
+        };
+        match criteria.explain(&self.bounds, path) {
+            Explanation::Violated(found) => found,
+            Explanation::Passed { actions, end } => {
+                // The search knows all possibility properties by one name.
+                let check = self.recoveries.as_ref().filter(|_| discovered == RECOVERABILITY);
+                let property = check.and_then(|check| check.violated(&end)).unwrap_or(discovered);
+                (without_reason(property), actions)
             }
-            actions.extend(failed.map(|(_, action)| action));
         }
-
-        // The possibility properties share one name too.
-        let check = self.recoveries.as_ref().filter(|_| discovered == RECOVERABILITY);
-        (check.and_then(|check| check.violated(&cluster)).unwrap_or(discovered), actions)
     }
 }

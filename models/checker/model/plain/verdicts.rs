@@ -15,7 +15,7 @@ use stateright::{Model, Property};
 use std::sync::atomic::Ordering;
 
 /// The name by which the search knows all custom properties. `explain` tells them apart.
-pub(super) const CUSTOM: &str = "every custom property";
+const CUSTOM: &str = "every custom property";
 
 /// A model whose states contain those of the plain model.
 pub(in crate::model) trait ContainsPlain: Model {
