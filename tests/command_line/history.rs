@@ -1,5 +1,6 @@
 use crate::session::Session;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// Process 2 reads 1 after the write of 2 has completed. The comparison has an unknown outcome.
 const STALE: &str = "\
@@ -202,6 +203,8 @@ fn the_operations_show_the_object() {
     let empty = "0 invoke get [1 nil]\n0 ok get [1 \"\"]\n0 invoke delete [1 nil]\n0 ok delete nil\n\
                  0 invoke get [1 nil]\n0 ok get [1 \"\"]";
     check(empty, "", ["kv", "holds"]);
+    let lost_delete = format!("0 invoke put [1 \"\"]\n0 ok put nil\n{empty}");
+    check(&lost_delete, "--initial nil", ["kv", "violated"]);
     check(&empty.replacen("\"\"", "nil", 1), "", ["kv", "violated"]);
 }
 
@@ -263,4 +266,58 @@ fn wrong_histories_are_refused_with_the_line() {
     session.run("history missing").must_fail(66);
     session.must_refuse(&["history a --object registr", "history a --initial [1"]);
     session.end();
+}
+
+#[test]
+fn arguments_may_stand_only_on_the_ok_line() {
+    let mut session = Session::new("history_late_arguments");
+    let mut random = fastrand::Rng::with_seed(1);
+    let updates =
+        [("put", r#""a""#), ("put", r#""ab""#), ("append", r#""b""#), ("cas", r#"["a" "ab"]"#)];
+    let mut verdicts = BTreeSet::new();
+    for fields in [":value VALUE", ":key 1 :value VALUE", ":value [1 VALUE]"].repeat(15) {
+        let mut whole = String::new();
+        let mut blanked = String::new();
+        for _ in 0..random.usize(1..=2) {
+            let (function, argument) = updates[random.usize(..updates.len())];
+            let read = ["nil", r#""a""#, r#""ab""#][random.usize(..3)];
+            let rest = format!("1 invoke get nil\n0 ok {function} {argument}\n1 ok get {read}\n");
+            whole += &format!("0 invoke {function} {argument}\n{rest}");
+            blanked += &format!("0 invoke {function} nil\n{rest}");
+        }
+
+        let template = format!("{{:process PROCESS :type :TYPE :f :FUNCTION {fields}}}");
+        let expected = report(&mut session, written(&whole, &template), "");
+        let found = report(&mut session, written(&blanked, &template), "");
+        assert_eq!(found["verdict"], expected["verdict"], "{fields}\n{whole}");
+        verdicts.insert(found["verdict"].to_string());
+    }
+    assert_eq!(verdicts.len(), 2, "{verdicts:?}");
+}
+
+#[test]
+fn a_status_or_a_result_is_no_argument() {
+    let mut session = Session::new("history_statuses");
+    for (first, second) in [("nil", "nil"), ("\"OK\"", "\"OK\""), ("3", ":ok"), ("71", "72")] {
+        let history = format!(
+            "0 invoke put 3\n0 ok put {first}\n0 invoke get nil\n0 ok get 3\n\
+             0 invoke put nil\n0 ok put {second}\n0 invoke get nil\n0 ok get nil"
+        );
+        assert_eq!(report(&mut session, edn(&history), "")["verdict"], "holds", "{history}");
+    }
+}
+
+#[test]
+fn a_late_argument_needs_its_own_key_and_a_whole_line() {
+    let mut session = Session::new("history_late_errors");
+    let cut = "0 :invoke :put nil\n1 :invoke :get nil\n1 :ok :get 12\n0 :ok :put 1".to_owned();
+    let other_key = edn("0 invoke put [1 nil]\n0 ok put [2 3]");
+    for (text, reason) in
+        [(cut, "line 4: a value that may be cut"), (other_key, "line 2: the key 2")]
+    {
+        session.write("history", text);
+        let run = session.run("history history");
+        run.must_fail(65);
+        assert!(run.stderr.contains(reason), "{}", run.stderr);
+    }
 }

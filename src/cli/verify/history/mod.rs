@@ -1,10 +1,11 @@
 //! `quorate history`: checks that a client history in one of Jepsen's notations is linearizable.
 //!
-//! `notation` reads the events of a file, with `edn` and `number`, and `operations` pairs them. On
-//! each key of the `register`, `sources` refutes what it can at once, and `search` looks for an
-//! order. `report` explains the verdict.
+//! `notation` reads the events of a file, with `edn` and `number`. `late_arguments` completes them,
+//! and `operations` pairs them. On each key of the `register`, `sources` refutes what it can at
+//! once, and `search` looks for an order. `report` explains the verdict.
 
 mod edn;
+mod late_arguments;
 mod notation;
 mod number;
 mod operations;
@@ -72,7 +73,8 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
         Failure::new(Exit::BadData, message)
     };
     let paired = |events: &[Event<'_>]| Operations::of(events, *object, initial.as_ref());
-    let events = notation::events(&text).map_err(refused)?;
+    let mut events = notation::events(&text).map_err(refused)?;
+    late_arguments::fill(&mut events, *object).map_err(refused)?;
     let mut operations = paired(&events).map_err(refused)?;
     let mut outcome = search::check(&operations.keys, &operations.initial, *budget);
     if let (Outcome::Refuted(_), [earlier @ .., last]) = (&outcome, &events[..]) {
@@ -81,7 +83,8 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
             operations = paired(earlier).map_err(refused)?;
             outcome = search::check(&operations.keys, &operations.initial, *budget);
         }
-        if !matches!(outcome, Outcome::Refuted(_)) {
+        let has_cut_argument = earlier.iter().any(|event| event.may_be_cut);
+        if has_cut_argument || !matches!(outcome, Outcome::Refuted(_)) {
             let reason =
                 "a value that may be cut short; expected a line end, so add one or remove the line";
             return Err(refused(LineError { line: last.line, reason: reason.into() }));

@@ -36,7 +36,7 @@ pub(super) struct Operations {
 
 /// The place of the key in an event.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Keys {
+pub(super) enum Keys {
     None,
     InField,
     /// Values are `[KEY VALUE]`, as in `jepsen.independent`.
@@ -82,7 +82,10 @@ impl Operations {
             of_key.sort_by_key(|operation| operation.invoked.time);
             must_append_to_strings(of_key, initial)?;
         }
-        operations.find_missing_value();
+        // An explicit nil says how a key without a value reads, so nothing is left to guess.
+        if initial != Some(&Value::Nil) {
+            operations.find_missing_value();
+        }
         operations.initial = initial.cloned().unwrap_or(operations.initial);
         Ok(operations)
     }
@@ -162,12 +165,23 @@ impl Open<'_> {
         self.operation.complete(time, event.line);
         let Function::Read(result) = &mut self.operation.function else { return Ok(()) };
         let (key, value) = key_and_value(event, place)?;
-        if let Some(key) = key.filter(|key| *key != self.key) {
-            let line = self.invocation.line;
-            return Err(format!("the key {key}; expected {}, as on line {line}", self.key));
-        }
+        must_be_same_key(key, &self.key, self.invocation.line)?;
         *result = Value::of(value.ok_or("no value; expected the result of the read")?)?;
         Ok(())
+    }
+}
+
+/// Refuses a completion that names another key than its invocation on this line.
+pub(super) fn must_be_same_key(
+    key: Option<Value>,
+    invoked: &Value,
+    line: usize,
+) -> Result<(), String> {
+    match key {
+        Some(key) if key != *invoked => {
+            Err(format!("the key {key}; expected {invoked}, as on line {line}"))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -178,22 +192,31 @@ fn pair<'a>(value: &'a Edn<'a>) -> Option<(&'a Edn<'a>, &'a Edn<'a>)> {
     }
 }
 
-fn place_of_keys(events: &[Event<'_>], kind: Option<Kind>) -> Keys {
+pub(super) fn place_of_keys(events: &[Event<'_>], kind: Option<Kind>) -> Keys {
     // On a register, the invocation of a read has no value, and that of `cas` has one pair.
     let has_key_in_value = |event: &Event<'_>| match event.value.as_ref().and_then(pair) {
         Some((_, rest)) => event.function != "cas" || pair(rest).is_some(),
         None => false,
     };
+    // `cas [1 nil]` lacks its argument if the completion is `[1 [OLD NEW]]`.
+    let completes_keyed_cas = |event: &Event<'_>| {
+        event.phase == "ok" && event.function == "cas" && has_key_in_value(event)
+    };
+    let has_keyed_cas = events.iter().any(completes_keyed_cas);
+    let has_key = |event: &Event<'_>| match event.value.as_ref().and_then(pair) {
+        Some((_, Edn::Nil)) if has_keyed_cas => true,
+        _ => has_key_in_value(event),
+    };
     let mut invocations = events.iter().filter(|event| event.phase == "invoke");
     match kind {
         Some(Kind::Register) => Keys::None,
         _ if events.iter().any(|event| event.key.is_some()) => Keys::InField,
-        None if !invocations.all(has_key_in_value) => Keys::None,
+        None if !invocations.all(has_key) => Keys::None,
         _ => Keys::InValue,
     }
 }
 
-fn key_and_value<'a>(
+pub(super) fn key_and_value<'a>(
     event: &'a Event<'a>,
     place: Keys,
 ) -> Result<(Option<Value>, Option<&'a Edn<'a>>), String> {
