@@ -1,4 +1,5 @@
 use crate::session::Session;
+use serde_json::{Value, json};
 
 #[test]
 fn options_that_exclude_liveness_are_refused() {
@@ -12,4 +13,23 @@ fn options_that_exclude_liveness_are_refused() {
         "check small --property Convergence --search disk",
         "check snapshots --invariant logs.tla",
     ]);
+}
+
+#[test]
+fn an_overridden_setting_is_named_and_a_typed_one_gets_a_warning() {
+    let mut session = Session::new("liveness_overridden");
+    let line = "check small --servers 1 --convergence none";
+    let implicit = session.run(line);
+    assert!(implicit.stdout.contains("Pre-Vote,"), "{}", implicit.stdout);
+    assert!(!implicit.stderr.contains("warning"), "{}", implicit.stderr);
+
+    let typed = session.run(&format!("{line} --pre-vote no --leader-timeouts yes --format json"));
+    assert_eq!(typed.code, Some(0));
+    assert_eq!(typed.stderr.matches("warning").count(), 1, "{}", typed.stderr);
+    assert!(typed.stderr.contains("warning: --pre-vote applies only"), "{}", typed.stderr);
+    let report: Value = serde_json::from_str(&typed.stdout).expect("one JSON object");
+    assert_eq!(report["liveness"]["overridden"], json!({ "pre-vote": "yes" }));
+
+    let safety = session.run("check small --servers 1 --pre-vote no");
+    assert!(!safety.stderr.contains("warning"), "{}", safety.stderr);
 }

@@ -168,6 +168,11 @@ impl CheckArguments {
         Bounds { refinement, ..bounds }
     }
 
+    /// Returns whether the command line sets the bound with this flag.
+    pub(crate) fn sets_bound(&self, flag: &str) -> bool {
+        self.changes.has(flag)
+    }
+
     /// Returns the value of `--voters`, if the model has fewer servers than that.
     pub(crate) fn excess_voters(&self, model: &Named) -> Option<u8> {
         let Bounds { servers, voters, .. } = self.bounds(model);

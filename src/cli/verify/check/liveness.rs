@@ -2,18 +2,35 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
+use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::{count, labelled};
 use crate::cli::shell::values::{Expected, find_name, is_name, nearest_name};
-use quorate_cluster::Action;
-use quorate_models::{Calm, CheckOutcome, Counterexample, Cuts, ModelCheck, NAMED};
+use crate::cli::verify::check::arguments::CheckArguments;
+use quorate_cluster::{Action, CollectMap};
+use quorate_models::{BOUNDS, Bounds, Calm, CheckOutcome, Counterexample, Cuts, ModelCheck, NAMED};
 use quorate_specification::convergence::CONVERGENCE;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 const FAULTS: [&str; 4] = ["down", "hung", "two-way", "one-way"];
 
-/// The end of a verdict that includes liveness.
-pub(super) const FAIRNESS: &str = "; liveness assumes that from some time on a quorum stays \
-    connected, and that messages and writes finish between any two timeouts";
+/// What every verdict on liveness assumes.
+const FAIRNESS: &str = "; liveness assumes that from some time on a quorum stays connected, and \
+    that messages and writes finish between any two timeouts";
+
+/// A setting that holds once the network is calm, whatever the bounds say.
+struct CalmSetting {
+    flag: &'static str,
+    value: &'static str,
+    words: &'static str,
+}
+
+const CALM_SETTINGS: &[CalmSetting] = &[
+    CalmSetting { flag: "pre-vote", value: "yes", words: "Pre-Vote" },
+    CalmSetting { flag: "leader-timeouts", value: "yes", words: "CheckQuorum" },
+    CalmSetting { flag: "snapshots", value: "never", words: "no new snapshots" },
+    CalmSetting { flag: "network", value: "in-flight", words: "no repeated messages" },
+    CalmSetting { flag: "sync", value: "whole-queue", words: "syncs of whole queues" },
+];
 
 /// The number of lines above which the diagram of a calm run is abridged.
 const LONG: usize = 80;
@@ -58,6 +75,35 @@ pub(super) fn must_be_possible(
     Err(Failure::usage(format_args!("{problem}; try {instead}")))
 }
 
+/// Returns the calm settings that differ from the bounds.
+fn overridden(bounds: &Bounds) -> Vec<&'static CalmSetting> {
+    let differs = |setting: &&CalmSetting| {
+        BOUNDS.iter().any(|bound| bound.flag == setting.flag && bound.show(bounds) != setting.value)
+    };
+    CALM_SETTINGS.iter().filter(differs).collect()
+}
+
+/// Returns the end of a verdict that includes liveness.
+pub(super) fn assumed(bounds: &Bounds) -> String {
+    let words = Vec::from_iter(overridden(bounds).iter().map(|setting| setting.words));
+    if words.is_empty() {
+        return FAIRNESS.to_owned();
+    }
+    format!("{FAIRNESS}; from then on, it overrides the model with: {}", words.join(", "))
+}
+
+/// Warns of each option of the user that the check of liveness overrides.
+pub(super) fn warn_of_overridden(arguments: &CheckArguments, bounds: &Bounds) {
+    for CalmSetting { flag, value, .. } in overridden(bounds) {
+        if arguments.sets_bound(flag) {
+            note(&format!(
+                "warning: --{flag} applies only until the network is calm; from then on, the \
+                 check of liveness uses --{flag} {value}"
+            ));
+        }
+    }
+}
+
 /// Returns the rows of a report: the properties that hold, and the networks.
 pub(super) fn rows(outcome: &CheckOutcome, width: usize) -> String {
     let rows = outcome.liveness.iter().map(|(name, result)| {
@@ -71,7 +117,7 @@ pub(super) fn rows(outcome: &CheckOutcome, width: usize) -> String {
 }
 
 /// Returns the field `liveness` of a report.
-pub(super) fn json(outcome: &CheckOutcome) -> Option<Value> {
+pub(super) fn json(outcome: &CheckOutcome, bounds: &Bounds) -> Option<Value> {
     let Calm { down, hung, cuts, any_order, .. } = outcome.calm?;
     let tried = FAULTS.into_iter().zip([down, hung, cuts != Cuts::None, cuts == Cuts::OneWay]);
     let faults = Vec::from_iter(tried.filter_map(|(name, is_tried)| is_tried.then_some(name)));
@@ -84,7 +130,14 @@ pub(super) fn json(outcome: &CheckOutcome) -> Option<Value> {
         })
     });
     let order = if any_order { "any" } else { "sent" };
-    Some(json!({ "faults": faults, "message_order": order, "holds": Vec::from_iter(holds) }))
+    let settings = overridden(bounds).into_iter();
+    let settings = settings.map(|setting| (setting.flag.to_owned(), json!(setting.value)));
+    Some(json!({
+        "faults": faults,
+        "message_order": order,
+        "overridden": settings.collect_map::<Map<String, Value>>(),
+        "holds": Vec::from_iter(holds),
+    }))
 }
 
 /// Says where the calm network and the loop of a counterexample begin, if it has them.
@@ -116,4 +169,23 @@ pub(super) fn abridged(diagram: String) -> String {
 fn a_long_diagram_keeps_its_events() {
     let lines = |line: &str| abridged(line.repeat(500) + "■ durable; n1: leader").lines().count();
     assert_eq!([lines("─▶ Append\n"), lines("● timeout\n")], [2, LONG + 2]);
+}
+
+#[test]
+fn each_switch_of_the_bounds_is_obeyed_or_named() {
+    // The calm search obeys the first. The others select requests and checks, not behaviour.
+    let not_overridden = ["spreading", "requested-changes", "refinement"];
+    for bound in BOUNDS.iter().filter(|bound| !not_overridden.contains(&bound.flag)) {
+        let quorate_models::Domain::Word(values) = bound.domain else { continue };
+        let setting = CALM_SETTINGS.iter().find(|setting| setting.flag == bound.flag);
+        let setting = setting.expect(bound.flag);
+        assert!(values.contains(&setting.value), "{}", bound.flag);
+
+        for value in values {
+            let mut bounds = Bounds::LEAST;
+            bound.parse(&mut bounds, value).expect("a permitted value");
+            let is_named = assumed(&bounds).contains(setting.words);
+            assert_eq!(is_named, *value != setting.value, "--{} {value}", bound.flag);
+        }
+    }
 }

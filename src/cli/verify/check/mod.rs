@@ -247,6 +247,9 @@ impl Run<'_> {
                 "warning: --voters {voters}: the model has only {servers}; try {remedy}"
             ));
         }
+        if arguments.check(model).properties(self.custom).calm().is_some() {
+            liveness::warn_of_overridden(arguments, &arguments.bounds(model));
+        }
         invariants::warn_of_unchecked(self.custom.unchecked());
         if self.custom.temporal().next().is_some() {
             // Neither the record nor the hint applies to all searches that such a formula needs.

@@ -155,7 +155,10 @@ impl Finished<'_> {
                     invariants::holds(self.custom, &format!("EXHAUSTED: {holds} in {states}"));
                 let text =
                     if self.arguments.has_ordered_timers() { text + IF_ORDERED } else { text };
-                (text + self.outcome.calm.map_or("", |_| liveness::FAIRNESS), colour)
+                match self.outcome.calm {
+                    Some(_) => (text + &liveness::assumed(&self.bounds()), colour),
+                    None => (text, colour),
+                }
             }
             Verdict::Vacuous => {
                 let missing = self.outcome.report.missing.join(", ");
@@ -418,7 +421,7 @@ impl Finished<'_> {
             &found.script,
         ));
         if let Some(shape) = shape {
-            out.push_str(&line("run", &(shape + liveness::FAIRNESS)));
+            out.push_str(&line("run", &(shape + &liveness::assumed(&self.bounds()))));
             out.push_str(&liveness::rows(&self.outcome, WIDTH));
         }
         out.extend(self.verdicts.iter().map(|verdict| verdict.rows(WIDTH)));
