@@ -26,3 +26,22 @@ fn unreachable_goals_are_reported() {
     assert!(!session.directory.join("read_served.txt").exists());
     session.must_refuse(&["show leader_electd", "show", "show leader_elected --model smal"]);
 }
+
+#[test]
+fn a_run_is_the_shortest_in_the_unit_that_the_report_names() {
+    let mut session = Session::new("show_shortest");
+    let mut length = |expression: &str| {
+        let run = session.run_with(&["show", "--model", "reads", "--until", expression]);
+        let claim = "is shorter, not counting syncs and snapshots\n";
+        assert!(run.stdout.contains(claim), "{}", run.stdout);
+        let saved = session.read("until.txt");
+        let is_counted = |line: &&str| !line.starts_with("sync ") && !line.starts_with("compact ");
+        saved.lines().filter(is_counted).count()
+    };
+
+    let many_syncs =
+        r"\A i \in Server : durableTerm[i] = 2 /\ \E j \in Server : Len(durableLog[j]) = 1";
+    let few_syncs = r"\E i \in Server : commitIndex[i] = 1";
+    let either = length(&format!(r"({many_syncs}) \/ ({few_syncs})"));
+    assert_eq!(either, length(many_syncs).min(length(few_syncs)));
+}

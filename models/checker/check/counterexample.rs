@@ -19,7 +19,8 @@ pub struct Counterexample {
     pub why: String,
     /// The steps that lead to it.
     pub steps: Vec<Step>,
-    /// Whether no shorter counterexample exists within the bounds.
+    /// Whether no shorter counterexample exists within the bounds, not counting immediate syncs
+    /// and snapshots.
     pub is_shortest: bool,
     /// A scenario that replays the steps.
     pub script: String,

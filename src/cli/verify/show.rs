@@ -7,6 +7,7 @@ use crate::cli::shell::output_file::{must_be_writable, write};
 use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
 use crate::cli::shell::text::{count, grouped, labelled, seconds};
 use crate::cli::shell::values::{self, one_of};
+use crate::cli::verify::check::render::uncounted_steps;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::{diagram, explore, invariants, memory};
 use quorate_models::{Counterexample, Engine, Limits, ModelCheck, NAMED, Named, Verdict};
@@ -137,8 +138,8 @@ pub(crate) fn run(arguments: &ShowArguments) -> Result<Exit, Failure> {
 /// Describes a run that ends with the target.
 fn describe(target: &Target<'_>, model: &Named, run: &Counterexample, is_verbose: bool) -> String {
     let (goal_name, length) = (target.name, count(run.steps.len(), "step"));
-    let name = model.name;
-    let mut out = format!("REACHED: {goal_name} after {length}; no run of {name} is shorter\n\n");
+    let claim = format!("no run of {} is shorter{}", model.name, uncounted_steps(&model.bounds));
+    let mut out = format!("REACHED: {goal_name} after {length}; {claim}\n\n");
     out.push_str(&diagram::of_counterexample(run, is_verbose));
     out = out + "\n" + &labelled("goal", 10, target.reading);
     if target.custom.is_empty() { out } else { out + &labelled("found", 10, &run.why) }

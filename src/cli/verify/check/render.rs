@@ -84,6 +84,17 @@ fn in_short(bounds: &Bounds) -> String {
     parts.join(", ")
 }
 
+/// Returns the end of a claim that no run is shorter. A search minimises atomic steps, but a report
+/// also numbers the syncs and snapshots inside them.
+pub(crate) const fn uncounted_steps(bounds: &Bounds) -> &'static str {
+    match (bounds.sync, bounds.snapshots) {
+        (SyncGranularity::Immediate, Snapshots::Immediate) => ", not counting syncs and snapshots",
+        (SyncGranularity::Immediate, _) => ", not counting syncs",
+        (_, Snapshots::Immediate) => ", not counting snapshots",
+        _ => "",
+    }
+}
+
 /// Says which count differs from the recorded one.
 pub(crate) fn changed_count(outcome: &CheckOutcome, recorded: u64) -> String {
     let (what, found) = match outcome.changed_sets {
@@ -401,8 +412,11 @@ impl Finished<'_> {
     /// Returns a counterexample step by step, with the verdict at both ends.
     fn violation(&self, found: &Counterexample) -> String {
         let length = count(found.steps.len(), "step");
-        let kind =
-            if found.is_shortest { "; no run is shorter" } else { "; shorter runs may exist" };
+        let kind = if found.is_shortest {
+            format!("; no run is shorter{}", uncounted_steps(&self.bounds()))
+        } else {
+            "; shorter runs may exist".to_owned()
+        };
         let protocol = invariants::checked_protocol(self.custom);
         let verdict = format!("VIOLATED {} after {length}{protocol}{kind}", found.property);
         let mut out = format!("{}\n\n", coloured(&verdict, Colour::Red));
