@@ -1,13 +1,16 @@
 //! The commands with which a user judges an edit of the core. The step `edits` runs them on real edits.
 
 use crate::session::{Run, Session, quorate};
+use crate::suggestions;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
 fn run_in(directory: &Path, mut command: Command, line: &str) -> Run {
     command.args(line.split(' ')).current_dir(directory).env_remove("GITHUB_STEP_SUMMARY");
-    Run::of(&command.output().expect("the command was built"))
+    let run = Run::of(&command.output().expect("the command was built"));
+    suggestions::must_be_accepted(&run.stdout, directory);
+    run
 }
 
 fn in_github_actions() -> Command {

@@ -33,6 +33,7 @@ mod snapshots;
 mod specifications;
 mod stale_reads;
 mod stops;
+mod suggestions;
 mod texts;
 mod traces;
 mod verdicts;

@@ -1,5 +1,6 @@
 //! Runs the command and compares its output with a golden file.
 
+use crate::suggestions;
 use quorate_support::is_progress;
 use serde_json::Value;
 use std::ffi::OsStr;
@@ -81,6 +82,7 @@ impl Session {
             .output()
             .expect("the command was built");
         let run = Run::of(&output);
+        suggestions::must_be_accepted(&run.stdout, &self.directory);
         let words = arguments.iter().map(|word| word.as_ref().to_string_lossy());
         let line: Vec<String> = words.map(|word| format!(" {word}")).collect();
         self.text += &format!("$ quorate{}\n{}", line.concat(), without_times(&run.stdout));

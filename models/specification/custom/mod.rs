@@ -198,11 +198,17 @@ impl Properties {
     #[doc(hidden)]
     #[must_use]
     pub fn for_finite_runs(mut self) -> Properties {
-        let why = "a finite run cannot decide a temporal formula; try quorate check";
         if self.is_specification {
-            self.temporal.clone().iter().for_each(|formula| self.give_up(formula.name(), why));
+            self.give_up_temporal();
         }
         self
+    }
+
+    /// Stops checking the temporal formulas, and lists them as unchecked.
+    #[doc(hidden)]
+    pub fn give_up_temporal(&mut self) {
+        let why = "a finite run cannot decide a temporal formula; try quorate check";
+        self.temporal.clone().iter().for_each(|formula| self.give_up(formula.name(), why));
     }
 
     /// Returns whether there is no property.

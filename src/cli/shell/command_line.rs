@@ -50,6 +50,11 @@ impl CommandLine {
         CommandLine(line)
     }
 
+    /// Removes an option that takes no value.
+    pub(crate) fn without_flag(&self, flag: &str) -> CommandLine {
+        CommandLine(self.0.iter().filter(|word| *word != flag).cloned().collect())
+    }
+
     /// Returns the corrected command, or the help command if there is no correction.
     pub(crate) fn suggestion(&self, option: &str, wrong: &str, right: &str) -> String {
         match self.corrected(option, wrong, right) {

@@ -109,9 +109,17 @@ impl Invariants {
 
     /// Reads the properties for a command that cannot check liveness.
     pub(crate) fn load_safety(&self) -> Result<Properties, Failure> {
-        let custom = self.load()?.for_finite_runs();
-        custom.must_be_safety().map_err(|refusal| Failure::new(Exit::BadData, refusal.why))?;
-        Ok(custom)
+        only_safety(self.load()?)
+    }
+
+    /// Reads the properties for `simulate`, which must accept each file with which `ci` simulates.
+    /// Temporal formulas become unchecked, unless the file has nothing else.
+    pub(crate) fn load_for_simulation(&self) -> Result<Properties, Failure> {
+        let mut custom = self.load()?;
+        if custom.formulas().next().is_some() {
+            custom.give_up_temporal();
+        }
+        only_safety(custom)
     }
 
     /// Returns the text of a scenario that carries the properties, if a file is given.
@@ -129,6 +137,13 @@ impl Invariants {
             .filter_map(option)
             .collect()
     }
+}
+
+/// Refuses temporal formulas, except those of a whole specification, which become unchecked.
+fn only_safety(custom: Properties) -> Result<Properties, Failure> {
+    let custom = custom.for_finite_runs();
+    custom.must_be_safety().map_err(|refusal| Failure::new(Exit::BadData, refusal.why))?;
+    Ok(custom)
 }
 
 fn is_configuration(file: &Path) -> bool {

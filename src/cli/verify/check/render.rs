@@ -1,5 +1,6 @@
 //! Renders the report of a check as text: a short summary, or a counterexample.
 
+use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
@@ -13,8 +14,8 @@ use crate::cli::verify::memory::process_limit;
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, NetworkKind, Snapshots, SyncGranularity};
 use quorate_models::{
-    ANY, Bounds, CheckOutcome, Counterexample, Counts, Engine, Mode, NAMED, ProcessLimit,
-    StopReason, Verdict,
+    ANY, BOUNDS, Bounds, CheckOutcome, Counterexample, Counts, Engine, Mode, ModelCheck, NAMED,
+    ProcessLimit, StopReason, Verdict,
 };
 use quorate_specification::PROPERTIES;
 use quorate_specification::properties::END_TO_END;
@@ -452,7 +453,8 @@ impl Finished<'_> {
             // These options would stop that search too, or name the files of this one.
             let own = ["--time-limit", "--state-limit", "--save", "--html", "--checkpoint"];
             let own = own.into_iter().chain(["--itf", "--mermaid", "--last"]);
-            let line = self.line.without("--refinement").with("--property", END_TO_END);
+            let line = self.line.without_flag("--formulas").without_flag("--update-counts");
+            let line = line.without("--refinement").with("--property", END_TO_END);
             commands.push(own.fold(line, |line, option| line.without(option)).to_string());
         }
         out.push_str(&next(&commands));
@@ -492,19 +494,45 @@ impl Finished<'_> {
 
     /// Suggests a check with runs that this one lacks.
     fn after_pass(&self) -> String {
-        if let Some(line) = self.with_second_leader() {
-            return line.to_string();
-        }
-        if !self.arguments.changes().is_empty() {
-            let crashes = self.bounds().crashes.saturating_add(1).min(1_000);
-            return self.line.with("--crashes", &crashes.to_string()).to_string();
+        if let Some(line) = self.with_second_leader().or_else(|| self.with_another_crash()) {
+            // Only the bounds of a named model have a recorded count.
+            return line.without_flag("--update-counts").to_string();
         }
 
         let index = NAMED.iter().position(|model| model.name == self.model.name).unwrap_or(0);
-        match NAMED.get(index + 1).map(|next| next.name) {
-            Some(next) => format!("{QUORATE} check {next}{}", self.arguments.invariants.option()),
-            None => format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}"),
+        let Some(next) = NAMED.get(index + 1) else {
+            return format!("{QUORATE} check {QUORUM_WITHOUT_LEADER}");
+        };
+        let files = self.arguments.invariants.option();
+        let mut command = format!("{QUORATE} check {}{files}", next.name);
+        // The other formulas of the file may not suit that model.
+        if let Some(property) = self.arguments.property.filter(|name| self.custom.contains(name)) {
+            command += &format!(" --property {property}");
         }
+        if ModelCheck::named(next).properties(self.custom).temporal_reading_snapshots().is_some() {
+            command += " --snapshots never";
+        }
+        command
+    }
+
+    /// Returns the same command with one more crash, if the user has chosen the bounds, and the
+    /// same search can take it.
+    fn with_another_crash(&self) -> Option<CommandLine> {
+        let bounds = self.bounds();
+        if self.arguments.changes().is_empty() || bounds.crashes == ANY {
+            return None;
+        }
+        let crashes = (bounds.crashes + 1).to_string();
+        let mut raised = bounds;
+        BOUNDS.iter().find(|bound| bound.flag == "crashes")?.parse(&mut raised, &crashes).ok()?;
+
+        let check = self.check().bounds(raised);
+        let is_refused =
+            check.chosen_engine() == Engine::Covering && check.why_not_covering().is_some();
+        if is_refused || raised.mode(Mode::Fast) != bounds.mode(Mode::Fast) {
+            return None;
+        }
+        Some(self.line.with("--crashes", &crashes))
     }
 
     /// Suggests commands for a search that has reached this memory limit, in bytes.

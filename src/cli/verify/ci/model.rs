@@ -10,6 +10,7 @@ use quorate_models::{
     CheckError, CheckOutcome, Counterexample, Engine, Limits, Mode, ModelCheck, Named, Verdict,
 };
 use quorate_specification::Violation;
+use quorate_specification::custom::EVALUATION;
 
 /// The limit of a check with a `~>` formula, whose search of all states could use up the budget.
 const LEADS_TO_STATES: u64 = 10_000_000;
@@ -28,21 +29,44 @@ pub(super) fn cost(model: &Named) -> u64 {
 pub(super) fn run(model: &Named, context: &Context) -> Outcome {
     let check = ModelCheck::named(model).engine(Engine::Fastest).properties(&context.custom);
     let search = if check.chosen_engine() == Engine::Covering { " --search covering" } else { "" };
-    let command = format!("{QUORATE} check {}{}{search}", model.name, context.option);
-    run_check(check.without_temporal(), context.max_states, &command, context)
+    let command = format!("{QUORATE} check {}{search}", model.name);
+    run_safety(check, &command, context)
 }
 
 /// Checks a model without liveness, with these arguments of `quorate check`.
 pub(super) fn run_adapted(words: &str, context: &Context) -> Outcome {
     let arguments = CheckArguments::of(words);
     let check = arguments.check(arguments.model().expect("a named model"));
-    let command = format!("{QUORATE} check {words}{}", context.option);
-    run_check(
-        check.properties(&context.custom).without_temporal(),
-        context.max_states,
-        &command,
-        context,
-    )
+    run_safety(check.properties(&context.custom), &format!("{QUORATE} check {words}"), context)
+}
+
+/// Runs a check without its temporal formulas. `command` lacks the user's properties.
+fn run_safety(check: ModelCheck, command: &str, context: &Context) -> Outcome {
+    match run_within(check.without_temporal(), context.max_states, context) {
+        Ok(checked) => {
+            let options = own_options(&checked.report.verdict, context);
+            outcome(checked, &format!("{command}{options}"))
+        }
+        Err(error) => Outcome::incomplete(0, error.to_string()),
+    }
+}
+
+/// Returns the options that give `quorate check` the properties that it needs to repeat a verdict.
+/// They select no temporal formula, which the model may not allow.
+fn own_options(verdict: &Verdict, context: &Context) -> String {
+    let Verdict::Violated(found) = verdict else { return String::new() };
+    if context.custom.temporal().next().is_none() {
+        return context.option.clone();
+    }
+    let name = match found.property {
+        // The reason begins with the name of the undefined formula.
+        EVALUATION => found.why.split(": ").next().unwrap_or_default(),
+        property => property,
+    };
+    if !context.custom.contains(name) {
+        return String::new();
+    }
+    format!("{} --property {name}", context.option)
 }
 
 /// Checks Convergence and the temporal formulas, with these arguments of `quorate check`.
@@ -54,12 +78,8 @@ pub(super) fn run_liveness(words: &str, context: &Context) -> Outcome {
     let arguments = CheckArguments::of(&words);
     let check = arguments.check(arguments.model().expect("a named model")).properties(custom);
     let states = custom.temporal().any(|formula| formula.is_leads_to()).then_some(LEADS_TO_STATES);
-    run_check(check, states, &format!("{QUORATE} check {words}{option}"), context)
-}
-
-fn run_check(check: ModelCheck, states: Option<u64>, command: &str, context: &Context) -> Outcome {
     match run_within(check, states, context) {
-        Ok(checked) => outcome(checked, command),
+        Ok(checked) => outcome(checked, &format!("{QUORATE} check {words}{option}")),
         Err(error) => Outcome::incomplete(0, error.to_string()),
     }
 }
@@ -111,7 +131,7 @@ fn verdict(checked: CheckOutcome, command: &str) -> Outcome {
 
 #[cfg(test)]
 mod tests {
-    use super::{Context, Kind, Named, run, run_liveness};
+    use super::{Context, Kind, Named, run, run_adapted, run_liveness};
     use crate::cli::verify::ci::context::Request;
     use quorate_models::{Bounds, Stopper};
     use std::time::Duration;
@@ -123,6 +143,22 @@ mod tests {
         let request = Request { threads: 1, custom, option: String::new() };
         let context = Context::new("", Duration::from_secs(600), &request, &Stopper::default());
         assert_eq!(run_liveness("snapshots --servers 1", &context).property, Some("Empty"));
+    }
+
+    #[test]
+    fn the_command_of_a_violation_selects_no_temporal_formula() {
+        for (formula, options) in [
+            ("FALSE", " --invariant a.tla --property Mine"),
+            (r"\A i \in Server : log[i][1].term = 1", " --invariant a.tla --property Mine"),
+            ("TRUE", ""),
+        ] {
+            let text = format!("Mine == {formula}\nLive == <>[]TRUE");
+            let custom = quorate_specification::custom::Properties::parse(&text).expect("formulas");
+            let request = Request { threads: 1, custom, option: " --invariant a.tla".into() };
+            let context = Context::new("", Duration::from_secs(600), &request, &Stopper::default());
+            let again = run_adapted("pair --wipes 1", &context).again;
+            assert!(again.ends_with(&format!("check pair --wipes 1{options}")), "{again}");
+        }
     }
 
     #[test]

@@ -89,9 +89,11 @@ impl Simulation {
         let script = minimal.script_with(settings.custom);
 
         let Simulation { servers, seed, actions, .. } = self;
+        // `simulate` refuses a file that has only temporal formulas.
+        let files = if settings.custom.is_empty() { "" } else { context.option.as_str() };
         let mut next = format!(
             "{QUORATE} simulate --servers {servers} --seed {seed} --steps {actions} --only {}{}",
-            failure.episode, context.option
+            failure.episode, files
         );
         if self.has_rare_inputs {
             next.push_str(" --rare-inputs");

@@ -25,7 +25,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     must_be_writable("--save", arguments.save.as_deref())?;
     must_be_writable("--html", arguments.html.as_deref())?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
-    let mut custom = arguments.invariants.load_safety()?;
+    let mut custom = arguments.invariants.load_for_simulation()?;
     if arguments.refines() {
         unknown_messages::note_for_refinement(&mut custom);
     }
