@@ -27,6 +27,7 @@ fn a_violation_has_a_diagram_and_a_command_that_repeats_it() {
     let run = run_in(&session.directory, in_github_actions(), line);
     assert_eq!(run.code, Some(1), "{}{}", run.stdout, run.stderr);
     assert!(run.stdout.contains(": candidate of term 1"), "{}", run.stdout);
+    assert!(!run.stdout.contains("own rules"), "the first simulation refutes it: {}", run.stdout);
     assert!(session.read("counterexample.html").contains("\"frames\":"));
 
     let annotations = Vec::from_iter(run.stdout.lines().filter(|line| line.starts_with("::")));
@@ -47,6 +48,8 @@ fn whole_rounds_pass_without_a_claim_of_safety() {
     for expected in ["\nPASSED 1 round: no violation found", "cargo prove-core", rules] {
         assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
     }
+    let after_first_simulation = run.stdout.lines().nth(2).unwrap_or_default();
+    assert!(after_first_simulation.starts_with("  own rules  2 short checks"), "{}", run.stdout);
     for unwanted in ["safe", "EXHAUSTED", "::warning", "seed-2"] {
         assert!(!run.stdout.contains(unwanted), "{unwanted}: {}", run.stdout);
     }
@@ -69,6 +72,7 @@ fn a_sweep_beyond_its_budget_is_incomplete() {
     for expected in ["\nINCOMPLETE: no violation found", "exhausted  no model", "\n  never ran  "] {
         assert!(run.stdout.contains(expected), "{expected}: {}", run.stdout);
     }
+    assert!(run.stdout.contains("\n  own rules  INCOMPLETE: "), "{}", run.stdout);
     assert!(!run.stdout.contains("safe"), "{}", run.stdout);
     assert!(session.read("junit.xml").contains("name=\"3of4/change+read\""));
     // The GitHub action takes this text for a check that has passed.

@@ -116,7 +116,7 @@ impl Job {
         jobs
     }
 
-    /// Returns checks that together take seconds. Those whose violations are real runs come first.
+    /// Returns checks that together take seconds.
     pub(crate) fn short() -> Vec<Job> {
         let mut jobs = Job::all();
         jobs.retain(|job| SHORT.contains(&job.name));
@@ -124,7 +124,6 @@ impl Job {
             let simulation = Simulation::new(servers, 1, 50_000).with_rare_inputs();
             jobs.push(Job { name, cost: 1_000, work: Work::Simulation(simulation) });
         }
-        jobs.sort_by_key(Job::is_inductive);
         jobs
     }
 

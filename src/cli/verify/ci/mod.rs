@@ -73,7 +73,7 @@ const MAX_ROUNDS: u64 = 40;
 struct Results {
     outcomes: Vec<Outcome>,
     exit: Exit,
-    /// What a pass of the sweep says about Raft's own rules, or an empty string.
+    /// What a sweep without a violation says about Raft's own rules, or an empty string.
     remark: String,
 }
 
@@ -177,7 +177,7 @@ fn add_end_to_end_verdict(
     let request = Request { threads, custom: Properties::default(), option: String::new() };
     let share = Budget::begin(budget.left().min(budget.total / 10), budget.stopper.clone());
     let mut sweep = Sweep::new(None);
-    let ended = sweep.run(&request, &share, &|_| Ok(()))?;
+    let ended = sweep.run(&request, &share, &|_| Ok(()), &mut || Ok(()))?;
 
     // The counterexample follows the first empty line.
     let end = outcome.details.find("\n\n").map_or(outcome.details.len(), |at| at + 1);
@@ -201,33 +201,33 @@ fn judge_edit(
     let mut outcomes = Vec::from_iter(Outcome::unchecked(&request.custom));
     outcomes.iter().try_for_each(|outcome| table.add(outcome))?;
 
-    let end = sweep.run(request, budget, &|outcome| table.add(outcome))?;
+    let mut early_remark = None;
+    let mut ask_own_rules = || print(&early_remark.insert(own_rules::by_induction(budget)).row());
+    let end = sweep.run(request, budget, &|outcome| table.add(outcome), &mut ask_own_rules)?;
     let why_not_run = match end {
         End::Violated | End::Unserved(_) => AFTER_A_VIOLATION,
         End::Finished | End::Stopped => budget.why_ended().unwrap_or("it belongs to a later round"),
     };
     outcomes.extend(sweep.outcomes(why_not_run));
-    if let End::Unserved(services) = &end {
-        outcomes.push(unserved(services));
-    }
-    if matches!(end, End::Violated | End::Unserved(_)) {
+    if end == End::Violated {
         print_details(&outcomes)?;
         return Ok(Results::of(outcomes));
     }
 
-    let is_whole = end == End::Finished && request.custom.unchecked().is_empty();
-    let (verdict, exit) = match rounds {
-        Some(rounds) if is_whole => {
-            (format!("PASSED {}", count(rounds as usize, "round")), Exit::Holds)
-        }
-        None if exit(&outcomes) == Exit::Holds => ("EXHAUSTED".to_owned(), Exit::Holds),
-        _ => ("INCOMPLETE".to_owned(), Exit::Incomplete),
-    };
+    // Without an early remark, the budget has ended, so these checks only count as cut short.
+    let mut remark = early_remark.unwrap_or_else(|| own_rules::by_induction(budget));
+    if let End::Unserved(services) = &end {
+        outcomes.push(unserved(services));
+        print_details(&outcomes)?;
+        print(&remark.lines())?;
+        return Ok(Results { remark: remark.lines(), ..Results::of(outcomes) });
+    }
 
-    let mut remark = String::new();
+    let is_whole = end == End::Finished && request.custom.unchecked().is_empty();
+    let (verdict, exit) = verdict_of_sweep(rounds, is_whole, &outcomes);
     if exit == Exit::Holds {
-        match own_rules::search(&Job::short(), budget) {
-            Ok(found) => remark = found.lines(),
+        match own_rules::by_runs(budget) {
+            Ok(found) => remark = found.and(remark),
             Err(harm) => {
                 table.add(&harm)?;
                 outcomes.push(*harm);
@@ -242,12 +242,24 @@ fn judge_edit(
     let verdict = format!("{verdict}: no violation found{protocol} in {time}");
     print(&format!("\n{}", sweep::report::coverage(&sweep, &verdict)))?;
     print(&sweep::report::proof())?;
+    let remark = remark.lines();
     print(&remark)?;
     if end == End::Stopped && budget.left().is_zero() {
         let minutes = budget.total.as_secs().saturating_mul(4).div_ceil(60).max(1);
         print(&format!("  next       {}\n", line.with("--budget", &format!("{minutes}m"))))?;
     }
     Ok(Results { outcomes, exit, remark })
+}
+
+/// Returns the verdict and the exit code of a sweep that has found nothing.
+fn verdict_of_sweep(rounds: Option<u32>, is_whole: bool, outcomes: &[Outcome]) -> (String, Exit) {
+    match rounds {
+        Some(rounds) if is_whole => {
+            (format!("PASSED {}", count(rounds as usize, "round")), Exit::Holds)
+        }
+        None if exit(outcomes) == Exit::Holds => ("EXHAUSTED".to_owned(), Exit::Holds),
+        _ => ("INCOMPLETE".to_owned(), Exit::Incomplete),
+    }
 }
 
 /// Returns the failure of a core that lacks these services.

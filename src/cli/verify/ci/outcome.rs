@@ -31,6 +31,8 @@ pub(crate) struct Outcome {
     pub(crate) details: String,
     /// The violated property.
     pub(crate) property: Option<&'static str>,
+    /// The reason of the violation, or an empty string.
+    pub(crate) why: String,
     /// The counterexample as a scenario, or an empty string.
     pub(crate) script: String,
     /// The command that repeats the violation, or an empty string.
@@ -61,6 +63,7 @@ impl Outcome {
             elapsed,
             details,
             property: None,
+            why: String::new(),
             script,
             again: String::new(),
             reached: Vec::new(),
@@ -127,6 +130,7 @@ impl Outcome {
         let property = Some(found.property);
         Outcome {
             property,
+            why: found.why.clone(),
             again: next.to_owned(),
             ..Outcome::new(Kind::Failed, verdict, states, details)
         }

@@ -1,8 +1,11 @@
-//! Ends a pass of the sweep with a short search for a violation of Raft's own rules.
+//! Adds to the sweep a short search for a violation of Raft's own rules.
 //!
 //! An unsafe edit often breaks such a rule within a few steps, but harms a client only beyond the
 //! bounds of the sweep. Safe variants break these rules too. **So a broken rule is only a remark:
 //! it changes neither the verdict nor the exit code.**
+//!
+//! The inductive checks need no long run to reach a rare situation, so they precede the rounds of
+//! the sweep. The other short checks follow a pass.
 
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::text::{count, labelled};
@@ -19,16 +22,33 @@ const MAX_STATES: u64 = 100_000;
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Remark {
     /// A check has found a violation of this rule, which the command `again` repeats.
-    Broken { rule: &'static str, again: String },
+    Broken { rule: &'static str, why: String, again: String },
     /// None of the checks has found one.
     Unbroken { checks: usize, cut_short: usize },
+}
+
+/// Runs the short inductive checks.
+pub(super) fn by_induction(budget: &Budget) -> Remark {
+    let mut jobs = Job::short();
+    jobs.retain(Job::is_inductive);
+    match search(&jobs, budget) {
+        Ok(remark) => remark,
+        Err(_) => unreachable!("an inductive check finds no run, and so no harm"),
+    }
+}
+
+/// Runs the other short checks, whose violations are real runs. Fails as [`search`] does.
+pub(super) fn by_runs(budget: &Budget) -> Result<Remark, Box<Outcome>> {
+    let mut jobs = Job::short();
+    jobs.retain(|job| !job.is_inductive());
+    search(&jobs, budget)
 }
 
 /// Runs checks until one finds a violation.
 ///
 /// # Errors
 /// A run violates an end-to-end property, so the edit has not passed after all.
-pub(super) fn search(jobs: &[Job], budget: &Budget) -> Result<Remark, Box<Outcome>> {
+fn search(jobs: &[Job], budget: &Budget) -> Result<Remark, Box<Outcome>> {
     // With several threads, chance would decide which states fit into the limit.
     let request = Request { threads: 1, custom: Properties::default(), option: String::new() };
 
@@ -43,7 +63,7 @@ pub(super) fn search(jobs: &[Job], budget: &Budget) -> Result<Remark, Box<Outcom
 
         match outcome.property {
             Some(rule) if is_local(rule) || job.is_inductive() => {
-                return Ok(Remark::Broken { rule, again: outcome.again });
+                return Ok(Remark::Broken { rule, why: outcome.why, again: outcome.again });
             }
             Some(_) => return Err(Box::new(outcome)),
             // A changed count or a missed goal is to be expected after an edit.
@@ -54,17 +74,37 @@ pub(super) fn search(jobs: &[Job], budget: &Budget) -> Result<Remark, Box<Outcom
 }
 
 impl Remark {
-    /// Returns the lines for the report.
+    /// Combines the results of two searches. If both have found a violation, the first one counts.
+    pub(super) fn and(self, other: Remark) -> Remark {
+        match (self, other) {
+            (broken @ Remark::Broken { .. }, _) | (_, broken @ Remark::Broken { .. }) => broken,
+            (
+                Remark::Unbroken { checks, cut_short },
+                Remark::Unbroken { checks: other_checks, cut_short: other_cut_short },
+            ) => Remark::Unbroken {
+                checks: checks + other_checks,
+                cut_short: cut_short + other_cut_short,
+            },
+        }
+    }
+
+    /// Returns the lines for the end of a report without a violation.
     pub(super) fn lines(&self) -> String {
+        match self {
+            Remark::Broken { again, .. } => format!("{}  next       {again}\n", self.row()),
+            Remark::Unbroken { .. } => self.row(),
+        }
+    }
+
+    /// Returns the remark without its command. If a violation follows, `next` must repeat that.
+    pub(super) fn row(&self) -> String {
         let line = |text: String| labelled("own rules", 10, &text);
         match self {
-            Remark::Broken { rule, again } => {
-                let text = format!(
-                    "The edit is no longer Raft: it breaks {rule}. No harm to a client was found \
-                     within these bounds, but the edit needs an argument of its own."
-                );
-                format!("{}  next       {again}\n", line(text))
-            }
+            Remark::Broken { rule, why, .. } => line(format!(
+                "The edit leaves the protocol that quorate proves, which is stricter than the \
+                 thesis. That need not harm a client, but the edit needs an argument of its own. \
+                 It breaks {rule}: {why}"
+            )),
             Remark::Unbroken { checks, cut_short: 0 } => line(format!(
                 "{} found no violation of Raft's own rules; `{QUORATE} ci` runs more",
                 count(*checks, "short check")
@@ -94,8 +134,21 @@ mod tests {
     fn a_broken_rule_is_named_with_its_command() {
         let wiped = "pair --wipes 1 --property CommittedDurable";
         let lines = search_for(3_600, &["small --servers 1", wiped]).expect("a remark").lines();
-        assert!(lines.contains("no longer Raft: it breaks CommittedDurable."), "{lines}");
+        assert!(lines.contains("leaves the protocol that quorate proves"), "{lines}");
+        let (_, reason) = lines.split_once("CommittedDurable:").expect(&lines);
+        assert!(reason.contains("index"), "{lines}");
         assert!(lines.ends_with(&format!("check {wiped}\n")), "{lines}");
+    }
+
+    #[test]
+    fn a_broken_rule_outlasts_checks_that_find_nothing() {
+        let broken =
+            || Remark::Broken { rule: "Refinement", why: "guard".into(), again: "a".into() };
+        let unbroken = || Remark::Unbroken { checks: 2, cut_short: 1 };
+        assert_eq!(unbroken().and(broken()), broken());
+        assert_eq!(broken().and(unbroken()), broken());
+        assert_eq!(unbroken().and(unbroken()), Remark::Unbroken { checks: 4, cut_short: 2 });
+        assert!(broken().row().ends_with("guard\n"), "{}", broken().row());
     }
 
     #[test]

@@ -106,13 +106,21 @@ impl Sweep {
         self.searches.iter().map(|search| search.model.name.len()).max().unwrap_or(0)
     }
 
-    /// Runs checks until the sweep ends. Calls `show` with each outcome.
+    /// Runs checks until the sweep ends. Calls `show` with each outcome, and `before_rounds` unless
+    /// the first simulation already ends the sweep.
     pub(super) fn run(
         &mut self,
         request: &Request,
         budget: &Budget,
         show: &dyn Fn(&Outcome) -> Result<(), Failure>,
+        before_rounds: &mut dyn FnMut() -> Result<(), Failure>,
     ) -> Result<End, Failure> {
+        let first = vec![Task::Simulate(FIRST_SIMULATION)];
+        if let Some(end) = self.run_round(first, request, budget, show)? {
+            return Ok(end);
+        }
+        before_rounds()?;
+
         for round in 0..self.rounds.unwrap_or(u32::MAX) {
             if let Some(end) = self.run_round(self.tasks_of(round), request, budget, show)? {
                 return Ok(end);
@@ -153,9 +161,6 @@ impl Sweep {
         let size = FIRST_SIZE.saturating_mul(GROWTH.saturating_pow(round));
 
         let mut tasks = Vec::new();
-        if round == 0 {
-            tasks.push(Task::Simulate(FIRST_SIMULATION));
-        }
         let mut named = Vec::new();
         let mut states: u64 = 0;
         for (place, search) in self.searches.iter().enumerate() {

@@ -134,7 +134,7 @@ fn a_round_has_generated_models_then_simulations_and_then_named_models() {
             Task::Simulate(_) => None,
         }))
     };
-    assert_eq!(places(0), [None, Some(1), None, None, None, None, None, None, Some(0)]);
+    assert_eq!(places(0), [Some(1), None, None, None, None, None, None, Some(0)]);
     assert_eq!(places(1), [Some(1), Some(2), None, None, None, None, None, None, Some(0)]);
 }
 
