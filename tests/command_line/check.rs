@@ -15,7 +15,7 @@ fn json(run: &Run) -> Value {
 fn named_models_are_exhausted() {
     let mut session = Session::new("check");
     let run = session.run("check small --threads 1");
-    assert_eq!((run.code, run.stdout.lines().count()), (Some(0), 9), "{}", run.stdout);
+    assert_eq!((run.code, run.stdout.lines().count()), (Some(0), 10), "{}", run.stdout);
     assert!(run.stdout.starts_with("EXHAUSTED: "), "{}", run.stdout);
     assert_eq!(session.run("check small --threads 1 --verbose").code, Some(0));
     assert_eq!(session.run("check single --threads 1").code, Some(0));

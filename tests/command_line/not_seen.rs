@@ -19,20 +19,29 @@ fn a_situation_is_listed_until_the_bounds_allow_it() {
 
     let all = not_seen("");
     for (situation, options) in [
-        ("a committed command", "--servers 2 --commands 1"),
+        ("commands", "--servers 2 --commands 1"),
         ("a second leader", "--servers 2 --elections 2 --max-term 2"),
         ("two leaders at once", "--elections 2 --max-term 2 --sync at-once"),
         ("a truncated log", "--elections 2 --max-term 2 --sync at-once"),
         ("a crash before a sync", "--servers 2 --crashes 1"),
         ("reads", "--servers 2 --reads 1"),
-        ("snapshots", "--servers 2 --snapshots at-once"),
-        ("snapshots", "--servers 2 --snapshots any-time"),
+        ("InstallSnapshot", "--snapshots at-once --heartbeats 1 --sync at-once"),
+        ("InstallSnapshot", "--snapshots any-time --heartbeats 1 --sync at-once"),
+        ("Pre-Vote", "--servers 2 --pre-vote yes"),
+        ("CheckQuorum", "--servers 2 --leader-timeouts yes"),
+        ("transfers", "--servers 2 --transfers 1"),
+        ("heartbeats", "--servers 2 --heartbeats 1"),
+        ("duplicates", "--servers 2 --duplicates 1"),
+        ("duplicates", "--servers 2 --network facts"),
         ("membership changes", "--servers 2 --changes 1"),
         ("membership changes", "--servers 2 --voters 1 --changes 1 --requested-changes operators"),
     ] {
         assert!(all.contains(situation), "{situation}: {all}");
         assert!(!not_seen(options).contains(situation), "{situation}: {options}");
     }
+
+    // Servers take snapshots, but no follower needs one.
+    assert!(not_seen("--servers 2 --snapshots at-once").contains("InstallSnapshot"));
 
     // The no-op fills the log, so these budgets are never used.
     assert_eq!(not_seen("--max-log 1 --commands 1 --changes 1"), all);

@@ -3,21 +3,23 @@
 //! A pass says nothing about situations that the bounds exclude. "At most one leader" is false in
 //! Raft, but holds in a model with one term. So the report names the well-known situations that
 //! occurred in no run. It derives them from the goals that the search has reached, because bounds
-//! that seem to allow a situation may still be too small for it.
+//! that seem to allow a situation may still be too small for it. The features that the bounds
+//! switch off follow. The names are short, so that all of them fit into two lines.
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::finished::Finished;
+use quorate_cluster::NetworkKind;
 use quorate_models::{BOUNDS, Bounds};
 
 /// The situations that a learner of Raft knows, each with the goals of which any one shows it.
 const SITUATIONS: [(&str, &[&str]); 8] = [
-    ("a committed command", &["command_committed"]),
+    ("commands", &["command_committed"]),
     ("a second leader", SECOND_LEADER),
     ("two leaders at once", &["two_leaders_at_once"]),
     ("a truncated log", &["entries_truncated", "snapshot_replaced_conflict"]),
     ("a crash before a sync", &["crash_lost_writes"]),
     ("reads", &["read_served"]),
-    ("snapshots", &["snapshot_made"]),
+    ("InstallSnapshot", &["snapshot_installed"]),
     ("membership changes", MEMBERSHIP_CHANGES),
 ];
 
@@ -36,15 +38,27 @@ const MEMBERSHIP_CHANGES: &[&str] = &[
     "read_served_while_joint",
 ];
 
+/// Returns what real clusters have, but these bounds switch off.
+fn features_off(bounds: &Bounds) -> Vec<&'static str> {
+    let features = [
+        ("Pre-Vote", bounds.pre_vote),
+        ("CheckQuorum", bounds.leader_timeouts),
+        ("transfers", bounds.transfers > 0),
+        ("heartbeats", bounds.heartbeats > 0),
+        ("duplicates", bounds.duplicates > 0 || bounds.network == NetworkKind::Facts),
+    ];
+    features.into_iter().filter(|(_, is_on)| !is_on).map(|(name, _)| name).collect()
+}
+
 impl Finished<'_> {
     fn has_reached_any(&self, goals: &[&str]) -> bool {
         goals.iter().any(|goal| self.outcome.report.reached.contains(goal))
     }
 
-    /// Returns the situations that occurred in no run.
+    /// Returns the situations that occurred in no run, and the features that are off.
     pub(super) fn unseen_situations(&self) -> Vec<&'static str> {
         let unseen = SITUATIONS.iter().filter(|(_, goals)| !self.has_reached_any(goals));
-        unseen.map(|(words, _)| *words).collect()
+        unseen.map(|(words, _)| *words).chain(features_off(&self.bounds())).collect()
     }
 
     /// Returns the same command with room for a second leader, if the bounds have kept the user's
@@ -86,4 +100,12 @@ fn each_situation_names_existing_goals() {
             assert!(quorate_specification::reachability::find(goal).is_some(), "{goal}");
         }
     }
+}
+
+#[test]
+fn the_longest_list_fits_into_two_lines() {
+    let mut all = SITUATIONS.map(|(words, _)| words).to_vec();
+    all.extend(features_off(&Bounds::LEAST));
+    let row = crate::cli::shell::text::labelled("not seen", 10, &all.join(", "));
+    assert_eq!(row.lines().count(), 2, "{row}");
 }

@@ -229,11 +229,11 @@ impl Finished<'_> {
         }
     }
 
-    /// Names the well-known situations about which a pass says nothing.
+    /// Names the well-known situations about which a complete search says nothing.
     fn not_seen(&self) -> String {
         let situations = self.unseen_situations();
         match self.outcome.report.verdict {
-            Verdict::Exhausted if !situations.is_empty() => {
+            Verdict::Exhausted | Verdict::CountChanged(_) if !situations.is_empty() => {
                 line("not seen", &situations.join(", "))
             }
             _ => String::new(),

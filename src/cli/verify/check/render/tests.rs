@@ -74,6 +74,7 @@ fn vacuous_check_names_the_missing_goal() {
 #[test]
 fn changed_count_names_both_counts() {
     let found = checked("pair", &Named { name: "small", ..*model("pair") });
+    assert!(found.text.contains("\n  not seen   two leaders at once"), "{}", found.text);
     let verdict = "COUNT CHANGED: 3,125 states are recorded, not 2,897";
     assert_eq!(
         (found.verdict.as_str(), found.next.as_str()),
