@@ -228,7 +228,7 @@ pub enum InvalidAction {
         /// The next request.
         next: RequestId,
     },
-    /// A snapshot must end with an applied entry that is still in the log.
+    /// A snapshot must end with an applied entry.
     Compaction {
         /// The index in the action.
         named: Index,

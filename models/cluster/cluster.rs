@@ -257,7 +257,8 @@ impl Cluster {
         let Server { state, disk } = &mut self.servers[place];
         let snapshot = state.log.snapshot().last.index;
         let last_applied = state.last_applied;
-        if index <= snapshot || index > last_applied {
+        // As in the core, the index may lie inside a snapshot that has overtaken this one.
+        if index > last_applied {
             return Err(InvalidAction::Compaction { named: index, snapshot, last_applied });
         }
 

@@ -119,3 +119,17 @@ fn wrong_scenarios_are_refused_with_the_line() {
     }
     session.end();
 }
+
+#[test]
+fn a_compaction_may_come_late_but_not_early() {
+    let mut session = Session::new("replay_late_compaction");
+    let installed = "scenario version=1\nsetting servers=3 network=faulty\nelect n1 {n2}\nsettle\n\
+                     propose n1 r1\nsettle {n1,n2}\ncompact n1 2\ndrop all n1>n3\n\
+                     heartbeat_timeout n1\nsettle";
+    for (index, code) in [(1, 0), (2, 0), (3, 65)] {
+        let text = format!("{installed}\ncompact n3 {index}\nexpect n3 log=2@1+[]\nend\n");
+        session.write("late.txt", text);
+        let run = session.run("replay late.txt");
+        assert_eq!(run.code, Some(code), "{index}: {}{}", run.stdout, run.stderr);
+    }
+}

@@ -3,7 +3,7 @@
 use super::choose::Chooser;
 use super::{Checks, Failure, Plan, Summary};
 use quorate_cluster::{Action, Cluster, Envelope, NetworkKind, Setup};
-use quorate_core::{CommitNotice, Parameters};
+use quorate_core::{CommitNotice, Index, Parameters};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::{Check, PROPERTIES, Verdict, first_violation};
 use quorate_specification::reachability::GoalSet;
@@ -28,8 +28,9 @@ pub struct Settings<'a> {
     /// Whether to skip Raft's own rules, the refinement and the recovery, which a safe variant of the
     /// protocol may break.
     pub is_end_to_end: bool,
-    /// Whether operators request any configuration, and old replies return to later leaders. These
-    /// episodes complement the usual ones, which find other bugs sooner.
+    /// Whether operators request any configuration, old replies return to later leaders, and
+    /// compactions come late. These episodes complement the usual ones, which find other bugs
+    /// sooner.
     pub has_rare_inputs: bool,
 }
 
@@ -71,6 +72,8 @@ pub(super) fn run_episode_while(
     continues: &mut dyn FnMut(&Action) -> bool,
 ) -> Result<Summary, Box<Failure>> {
     let mut random = generator(plan, number);
+    // Late compactions have a generator of their own, so that they change no other choice.
+    let mut late_random = generator(plan, !number);
     let mut setup = random_setup(plan.servers, &mut random);
     setup.voters = settings.voters.unwrap_or(setup.voters);
     let mut chooser = Chooser::new(plan, setup, settings.has_rare_inputs, &mut random);
@@ -84,6 +87,9 @@ pub(super) fn run_episode_while(
                 return Ok(Summary::default());
             }
             episode.perform(action)?;
+            if settings.has_rare_inputs {
+                episode.compact_late(&mut late_random)?;
+            }
         }
         episode.end().map(|()| episode.summary)
     };
@@ -205,6 +211,23 @@ impl<'a> Episode<'a> {
         Ok(())
     }
 
+    /// Sometimes follows a compaction with one that it has overtaken. The core ignores that, so it
+    /// does not count as an action, and the episode continues as it would without it.
+    fn compact_late(&mut self, random: &mut fastrand::Rng) -> Result<(), Violation> {
+        let Some(&Action::Compact { server, index }) = self.actions.last() else { return Ok(()) };
+        if random.bool() {
+            return Ok(());
+        }
+        let summary = self.summary;
+        let mut sent = std::mem::take(&mut self.sent);
+        self.perform(Action::Compact { server, index: Index(random.u64(..=index.0)) })?;
+
+        self.summary = summary;
+        sent.append(&mut self.sent);
+        self.sent = sent;
+        Ok(())
+    }
+
     pub(super) fn into_actions(self) -> Vec<Action> {
         self.actions
     }
@@ -247,4 +270,39 @@ impl<'a> Episode<'a> {
         self.summary.recovery_rounds = recovery::recover(&self.setup, &self.cluster)?;
         recovery::Possibility::Transfer.check(&self.setup, &self.cluster)
     }
+}
+
+#[test]
+fn late_compactions_reach_the_core_and_change_nothing() {
+    // Only a failure lists the actions of its episode.
+    let custom = Properties::parse("Short == Len(committed) < 20").expect("a formula");
+    let settings = Settings { has_rare_inputs: true, ..Settings::new(None, &custom) };
+    let faults = super::Faults::NONE;
+    let plan =
+        Plan { servers: 3, seed: 1, actions: 20_000, episode: 1_000, faults, checks: Checks::All };
+    let snapshot_made = reachability::find("snapshot_made").expect("a goal");
+
+    let mut late = 0;
+    for number in 0..plan.episodes() {
+        let Err(failure) = run_episode_while(&plan, number, 0, settings, &mut |_| true) else {
+            continue;
+        };
+        assert_eq!(failure.violation.property, "Short", "{failure}");
+
+        let mut cluster = Cluster::new(&failure.setup);
+        for action in &failure.actions {
+            let before = cluster.clone();
+            let result = cluster.perform(&failure.setup.parameters, action).expect("it is enabled");
+            let Action::Compact { server, index } = *action else { continue };
+            let log = &before.server(server).expect("it exists").state.log;
+            let is_late = index <= log.snapshot().last.index;
+
+            let transition =
+                Transition { before: &before, action, result: &result, after: &cluster };
+            assert_eq!(cluster == before, is_late, "{action}");
+            assert_ne!((snapshot_made.seen)(&transition), is_late, "{action}");
+            late += usize::from(is_late);
+        }
+    }
+    assert!(late > 0);
 }

@@ -107,10 +107,10 @@ impl fmt::Display for InvalidAction {
             InvalidAction::Request { named, next } => {
                 write!(f, "request {named} named; the next one is {next}")
             }
-            InvalidAction::Compaction { named, snapshot, last_applied } => write!(
+            InvalidAction::Compaction { named, last_applied, .. } => write!(
                 f,
-                "the snapshot ends at index {named}, but must end after index {snapshot} and at most at \
-                 the last applied index, {last_applied}"
+                "the snapshot ends at index {named}, but must end at most at the last applied \
+                 index, {last_applied}"
             ),
             InvalidAction::NoRequest => write!(f, "no request named"),
             InvalidAction::WrongNetwork(kind) => {

@@ -8,6 +8,8 @@ use quorate_core::{Index, LogPosition, Message, Role};
 
 pub(super) fn snapshot_made(transition: &Transition<'_>) -> bool {
     matches!(transition.action, Action::Compact { .. })
+        && step(transition)
+            .is_some_and(|step| step.before.log.snapshot() != step.after.log.snapshot())
 }
 
 /// Returns a step in which a server replaces its log by a snapshot, and where that ends.
