@@ -3,7 +3,14 @@
 use crate::command::run_edited;
 
 /// Harmless edits: the step that judges it, the file, and its old and new text.
-const REWRITES: [[&str; 4]; 5] = [
+const REWRITES: [[&str; 4]; 6] = [
+    [
+        "input.ElectionTimeout",
+        "election.rs",
+        "let is_alive =",
+        "let _old = crate::Configuration::new(self.state.configuration().outgoing());\n\
+         let is_alive =",
+    ],
     [
         "api_of_configuration",
         "configuration.rs",
