@@ -1,5 +1,6 @@
 //! The outcome of one check of `quorate ci`.
 
+use crate::cli::shell::text::labelled;
 use crate::cli::verify::invariants;
 use quorate_specification::custom::{EVALUATION, Properties};
 use quorate_specification::{Scenario, Violation};
@@ -115,7 +116,11 @@ impl Outcome {
         script: String,
         diagram: &str,
     ) -> Outcome {
-        let outcome = Outcome::explained(found, states, next, &script);
+        let mut outcome = Outcome::explained(found, states, next, &script);
+        // A diagram does not show the parameters, on which a bug may depend.
+        if let Some(setting) = script.lines().find_map(|line| line.strip_prefix("setting ")) {
+            outcome = outcome.with_row("setting", setting);
+        }
         Outcome { details: format!("{diagram}\n{}", outcome.details), script, ..outcome }
     }
 
@@ -140,6 +145,14 @@ impl Outcome {
     pub(crate) fn of_script(found: &Violation, states: u64, next: &str, script: String) -> Outcome {
         let outcome = Outcome::violated(found, states, next, &script);
         Outcome { script, ..outcome }
+    }
+
+    /// Adds a row to the details of a violation, before its command.
+    pub(crate) fn with_row(mut self, label: &str, text: &str) -> Outcome {
+        let command = self.details.find(&format!("  next       {}\n", self.again));
+        let offset = command.unwrap_or(self.details.len());
+        self.details.insert_str(offset, &labelled(label, 10, text));
+        self
     }
 
     /// Returns the outcome of a check that did not begin.

@@ -8,6 +8,7 @@ use quorate_cluster::cold_sort;
 use quorate_simulation::{Choices, Failure, Goal, Total, run_series};
 use quorate_specification::Violation;
 use std::ops::Range;
+use std::time::Instant;
 
 /// Runs these seeds, as `quorate simulate-servers` does.
 pub(super) fn run(seeds: &Range<u64>, context: &Context) -> Outcome {
@@ -19,8 +20,14 @@ pub(super) fn run(seeds: &Range<u64>, context: &Context) -> Outcome {
         run_series(&Choices::default(), begin, goal, context.threads, &is_stopped, &show);
     context.end_line();
     let is_interrupted = || context.stopper.is_interrupted();
-    let failure = failure.map(|found| minimise(found, context.time_to_minimise(), &is_interrupted));
+    let limit = context.time_to_minimise();
+    let begun = Instant::now();
+    let failure = failure.map(|found| minimise(found, limit, &is_interrupted));
+    let is_cut_short = is_interrupted() || begun.elapsed() > limit;
     match failure.and_then(|failure| violated(failure, total.runs)) {
+        Some(outcome) if is_cut_short => {
+            outcome.with_row("found", "the minimisation was stopped, so fewer faults may suffice")
+        }
         Some(outcome) => outcome,
         None if !goal.is_reached(&total) => Outcome::incomplete(total.runs, context.why_stopped()),
         None if total.undecided > 0 => {

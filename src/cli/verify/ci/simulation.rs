@@ -3,8 +3,7 @@
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::{Kind, Outcome};
-use crate::cli::verify::diagram;
-use crate::cli::verify::simulate::minimise::minimise;
+use crate::cli::verify::simulate::minimise::{found_in_words, minimise, readable_diagram};
 use quorate_models::simulation::{Checks, Failure, Faults, Plan, Settings, simulate_with_settings};
 use quorate_specification::properties::END_TO_END;
 use quorate_specification::reachability::{in_set, missing_from};
@@ -84,9 +83,8 @@ impl Simulation {
         context: &Context,
     ) -> Outcome {
         context.end_line();
-        let minimal =
-            minimise(failure, settings, context.time_to_minimise(), &context.stopper).failure;
-        let script = minimal.script_with(settings.custom);
+        let minimal = minimise(failure, settings, context.time_to_minimise(), &context.stopper);
+        let script = minimal.failure.script_with(settings.custom);
 
         let Simulation { servers, seed, actions, .. } = self;
         // `simulate` refuses a file that has only temporal formulas.
@@ -98,11 +96,51 @@ impl Simulation {
         if self.has_rare_inputs {
             next.push_str(" --rare-inputs");
         }
-        if !self.is_end_to_end {
-            return Outcome::of_script(&minimal.violation, done, &next, script);
+
+        let violation = &minimal.failure.violation;
+        let outcome = if self.is_end_to_end {
+            let next = format!("{next} --property {END_TO_END}");
+            let diagram = readable_diagram(&minimal, &script).unwrap_or_default();
+            Outcome::of_diagram(violation, done, &next, script, &diagram)
+        } else {
+            Outcome::of_script(violation, done, &next, script)
+        };
+        outcome.with_row("found", &found_in_words(failure, &minimal))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Checks, Context, Faults, Plan, Settings, Simulation};
+    use crate::cli::verify::ci::context::Request;
+    use quorate_models::Stopper;
+    use quorate_models::simulation::simulate_with_settings;
+    use quorate_specification::custom::Properties;
+    use std::time::Duration;
+
+    #[test]
+    fn a_counterexample_has_its_setting_and_says_if_it_is_not_minimal() {
+        let custom = Properties::parse("NoCommit == Len(committed) = 0").expect("a formula");
+        let request = Request { threads: 1, custom, option: String::new() };
+        let settings = Settings::new(None, &request.custom);
+        let plan = Plan {
+            servers: 3,
+            seed: 1,
+            actions: 1_000,
+            episode: 1_000,
+            faults: Faults::NONE,
+            checks: Checks::All,
+        };
+        let result =
+            simulate_with_settings(&plan, 0..1, 1, &Stopper::default(), settings, &mut |_| ());
+        let failure = result.failure.expect("a commit");
+
+        let simulation = Simulation::new(3, 1, 1_000).end_to_end();
+        for limit in [Duration::ZERO, Duration::from_secs(600)] {
+            let context = Context::new("", limit, &request, &Stopper::default());
+            let details = simulation.violated(&failure, 0, settings, &context).details;
+            assert!(details.contains("\n  setting    servers=3 "), "{details}");
+            assert_eq!(details.contains("before it was stopped"), limit.is_zero(), "{details}");
         }
-        let next = format!("{next} --property {END_TO_END}");
-        let diagram = diagram::of_script(&script);
-        Outcome::of_diagram(&minimal.violation, done, &next, script, &diagram)
     }
 }

@@ -1,7 +1,8 @@
-//! Minimises the failure of a simulation within a time limit, and shows the progress.
+//! Minimises the failure of a simulation within a time limit, and describes progress and result.
 
 use crate::cli::shell::terminal::{ProgressLine, note};
 use crate::cli::shell::text::{count, seconds};
+use crate::cli::verify::diagram;
 use quorate_models::Stopper;
 use quorate_models::simulation::minimise::{Minimised, minimise_with_settings};
 use quorate_models::simulation::{Failure, Settings};
@@ -10,6 +11,9 @@ use std::time::{Duration, Instant};
 
 /// The time allowed for minimising a failure.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(30);
+
+/// The greatest number of actions in the diagram of a failure that is not minimal.
+const MAX_DIAGRAM: usize = 200;
 
 /// Reports a violation on standard error, before work that takes up to `limit`.
 pub(crate) fn announce(property: &str, why: &str, limit: Duration) {
@@ -40,4 +44,18 @@ pub(crate) fn minimise(
     });
     line.end();
     minimised
+}
+
+/// Says where a failure was found, and how far it was minimised.
+pub(crate) fn found_in_words(failure: &Failure, minimal: &Minimised) -> String {
+    let all = count(failure.actions.len(), "action");
+    let few = minimal.failure.actions.len();
+    let stopped = if minimal.is_minimal { "" } else { " before it was stopped" };
+    format!("in episode {} after {all}, minimised to {few}{stopped}", failure.episode)
+}
+
+/// Returns the diagram of a failure's scenario, unless a stop has left it too long to read.
+pub(crate) fn readable_diagram(minimal: &Minimised, script: &str) -> Option<String> {
+    let is_readable = minimal.is_minimal || minimal.failure.actions.len() <= MAX_DIAGRAM;
+    is_readable.then(|| diagram::of_script(script))
 }

@@ -5,8 +5,9 @@ use crate::cli::shell::output_file::COUNTEREXAMPLE;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, wrapped};
 use crate::cli::verify::simulate::arguments::SimulateArguments;
+use crate::cli::verify::simulate::minimise::{found_in_words, readable_diagram};
 use crate::cli::verify::stale_read::Harm;
-use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
+use crate::cli::verify::{coverage, explore, formulas, invariants};
 use quorate_cluster::{ActionKind, CollectMap};
 use quorate_core::AbstractAction;
 use quorate_models::Coverage;
@@ -19,9 +20,6 @@ use serde_json::{Map, Value, json};
 use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
-
-/// The greatest number of actions in the diagram of a failure that is not minimal.
-const MAX_DIAGRAM: usize = 200;
 
 /// A finished simulation.
 pub(crate) struct Finished<'a> {
@@ -64,21 +62,14 @@ impl Finished<'_> {
         let mut out = String::new();
         let summary = &self.outcome.summary;
         if let (Some(failure), Some(minimal)) = (&self.outcome.failure, &self.minimal) {
-            let (all, few) =
-                (count(failure.actions.len(), "action"), minimal.failure.actions.len());
             let script = minimal.failure.script_with(self.custom);
-            if minimal.is_minimal || few <= MAX_DIAGRAM {
-                let _ = writeln!(out, "{}", diagram::of_script(&script));
+            if let Some(diagram) = readable_diagram(minimal, &script) {
+                let _ = writeln!(out, "{diagram}");
             }
             let Violation { property, why } = &minimal.failure.violation;
             let text = invariants::explained(self.custom, property, why, &script);
             out.push_str(&(coloured(&text, Colour::Red) + &invariants::left_out(self.custom)));
-            let stopped = if minimal.is_minimal { "" } else { " before it was stopped" };
-            let episode = failure.episode;
-            out.push_str(&line(
-                "found",
-                &format!("in episode {episode} after {all}, minimised to {few}{stopped}"),
-            ));
+            out.push_str(&line("found", &found_in_words(failure, minimal)));
         } else {
             let (verdict, colour) = match self.is_complete {
                 true => {
