@@ -1,4 +1,4 @@
-//! The basic types of the protocol: servers, combinations of server states, terms, indices, rounds, requests.
+//! The basic types of the protocol: servers, sets of servers, terms, indices, rounds, requests.
 //!
 //! Each number has its own type with few operations. So an [`Index`] cannot be added to a [`Term`].
 
