@@ -1,7 +1,6 @@
 //! The commands with which a user judges an edit of the core. The step `edits` runs them on real edits.
 
-use crate::session::{Run, Session, quorate};
-use crate::suggestions;
+use crate::session::{Run, Session, next_commands, quorate};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +8,7 @@ use std::process::Command;
 fn run_in(directory: &Path, mut command: Command, line: &str) -> Run {
     command.args(line.split(' ')).current_dir(directory).env_remove("GITHUB_STEP_SUMMARY");
     let run = Run::of(&command.output().expect("the command was built"));
-    suggestions::must_be_accepted(&run.stdout, directory);
+    next_commands::must_be_accepted(&run.stdout, directory);
     run
 }
 

@@ -1,6 +1,7 @@
 //! Runs the command and compares its output with a golden file.
 
-use crate::suggestions;
+pub(crate) mod next_commands;
+
 use quorate_support::is_progress;
 use serde_json::Value;
 use std::ffi::OsStr;
@@ -82,7 +83,7 @@ impl Session {
             .output()
             .expect("the command was built");
         let run = Run::of(&output);
-        suggestions::must_be_accepted(&run.stdout, &self.directory);
+        next_commands::must_be_accepted(&run.stdout, &self.directory);
         let words = arguments.iter().map(|word| word.as_ref().to_string_lossy());
         let line: Vec<String> = words.map(|word| format!(" {word}")).collect();
         self.text += &format!("$ quorate{}\n{}", line.concat(), without_times(&run.stdout));

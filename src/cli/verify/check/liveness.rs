@@ -5,7 +5,6 @@ use crate::cli::shell::exit::Failure;
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::{count, labelled};
 use crate::cli::shell::values::{Expected, find_name, is_name, nearest_name};
-use crate::cli::verify::check::arguments::CheckArguments;
 use quorate_cluster::{Action, CollectMap};
 use quorate_models::{BOUNDS, Bounds, Calm, CheckOutcome, Counterexample, Cuts, ModelCheck, NAMED};
 use quorate_specification::convergence::CONVERGENCE;
@@ -93,9 +92,9 @@ pub(super) fn assumed(bounds: &Bounds) -> String {
 }
 
 /// Warns of each option of the user that the check of liveness overrides.
-pub(super) fn warn_of_overridden(arguments: &CheckArguments, bounds: &Bounds) {
+pub(super) fn warn_of_overridden(bounds: &Bounds, is_typed: impl Fn(&str) -> bool) {
     for CalmSetting { flag, value, .. } in overridden(bounds) {
-        if arguments.sets_bound(flag) {
+        if is_typed(flag) {
             note(&format!(
                 "warning: --{flag} applies only until the network is calm; from then on, the \
                  check of liveness uses --{flag} {value}"

@@ -248,7 +248,9 @@ impl Run<'_> {
             ));
         }
         if arguments.check(model).properties(self.custom).calm().is_some() {
-            liveness::warn_of_overridden(arguments, &arguments.bounds(model));
+            liveness::warn_of_overridden(&arguments.bounds(model), |flag| {
+                arguments.sets_bound(flag)
+            });
         }
         invariants::warn_of_unchecked(self.custom.unchecked());
         if self.custom.temporal().next().is_some() {
