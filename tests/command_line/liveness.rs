@@ -20,7 +20,8 @@ fn an_overridden_setting_is_named_and_a_typed_one_gets_a_warning() {
     let mut session = Session::new("liveness_overridden");
     let line = "check small --servers 1 --convergence none";
     let implicit = session.run(line);
-    assert!(implicit.stdout.contains("Pre-Vote,"), "{}", implicit.stdout);
+    let (verdict, _) = implicit.stdout.split_once("\n  model      ").expect(&implicit.stdout);
+    assert!(verdict.contains("Pre-Vote") && verdict.contains("CheckQuorum"), "{verdict}");
     assert!(!implicit.stderr.contains("warning"), "{}", implicit.stderr);
 
     let typed = session.run(&format!("{line} --pre-vote no --leader-timeouts yes --format json"));
