@@ -38,12 +38,20 @@ fn the_advice_for_an_unknown_word_works() {
 }
 
 #[test]
-fn nodes_are_called_servers() {
-    let mut session = Session::new("nodes");
+fn an_unknown_word_leads_to_the_one_that_was_meant() {
+    let mut session = Session::new("meant");
     for (typed, advice) in [
         ("check small --nodes 5", "check small --servers 5"),
         ("simulate --replicas 5", "simulate --servers 5"),
         ("list --nodes 5", "help list"),
+        ("check --max-states 10", "check --state-limit 10"),
+        ("check --max-memory 1G", "check --memory-limit 1G"),
+        ("check --max-trem 2", "check --max-term 2"),
+        ("check --max-depth 10", "help check"),
+        ("server", "serve"),
+        ("member mov 2=127.0.0.1:7379", "member move 2=127.0.0.1:7379"),
+        ("help histry", "help history"),
+        ("logs logs", "log logs"),
     ] {
         let run = session.run(typed);
         run.must_fail(64);

@@ -16,5 +16,6 @@ pub(crate) mod program;
 pub(crate) mod terminal;
 pub(crate) mod text;
 pub(crate) mod text_file;
+pub(crate) mod typos;
 pub(crate) mod usage;
 pub(crate) mod values;

@@ -3,6 +3,7 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::invocation::{QUORATE, with_servers};
+use crate::cli::shell::typos::{meant_option, with_nearest_command};
 use crate::cli::shell::values::{Expected, nearest_name};
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -28,9 +29,6 @@ pub(crate) const SERVER_COMMANDS: [&str; 13] = [
 /// The commands that people most likely try without a Redis client.
 const REDIS_COMMANDS: [&str; 4] = ["get", "set", "del", "ping"];
 
-/// The names that other tools have for `--servers`.
-const SYNONYMS_OF_SERVERS: [&str; 2] = ["--nodes", "--replicas"];
-
 /// Returns the expected value and a correction, for an error about a value.
 pub(crate) fn expected(error: &Error) -> Expected {
     if let Some(expected) = error.source().and_then(|source| source.downcast_ref::<Expected>()) {
@@ -50,33 +48,8 @@ pub(crate) fn expected(error: &Error) -> Expected {
     }
 }
 
-/// Returns whether a command would refuse an option of this line, for example for lack of a value.
-fn refuses(command: clap::Command, line: &CommandLine, option: &str) -> bool {
-    let error = command.no_binary_name(true).try_get_matches_from(&line.0).err();
-    let refused = error.as_ref().and_then(|error| error.get(ContextKind::InvalidArg));
-    refused.is_some_and(|refused| refused.to_string().split(' ').next() == Some(option))
-}
-
-/// Returns the option that the command accepts in place of an unknown one. A synonym has precedence
-/// over `similar`, which only has a similar spelling.
-fn meant_option<'a>(
-    command: &clap::Command,
-    line: &CommandLine,
-    wrong: &str,
-    similar: &'a str,
-) -> Option<&'a str> {
-    let synonym = SYNONYMS_OF_SERVERS.contains(&wrong).then_some("--servers");
-    let mut candidates = synonym.into_iter().chain([similar]);
-    candidates.find(|right| !refuses(command.clone(), &line.corrected("", wrong, right), right))
-}
-
-/// Describes an unknown command or subcommand. `right` is a similar one, or empty.
-fn unknown_command(
-    command: &clap::Command,
-    wrong: &str,
-    right: &str,
-    line: &CommandLine,
-) -> String {
+/// Describes an unknown command or subcommand.
+fn unknown_command(command: &clap::Command, wrong: &str, line: &CommandLine) -> String {
     let first = line.0.first().map(|word| word.to_string_lossy()).unwrap_or_default();
     if first == wrong && SERVER_COMMANDS.contains(&wrong) {
         let remedy = with_servers(&line.arguments());
@@ -86,17 +59,22 @@ fn unknown_command(
     let is_for_redis = REDIS_COMMANDS.iter().any(|name| name.eq_ignore_ascii_case(&first));
     let remedy = if is_for_redis {
         format!("redis-cli with a server of {QUORATE} cluster")
-    } else if right.is_empty() && command.find_subcommand(&*first).is_none() {
+    } else if let Some(corrected) = with_nearest_command(command, line, wrong) {
+        corrected.to_string()
+    } else if first == "help" || command.find_subcommand(&*first).is_none() {
         // The help of an unknown command would fail in the same way.
         format!("{QUORATE} help")
     } else {
-        line.suggestion("", wrong, right)
+        line.help()
     };
     format!("command: {wrong:?}; expected one that {QUORATE} help lists; try {remedy}")
 }
 
 /// Turns an error of a command into "subject: value; expected ...; try ...".
-pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine) -> Failure {
+pub(crate) fn failure(mut command: clap::Command, error: &Error, line: &CommandLine) -> Failure {
+    // This adds the subcommand `help`, and passes global options down.
+    command.build();
+
     let words = |kind| match error.get(kind) {
         Some(ContextValue::String(word)) => vec![word.clone()],
         Some(ContextValue::Strings(words)) => words.clone(),
@@ -112,7 +90,7 @@ pub(crate) fn failure(command: clap::Command, error: &Error, line: &CommandLine)
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
             let wrong = first(ContextKind::InvalidSubcommand);
-            unknown_command(&command, &wrong, &first(ContextKind::SuggestedSubcommand), line)
+            unknown_command(&command, &wrong, line)
         }
         ErrorKind::UnknownArgument => {
             let similar = first(ContextKind::SuggestedArg);
