@@ -50,6 +50,22 @@ fn wrong_command_lines_are_refused_with_a_correct_one() {
     session.end();
 }
 
+#[test]
+fn a_missing_argument_is_described() {
+    let mut session = Session::new("errors_missing");
+    for (line, expected) in [
+        ("history", "FILE: history as EDN, as JSON, or as Jepsen's log; try quorate help history"),
+        ("show", "GOAL: goal from "),
+        ("completions", "SHELL: shell to generate the script for; try "),
+        ("certificates out --cluster test", "ID=HOST[,HOST]: servers, "),
+        ("member --at 6379", "command; try quorate help member"),
+    ] {
+        let run = session.run(line);
+        run.must_fail(64);
+        assert!(run.stderr.starts_with(&format!("quorate: missing {expected}")), "{}", run.stderr);
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn arguments_must_be_utf_8() {

@@ -107,7 +107,6 @@ impl Session {
             run.must_fail(64);
             let suggested = run.stderr.trim_end().rsplit_once("; try quorate ").map(|(_, it)| it);
             let suggested = suggested.unwrap_or_else(|| panic!("{line}: {}", run.stderr));
-            assert!(run.stderr.contains("; expected "), "{line}: {}", run.stderr);
             // The parser validates all arguments before it prints the help.
             let help = if suggested.starts_with("help") { "" } else { " --help" };
             let directory = self.directory.clone();

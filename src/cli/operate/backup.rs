@@ -55,12 +55,13 @@ impl BackupArguments {
         let (address, file) = match (&self.at, &self.first, &self.second) {
             (Some(at), file, None) => (at.clone(), file),
             (None, Some(word), file) => (parse_address(&word.to_string_lossy(), line)?, file),
-            (None, None, _) => return Err(refuse("ADDRESS: none; expected one")),
+            (None, None, _) => return Err(refuse("missing ADDRESS: client address of any server")),
             (Some(_), _, Some(_)) => {
-                return Err(refuse("--at: together with [ADDRESS]; expected one of them"));
+                return Err(refuse("--at cannot be used together with ADDRESS"));
             }
         };
-        Ok((address, file.as_deref().ok_or_else(|| refuse("FILE: none; expected one"))?))
+        let missing = || refuse("missing FILE: backup file, or - for standard output");
+        Ok((address, file.as_deref().ok_or_else(missing)?))
     }
 }
 

@@ -48,8 +48,8 @@ Exit codes:
 
 /// An error in one line, and the exit code that goes with it.
 ///
-/// The line has the form "subject: value; expected ...; try ...". The last part is a command that
-/// can be pasted.
+/// The line is a plain sentence, or "subject: value; expected ..." for a wrong value. It ends with
+/// "; try" and a command that can be pasted.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Failure {
     pub(crate) exit: Exit,

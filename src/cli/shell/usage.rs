@@ -3,7 +3,7 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::invocation::{QUORATE, with_servers};
-use crate::cli::shell::typos::{meant_option, with_nearest_command};
+use crate::cli::shell::typos::{innermost, meant_option, with_nearest_command};
 use crate::cli::shell::values::{Expected, nearest_name};
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -53,7 +53,7 @@ fn unknown_command(command: &clap::Command, wrong: &str, line: &CommandLine) -> 
     let first = line.0.first().map(|word| word.to_string_lossy()).unwrap_or_default();
     if first == wrong && SERVER_COMMANDS.contains(&wrong) {
         let remedy = with_servers(&line.arguments());
-        return format!("command: {wrong:?}; expected a build with servers; try {remedy}");
+        return format!("the command {wrong} needs a build with servers; try {remedy}");
     }
 
     let is_for_redis = REDIS_COMMANDS.iter().any(|name| name.eq_ignore_ascii_case(&first));
@@ -67,65 +67,89 @@ fn unknown_command(command: &clap::Command, wrong: &str, line: &CommandLine) -> 
     } else {
         line.help()
     };
-    format!("command: {wrong:?}; expected one that {QUORATE} help lists; try {remedy}")
+    format!("unknown command {wrong:?}; try {remedy}")
 }
 
-/// Turns an error of a command into "subject: value; expected ...; try ...".
+/// Describes a word that the command does not take. `similar` is a known option, or empty.
+fn unknown_argument(
+    command: &clap::Command,
+    wrong: &str,
+    similar: &str,
+    line: &CommandLine,
+) -> String {
+    // Neither a negative number nor `-` is an option.
+    let name = wrong.trim_start_matches('-');
+    if name == wrong || !name.starts_with(char::is_alphabetic) {
+        return format!("unexpected argument {wrong:?}; try {}", line.help());
+    }
+    let right = meant_option(command, line, wrong, similar).unwrap_or_default();
+    format!("unknown option {wrong}; try {}", line.suggestion("", wrong, right))
+}
+
+/// Returns the name in clap's notation of an argument, such as `--threads <N>` or `<FILE>...`.
+fn name_in(notation: &str) -> &str {
+    let word = notation.split(' ').next().unwrap_or_default().trim_end_matches("...");
+    let inner = word.strip_prefix(['<', '[']).and_then(|rest| rest.strip_suffix(['>', ']']));
+    inner.unwrap_or(word)
+}
+
+/// Returns the first clause of the help for an argument, for use inside a sentence.
+fn description(command: &clap::Command, name: &str) -> Option<String> {
+    let mut arguments = command.get_arguments();
+    let argument = arguments.find(|argument| name_in(&argument.to_string()) == name)?;
+    let help = argument.get_help()?.to_string();
+    let clause = help.split("; ").next()?;
+
+    let (initial, rest) = clause.split_at_checked(1)?;
+    let is_acronym = rest.starts_with(char::is_uppercase);
+    Some(if is_acronym { clause.to_owned() } else { initial.to_lowercase() + rest })
+}
+
+/// Turns an error of a command into a sentence and a remedy.
 pub(crate) fn failure(mut command: clap::Command, error: &Error, line: &CommandLine) -> Failure {
     // This adds the subcommand `help`, and passes global options down.
     command.build();
 
-    let words = |kind| match error.get(kind) {
-        Some(ContextValue::String(word)) => vec![word.clone()],
-        Some(ContextValue::Strings(words)) => words.clone(),
-        _ => Vec::new(),
+    let first = |kind| match error.get(kind) {
+        Some(ContextValue::String(word)) => word.as_str(),
+        Some(ContextValue::Strings(words)) => words.first().map_or("", String::as_str),
+        _ => "",
     };
-    let first = |kind| words(kind).into_iter().next().unwrap_or_default();
-    let (argument, value) = (first(ContextKind::InvalidArg), first(ContextKind::InvalidValue));
-    // Clap adds the name of the value, as in `--threads <N>`.
-    let option = argument.split(' ').next().unwrap_or_default();
-    let option = if option.starts_with('-') { option } else { "" };
-    let subject =
-        if option.is_empty() { argument.trim_matches(['[', ']', '<', '>', '.']) } else { option };
+    let argument = first(ContextKind::InvalidArg);
+    let value = first(ContextKind::InvalidValue);
+    let name = name_in(argument);
+    let help = line.help();
+
     let message = match error.kind() {
         ErrorKind::InvalidSubcommand => {
-            let wrong = first(ContextKind::InvalidSubcommand);
-            unknown_command(&command, &wrong, line)
+            unknown_command(&command, first(ContextKind::InvalidSubcommand), line)
         }
+        ErrorKind::MissingSubcommand => format!("missing command; try {help}"),
         ErrorKind::UnknownArgument => {
-            let similar = first(ContextKind::SuggestedArg);
-            let right = meant_option(&command, line, option, &similar).unwrap_or_default();
-            let expected = if option.is_empty() { "nothing more" } else { "a known option" };
-            format!(
-                "argument: {argument:?}; expected {expected}; try {}",
-                line.suggestion("", option, right)
-            )
+            unknown_argument(&command, argument, first(ContextKind::SuggestedArg), line)
         }
-        ErrorKind::InvalidValue if value.is_empty() => {
-            format!("{subject}: no value; expected one; try {}", line.help())
-        }
+        ErrorKind::InvalidValue if value.is_empty() => format!("{name} needs a value; try {help}"),
         ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
             let Expected { what, correction } = expected(error);
-            let suggestion = line.suggestion(option, &value, &correction);
-            format!("{subject}: {value:?}; expected {what}; try {suggestion}")
+            let option = if name.starts_with('-') { name } else { "" };
+            let suggestion = line.suggestion(option, value, &correction);
+            format!("{name}: {value:?}; expected {what}; try {suggestion}")
         }
-        ErrorKind::TooManyValues => {
-            format!("{subject}: {value:?}; expected no value; try {}", line.help())
-        }
-        ErrorKind::MissingRequiredArgument => {
-            format!("{subject}: none; expected one; try {}", line.help())
-        }
+        ErrorKind::TooManyValues => format!("{name} takes no value, but got {value:?}; try {help}"),
+        ErrorKind::MissingRequiredArgument => match description(innermost(&command, &line.0), name)
+        {
+            Some(what) => format!("missing {name}: {what}; try {help}"),
+            None => format!("missing {name}; try {help}"),
+        },
         ErrorKind::ArgumentConflict => {
-            let other = first(ContextKind::PriorArg);
-            format!("{subject}: together with {other}; expected one of them; try {}", line.help())
+            let other = name_in(first(ContextKind::PriorArg));
+            format!("{name} cannot be used together with {other}; try {help}")
         }
-        ErrorKind::InvalidUtf8 => {
-            format!("argument: not UTF-8; expected text; try {}", line.help())
-        }
+        ErrorKind::InvalidUtf8 => format!("an argument is not valid UTF-8; try {help}"),
         _ => {
             let text = error.to_string();
             let text = text.lines().next().unwrap_or_default().trim_start_matches("error: ");
-            format!("arguments: {text}; expected another command line; try {}", line.help())
+            format!("{text}; try {help}")
         }
     };
     Failure::usage(message)

@@ -98,7 +98,7 @@ pub(crate) fn show_live(servers: Vec<String>, fetch: FetchStatus) -> Result<Stri
 fn built_without_servers(addresses: &[String]) -> Failure {
     let words = Vec::from_iter(addresses.iter().map(|address| shell_word(address)));
     let remedy = with_servers(&format!(" explore {}", words.join(" ")));
-    Failure::usage(format_args!("live servers: expected a build with servers; try {remedy}"))
+    Failure::usage(format_args!("watching live servers needs a build with servers; try {remedy}"))
 }
 
 fn new_explorer(port: Option<u16>, name: &str, text: &str) -> Result<Explorer, Failure> {

@@ -107,8 +107,8 @@ impl<'a> Cluster<'a> {
         let ports = match first_port {
             Some(first) => ports_from(first, directory.servers)?,
             None => free_ports(directory.servers).ok_or_else(|| {
-                let expected = "expected free ports between 10000 and 32000; try quorate cluster";
-                Failure::new(Exit::Unavailable, format_args!("ports: none; {expected}"))
+                let why = "too few ports between 10000 and 32000 are free; try quorate cluster";
+                Failure::new(Exit::Unavailable, why)
             })?,
         };
         directory.configure(&ports)?;

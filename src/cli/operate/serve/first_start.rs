@@ -39,8 +39,7 @@ impl FirstStart {
         match settings.join.clone() {
             Some(_) if is_named => Ok(FirstStart::Bootstrap),
             Some(_) if !options.init_if_empty && !settings.peers.is_empty() => Err(Failure::usage(
-                "--join: together with --peer <ID=ADDRESS[,CLIENTS]>; expected one of them; try \
-                 quorate help serve",
+                "--join cannot be used together with --peer; try quorate help serve",
             )),
             Some(address) => {
                 Ok(FirstStart::Join { address, peers: mem::take(&mut settings.peers) })
