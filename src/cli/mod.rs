@@ -76,7 +76,7 @@ pub(crate) fn run(words: Vec<OsString>) -> ExitCode {
         Ok(exit) => exit.into(),
         Err(failure) => {
             let message = adapt_remedy(&failure.message, QUORATE);
-            terminal::note(&format!("quorate: {message}"));
+            terminal::note_error(&format!("quorate: {message}"));
             failure.exit.into()
         }
     }

@@ -34,6 +34,8 @@ mod specifications;
 mod stale_reads;
 mod stops;
 mod suggestions;
+#[cfg(target_os = "linux")]
+mod terminal;
 mod texts;
 mod traces;
 mod verdicts;

@@ -2,7 +2,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::terminal::print;
+use crate::cli::shell::terminal::print_unwrapped;
 use clap::Command;
 use clap_complete::Shell;
 use std::fs;
@@ -30,7 +30,7 @@ pub(crate) fn completions(
 ) -> Result<Exit, Failure> {
     let mut script = Vec::new();
     clap_complete::generate(arguments.shell, &mut command, "quorate", &mut script);
-    print(&String::from_utf8_lossy(&script))?;
+    print_unwrapped(&String::from_utf8_lossy(&script))?;
     Ok(Exit::Holds)
 }
 

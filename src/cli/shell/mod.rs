@@ -19,3 +19,4 @@ pub(crate) mod text_file;
 pub(crate) mod typos;
 pub(crate) mod usage;
 pub(crate) mod values;
+pub(crate) mod wrap;

@@ -2,8 +2,8 @@
 //!
 //! All of it is escaped here, because any text may contain a comment, a file name or a reply.
 
-use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::{escape, wrap};
 use std::fmt::Display;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IsTerminal, Write};
@@ -15,9 +15,20 @@ use std::time::Duration;
 static COLOUR: LazyLock<String> =
     LazyLock::new(|| format!("{:016x}", RandomState::new().hash_one(())));
 
-/// Prints to standard output. A closed pipe is not an error.
+/// Prints a report to standard output, wrapped to fit a terminal. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
-    print_unescaped(&escape::lines(text).replace(&*COLOUR, "\x1b"))
+    let text = escape::lines(text).replace(&*COLOUR, "\x1b");
+    print_unescaped(&wrap::fitted(text, wrap::output_columns()))
+}
+
+/// Prints text whose line breaks have a meaning, such as a script.
+pub(crate) fn print_unwrapped(text: &str) -> Result<(), Failure> {
+    print_unescaped(&escape::lines(text))
+}
+
+/// Prints a report as JSON.
+pub(crate) fn print_json(report: &serde_json::Value) -> Result<(), Failure> {
+    print_unwrapped(&format!("{report:#}\n"))
 }
 
 /// Prints commands for a terminal or a CI system. The caller escapes all other text in them.
@@ -45,8 +56,14 @@ pub(crate) fn is_terminal() -> bool {
     io::stdout().is_terminal()
 }
 
-/// Prints one line to standard error, and ignores a failure to do so.
+/// Prints one line to standard error, wrapped to fit a terminal. It ignores a failure to do so.
 pub(crate) fn note(line: &str) {
+    let text = wrap::fitted(escape::line(line), wrap::error_columns());
+    let _ = writeln!(io::stderr().lock(), "{text}");
+}
+
+/// Like [`note`], for the error that ends a command. It stays one line, also on a terminal.
+pub(crate) fn note_error(line: &str) {
     let _ = writeln!(io::stderr().lock(), "{}", escape::line(line));
 }
 

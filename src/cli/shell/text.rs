@@ -1,10 +1,10 @@
 //! Formatting of numbers, labels and long lines.
 
-use crate::cli::shell::escape;
+use crate::cli::shell::{escape, wrap};
 use std::path::Path;
 use std::time::Duration;
 
-/// The width at which lines are wrapped.
+/// The width at which lines are wrapped, unless the terminal is narrower.
 const WIDTH: usize = 110;
 
 /// Formats a number with thousands separators.
@@ -54,25 +54,11 @@ pub(crate) fn labelled(label: &str, width: usize, text: &str) -> String {
 
 /// Wraps a text between words. Every line but the first is indented.
 pub(crate) fn wrapped(text: &str, indent: usize) -> String {
-    let begin = text.len() - text.trim_start().len();
-    let mut out = text[..begin].to_owned();
-    let mut column = begin;
-    // Splitting at single spaces keeps columns that are aligned with several of them.
-    for (place, word) in text[begin..].split(' ').enumerate() {
-        let length = word.chars().count();
-        if place > 0 && column + 1 + length > WIDTH && column > indent {
-            out.push('\n');
-            out.push_str(&" ".repeat(indent));
-            column = indent;
-        } else if place > 0 {
-            out.push(' ');
-            column += 1;
-        }
-        out.push_str(word);
-        column += length;
-    }
-    out.push('\n');
-    out
+    let lines = match wrap::output_columns() {
+        Some(columns) => wrap::around_commands(text, indent, columns.min(WIDTH)),
+        None => wrap::at_spaces(text, indent, WIDTH),
+    };
+    lines + "\n"
 }
 
 /// Formats a path for a report, in which a line break would begin a line of its own.

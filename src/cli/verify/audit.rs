@@ -2,7 +2,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
-use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print};
+use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, print, print_json};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shell_word, wrapped};
 use crate::cli::shell::values::{self, Format};
 use crate::cli::verify::audit_trace;
@@ -66,7 +66,7 @@ pub(crate) fn run(arguments: &AuditArguments) -> Result<Exit, Failure> {
     }
     match arguments.format {
         Format::Human => print(&text(&report, custom, elapsed))?,
-        Format::Json => print(&format!("{:#}\n", as_json(&report, custom, elapsed)))?,
+        Format::Json => print_json(&as_json(&report, custom, elapsed))?,
     }
     arguments.export.audit(directories, &report)?;
     Ok(verdict(&report, custom).1)

@@ -4,7 +4,7 @@ use crate::cli::shell::escape;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{self, must_be_writable, must_differ};
-use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print};
+use crate::cli::shell::terminal::{Colour, ProgressLine, coloured, note, print, print_json};
 use crate::cli::shell::text::{count, grouped, labelled, seconds, shown, wrapped};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::invariants;
@@ -55,7 +55,7 @@ pub(crate) fn run(
     }
     match format {
         Format::Human => print(&text(&report, custom, html, elapsed))?,
-        Format::Json => print(&format!("{:#}\n", as_json(&report, custom, elapsed)))?,
+        Format::Json => print_json(&as_json(&report, custom, elapsed))?,
     }
     Ok(verdict(&report, custom).1)
 }

@@ -51,7 +51,7 @@ pub(crate) fn explained(custom: &Properties, property: &str, why: &str, script: 
     };
     let defined = custom.defined().find(|defined| defined.name() == property);
     let lines = defined.map_or("", |defined| defined.formula().text()).trim_end().lines();
-    // The lines are not wrapped, because their alignment has a meaning.
+    // The formula keeps its own lines, because their alignment has a meaning.
     for (label, line) in std::iter::once("property").chain(std::iter::repeat("")).zip(lines) {
         out.push_str(format!("  {label:WIDTH$} {line}").trim_end());
         out.push('\n');

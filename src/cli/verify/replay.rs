@@ -2,7 +2,7 @@
 
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::output_file::must_be_writable;
-use crate::cli::shell::terminal::{Colour, coloured, print};
+use crate::cli::shell::terminal::{Colour, coloured, print, print_unwrapped};
 use crate::cli::shell::text::count;
 use crate::cli::verify::compat::old_record;
 use crate::cli::verify::diagram::diagram;
@@ -52,12 +52,13 @@ pub(crate) fn run(arguments: &ReplayArguments) -> Result<Exit, Failure> {
         invariants::must_be_verdict(found.property, &found.why, &next)?;
     }
     let difference = if is_own_run { difference(&text, &run) } else { String::new() };
-    let steps = match arguments.verbose {
-        true => abridged_record(&text, &run),
-        false => diagram(&text).map_err(fail)? + "\n",
-    };
+    match arguments.verbose {
+        // The record is in the notation of scenarios, which has one item on each line.
+        true => print_unwrapped(&abridged_record(&text, &run))?,
+        false => print(&(diagram(&text).map_err(fail)? + "\n"))?,
+    }
     let passed = if is_own_run { String::new() } else { passed(&run, custom, &text) };
-    print(&(steps + &difference + &passed + &report(&run, custom, &text)))?;
+    print(&(difference + &passed + &report(&run, custom, &text)))?;
     explore::save_page(html, &file.display().to_string(), &text)?;
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     arguments.export.scenario(&name, &text, &run)?;

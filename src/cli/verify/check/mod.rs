@@ -25,7 +25,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
-use crate::cli::shell::terminal::{note, print};
+use crate::cli::shell::terminal::{note, print, print_json};
 use crate::cli::shell::text::count;
 use crate::cli::shell::values::Format;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
@@ -303,7 +303,7 @@ impl Run<'_> {
         };
         match arguments.format {
             Format::Human => print(&finished.text())?,
-            Format::Json => print(&format!("{:#}\n", finished.json()))?,
+            Format::Json => print_json(&finished.json())?,
         };
         let report = &finished.outcome.report;
         if arguments.update_counts {

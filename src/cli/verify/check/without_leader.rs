@@ -1,7 +1,7 @@
 //! `quorate check quorum-without-leader`: compares quorum registers with and without a leader.
 
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::terminal::print;
+use crate::cli::shell::terminal::{print, print_json};
 use crate::cli::shell::values::Format;
 use quorate_models::without_leader::{Comparison, Finding, LINEARIZABLE};
 use serde_json::{Value, json};
@@ -26,7 +26,7 @@ pub(crate) fn run(format: Format) -> Result<Exit, Failure> {
                 "with_write_back": to_json(&comparison.with_write_back),
                 "with_leader": to_json(&comparison.with_leader),
             });
-            print(&format!("{value:#}\n"))?;
+            print_json(&value)?;
         }
     }
     Ok(Exit::Violated)

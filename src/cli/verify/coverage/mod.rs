@@ -8,7 +8,7 @@ mod file;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{is_stream, must_be_writable};
-use crate::cli::shell::terminal::{Colour, coloured, print};
+use crate::cli::shell::terminal::{Colour, coloured, print, print_json};
 use crate::cli::shell::text::{count, labelled, shell_word, shown, wrapped};
 use crate::cli::shell::values::{self, Format};
 use quorate_cluster::CollectMap;
@@ -50,7 +50,7 @@ pub(crate) fn run(arguments: &CoverageArguments) -> Result<Exit, Failure> {
         never.filter(|item| item.explanation().is_none() && !missed.contains(item)).collect();
     match arguments.format {
         Format::Human => print(&report(&together, &unknown))?,
-        Format::Json => print(&format!("{:#}\n", json_without(&together, &unknown)))?,
+        Format::Json => print_json(&json_without(&together, &unknown))?,
     };
     Ok(if missing(&together, &unknown).is_empty() { Exit::Holds } else { Exit::Violated })
 }

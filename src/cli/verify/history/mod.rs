@@ -16,7 +16,7 @@ mod sources;
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
-use crate::cli::shell::terminal::print;
+use crate::cli::shell::terminal::{print, print_json};
 use crate::cli::shell::text_file::TextFile;
 use crate::cli::shell::values::{self, Expected, Format, one_of};
 use notation::{Event, LineError};
@@ -96,7 +96,7 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
     let report = Report { operations: &operations, outcome, budget: *budget, elapsed };
     match format {
         Format::Human => print(&report.text())?,
-        Format::Json => print(&format!("{:#}\n", report.json()))?,
+        Format::Json => print_json(&report.json())?,
     }
     Ok(report.verdict().1)
 }

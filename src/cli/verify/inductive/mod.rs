@@ -7,7 +7,7 @@ pub(crate) mod render;
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
-use crate::cli::shell::terminal::{ProgressLine, note, print};
+use crate::cli::shell::terminal::{ProgressLine, note, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use arguments::InductiveArguments;
@@ -22,7 +22,7 @@ pub(crate) fn run(arguments: &InductiveArguments, line: &CommandLine) -> Result<
     let finished = execute(arguments, line.clone(), &stopper, None);
     match arguments.format {
         Format::Human => print(&finished.text())?,
-        Format::Json => print(&format!("{:#}\n", finished.json()))?,
+        Format::Json => print_json(&finished.json())?,
     };
     Ok(match finished.verdict() {
         Verdict::Violated | Verdict::Vacuous => Exit::Violated,

@@ -8,7 +8,7 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
-use crate::cli::shell::terminal::{ProgressLine, print};
+use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::text::{grouped, seconds};
 use crate::cli::shell::values::Format;
 use crate::cli::verify::unknown_messages;
@@ -72,7 +72,7 @@ pub(crate) fn run(arguments: &SimulateArguments, line: &CommandLine) -> Result<E
     };
     match arguments.format {
         Format::Human => print(&finished.text())?,
-        Format::Json => print(&format!("{:#}\n", finished.json()))?,
+        Format::Json => print_json(&finished.json())?,
     };
     Ok(match (&finished.outcome.failure, is_complete) {
         (Some(_), _) => Exit::Violated,

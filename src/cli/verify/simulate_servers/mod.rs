@@ -10,7 +10,7 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::output_file::{is_stream, must_be_writable, write};
-use crate::cli::shell::terminal::{ProgressLine, print};
+use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::values::Format;
 use arguments::SimulateServersArguments;
 use quorate_simulation::{Goal, Total, run_series_with_coverage};
@@ -88,7 +88,7 @@ pub(crate) fn run(
         Finished { arguments, line, begin, total, coverage, failure, elapsed, is_complete };
     match arguments.format {
         Format::Human => print(&finished.text())?,
-        Format::Json => print(&format!("{:#}\n", finished.json()))?,
+        Format::Json => print_json(&finished.json())?,
     }
     Ok(match (&finished.failure, is_complete) {
         (Some(_), _) => Exit::Violated,
