@@ -270,8 +270,14 @@ fn in_a_terminal_servers_are_killed_and_started() {
     assert!(started.ends_with(&cluster.pids()[0].to_string()), "{started}");
     assert_eq!(reply(&mut cluster.client(0), &["GET", "a"]), Value::bulk("1"));
 
-    signal(Signal::TERM, cluster.process.id());
+    let second = cluster.pids()[0];
+    enter("stop n1", "n1 has stopped");
+    assert!(!is_alive(second));
+    enter("start n1", "n1 starts as process ");
+    let third = cluster.pids()[0];
+    enter("quit", "stopping");
     assert_eq!(cluster.process.wait().code(), Some(0));
+    assert!(!is_alive(third));
 }
 
 #[test]

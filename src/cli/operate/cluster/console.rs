@@ -13,15 +13,31 @@ use std::time::Duration;
 /// How often a background job looks whether it is in the foreground again.
 const POLL: Duration = Duration::from_millis(200);
 
-/// What the user can type.
-pub(super) const USAGE: &str = "type kill n1 to crash a server, and start n1 to restart it";
+/// The first orders that a user needs.
+pub(super) const USAGE: &str = "type kill n1 to crash a server, start n1 to restart it, or help";
+
+/// The answer to a line that is no order.
+const HELP: &str = "\
+type one of these orders; for commands like SET, use redis-cli
+  kill n1, kill leader  crashes a server
+  stop n1, stop leader  shuts a server down gracefully
+  start n1              restarts a server
+  quit                  stops all servers, like Ctrl-C";
 
 /// One line of the user. Servers are numbered from 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Order {
-    Kill(usize),
-    KillLeader,
+    Halt(usize, Halt),
+    HaltLeader(Halt),
     Start(usize),
+    Quit,
+}
+
+/// How an order ends the process of a server.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Halt {
+    Crash,
+    Graceful,
 }
 
 impl Order {
@@ -34,10 +50,13 @@ impl Order {
             known.ok_or_else(|| format!("server: {word:?}; expected n1 to n{servers}"))
         };
         match line.split_whitespace().collect::<Vec<_>>()[..] {
-            ["kill", "leader"] => Ok(Order::KillLeader),
-            ["kill", word] => server(word).map(Order::Kill),
+            ["kill", "leader"] => Ok(Order::HaltLeader(Halt::Crash)),
+            ["stop", "leader"] => Ok(Order::HaltLeader(Halt::Graceful)),
+            ["quit" | "exit" | "stop"] | ["stop", "all"] => Ok(Order::Quit),
+            ["kill", word] => Ok(Order::Halt(server(word)?, Halt::Crash)),
+            ["stop", word] => Ok(Order::Halt(server(word)?, Halt::Graceful)),
             ["start", word] => server(word).map(Order::Start),
-            _ => Err(format!("{USAGE}; Ctrl-C stops all; for commands like SET, use redis-cli")),
+            _ => Err(HELP.to_owned()),
         }
     }
 }
@@ -97,10 +116,21 @@ fn read(lines: &Sender<String>) {
 #[test]
 fn a_server_is_named_with_or_without_its_letter() {
     let parse = |line| Order::parse(line, 3);
-    assert_eq!(parse(" Kill N3\r\n"), Ok(Order::Kill(3)));
+    assert_eq!(parse(" Kill N3\r\n"), Ok(Order::Halt(3, Halt::Crash)));
     assert_eq!(parse("start 1"), Ok(Order::Start(1)));
     assert_eq!(parse("kill n4"), Err(r#"server: "n4"; expected n1 to n3"#.into()));
     for wrong in ["kill", "start n1 n2", "set a 1", "help"] {
-        assert!(parse(wrong).is_err_and(|why| why.starts_with(USAGE)), "{wrong}");
+        assert_eq!(parse(wrong), Err(HELP.to_owned()), "{wrong}");
+    }
+}
+
+#[test]
+fn stop_ends_one_server_or_all() {
+    let parse = |line| Order::parse(line, 3);
+    assert_eq!(parse("stop n2"), Ok(Order::Halt(2, Halt::Graceful)));
+    assert_eq!(parse("stop leader"), Ok(Order::HaltLeader(Halt::Graceful)));
+    assert!(parse("stop n4").is_err());
+    for line in ["quit", "EXIT", "stop", "stop all"] {
+        assert_eq!(parse(line), Ok(Order::Quit), "{line}");
     }
 }

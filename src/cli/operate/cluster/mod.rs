@@ -14,9 +14,9 @@ use crate::cli::shell::terminal::{note, print};
 use crate::cli::shell::text::{count, shell_word, shown};
 use crate::cli::shell::values::number;
 use crate::cli::verify::explore::show_live;
-use console::{Console, Order};
+use console::{Console, Halt, Order};
 use directory::{ClusterDirectory, Ports, free_ports, ports_from};
-use processes::{Process, Processes};
+use processes::{Process, Processes, stop_all};
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
@@ -59,7 +59,7 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
         match cluster.watch(&stop, &mut console)? {
             End::Stopped => {
                 print("stopping\n")?;
-                let killed = cluster.servers.stop();
+                let killed = stop_all(&mut cluster.servers.0);
                 if killed > 0 {
                     note(&format!(
                         "quorate: {killed} servers did not stop in time and were killed"
@@ -84,7 +84,7 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<Exit, Failure> {
 
 /// Why [`Cluster::watch`] has ended.
 enum End {
-    /// A signal has stopped the command.
+    /// A signal or the order `quit` has stopped the command.
     Stopped,
     /// A server did not start because its port was in use.
     PortTaken,
@@ -159,8 +159,13 @@ impl<'a> Cluster<'a> {
                 print(&end_of(server, status, console))?;
             }
             if let Some(line) = console.take() {
-                let order = Order::parse(&line, self.directory.servers);
-                let answer = order.map_or_else(|usage| usage, |order| self.obey(order));
+                let answer = match Order::parse(&line, self.directory.servers) {
+                    Ok(Order::Halt(number, how)) => self.halt(number, how),
+                    Ok(Order::HaltLeader(how)) => self.halt_leader(how),
+                    Ok(Order::Start(number)) => self.restart(number),
+                    Ok(Order::Quit) => return Ok(End::Stopped),
+                    Err(usage) => usage,
+                };
                 print(&format!("{answer}\n"))?;
             }
 
@@ -181,25 +186,27 @@ impl<'a> Cluster<'a> {
             || servers().any(|server| self.directory.is_in_use(server.number))
     }
 
-    /// Carries out an order, and says what has happened.
-    fn obey(&mut self, order: Order) -> String {
-        match order {
-            Order::Kill(number) => self.kill(number),
-            Order::Start(number) => self.restart(number),
-            Order::KillLeader => {
-                let number = self.leader.as_ref().and_then(|(name, _)| name.get(1..)?.parse().ok());
-                let known = number.filter(|number| (1..=self.directory.servers).contains(number));
-                known
-                    .map_or_else(|| "there is no leader to kill".into(), |number| self.kill(number))
-            }
-        }
+    fn halt_leader(&mut self, how: Halt) -> String {
+        let number = self.leader.as_ref().and_then(|(name, _)| name.get(1..)?.parse().ok());
+        let known = number.filter(|number| (1..=self.directory.servers).contains(number));
+        known.map_or_else(|| "there is no leader".into(), |number| self.halt(number, how))
     }
 
-    fn kill(&mut self, number: usize) -> String {
+    /// Ends the process of a server, and says what has happened.
+    fn halt(&mut self, number: usize, how: Halt) -> String {
         let server = &mut self.servers.0[number - 1];
         if server.is_running() {
-            server.kill();
-            format!("n{number} is killed; to start it again: start n{number}")
+            let result = match how {
+                Halt::Crash => {
+                    server.kill();
+                    "is killed"
+                }
+                Halt::Graceful => match stop_all(std::slice::from_mut(server)) {
+                    0 => "has stopped",
+                    _ => "did not stop in time and was killed",
+                },
+            };
+            format!("n{number} {result}; to start it again: start n{number}")
         } else if self.directory.is_in_use(number) {
             format!("n{number} was started by hand; stop it where it runs")
         } else {

@@ -99,29 +99,27 @@ impl Process {
 #[derive(Default)]
 pub(crate) struct Processes(pub(crate) Vec<Process>);
 
-impl Processes {
-    /// Stops all servers. Returns the number of those that had to be killed.
-    pub(crate) fn stop(&mut self) -> usize {
-        for server in &mut self.0 {
-            drop(server.process.stdin.take());
-        }
-        let until = Instant::now() + STOP_TIMEOUT;
-        let mut killed = 0;
-        for server in &mut self.0 {
-            while server.is_running() && server.ended().is_none() {
-                if Instant::now() >= until {
-                    server.kill();
-                    killed += 1;
-                }
-                thread::sleep(POLL);
-            }
-        }
-        killed
-    }
-}
-
 impl Drop for Processes {
     fn drop(&mut self) {
         self.0.iter_mut().for_each(Process::kill);
     }
+}
+
+/// Stops these servers gracefully. Returns the number of those that had to be killed.
+pub(crate) fn stop_all(servers: &mut [Process]) -> usize {
+    for server in servers.iter_mut() {
+        drop(server.process.stdin.take());
+    }
+    let until = Instant::now() + STOP_TIMEOUT;
+    let mut killed = 0;
+    for server in servers {
+        while server.is_running() && server.ended().is_none() {
+            if Instant::now() >= until {
+                server.kill();
+                killed += 1;
+            }
+            thread::sleep(POLL);
+        }
+    }
+    killed
 }
