@@ -1,4 +1,5 @@
 use crate::session::Session;
+use crate::session::next_commands::suggested;
 use serde_json::Value;
 
 fn json(text: &str) -> Value {
@@ -46,6 +47,26 @@ fn long_run_continues_where_it_stopped() {
     assert!(all > first && end == all + 1, "{all} runs in total, next {end}");
     // Nothing is left to do.
     assert_eq!(run("4m"), [all, end]);
+}
+
+#[test]
+fn the_next_command_runs_new_seeds() {
+    let mut session = Session::new("simulate_servers_next");
+    let small = "simulate-servers --servers 1 --clients 1 --rate 1 --duration 1s --faults none";
+    for goal in [
+        "--seeds 1",
+        "--seeds 1 --progress seeds.json",
+        "--seeds 1 --progress /dev/null",
+        "--total 1ms --progress total.json",
+    ] {
+        // Each of these goals ends after seed 1.
+        let report = session.run(&format!("{small} {goal}")).stdout;
+        let next = session.run(&format!("{} --format json", suggested(&report)[0]));
+        assert!(json(&next.stdout)["next_seed"].as_u64() > Some(2), "{report}{}", next.stdout);
+    }
+
+    let stopped = session.run("simulate-servers --duration 1h --time-limit 1ms");
+    assert_eq!(suggested(&stopped.stdout), ["simulate-servers --duration 1h --seed 1"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use crate::cli::verify::ci::context::Context;
 use crate::cli::verify::ci::outcome::Outcome;
+use crate::cli::verify::simulate_servers::events::listed;
 use crate::cli::verify::simulate_servers::minimise::minimise;
 use crate::cli::verify::simulate_servers::render::repeat;
 use quorate_cluster::cold_sort;
@@ -40,9 +41,7 @@ pub(super) fn run(seeds: &Range<u64>, context: &Context) -> Outcome {
 /// Describes a failure by its faults and changes.
 fn violated(Failure { plan, outcome }: Failure, runs: u64) -> Option<Outcome> {
     let found = outcome.violation?;
-    let faults = plan.faults.iter().map(|fault| (fault.at(), fault.to_string()));
-    let changes = plan.changes.iter().map(|change| (change.at(), change.to_string()));
-    let mut events: Vec<_> = faults.chain(changes).collect();
+    let mut events = listed(&plan, outcome.simulated);
     events.push((outcome.simulated, format!("seed {} violates {}", plan.seed, found.check)));
     cold_sort(&mut events, Clone::clone);
     let lines = events.iter().map(|(at, event)| format!("{:.3} s: {event}\n", at.as_secs_f64()));

@@ -1,7 +1,8 @@
 //! The arguments of `quorate simulate-servers`.
 
-use crate::cli::shell::values::{self, Expected, Format, number, one_of};
-use quorate_simulation::{Choices, ChosenChanges};
+use crate::cli::shell::values::{self, Format, number, one_of};
+use crate::cli::verify::simulate_servers::numbers::{self, Numbers};
+use quorate_simulation::{Choices, ChosenChanges, Goal};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -35,12 +36,12 @@ pub(crate) struct SimulateServersArguments {
     /// Simulated time per seed [default: depends on the seed]
     #[arg(long, value_name = "TIME", value_parser = values::duration)]
     duration: Option<Duration>,
-    /// Faults to inject: all, none, or a list of their numbers such as 3,8
-    #[arg(long, value_name = "LIST", value_parser = numbers, default_value = "all")]
+    /// Faults to inject: all, none, or a list of their numbers such as 3,8-12
+    #[arg(long, value_name = "LIST", value_parser = numbers::parse, default_value = "all")]
     faults: Numbers,
     /// Membership changes and leadership transfers: all, none, or a list of their numbers such as
     /// 3,8 [default: depends on the seed]
-    #[arg(long, value_name = "LIST", value_parser = numbers)]
+    #[arg(long, value_name = "LIST", value_parser = numbers::parse)]
     changes: Option<Numbers>,
     /// Run seeds until this many servers have been replaced, instead of --seeds
     #[arg(long, value_name = "N", value_parser = number::<u64>(1..=u64::MAX, 1000), conflicts_with_all = ["seeds", "total", "changes"])]
@@ -65,14 +66,19 @@ pub(crate) struct SimulateServersArguments {
     pub(crate) save: Option<PathBuf>,
 }
 
-/// The numbers of selected faults or changes. `None` selects all of them.
-#[derive(Clone, Debug)]
-struct Numbers(Option<Vec<usize>>);
-
 impl SimulateServersArguments {
     /// Describes the messages of an edited core that the audit does not know, unless it is off.
     pub(crate) fn unknown_messages(&self) -> Option<String> {
         if self.audit == Some(false) { None } else { quorate_specification::unknown_messages() }
+    }
+
+    /// Returns the end of the series of runs.
+    pub(crate) fn goal(&self) -> Goal {
+        match (self.total, self.replacements) {
+            (Some(total), _) => Goal::Simulated(total),
+            (None, Some(servers)) => Goal::Replaced(servers),
+            (None, None) => Goal::Seed(self.seed.saturating_add(self.seeds)),
+        }
     }
 
     pub(crate) fn choices(&self) -> Choices {
@@ -88,18 +94,6 @@ impl SimulateServersArguments {
                 (Some(Numbers(Some(chosen))), _) => ChosenChanges::Only(chosen.clone()),
             },
             audit: self.audit,
-        }
-    }
-}
-
-fn numbers(text: &str) -> Result<Numbers, Expected> {
-    match values::find_name(text, ["all", "none"]) {
-        Some("all") => Ok(Numbers(None)),
-        Some(_) => Ok(Numbers(Some(Vec::new()))),
-        None => {
-            let numbers: Result<_, _> = text.split(',').map(number(0..=u64::MAX, 3)).collect();
-            let expected = |_| Expected::new("all, none, or numbers like 3,8", "");
-            numbers.map(|numbers| Numbers(Some(numbers))).map_err(expected)
         }
     }
 }

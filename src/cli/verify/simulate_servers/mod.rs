@@ -1,8 +1,10 @@
 //! `quorate simulate-servers`: runs a deterministic simulation of whole servers.
 
 pub(crate) mod arguments;
+pub(crate) mod events;
 mod log;
 pub(crate) mod minimise;
+mod numbers;
 mod progress;
 pub(crate) mod render;
 
@@ -13,7 +15,7 @@ use crate::cli::shell::output_file::{is_stream, must_be_writable, write};
 use crate::cli::shell::terminal::{ProgressLine, print, print_json};
 use crate::cli::shell::values::Format;
 use arguments::SimulateServersArguments;
-use quorate_simulation::{Goal, Total, run_series_with_coverage};
+use quorate_simulation::{Total, run_series_with_coverage};
 use render::Finished;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -37,11 +39,7 @@ pub(crate) fn run(
     if arguments.log {
         log::start();
     }
-    let goal = match (arguments.total, arguments.replacements) {
-        (Some(total), _) => Goal::Simulated(total),
-        (None, Some(servers)) => Goal::Replaced(servers),
-        (None, None) => Goal::Seed(arguments.seed.saturating_add(arguments.seeds)),
-    };
+    let goal = arguments.goal();
     let stopper = interrupt::stopper()?;
     let (begun, shown) = (Instant::now(), Mutex::new((ProgressLine::new(), Ok(()))));
     let is_late = || arguments.time_limit.is_some_and(|limit| begun.elapsed() >= limit);

@@ -35,6 +35,8 @@ pub(crate) fn line(elapsed: Duration, begin: &Total, total: &Total, goal: Goal) 
         Goal::Simulated(time) => total.simulated.as_secs_f64() / time.as_secs_f64(),
         Goal::Replaced(servers) => total.replacements as f64 / servers as f64,
     };
+    // The last run usually overshoots the goal.
+    let share = share.min(1.0);
     let new = total.simulated.saturating_sub(begin.simulated).as_secs_f64();
     let rate = new / elapsed.as_secs_f64().max(0.001);
     let left = (total.simulated.as_secs_f64() / share.max(0.001) * (1.0 - share)) / rate.max(0.001);
@@ -109,5 +111,16 @@ pub(crate) fn replaced(total: &Total) -> String {
 fn printed_times_are_accepted() {
     for time in [90, 150, 9_000, 216_000].map(Duration::from_secs) {
         assert_eq!(crate::cli::shell::values::time_limit(&simulated(time)), Ok(time));
+    }
+}
+
+#[test]
+fn progress_ends_at_100_percent() {
+    let second = Duration::from_secs(1);
+    let begin = Total::default();
+    let total = Total { runs: 3, next_seed: 4, simulated: second * 9, replacements: 5, ..begin };
+    for goal in [Goal::Seed(2), Goal::Simulated(second), Goal::Replaced(1)] {
+        let text = line(second, &begin, &total, goal);
+        assert!(text.contains("(100 %), 0 s left"), "{text}");
     }
 }

@@ -2,12 +2,15 @@
 
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::output_file::is_stream;
 use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{labelled, seconds, wrapped};
 use crate::cli::verify::simulate_servers::arguments::SimulateServersArguments;
+use crate::cli::verify::simulate_servers::events;
+use crate::cli::verify::simulate_servers::numbers::list;
 use crate::cli::verify::simulate_servers::progress::{happened, replaced, simulated};
 use crate::cli::verify::unknown_messages;
-use quorate_simulation::{ALL_CHECKS, Coverage, Failure, Plan, Total};
+use quorate_simulation::{ALL_CHECKS, Coverage, Failure, Goal, Plan, Total};
 use serde_json::{Value, json};
 use std::fmt::Write;
 use std::time::Duration;
@@ -28,12 +31,6 @@ pub(crate) struct Finished<'a> {
 
 fn line(label: &str, text: &str) -> String {
     labelled(label, 10, text)
-}
-
-/// Returns the value of an option that takes numbers.
-fn list(numbers: impl Iterator<Item = usize>) -> String {
-    let numbers: Vec<String> = numbers.map(|number| number.to_string()).collect();
-    if numbers.is_empty() { "none".into() } else { numbers.join(",") }
 }
 
 /// Returns the command that reproduces a run.
@@ -66,11 +63,8 @@ impl Finished<'_> {
             }
             let at = simulated(outcome.simulated);
             out.push_str(&line("found", &format!("with seed {}, after {at}", plan.seed)));
-            for fault in &plan.faults {
-                out.push_str(&line("", &format!("{}: {fault}", simulated(fault.at()))));
-            }
-            for change in &plan.changes {
-                out.push_str(&line("", &format!("{}: {change}", simulated(change.at()))));
+            for (at, event) in events::listed(plan, outcome.simulated) {
+                out.push_str(&line("", &format!("{}: {event}", simulated(at))));
             }
         } else {
             let unknown = self.arguments.unknown_messages();
@@ -123,10 +117,41 @@ impl Finished<'_> {
     fn next(&self) -> String {
         match &self.failure {
             Some(failure) => repeat(&failure.plan),
-            None if self.is_complete && self.arguments.progress.is_none() => {
-                self.line.with("--seed", &self.total.next_seed.to_string()).to_string()
+            None => self.with_new_seeds().to_string(),
+        }
+    }
+
+    /// Returns a command that continues with the first seed that has not run to its end.
+    fn with_new_seeds(&self) -> CommandLine {
+        let total = &self.total;
+        let goal = self.arguments.goal();
+        let mut line = self.line.clone();
+        if !goal.is_reached(total) && total.runs == self.begin.runs {
+            // The same limit would stop the same seed again.
+            line = line.without("--time-limit");
+        }
+
+        let can_resume = self.arguments.progress.as_deref().is_some_and(|path| !is_stream(path));
+        if !can_resume {
+            return line.without("--progress").with("--seed", &total.next_seed.to_string());
+        }
+        if !goal.is_reached(total) {
+            return line;
+        }
+
+        // The goal includes the runs in the file, so only a larger one leaves work to do.
+        match goal {
+            Goal::Seed(_) => {
+                let done = total.next_seed.saturating_sub(self.arguments.seed);
+                line.with("--seeds", &done.saturating_add(self.arguments.seeds).to_string())
             }
-            None => self.line.to_string(),
+            Goal::Simulated(time) => {
+                let minutes = total.simulated.saturating_add(time).as_secs() / 60 + 1;
+                line.with("--total", &format!("{minutes}m"))
+            }
+            Goal::Replaced(servers) => {
+                line.with("--replacements", &total.replacements.saturating_add(servers).to_string())
+            }
         }
     }
 
