@@ -117,7 +117,8 @@ fn before_command(text: &str) -> &str {
 /// Returns the column at which a line continues. In a table or a diagram, that is its last cell.
 fn hanging_indent(line: &str) -> usize {
     let (margin, text) = split_margin(line);
-    let last_gap = before_command(text).rfind("  ").unwrap_or(0);
+    let prose = before_command(text).split('`').next().unwrap_or_default();
+    let last_gap = prose.rfind("  ").unwrap_or(0);
     margin.len() + visible_width(&text[..last_gap]) + 2
 }
 
