@@ -145,3 +145,14 @@ test("a paused Figure 8 shows five logs, and its messages on request", async () 
   await page.locator('.messages [data-action^="deliver"]').first().click();
   await atStep(page, 120, 120);
 });
+
+test("the history shows the whole name of each message, also beside a tag", async () => {
+  const page = await openRun(["read n1 r1"]);
+  await clickAtOnce(page, ['[data-story="failover.txt"]']);
+  // The names of past steps are bold, and so wider.
+  await page.locator(".step").last().click();
+  assert.ok(await page.locator(".step:has(.tag)", { hasText: "AppendAccepted" }).count() > 0);
+  const clipped = await page.locator(".step .event").evaluateAll((names) =>
+    names.filter((name) => name.scrollWidth > name.clientWidth).map((name) => name.textContent));
+  assert.deepEqual(clipped, []);
+});
