@@ -298,7 +298,10 @@ fn arguments_may_stand_only_on_the_ok_line() {
 #[test]
 fn a_status_or_a_result_is_no_argument() {
     let mut session = Session::new("history_statuses");
-    for (first, second) in [("nil", "nil"), ("\"OK\"", "\"OK\""), ("3", ":ok"), ("71", "72")] {
+    let statuses = [("nil", "nil"), ("\"OK\"", "\"OK\""), ("3", ":ok")];
+    // A revision, the previous value, and whether the key is new.
+    let results = [("71", "72"), ("nil", "3"), ("true", "false")];
+    for (first, second) in statuses.into_iter().chain(results) {
         let history = format!(
             "0 invoke put 3\n0 ok put {first}\n0 invoke get nil\n0 ok get 3\n\
              0 invoke put nil\n0 ok put {second}\n0 invoke get nil\n0 ok get nil"

@@ -36,16 +36,14 @@ fn with_late_argument(events: &[Event<'_>], kind: Option<Kind>) -> Result<Vec<Su
     for success in successful_updates(events) {
         let invocation = &events[success.invocation];
         let Ok((Some(key), argument)) = key_and_value(invocation, place) else { continue };
-        let Ok((ok_key, Some(value))) = key_and_value(&events[success.completion], place) else {
-            continue;
-        };
+        let (ok_key, value) = key_and_value(&events[success.completion], place).unwrap_or_default();
         match argument {
-            _ if is_nil_or_status(value) => {}
+            None | Some(Edn::Nil) if value.is_none_or(is_nil_or_status) => {}
             None | Some(Edn::Nil) => {
                 candidates.push((success, must_be_same_key(ok_key, &key, invocation.line)));
             }
-            Some(argument) if argument == value => {}
-            // The line has a result, such as the previous value or a revision.
+            Some(_) if argument == value => {}
+            // The line has a result, such as a revision, or the previous value, which may be nil.
             Some(_) => {
                 functions_with_results.insert(&invocation.function);
             }
