@@ -2,10 +2,14 @@
 
 use crate::cli::shell::{escape, wrap};
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 /// The width at which lines are wrapped, unless the terminal is narrower.
 const WIDTH: usize = 110;
+
+/// Whether paragraphs have the same width on a terminal as in a pipe.
+static HAS_FIXED_WIDTH: AtomicBool = AtomicBool::new(false);
 
 /// Formats a number with thousands separators.
 pub(crate) fn grouped(number: u64) -> String {
@@ -52,11 +56,19 @@ pub(crate) fn labelled(label: &str, width: usize, text: &str) -> String {
     wrapped(&format!("  {label:width$} {text}"), indent)
 }
 
+/// Makes all later paragraphs independent of the terminal, because they also go into a file.
+/// Printing them still wraps the lines that do not fit.
+pub(crate) fn use_fixed_width() {
+    HAS_FIXED_WIDTH.store(true, Ordering::Relaxed);
+}
+
 /// Wraps a text between words. Every line but the first is indented.
 pub(crate) fn wrapped(text: &str, indent: usize) -> String {
     let lines = match wrap::output_columns() {
-        Some(columns) => wrap::around_commands(text, indent, columns.min(WIDTH)),
-        None => wrap::at_spaces(text, indent, WIDTH),
+        Some(columns) if !HAS_FIXED_WIDTH.load(Ordering::Relaxed) => {
+            wrap::around_commands(text, indent, columns.min(WIDTH))
+        }
+        _ => wrap::at_spaces(text, indent, WIDTH),
     };
     lines + "\n"
 }

@@ -25,8 +25,8 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{must_be_writable, write};
-use crate::cli::shell::terminal::{note, print};
-use crate::cli::shell::text::{count, seconds, shown};
+use crate::cli::shell::terminal::{note, print, print_unwrapped};
+use crate::cli::shell::text::{count, seconds, shown, use_fixed_width};
 use crate::cli::shell::values;
 use crate::cli::verify::end_to_end::{PropertyOption, QUICKEST_BUILD, is_local};
 use crate::cli::verify::invariants::{self, Invariants};
@@ -92,6 +92,10 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
     memory::must_suffice(arguments.threads)?;
     must_be_writable("--junit", arguments.junit.as_deref())?;
     must_be_writable("--html", Some(&arguments.html))?;
+    if arguments.junit.is_some() {
+        use_fixed_width();
+    }
+
     let is_end_to_end = arguments.property.is_end_to_end();
     if arguments.rounds.is_some() && !is_end_to_end {
         let remedy = line.with("--property", END_TO_END);
@@ -271,7 +275,11 @@ fn unserved(services: &[&str]) -> Outcome {
 
 fn print_details(outcomes: &[Outcome]) -> Result<(), Failure> {
     for outcome in outcomes.iter().filter(|outcome| outcome.has_details()) {
-        print(&format!("\n{}:\n{}", outcome.name, outcome.details))?;
+        // A scenario must keep its lines, so that it can be copied and replayed.
+        let details = outcome.details.as_str();
+        let prose = details.strip_suffix(outcome.script.as_str()).unwrap_or(details);
+        print(&format!("\n{}:\n{prose}", outcome.name))?;
+        print_unwrapped(&details[prose.len()..])?;
     }
     Ok(())
 }
