@@ -58,6 +58,7 @@ fn the_next_command_runs_new_seeds() {
         "--seeds 1 --progress seeds.json",
         "--seeds 1 --progress /dev/null",
         "--total 1ms --progress total.json",
+        "--servers 3 --duration 20s --replacements 1 --threads 1 --progress replaced.json",
     ] {
         // Each of these goals ends after seed 1.
         let report = session.run(&format!("{small} {goal}")).stdout;
