@@ -5,7 +5,7 @@ use quorate_cluster::cold_sort;
 use quorate_simulation::Plan;
 use std::time::Duration;
 
-/// The most events that a report names. The log of the run has all of them.
+/// The most events that a report names. The log of the run also has the earlier ones.
 const MAX_LISTED: usize = 10;
 
 /// Returns the faults and changes of a plan with their times, in order. Of a long list, only the
