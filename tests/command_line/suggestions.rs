@@ -17,7 +17,10 @@ fn suggestions_respect_the_other_options() {
         ("small --elections 0 --crashes 63 --search covering", "check single"),
         ("small --elections 0 --crashes 254 --validate", "check single"),
         ("small --elections 0 --crashes 2", "--crashes 3"),
-        ("small --invariant mixed.tla --property Fine", "--property Fine"),
+        (
+            "pre-vote --servers 1 --crashes any --invariant mixed.tla --property Fine",
+            "--property Fine",
+        ),
         ("pre-vote --servers 1 --crashes any --invariant mixed.tla", "--snapshots never"),
         (format!("{wiped} --refinement yes --formulas").as_str(), "--property end-to-end"),
     ] {

@@ -9,6 +9,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, IsTerminal, Write};
 use std::sync::{LazyLock, Once};
 use std::time::Duration;
+use terminal_size::terminal_size_of;
 
 /// Stands for the escape character of a colour until the text is printed. It is random, so no input
 /// contains it.
@@ -18,7 +19,7 @@ static COLOUR: LazyLock<String> =
 /// Prints a report to standard output, wrapped to fit a terminal. A closed pipe is not an error.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     let text = escape::lines(text).replace(&*COLOUR, "\x1b");
-    print_unescaped(&wrap::fitted(text, wrap::output_columns()))
+    print_unescaped(&wrap::fitted(text, output_columns()))
 }
 
 /// Prints text whose line breaks have a meaning, such as a script.
@@ -56,9 +57,23 @@ pub(crate) fn is_terminal() -> bool {
     io::stdout().is_terminal()
 }
 
+/// Returns the width of standard output, if it is a terminal.
+pub(crate) fn output_columns() -> Option<usize> {
+    // Unit tests of reports must not depend on the terminal in which they run.
+    if cfg!(test) {
+        return None;
+    }
+    terminal_size_of(io::stdout()).map(|(width, _)| usize::from(width.0))
+}
+
+/// Returns the width of standard error, if it is a terminal.
+fn error_columns() -> Option<usize> {
+    terminal_size_of(io::stderr()).map(|(width, _)| usize::from(width.0))
+}
+
 /// Prints one line to standard error, wrapped to fit a terminal. It ignores a failure to do so.
 pub(crate) fn note(line: &str) {
-    let text = wrap::fitted(escape::line(line), wrap::error_columns());
+    let text = wrap::fitted(escape::line(line), error_columns());
     let _ = writeln!(io::stderr().lock(), "{text}");
 }
 

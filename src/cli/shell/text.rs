@@ -1,6 +1,6 @@
 //! Formatting of numbers, labels and long lines.
 
-use crate::cli::shell::{escape, wrap};
+use crate::cli::shell::{escape, terminal, wrap};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -64,7 +64,7 @@ pub(crate) fn use_fixed_width() {
 
 /// Wraps a text between words. Every line but the first is indented.
 pub(crate) fn wrapped(text: &str, indent: usize) -> String {
-    let lines = match wrap::output_columns() {
+    let lines = match terminal::output_columns() {
         Some(columns) if !HAS_FIXED_WIDTH.load(Ordering::Relaxed) => {
             wrap::around_commands(text, indent, columns.min(WIDTH))
         }

@@ -2,9 +2,6 @@
 //!
 //! A suggested command stays on one line, however long it is, so that it can be copied.
 
-use std::io;
-use terminal_size::terminal_size_of;
-
 /// The fewest columns that an indentation must leave for the text.
 const MIN_TEXT_WIDTH: usize = 24;
 
@@ -13,20 +10,6 @@ const INTRODUCTIONS: [&str; 3] = ["try ", "try: ", "to start it again: "];
 
 /// The programs whose commands also appear after a label or a colon.
 const PROGRAMS: [&str; 2] = ["quorate ", "cargo "];
-
-/// Returns the width of standard output, if it is a terminal.
-pub(crate) fn output_columns() -> Option<usize> {
-    // Unit tests of reports must not depend on the terminal in which they run.
-    if cfg!(test) {
-        return None;
-    }
-    terminal_size_of(io::stdout()).map(|(width, _)| usize::from(width.0))
-}
-
-/// Returns the width of standard error, if it is a terminal.
-pub(crate) fn error_columns() -> Option<usize> {
-    terminal_size_of(io::stderr()).map(|(width, _)| usize::from(width.0))
-}
 
 /// Wraps the lines that are wider than a terminal. Without a terminal, the text stays as it is.
 pub(crate) fn fitted(text: String, columns: Option<usize>) -> String {
