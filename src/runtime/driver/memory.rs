@@ -188,7 +188,11 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             let is_probe = leader
                 .progress_of(whole.to)
                 .is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }));
-            let kept_halves = if is_probe { 1 } else { 2 };
+            // A rest without commands costs nothing. It may be the no-op of a new leader, whose
+            // reads would otherwise wait behind all copies of the probe that the link has buffered.
+            let completes_probe = is_sign_of_life(&second.message)
+                && !(is_heavy(&first) && T::halves(&first).is_some());
+            let kept_halves = if is_probe && !completes_probe { 1 } else { 2 };
             messages.splice(place..=place, [first, second].into_iter().take(kept_halves));
         }
     }
