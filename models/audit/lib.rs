@@ -52,7 +52,8 @@
 //! # Reading order
 //! 1. The inputs of a core without the content of commands: `input`.
 //! 2. The replay of one server and of the cluster: `replica`, `run`. A server may receive a
-//!    `part` of a message, which then stays among the `split_messages` for a while.
+//!    `part` of a message, which then stays among the `split_messages` for a while. Messages to a
+//!    silent server stay as `unanswered`.
 //! 3. The checks of each step: `WindowChecker` of `quorate-specification`, and its
 //!    `Monitor` for the properties of [`audit_with`].
 //! 4. The audit of running servers: `live`.
@@ -77,6 +78,7 @@ mod run;
 mod split_messages;
 #[cfg(test)]
 mod testing;
+mod unanswered;
 
 #[doc(hidden)]
 pub use input::RecordedInput;

@@ -13,6 +13,7 @@ use crate::recording::summary::Summary;
 use crate::replica::{self, Replica};
 use crate::restore;
 use crate::split_messages::SplitMessages;
+use crate::unanswered::Unanswered;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, ActionResult, Command, Envelope, Server, Setup};
 use quorate_core::{Input, Message, Parameters, Proposal, RequestId, Round, ServerId, State, Term};
@@ -66,6 +67,8 @@ pub(crate) struct Run {
     /// distance ahead of its receiver's.
     sent: FxHashMap<quorate_core::Envelope<()>, Sent>,
     split: SplitMessages,
+    /// Further messages in flight, which have left `sent` to save memory.
+    unanswered: Unanswered,
     /// The last signs of life that have arrived from one server at another.
     repeatable: FxHashMap<(ServerId, ServerId), VecDeque<Arrived>>,
     /// The newest read round that a leader has sent to a follower in a term.
@@ -92,6 +95,7 @@ impl Run {
             replicas: setup.ids().map(new).collect(),
             sent: FxHashMap::default(),
             split: SplitMessages::default(),
+            unanswered: Unanswered::default(),
             repeatable: FxHashMap::default(),
             rounds: FxHashMap::default(),
             since_resumed: None,
@@ -159,10 +163,10 @@ impl Run {
         !self.checker.behind().is_empty()
     }
 
-    /// Returns the number of different messages in flight.
+    /// Returns the number of messages that are kept as in flight.
     #[cfg(test)]
     pub(crate) fn messages_in_flight(&self) -> usize {
-        self.sent.len()
+        self.sent.len() + self.unanswered.count()
     }
 
     /// Changes the history of the checker, so that a property does not hold.
@@ -250,8 +254,10 @@ impl Run {
     ) -> Option<&'a quorate_core::Envelope<()>> {
         match input {
             RecordedInput::Receive(message) if !self.sent.contains_key(message) => {
-                (self.repeated(message).is_none() && self.round(message).is_none())
-                    .then_some(message)
+                let can_arrive = self.repeated(message).is_some()
+                    || self.round(message).is_some()
+                    || self.unanswered.whole(message).is_some();
+                (!can_arrive).then_some(message)
             }
             _ => None,
         }
@@ -353,6 +359,7 @@ impl Run {
             }
             RecordedInput::Receive(message) => {
                 let envelope = self.take(message).or_else(|| self.round(message));
+                let envelope = envelope.or_else(|| self.unanswered.whole(message));
                 let envelope = envelope.or_else(|| self.part(message));
                 let envelope = envelope.ok_or_else(|| never_sent(server, message))?;
                 (Action::Deliver(envelope.clone()), Input::Receive(envelope))
@@ -385,10 +392,11 @@ impl Run {
     /// Returns a message with its commands, if it is a part of one in flight. The whole stays in
     /// flight for its other parts. This reads all messages, including the lost ones.
     fn part(&mut self, message: &quorate_core::Envelope<()>) -> Option<Envelope> {
-        let (whole, part) = self
+        let found = self
             .sent
             .iter()
-            .find_map(|(whole, sent)| part_of(&sent.envelope, message).map(|part| (whole, part)))?;
+            .find_map(|(whole, sent)| part_of(&sent.envelope, message).map(|part| (whole, part)));
+        let Some((whole, part)) = found else { return self.unanswered.part(message) };
         if let Some(outdated) = self.split.note(whole) {
             self.sent.remove(&outdated);
         }
@@ -432,6 +440,16 @@ impl Run {
         last.iter().find(|(known, _)| known == message).map(|(_, envelope)| envelope)
     }
 
+    fn gather_unanswered(&mut self) {
+        if !self.unanswered.is_due(self.sent.len()) {
+            return;
+        }
+        let in_flight = self.sent.iter().map(|(message, sent)| (message, &sent.envelope));
+        for message in self.unanswered.gather(&Vec::from_iter(in_flight)) {
+            self.sent.remove(&message);
+        }
+    }
+
     /// Sends the messages of a step, and checks the action. `repeat` performs it on a copy of the
     /// server.
     fn finish(
@@ -448,6 +466,8 @@ impl Run {
             let sent = self.sent.entry(without_commands(envelope));
             sent.or_insert_with(|| Sent { envelope: envelope.clone(), copies: 0 }).copies += 1;
         }
+        self.gather_unanswered();
+
         let server = &self.replicas[id.get() as usize - 1].server;
         let checked = self.checker.check(&action, result, server).and_then(|()| {
             let monitor = self.monitor.as_mut();

@@ -1,6 +1,7 @@
 use super::{Finding, LiveAudit};
 use crate::split_messages::KEPT;
 use crate::testing::{RecordedCluster, n};
+use crate::unanswered::{EXACT, with_round};
 use crate::{DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE, MESSAGES_WERE_SENT};
 use quorate_cluster::{Action, Command, Entry, Envelope, NetworkKind, Setup};
 use quorate_core::{
@@ -131,6 +132,38 @@ fn message_that_seems_lost_may_arrive_after_many_later_ones() {
     }
     audited.recorded.record(n(3), &Input::Receive(late));
     assert_eq!(audited.audit.finding(), None);
+}
+
+/// Reads many times, while n3 receives nothing. Returns the first of its lost messages.
+fn read_without_third(audited: &mut Audited) -> Envelope {
+    let recorded = &mut audited.recorded;
+    let mut first = None;
+    for _ in 0..3 * EXACT {
+        let request = recorded.cluster.next_request();
+        recorded.perform(&Action::Read { server: n(1), request });
+        let in_flight = &recorded.cluster.network.in_flight;
+        first = first.or(in_flight.keys().find(|sent| sent.to == n(3)).cloned());
+        recorded.settle_with(|server| server != n(3));
+    }
+    first.expect("a heartbeat")
+}
+
+#[test]
+fn messages_to_a_silent_server_do_not_accumulate_and_may_still_arrive() {
+    let mut audited = with_leader();
+    let late = read_without_third(&mut audited);
+    assert!(audited.audit.lock().run.messages_in_flight() < 2 * EXACT);
+
+    audited.recorded.record(n(3), &Input::Receive(late));
+    assert_eq!(audited.audit.finding(), None);
+}
+
+#[test]
+fn invented_round_for_a_silent_server_is_found() {
+    let mut audited = with_leader();
+    let late = read_without_third(&mut audited);
+    audited.recorded.record(n(3), &Input::Receive(with_round(&late, Round(1_000_000))));
+    assert_finds(&audited, 3, MESSAGES_WERE_SENT, "n1>n3@1 AppendEntries");
 }
 
 #[test]
