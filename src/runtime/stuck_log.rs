@@ -95,7 +95,9 @@ impl Standstill {
 /// A transfer that this server has begun.
 struct Transfer {
     successor: ServerId,
-    cause: Standstill,
+    term: Term,
+    /// The end of the last snapshot that had succeeded.
+    snapshot_end: Index,
     at: Duration,
 }
 
@@ -160,8 +162,10 @@ impl StuckLog {
         }
 
         // A transfer in this term was aborted, and does not count.
-        self.transfers.retain(|Transfer { cause, at, .. }| {
-            cause.term < term && cause.snapshot.after == snapshot.after && now < *at + PAUSE
+        self.transfers.retain(|transfer| {
+            transfer.term < term
+                && transfer.snapshot_end == snapshot.after
+                && now < transfer.at + PAUSE
         });
         let successor = successor(state, &self.transfers)?;
 
@@ -176,7 +180,7 @@ impl StuckLog {
         standstill.test = None;
         standstill.retry_at = now + standstill.backoff;
         standstill.backoff = PAUSE.min(2 * standstill.backoff);
-        self.transfers.push(Transfer { successor, cause: *standstill, at: now });
+        self.transfers.push(Transfer { successor, term, snapshot_end: snapshot.after, at: now });
         Some(Remedy::Transfer(successor))
     }
 }
