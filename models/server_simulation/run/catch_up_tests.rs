@@ -95,6 +95,30 @@ fn a_probe_of_large_entries_is_short() {
 }
 
 #[test]
+fn copies_of_a_split_probe_do_not_fill_a_deep_buffer() {
+    let simulation = Simulation::new(Plan { buffer: 16 << 20, ..plan() });
+    let mut lagging = Lagging::new(simulation, 4, 600_000);
+    begin(&mut lagging.simulation, FaultKind::Kill, lagging.leader, LASTING);
+    let ratio = lagging.catch_up();
+    assert!(ratio <= 1.05, "{ratio}");
+}
+
+#[test]
+fn a_split_probe_is_repeated_after_it_was_lost() {
+    let mut lagging = Lagging::new(Simulation::new(plan()), 4, 950_000);
+    let Lagging { simulation, follower, .. } = &mut lagging;
+
+    // The first part takes 1.5 s.
+    simulation.end_fault(*follower).expect("the follower starts");
+    pass(simulation, SECOND);
+    begin(simulation, FaultKind::Kill, *follower, LASTING);
+    pass(simulation, 2 * SECOND);
+
+    let ratio = lagging.catch_up();
+    assert!(ratio <= 1.05, "{ratio}");
+}
+
+#[test]
 fn no_entries_follow_those_that_a_full_output_has_dropped() {
     let mut simulation = Simulation::new(Plan { buffer: 32 << 10, ..plan() });
     // The output holds half of the leader's window.

@@ -174,26 +174,36 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
             }
             _ => false,
         };
+        let split = |whole: &Envelope<M::Command>| is_heavy(whole).then(|| T::halves(whole))?;
 
         // A half may still be heavy, so the loop advances only past a message that stays whole.
         let messages = &mut self.batch.messages;
         let mut place = 0;
         while let Some(whole) = messages.get(place) {
-            let Some([first, second]) = is_heavy(whole).then(|| T::halves(whole)).flatten() else {
+            let Some([first, second]) = split(whole) else {
                 place += 1;
                 continue;
             };
 
-            // Each heartbeat repeats a probe, so its first part is enough.
             let is_probe = leader
                 .progress_of(whole.to)
                 .is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }));
-            // A rest without commands costs nothing. It may be the no-op of a new leader, whose
-            // reads would otherwise wait behind all copies of the probe that the link has buffered.
-            let completes_probe = is_sign_of_life(&second.message)
-                && !(is_heavy(&first) && T::halves(&first).is_some());
-            let kept_halves = if is_probe && !completes_probe { 1 } else { 2 };
-            messages.splice(place..=place, [first, second].into_iter().take(kept_halves));
+            if !is_probe {
+                messages.splice(place..=place, [first, second]);
+                continue;
+            }
+
+            // The first part of a probe is enough to find out whether the logs match.
+            let mut parts = [first, second];
+            while let Some(shorter) = split(&parts[0]) {
+                parts = shorter;
+            }
+            let [first, next] = parts;
+            messages[place] = if self.split_probes.admit(&first) {
+                first
+            } else {
+                T::without_entries(&next).unwrap_or(first)
+            };
         }
     }
 

@@ -66,6 +66,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
 
         self.detector.note_received(&self.state, &envelope, || self.timers.now());
+        self.split_probes.note_received(&envelope);
         let repeats_round = self.counters.leader_view.note(&self.state, &envelope);
         let last_index = self.state.log.last_index();
         let sent = self.batch.messages.len();
