@@ -56,13 +56,21 @@ impl Lagging {
         Lagging { simulation, leader, follower }
     }
 
-    /// Starts the follower, which must catch up without an alarm. Returns the bytes that its link
-    /// has carried for each delivered one, including the copies behind the last entry.
     fn catch_up(&mut self) -> f64 {
+        self.restart_follower();
+        self.await_follower()
+    }
+
+    fn restart_follower(&mut self) {
+        self.simulation.coverage = Coverage::default();
+        self.simulation.end_fault(self.follower).expect("the follower starts");
+    }
+
+    /// Lets the follower catch up, which must raise no alarm. Returns the bytes that its link has
+    /// carried for each delivered one, including the copies behind the last entry.
+    fn await_follower(&mut self) -> f64 {
         let simulation = &mut self.simulation;
         let goal = simulation.world.committed.lock().last_index();
-        simulation.coverage = Coverage::default();
-        simulation.end_fault(self.follower).expect("the follower starts");
 
         let end = simulation.world.now + 15 * SECOND;
         while simulation.world.now < end {
@@ -104,15 +112,28 @@ fn copies_of_a_split_probe_do_not_fill_a_deep_buffer() {
 }
 
 #[test]
+fn a_split_probe_is_not_repeated_when_it_grows() {
+    let simulation = Simulation::new(Plan { buffer: 16 << 20, ..plan() });
+    let mut lagging = Lagging::new(simulation, 30, 100_000);
+    lagging.restart_follower();
+    for number in 0..30 {
+        let write = format!("SET other {number}");
+        assert_eq!(ask(&mut lagging.simulation, lagging.leader, &[&write]), [Value::OK]);
+        pass(&mut lagging.simulation, 50 * MILLISECOND);
+    }
+    let ratio = lagging.await_follower();
+    assert!(ratio <= 1.05, "{ratio}");
+}
+
+#[test]
 fn a_split_probe_is_repeated_after_it_was_lost() {
     let mut lagging = Lagging::new(Simulation::new(plan()), 4, 950_000);
-    let Lagging { simulation, follower, .. } = &mut lagging;
 
     // The first part takes 1.5 s.
-    simulation.end_fault(*follower).expect("the follower starts");
-    pass(simulation, SECOND);
-    begin(simulation, FaultKind::Kill, *follower, LASTING);
-    pass(simulation, 2 * SECOND);
+    lagging.restart_follower();
+    pass(&mut lagging.simulation, SECOND);
+    begin(&mut lagging.simulation, FaultKind::Kill, lagging.follower, LASTING);
+    pass(&mut lagging.simulation, 2 * SECOND);
 
     let ratio = lagging.catch_up();
     assert!(ratio <= 1.05, "{ratio}");

@@ -190,20 +190,15 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 .is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }));
             if !is_probe {
                 messages.splice(place..=place, [first, second]);
-                continue;
-            }
-
-            // The first part of a probe is enough to find out whether the logs match.
-            let mut parts = [first, second];
-            while let Some(shorter) = split(&parts[0]) {
-                parts = shorter;
-            }
-            let [first, next] = parts;
-            messages[place] = if self.split_probes.admit(&first) {
-                first
+            } else if let Some(heartbeat) = self.split_probes.heartbeat_for::<T>(whole) {
+                messages[place] = heartbeat;
             } else {
-                T::without_entries(&next).unwrap_or(first)
-            };
+                // The first part of a probe is enough to find out whether the logs match.
+                messages[place] = first;
+                while let Some([shorter, _]) = split(&messages[place]) {
+                    messages[place] = shorter;
+                }
+            }
         }
     }
 
