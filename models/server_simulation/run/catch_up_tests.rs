@@ -129,9 +129,9 @@ fn a_split_probe_is_not_repeated_when_it_grows() {
 fn a_split_probe_is_repeated_after_it_was_lost() {
     let mut lagging = Lagging::new(Simulation::new(plan()), 4, 950_000);
 
-    // The first part takes 1.5 s.
+    // The first part has one value, which takes 0.76 s.
     lagging.restart_follower();
-    pass(&mut lagging.simulation, SECOND);
+    pass(&mut lagging.simulation, 600 * MILLISECOND);
     begin(&mut lagging.simulation, FaultKind::Kill, lagging.follower, LASTING);
     pass(&mut lagging.simulation, 2 * SECOND);
 
