@@ -11,7 +11,7 @@ use super::pairs::alternate;
 use super::report::{median, range, title};
 use super::servers::{Options, Servers};
 use super::usage::{MIB, settle};
-use super::{mixed, scripts};
+use super::{mixed, scripts, transactions};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -19,8 +19,8 @@ const PAIRS: usize = 7;
 /// Election timeouts are random, so failovers vary more than rates do.
 const FAILOVER_PAIRS: usize = 31;
 const MIXED_PAIRS: u64 = 41;
-/// The pipelines of scripts in one sample. The system counts CPU time in ticks of 10 ms, which is
-/// too coarse for a single pipeline.
+/// The pipelines of scripts or transactions in one sample. The system counts CPU time in ticks of
+/// 10 ms, which is too coarse for a single pipeline.
 const PIPELINES: u32 = 15;
 const LARGE: Data = Data { keys: 1_000_000, ..SMALL };
 /// With its name, a key has 27 bytes of data.
@@ -38,13 +38,14 @@ pub(super) const HEADER: &str = concat!(
 type Programs = [PathBuf; 2];
 type Part = (&'static str, fn(&Programs, &Path) -> Result<(), String>);
 
-const PARTS: [Part; 9] = [
+const PARTS: [Part; 10] = [
     ("set", |programs, directory| load(&start(programs, directory)?, Operation::Set, SMALL)),
     ("get", |programs, directory| load(&start(programs, directory)?, Operation::Get, SMALL)),
     ("million", |programs, directory| load(&start(programs, directory)?, Operation::Set, LARGE)),
     ("follower", follower),
     ("mixed", mixed_loads),
     ("scripts", pipelined_scripts),
+    ("transactions", pipelined_transactions),
     ("limited", limited),
     ("failover", failover),
     ("memory", memory),
@@ -142,18 +143,42 @@ fn pipelined_scripts(programs: &Programs, directory: &Path) -> Result<(), String
     let clusters = start(programs, directory)?;
     // The first pipeline creates the keys.
     clusters.iter().try_for_each(|servers| retry(|| scripts::pipeline(servers)).map(drop))?;
+    compare_pipelines("1,000 pipelined scripts: ms of CPU", &clusters, |servers| {
+        scripts::pipeline(servers).map(drop)
+    })
+}
 
-    let sample = |servers: &Servers| {
+/// Compares the CPU time of all servers for a pipeline of short transactions in a large store.
+fn pipelined_transactions(programs: &Programs, directory: &Path) -> Result<(), String> {
+    let clusters = start(programs, directory)?;
+    for servers in &clusters {
+        fill_pipelined(servers, transactions::DATA, false)?;
+        settle(servers)?;
+    }
+
+    let mut random = fastrand::Rng::with_seed(1);
+    compare_pipelines("1,000 pipelined transactions: ms of CPU", &clusters, |servers| {
+        transactions::pipeline(servers, &mut random)
+    })
+}
+
+/// Prints the CPU time of all servers for one call of `pipeline`, in milliseconds.
+fn compare_pipelines(
+    name: &str,
+    clusters: &[Servers; 2],
+    mut pipeline: impl FnMut(&Servers) -> Result<(), String>,
+) -> Result<(), String> {
+    let mut sample = |servers: &Servers| {
         let cpu_seconds = || servers.cpu_seconds().ok_or("the system does not report CPU time");
         let before = cpu_seconds()?;
         for _ in 0..PIPELINES {
-            scripts::pipeline(servers)?;
+            pipeline(servers)?;
         }
         settle(servers)?;
         Ok((cpu_seconds()? - before) * 1e3 / f64::from(PIPELINES))
     };
     let pairs = alternate(PAIRS, |side| retry(|| sample(&clusters[side])))?;
-    println!("{}", line("1,000 pipelined scripts: ms of CPU", &pairs, |time| *time));
+    println!("{}", line(name, &pairs, |time| *time));
     Ok(())
 }
 

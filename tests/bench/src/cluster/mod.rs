@@ -27,6 +27,7 @@ pub(crate) mod scripts;
 mod servers;
 pub(crate) mod snapshots;
 pub(crate) mod tls;
+mod transactions;
 mod usage;
 pub(crate) mod waiters;
 mod watch;
