@@ -85,7 +85,14 @@ impl<T> RwLock<T> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Reads unless a thread writes.
+    /// Does the same, but returns `None` once a writer has panicked. This is for values that a
+    /// panic can leave half changed.
+    #[doc(hidden)]
+    pub fn read_unless_poisoned(&self) -> Option<ReadGuard<'_, T>> {
+        self.0.read().ok()
+    }
+
+    /// Reads unless a thread writes, or a writer has panicked.
     pub fn try_read(&self) -> Option<ReadGuard<'_, T>> {
         self.0.try_read().ok()
     }

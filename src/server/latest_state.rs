@@ -6,7 +6,7 @@ use quorate_peers::forwarding::PacketOf;
 use quorate_peers::network::Connect;
 use quorate_replica::last_session_of_backup;
 use quorate_runtime::sync::OnceLock;
-use quorate_runtime::{Client, StateMachine};
+use quorate_runtime::{Client, Frozen};
 use std::io::{self, ErrorKind, Write};
 use std::sync::Arc;
 
@@ -33,8 +33,7 @@ impl LatestState {
         let client = self.client.get().ok_or(ErrorKind::NotConnected)?;
         // Only a leader with the latest state answers a read.
         client.read(Query::Size).map_err(io::Error::other)?;
-        let mut store = self.store.for_new_cluster().freeze().ok_or(ErrorKind::Unsupported)?;
-        Machine::write_without_sessions(last_session_of_backup(), &mut store, out)
+        write_backup(&self.store, out)
     }
 
     /// Returns the same network, which also serves the latest state.
@@ -48,4 +47,14 @@ impl LatestState {
             connect(handlers)
         })
     }
+}
+
+/// Writes the current content of a store for a new cluster.
+///
+/// # Errors
+/// The output fails, or the store is poisoned.
+pub(crate) fn write_backup(store: &SharedStore, out: &mut dyn Write) -> io::Result<()> {
+    let copy = store.lock_intact()?.clone().for_new_cluster();
+    let mut frozen: Frozen = Box::new(move |out| copy.write(out));
+    Machine::write_without_sessions(last_session_of_backup(), &mut frozen, out)
 }

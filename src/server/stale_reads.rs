@@ -10,9 +10,28 @@ use quorate_kv::{Query, Reply, Store};
 use quorate_runtime::sync::Flag;
 use quorate_runtime::{Client, LogTerm};
 
-/// The reply to a stale read before the store is rebuilt.
-pub(crate) const NOT_REBUILT: &str = "TRYAGAIN this server has not rebuilt its store yet; it \
-                                      needs a leader for that, so use another server";
+/// The reason why a server does not answer a stale read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum StaleRefusal {
+    NotRebuilt,
+    /// A panic may have left half a command in the store.
+    Poisoned,
+}
+
+impl StaleRefusal {
+    /// Returns the error for the client.
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            StaleRefusal::NotRebuilt => {
+                "TRYAGAIN this server has not rebuilt its store yet; it needs a leader for that, \
+                 so use another server"
+            }
+            StaleRefusal::Poisoned => {
+                "TRYAGAIN this server is stopping after a panic; use another server"
+            }
+        }
+    }
+}
 
 /// The access of READONLY connections to a store.
 pub(crate) struct StaleReads {
@@ -28,23 +47,31 @@ impl StaleReads {
         StaleReads { store, clock, start, is_rebuilt: Flag::default() }
     }
 
-    /// Answers a query without the keys that are due, or returns `None` if the store is not
-    /// rebuilt.
-    pub(crate) fn read(&self, query: &Query, client: &Client<Machine>) -> Option<Reply> {
+    /// Answers a query without the keys that are due.
+    pub(crate) fn read(
+        &self,
+        query: &Query,
+        client: &Client<Machine>,
+    ) -> Result<Reply, StaleRefusal> {
         if !self.is_rebuilt.get() {
-            client.has_joined().then_some(())?;
+            if !client.has_joined() {
+                return Err(StaleRefusal::NotRebuilt);
+            }
             let status = client.status();
-            has_caught_up(self.start, &status.log_terms, status.last_applied).then_some(())?;
+            if !has_caught_up(self.start, &status.log_terms, status.last_applied) {
+                return Err(StaleRefusal::NotRebuilt);
+            }
             self.is_rebuilt.set(true);
         }
-        let store = self.store.lock();
+
+        let store = self.store.lock_intact().map_err(|_| StaleRefusal::Poisoned)?;
         if query.key_count() <= store.slice_keys() {
-            return Some(self.answer(query, &store));
+            return Ok(self.answer(query, &store));
         }
         // The driver would wait for the lock.
         let copy = store.clone();
         drop(store);
-        Some(self.answer(query, &copy))
+        Ok(self.answer(query, &copy))
     }
 
     fn answer(&self, query: &Query, store: &Store) -> Reply {

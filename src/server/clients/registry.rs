@@ -11,7 +11,7 @@ use crate::health::{Findings, Health, NextStart, StoreGauges};
 use crate::member_list::MemberList;
 use crate::quota::MemoryLimit;
 use crate::scripts::Scripts;
-use crate::stale_reads::StaleReads;
+use crate::stale_reads::{StaleReads, StaleRefusal};
 use crate::state_machine::{Machine, SharedStore};
 use crate::strangers::Port;
 use nix::sys::resource::{UsageWho, getrusage};
@@ -242,9 +242,8 @@ impl ClientRegistry {
         }
     }
 
-    /// Answers a query from the state of this server, which may lag behind. Returns `None` if that
-    /// is not rebuilt yet.
-    pub(crate) fn read_stale(&self, query: &Query) -> Option<Reply> {
+    /// Answers a query from the state of this server, which may lag behind.
+    pub(crate) fn read_stale(&self, query: &Query) -> Result<Reply, StaleRefusal> {
         self.server.stale.read(query, &self.server.client)
     }
 

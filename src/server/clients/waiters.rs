@@ -98,7 +98,10 @@ impl Waiters {
 
     /// Returns the next few waiters for which the store of this server shows a change.
     fn look(&mut self, server: &Server, applied: Index) -> Vec<usize> {
-        let (store, mut keys, mut changed) = (server.store.lock(), 0, Vec::new());
+        // A poisoned store shows nothing. The waiters still ask in the next rounds.
+        let Ok(store) = server.store.lock_intact() else { return Vec::new() };
+        let mut keys = 0;
+        let mut changed = Vec::new();
         let start = std::mem::take(&mut self.cursor);
         for (slot, waiter) in
             self.waiting.range_mut(start..).filter(|(_, waiter)| waiter.seen != applied)

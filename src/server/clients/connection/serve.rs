@@ -21,7 +21,6 @@ use crate::clients::pipeline::{Effect, Output};
 use crate::clients::replies::over_budget;
 use crate::clients::running::{Caller, Step};
 use crate::error_texts::NO_MEMORY;
-use crate::stale_reads::NOT_REBUILT;
 use quorate_kv::resp::ProtocolError;
 use quorate_kv::{ConnectionState, Query};
 use quorate_peers::socket::{Next, Stream};
@@ -276,9 +275,12 @@ impl<S: Stream> Connection<S> {
     /// Answers a read from the store of this server. Returns `false` if it must wait for memory.
     fn read_stale(&mut self, query: &Query, context: &LoopContext) -> bool {
         let protocol = self.pipeline.protocol();
-        let Some(reply) = context.registry.read_stale(query) else {
-            self.transport.replies(context).error(NOT_REBUILT);
-            return true;
+        let reply = match context.registry.read_stale(query) {
+            Ok(reply) => reply,
+            Err(refusal) => {
+                self.transport.replies(context).error(refusal.text());
+                return true;
+            }
         };
 
         // Until it is encoded, the reply shares the memory of the store.
