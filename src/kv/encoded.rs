@@ -62,7 +62,7 @@ impl<T> Default for ListReader<T> {
     }
 }
 
-impl<T: DeserializeOwned + Clone> ListReader<T> {
+impl<T: DeserializeOwned> ListReader<T> {
     /// Decodes the fields of a message before its list. `H` includes the number of the variant.
     pub(crate) fn after<H: DeserializeOwned>(message: &Bytes) -> Option<(H, ListReader<T>)> {
         let ((head, remaining), items) = postcard::take_from_bytes(message).ok()?;
@@ -73,11 +73,6 @@ impl<T: DeserializeOwned + Clone> ListReader<T> {
     /// Returns the number of remaining items.
     pub(crate) fn len(&self) -> usize {
         self.remaining
-    }
-
-    /// Returns whether all remaining items decode.
-    pub(crate) fn is_valid(&self) -> bool {
-        self.clone().count() == self.remaining
     }
 }
 
@@ -100,8 +95,8 @@ fn a_list_is_encoded_like_a_vector() {
         let message = list.into_end_of(&("head", Vec::<u64>::new()));
         assert_eq!(Ok(message.to_vec()), postcard::to_allocvec(&("head", &items)));
         let (head, read) = ListReader::<u64>::after::<String>(&message).expect("a list");
-        assert!(read.is_valid() && head == "head" && read.eq(items));
+        assert!(read.len() == items.len() && head == "head" && read.eq(items));
         let cut = ListReader::<u64>::after::<String>(&message[..message.len() - 1].into());
-        assert!(cut.is_none_or(|(_, read)| !read.is_valid()));
+        assert!(cut.is_none_or(|(_, read)| read.len() > read.count()));
     }
 }

@@ -56,7 +56,7 @@ impl Parts {
 
 impl Store {
     /// Returns the number of keys of plain commands and queries that make one slice. They take less
-    /// time than the steps of a transaction, which copy the nodes of the tree.
+    /// time than the steps of a long transaction, which copy the nodes of the tree.
     #[doc(hidden)]
     pub fn slice_keys(&self) -> usize {
         10 * self.thresholds.slice_steps.max(1)

@@ -10,7 +10,7 @@ use crate::{Bytes, Command, Query};
 /// The number of keys of a transaction that are looked up. With more, any reply is possible.
 const MAX_EXAMINED: usize = 1000;
 /// An upper bound on the reply to one key of a transaction besides a value, in bytes.
-const KEY_REPLY: usize = 24;
+pub(super) const KEY_REPLY: usize = 24;
 
 impl Command {
     /// Returns whether the reply can contain values. This decodes nothing, so each envelope counts.
