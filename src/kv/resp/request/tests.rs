@@ -241,3 +241,22 @@ fn idle_connection_returns_its_buffer() {
         requests.return_buffer(&mut buffer);
     }
 }
+
+#[test]
+fn the_thread_keeps_its_buffer_whether_a_turn_uses_none_or_all_of_it() {
+    let mut requests = Requests::new(Limits::default());
+    let mut buffer = BytesMut::with_capacity(MIN_BUFFER);
+    let address = buffer.as_ptr();
+    requests.return_buffer(&mut buffer);
+    assert_eq!(buffer.as_ptr(), address, "a turn without input allocates no buffer");
+    assert_eq!(requests.capacity(), 0);
+
+    let request = b"*1\r\n$6\r\nDBSIZE\r\n";
+    let count = MIN_BUFFER / request.len();
+    requests.borrow_buffer(&mut buffer);
+    requests.feed(&request.repeat(count));
+    assert_eq!(take_all(&mut requests), (vec![command(&["DBSIZE"]); count], None));
+    assert_eq!(requests.buffer.capacity(), 0, "the commands have filled the buffer exactly");
+    requests.return_buffer(&mut buffer);
+    assert!(buffer.capacity() >= MIN_BUFFER);
+}
