@@ -17,6 +17,10 @@ use std::time::{Duration, Instant};
 /// example if the process was stopped meanwhile.
 const LONGEST_REST: Duration = Duration::from_millis(100);
 
+/// The largest unit of the page cache (a folio) on systems with pages of 4 KiB, in bytes.
+#[cfg(target_os = "linux")]
+const LARGEST_FOLIO: u64 = 2 << 20;
+
 /// Background work, for which no write has to wait.
 pub type Aside = Box<dyn FnOnce() -> Result<(), WalError> + Send>;
 
@@ -61,6 +65,12 @@ pub trait Files: Clone + Send + Sync + 'static {
     /// Drops a file from the page cache, so that the next reads reach the disk.
     #[doc(hidden)]
     fn uncache(&self, _path: &Path) {}
+
+    /// Does the same for the bytes before an offset. Later ones stay cached, if that is possible.
+    #[doc(hidden)]
+    fn uncache_before(&self, path: &Path, _end: u64) {
+        self.uncache(path);
+    }
 
     /// Creates an empty file that only its owner can read and write. Replaces an existing one.
     ///
@@ -207,6 +217,19 @@ impl Files for RealFiles {
         use rustix::fs::{Advice, fadvise};
         // If this fails, the cached bytes are read, as at a restart of the process.
         let _ = File::open(path).map(|file| fadvise(file, 0, None, Advice::DontNeed));
+    }
+
+    #[cfg(target_os = "linux")]
+    fn uncache_before(&self, path: &Path, end: u64) {
+        use rustix::fs::{Advice, fadvise};
+        // Linux keeps a folio that lies partly outside the range. So the range includes the whole
+        // folio at `end`, and the bytes from `end` on are read back.
+        let boundary = (end + 1).next_multiple_of(LARGEST_FOLIO);
+        if let Ok(file) = File::open(path) {
+            // If this fails, the cached bytes are read, as at a restart of the process.
+            let _ = fadvise(file, 0, boundary.try_into().ok(), Advice::DontNeed);
+        }
+        self.read_ahead(path, end, boundary - end);
     }
 
     fn create(&self, path: &Path) -> io::Result<File> {

@@ -163,10 +163,10 @@ impl<F: Files> Scrubber<F> {
     fn open(&self, file: File) -> io::Result<Reader> {
         let files = self.directory.files.clone();
         let path = self.directory.path.join(file.name());
-        files.uncache(&path);
 
         Ok(match file {
             File::Snapshot(_) => {
+                files.uncache(&path);
                 let mut data = SnapshotReader::open(files, path)?;
                 Box::new(move || {
                     Ok(io::copy(&mut data.by_ref().take(PIECE), &mut io::sink())? < PIECE)
@@ -175,6 +175,12 @@ impl<F: Files> Scrubber<F> {
             File::Segment(number) => {
                 let Extent { last_segment, end, .. } = self.extent.get();
                 let end = (number == last_segment).then_some(end);
+                match end {
+                    // The zeros after the end stay cached. Otherwise, each append that ends in a
+                    // new page would first wait for that page to be read.
+                    Some(end) => files.uncache_before(&path, end),
+                    None => files.uncache(&path),
+                }
                 let mut segment = SegmentReader::open(files, path, number, self.log, end)?;
                 Box::new(move || segment.read(PIECE))
             }

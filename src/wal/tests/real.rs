@@ -4,11 +4,12 @@ use crate::common::{Command, History, LOG, SMALL, Snapshot, entry, owner, write}
 use quorate_core::{Index, LogPosition, Term};
 use quorate_runtime::{Part, SnapshotStore};
 use quorate_wal::testing::init_started;
-use quorate_wal::{RealFiles, Recovered, Wal, WalError};
+use quorate_wal::{Files, Options, RealFiles, Recovered, Wal, WalError};
 use std::fs;
 use std::io::{ErrorKind, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// Creates an empty directory for a test.
 fn create(name: &str) -> PathBuf {
@@ -156,5 +157,48 @@ fn errors_of_the_operating_system_name_the_path() {
     let error = init(&file.join("b")).expect_err("a file has no entries").to_string();
     assert!(error.contains("file/b: cannot create the directory: "), "{error}");
     assert!(matches!(open(&parent.join("a")), Err(WalError::NotInitialised { .. })));
+    fs::remove_dir_all(parent).expect("remove");
+}
+
+/// Returns the number of bytes that this thread reads from a disk during some work.
+fn bytes_from_disk(work: impl FnOnce()) -> u64 {
+    let total = || -> u64 {
+        let counters = fs::read_to_string("/proc/thread-self/io").expect("I/O accounting");
+        let count = counters.lines().find_map(|line| line.strip_prefix("read_bytes: "));
+        count.expect("a counter").parse().expect("a number")
+    };
+    let before = total();
+    work();
+    total() - before
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
+fn a_scrub_reads_the_batches_from_the_disk_and_leaves_the_zeros_cached() {
+    const WRITTEN: u64 = 450_000;
+    let options = Options { segment_bytes: 32 << 20 };
+    let parent = create("page cache");
+    let directory = parent.join("n1");
+    init_started(RealFiles, &directory, &owner(), LOG, options).expect("init");
+    let (mut wal, _) =
+        Wal::<Command>::open(RealFiles, &directory, &owner(), options).expect("open");
+    let command = vec![7; WRITTEN as usize];
+    wal.append(&[write(0, vec![entry(1, &command)], 1, None)]).expect("append");
+
+    let segment = directory.join("segment-00000001.wal");
+    let read_segment = || {
+        assert_eq!(fs::read(&segment).expect("read").len() as u64, options.segment_bytes);
+    };
+    read_segment();
+    let mut scrubber = quorate_runtime::Storage::scrubber(&wal).expect("it has files");
+    let day = Duration::from_secs(86_400);
+    let scrubbed = bytes_from_disk(|| assert!(scrubber.step(day).is_none()));
+    let evicted = bytes_from_disk(read_segment);
+
+    // A file system may compress files or keep them in memory, so the bounds are relative to this.
+    RealFiles.uncache(&segment);
+    let whole = bytes_from_disk(read_segment);
+    assert!(scrubbed >= whole * WRITTEN / options.segment_bytes, "{scrubbed} of {whole} bytes");
+    assert!(evicted <= whole / 4, "{evicted} of {whole} bytes");
     fs::remove_dir_all(parent).expect("remove");
 }
