@@ -1,4 +1,5 @@
-# Runs every step at its full size once a week: all models, all mutations, the comparison of the API, and an upgrade.
+# Runs every step at its full size once a week: all models, all mutations, fault injection, coverage, the comparison of
+# the API, and an upgrade.
 name: all
 
 on:
@@ -15,7 +16,7 @@ env:
 jobs:
   all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v6
         with:
@@ -23,9 +24,17 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/prepare
       - name: Install the programs that the steps need
-        run: cargo xtask install
+        run: |
+          rustup component add llvm-tools
+          cargo xtask install
       - name: Run all steps
         run: cargo xtask test --all
+      - name: Keep the list of functions that no test enters
+        if: always()
+        uses: actions/upload-artifact@v7
+        with:
+          name: coverage
+          path: target/coverage/functions.txt
 
   fresh-seeds:
     runs-on: ubuntu-24.04

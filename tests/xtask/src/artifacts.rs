@@ -40,12 +40,21 @@ pub(crate) struct Artifacts {
 impl Artifacts {
     /// Builds the tests that these options of cargo select. Cargo shows its progress and its errors.
     pub(crate) fn build(options: &[impl AsRef<str>]) -> Result<Artifacts, String> {
+        Artifacts::build_with(options, &[])
+    }
+
+    /// Like [`Artifacts::build`], with these environment variables.
+    pub(crate) fn build_with(
+        options: &[impl AsRef<str>],
+        environment: &[(&str, &str)],
+    ) -> Result<Artifacts, String> {
         let words: Vec<&str> =
             BUILD_TESTS.into_iter().chain(options.iter().map(AsRef::as_ref)).collect();
         println!("== cargo {}", words.join(" "));
         let mut cargo = Command::new("cargo");
         cargo.args(words).arg(AS_JSON).current_dir(workspace_root()).stderr(Stdio::inherit());
         forget_package(&mut cargo);
+        cargo.envs(environment.iter().copied());
         let output = cargo.output().map_err(|error| format!("cargo: {error}"))?;
         if !output.status.success() {
             return Err("the tests do not compile; see the errors above".into());

@@ -1,190 +1,46 @@
-//! `cargo xtask coverage`: finds the lines of the protocol that the quick checks never run.
+//! `cargo xtask coverage`: finds code that no check runs.
 //!
-//! A property says nothing about a line that no check has run. The compiler instruments the command
-//! `quorate`, some checks and simulations run, and the tools of LLVM report the count of each line.
-//! `models/unreached.txt` must explain every unreached line of a function. An explanation without
-//! such a line is an error too.
+//! Its two parts share one instrumented build. `core` is a gate on the lines of the protocol, and
+//! `functions` is a report on the functions of the servers.
 
-use crate::commands::output;
+mod core_lines;
+mod functions;
+mod profiles;
+mod server_runs;
+mod source;
+
+use crate::USAGE_ERROR;
 use crate::programs::{CARGO, LLVM};
-use crate::workspace_root;
-use std::process::Command;
+use crate::step::{Step, Work};
+use crate::tally::Tally;
 
-/// The exit code if a program is missing.
-const NOT_RUN: u8 = 3;
+const CORE: Work =
+    Work::Resume(|passed| passed.or_run("coverage: core", || tally(core_lines::check())));
 
-const CORE: &str = "src/core/";
-const EXPLANATIONS: &str = "models/unreached.txt";
+const FUNCTIONS: Work =
+    Work::Resume(|passed| passed.or_run("coverage: functions", || tally(functions::report())));
 
-/// The arguments of each run of `quorate`.
-const RUNS: &[&[&str]] = &[
-    &["check", "small", "--validate", "--threads", "1"],
-    &["check", "pair", "--threads", "1"],
-    &["check", "reads", "--servers", "2", "--validate", "--threads", "1"],
-    &["check", "outcomes", "--servers", "2", "--validate", "--threads", "1"],
-    &["check", "async-disk", "--servers", "2", "--threads", "1"],
-    &["check", "pipeline", "--servers", "2", "--threads", "1"],
-    &["simulate", "--servers", "1", "--steps", "4000", "--threads", "1"],
-    &["simulate", "--steps", "4000", "--threads", "1"],
-    &["simulate", "--servers", "5", "--seed", "3", "--steps", "8000", "--threads", "1"],
-];
+/// Runs both parts.
+pub(crate) const STEP: Step =
+    Step { name: "coverage", needs: &[CARGO, LLVM], work: Work::Sequence(&[CORE, FUNCTIONS]) };
 
-/// Measures the coverage of the core. Returns the exit code: 1 if an unreached line has no
-/// explanation, and 3 if a program is missing.
-pub(crate) fn run() -> u8 {
-    for program in [&CARGO, &LLVM] {
-        if let Err(error) = program.ensure() {
-            println!("NOT RUN coverage: {error}; to run it: {}", program.install);
-            return NOT_RUN;
+/// Runs the named part, or both. Returns the exit code.
+pub(crate) fn run(arguments: &[String]) -> u8 {
+    let step = match arguments {
+        [] => STEP,
+        [part] if part == "core" => Step { work: CORE, ..STEP },
+        [part] if part == "functions" => Step { work: FUNCTIONS, ..STEP },
+        _ => {
+            eprintln!("coverage: {:?}; expected core, functions or nothing", arguments.join(" "));
+            return USAGE_ERROR;
         }
-    }
-    match measure() {
-        Ok(true) => 0,
-        Ok(false) => 1,
-        Err(error) => {
-            println!("coverage: {error}");
-            1
-        }
-    }
-}
-
-fn measure() -> Result<bool, String> {
-    let root = workspace_root();
-    let folder = root.join("target/coverage");
-    let quorate = folder.join("debug/quorate");
-    let mut cargo = Command::new("cargo");
-    cargo.args(["build", "--locked", "--bin", "quorate", "--target-dir"]).arg(&folder);
-    cargo.env("RUSTFLAGS", "-C instrument-coverage");
-    // Build scripts are instrumented too.
-    cargo.env("LLVM_PROFILE_FILE", folder.join("build.profraw"));
-    output(&mut cargo)?;
-    let mut merge = Command::new("llvm-profdata-19");
-    let merged = folder.join("merged.profdata");
-    merge.args(["merge", "--sparse", "--output"]).arg(&merged);
-    for (number, arguments) in RUNS.iter().enumerate() {
-        println!("quorate {}", arguments.join(" "));
-        let profile = folder.join(format!("run-{number}.profraw"));
-        output(Command::new(&quorate).args(*arguments).env("LLVM_PROFILE_FILE", &profile))?;
-        merge.arg(profile);
-    }
-    output(&mut merge)?;
-    let mut export = Command::new("llvm-cov-19");
-    export.args(["export", "--format=lcov", "--instr-profile"]).arg(&merged).arg(&quorate);
-    let report = output(export.arg(root.join(CORE)))?;
-    let lines = core_lines(&report, |path| {
-        std::fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))
-    })?;
-    let explanations = std::fs::read_to_string(root.join(EXPLANATIONS))
-        .map_err(|error| format!("{EXPLANATIONS}: {error}"))?;
-    let unreached: Vec<&Line> = lines.iter().filter(|line| !line.is_reached).collect();
-    println!("{} of {} lines in {CORE} are not reached", unreached.len(), lines.len());
-    let problems = unexplained(&unreached, &explanations)?;
-    problems.iter().for_each(|problem| println!("{problem}"));
-    Ok(problems.is_empty())
-}
-
-/// A line with code.
-struct Line {
-    /// The path in the core and the number.
-    place: String,
-    text: String,
-    /// The name of the function that contains the line.
-    function: String,
-    is_reached: bool,
-}
-
-/// Reads a report in the format of lcov: `SF:` begins a file, and `DA:` states the count of a line.
-fn core_lines(
-    report: &str,
-    read: impl Fn(&str) -> Result<String, String>,
-) -> Result<Vec<Line>, String> {
-    let mut lines = Vec::new();
-    for file in report.split("end_of_record") {
-        let path = file.lines().find_map(|record| record.strip_prefix("SF:"));
-        let Some(path) = path else { continue };
-        let text = read(path)?;
-        let source: Vec<&str> = text.lines().map(str::trim).collect();
-        let name = path.split_once(CORE).map_or(path, |(_, name)| name);
-        for record in file.lines().filter_map(|record| record.strip_prefix("DA:")) {
-            let (number, count) = record.split_once(',').unwrap_or((record, ""));
-            let number: usize = number.parse().map_err(|_| format!("unknown record {record:?}"))?;
-            let before = source.get(..number).unwrap_or_default();
-            let text = before.last().copied().unwrap_or_default();
-            // A line with only a brace has the count of its neighbours.
-            if !text.contains(char::is_alphanumeric) {
-                continue;
-            }
-            lines.push(Line {
-                place: format!("{CORE}{name}:{number}"),
-                text: text.to_owned(),
-                function: before.iter().rev().find_map(|line| declared(line)).unwrap_or_default(),
-                is_reached: count != "0",
-            });
-        }
-    }
-    Ok(lines)
-}
-
-/// Returns the name of the function that a line declares.
-fn declared(line: &str) -> Option<String> {
-    let (qualifiers, rest) = line.split_once("fn ")?;
-    let is_declaration = !qualifiers.contains(['/', '"', '=', '|']);
-    let name = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next()?;
-    (is_declaration && !name.is_empty()).then(|| name.to_owned())
-}
-
-/// Returns the unreached lines without an explanation, and the explanations without a line. An
-/// explanation is a line `code | reason`. Its code is part of a line, `fn NAME`, or the path of a file.
-fn unexplained(unreached: &[&Line], explanations: &str) -> Result<Vec<String>, String> {
-    let mut codes = Vec::new();
-    for line in explanations.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let parts = line.rsplit_once(" | ").filter(|(_, reason)| !reason.trim().is_empty());
-        let (code, _) = parts.ok_or_else(|| format!("{EXPLANATIONS}: {line:?}: no reason"))?;
-        codes.push(code);
-    }
-    let explains = |code: &str, line: &Line| match code.strip_prefix("fn ") {
-        Some(name) => name == line.function,
-        None => line.text.contains(code) || line.place.starts_with(code),
     };
-    let lines = unreached.iter().filter(|line| !codes.iter().any(|code| explains(code, line)));
-    let lines = lines.map(|line| format!("{}: not reached: {}", line.place, line.text));
-    let unused = codes.iter().filter(|code| !unreached.iter().any(|line| explains(code, line)));
-    let unused = unused.map(|code| format!("{EXPLANATIONS}: {code:?} explains no unreached line"));
-    Ok(lines.chain(unused).collect())
+    step.run().report()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::{Line, core_lines, unexplained};
-
-    fn lines() -> Vec<Line> {
-        let report = "SF:/x/src/core/a.rs\nFN:1,_R1f\nDA:1,5\nDA:2,0\nDA:5,0\nend_of_record\n";
-        let source = "pub(crate) fn one() {\n    refuse(x);\n}\n// fn no\nfn two() {}\n";
-        core_lines(report, |_| Ok(source.into())).expect("a valid report")
-    }
-
-    #[test]
-    fn lines_have_a_function_and_a_count() {
-        let lines = lines();
-        let found: Vec<_> =
-            lines.iter().map(|l| (l.place.as_str(), l.function.as_str(), l.is_reached)).collect();
-        let expected = [
-            ("src/core/a.rs:1", "one", true),
-            ("src/core/a.rs:2", "one", false),
-            ("src/core/a.rs:5", "two", false),
-        ];
-        assert_eq!(found, expected);
-    }
-
-    #[test]
-    fn each_unreached_line_needs_one_explanation() {
-        let lines = lines();
-        let unreached: Vec<&Line> = lines.iter().filter(|line| !line.is_reached).collect();
-        let count = |text: &str| unexplained(&unreached, text).map(|problems| problems.len());
-        assert_eq!(count("# Refusals\n\nrefuse( | no such message\nfn two | for users\n"), Ok(0));
-        assert_eq!(count("src/core/a.rs | a module without a check\n"), Ok(0));
-        assert_eq!(count("refuse( | no such message\n"), Ok(1));
-        assert_eq!(count("refuse( | no such message\nfn two | x\nfn three | x\n"), Ok(1));
-        assert!(count("refuse(\n").is_err() && count("refuse( | \n").is_err());
+fn tally(result: Result<(), String>) -> Tally {
+    match result {
+        Ok(()) => Tally { passed: 1, ..Tally::default() },
+        Err(problem) => Tally::failure(&format!("coverage: {problem}")),
     }
 }

@@ -63,7 +63,7 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
        cargo xtask compare [MODEL...]
        cargo xtask reproduce NAME... [--megabytes N] [--minutes N]
        cargo xtask reproduce binaries OLD NEW [PART...]
-       cargo xtask coverage
+       cargo xtask coverage [core | functions]
        cargo xtask torture [--minutes N] [--seed S] [--memory]
        cargo xtask upgrade
        cargo xtask endurance [--minutes N] [--seed S]
@@ -91,8 +91,9 @@ Usage: cargo xtask test [--ci | --all [--again]] [STEP...]
                tls, embedding, waiters, scripts, snapshots, searches, replay, trace; endurance
                writes for 90 minutes; binaries compares two builds of quorate; tests/bench/README.md
                has the methods
-  coverage     finds the lines of the protocol that the quick checks do not run; models/unreached.txt
-               must explain them; minutes
+  coverage     core finds the lines of the protocol that the quick checks do not run, which
+               models/unreached.txt must explain; functions lists the functions of the servers that
+               neither the tests nor 40 simulated seeds enter; default: both
   torture      injects faults into three servers under load; default: 5 minutes, seed 1;
                --memory gives them a memory limit and greedy clients
   upgrade      upgrades and downgrades servers under load; tests/previous_release names the commit of
@@ -118,8 +119,7 @@ const COMMANDS: &str = "test, install, mutants, models, compare, reproduce, cove
      upgrade, endurance, fuzz, proofs, cross-check, page, book, picture, package, archive, notes";
 
 /// The commands without arguments.
-const ALONE: [&str; 8] =
-    ["coverage", "upgrade", "proofs", "page", "book", "picture", "package", "archive"];
+const ALONE: [&str; 7] = ["upgrade", "proofs", "page", "book", "picture", "package", "archive"];
 
 /// The exit code of a usage error.
 const USAGE_ERROR: u8 = 64;
@@ -142,7 +142,7 @@ fn run(arguments: &[String]) -> u8 {
         }
         Some((command, names)) if command == "install" => test_command::install(names),
         Some((command, names)) if command == "mutants" => mutants::run(names),
-        Some((command, [])) if command == "coverage" => coverage::run(),
+        Some((command, parts)) if command == "coverage" => coverage::run(parts),
         Some((command, [])) if command == "upgrade" => previous::upgrade().report(),
         Some((command, [])) if command == "proofs" => proofs::run(),
         Some((command, [])) if command == "page" => explorer::PAGE.run().report(),
@@ -208,6 +208,7 @@ mod tests {
             "install frmat",
             "mutants no_such_mutation",
             "coverage x",
+            "coverage core functions",
             "proofs x",
             "cross-check 60",
             "cross-check --refuted 0",

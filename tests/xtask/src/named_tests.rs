@@ -125,7 +125,7 @@ fn select_targets<'a>(
     }
 
     let is_in_tier = |target: &&Target| match build {
-        Build::Unoptimised => !target.is_only_in_ci(),
+        Build::Unoptimised | Build::Instrumented => !target.is_only_in_ci(),
         Build::Optimised => second_tier.has_program(&target.name),
     };
     Ok(targets
@@ -159,7 +159,7 @@ fn why_left_out(
 /// Says how to select the tier with the other build.
 fn other_tier(build: Build) -> &'static str {
     match build {
-        Build::Unoptimised => "add --ci",
+        Build::Unoptimised | Build::Instrumented => "add --ci",
         Build::Optimised => "omit --ci",
     }
 }

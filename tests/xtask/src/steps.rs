@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`, in three tiers.
 
 use crate::ci_packages;
-use crate::commands::{LOOM, Line, PEERS_LOOM, QUORATE, line};
+use crate::commands::{BUILD, LOOM, Line, PEERS_LOOM, QUORATE, line};
 use crate::ignored_tests::{Assignment, IgnoredTests, Namespace, ignored};
 use crate::programs::{
     CARGO, CLIPPY, COMPOSE, COQ, CURL, CVC5, GIT, IOREDIS, IP, JAVASCRIPT_LINTERS, MOUNT,
@@ -11,8 +11,8 @@ use crate::programs::{
 use crate::step::{Step, Work};
 use crate::tally::Tally;
 use crate::{
-    alerts, api, book, coq, course_raft, explorer, mutants, other_systems, previous, proofs,
-    readers, simulated_servers, test_programs,
+    alerts, api, book, coq, course_raft, coverage, explorer, mutants, other_systems, previous,
+    proofs, readers, simulated_servers, test_programs, torture,
 };
 
 /// The target directory of clippy and rustdoc, which would otherwise lock that of the tests.
@@ -182,6 +182,23 @@ const FORWARDING: &[&str] = &[
     "--test-threads=1",
 ];
 
+/// Compares the fast mode with the plain mode, as `cargo xtask compare` does. It reuses the build of
+/// the tests, which has assertions.
+const COMPARE: &[Line] = &[
+    Line {
+        words: &[
+            "cargo",
+            "build",
+            "--workspace",
+            "--locked",
+            "--profile=test",
+            "--example=compare",
+        ],
+        environment: BUILD.environment,
+    },
+    line(&["target/debug/examples/compare"]),
+];
+
 /// The test command. It needs only Rust, git and a C compiler.
 pub(crate) const QUICK: &[Step] = &[
     Step {
@@ -342,7 +359,8 @@ pub(crate) const CI: &[Step] = &[
     Step { name: "edits", needs: &[CARGO, GIT], work: Work::Call(mutants::judge_sample) },
 ];
 
-/// The steps that `--all` adds: the full sizes, and the comparisons with the previous release.
+/// The steps that `--all` adds: the full sizes, fault injection, coverage, and the comparisons with
+/// the previous release.
 pub(crate) const FULL: &[Step] = &[
     Step {
         name: "models",
@@ -423,6 +441,9 @@ pub(crate) const FULL: &[Step] = &[
     Step { name: "core-proof", needs: &[CARGO, GIT, Z3], work: proofs::OF_MUTATED_CORES },
     Step { name: "api", needs: &[CARGO, GIT, SEMVER_CHECKS], work: Work::Call(api::run) },
     Step { name: "upgrade", needs: &[CARGO, GIT], work: Work::Call(previous::upgrade) },
+    Step { name: "torture", needs: &[CARGO], work: Work::Call(torture::step) },
+    Step { name: "compare", needs: &[CARGO], work: Work::Lines(COMPARE) },
+    coverage::STEP,
     Step { name: "variants", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_variants) },
     Step { name: "mutations", needs: &[CARGO, GIT], work: Work::Resume(mutants::run_others) },
     Step { name: "edits", needs: &[CARGO, GIT], work: Work::Resume(mutants::judge_all) },
@@ -435,7 +456,7 @@ const OTHER_ASSIGNMENTS: [(IgnoredTests, &str); 8] = [
     (ignored("quorate_support").named(&[WITHOUT_PROC]), "test without-proc"),
     (ignored("forwarding_model"), "test forwarding"),
     (ignored("cluster").named(&["servers_are_upgraded_and_downgraded_under_load"]), "test upgrade"),
-    (ignored("cluster").named(&["torture_of_any_length"]), "torture"),
+    (ignored("cluster").named(&["torture_of_any_length"]), "test torture"),
     (ignored("cluster").named(&["no_client_aborts_a_server_with_default"]), "torture --memory"),
     (ignored("cluster").named(&["endurance_of_any_length"]), "endurance"),
     // This one is only the input of another test.

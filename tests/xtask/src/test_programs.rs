@@ -100,7 +100,7 @@ pub(crate) fn run_in(build: Build, tests: Vec<Test<'_>>) -> Tally {
     let finished = run(tests).into_iter();
     match build {
         Build::Unoptimised => finished.map(judged).sum(),
-        Build::Optimised => finished.map(|finished| finished.tally).sum(),
+        Build::Optimised | Build::Instrumented => finished.map(|finished| finished.tally).sum(),
     }
 }
 

@@ -9,25 +9,46 @@ use crate::commands::{UNOPTIMISED, output};
 use serde_json::Value;
 use std::process::Command;
 
+/// The target directory of [`Build::Instrumented`].
+pub(crate) const INSTRUMENTED_FOLDER: &str = "target/coverage";
+
+/// The environment of that build.
+const INSTRUMENTATION: &[(&str, &str)] = &[
+    ("CARGO_TARGET_DIR", INSTRUMENTED_FOLDER),
+    // Relocation lets a process map its counters to a file.
+    ("RUSTFLAGS", "-C instrument-coverage -C llvm-args=-runtime-counter-relocation"),
+    // Build scripts and macros are instrumented too, and would write beside their sources.
+    ("LLVM_PROFILE_FILE", "/dev/null"),
+];
+
 /// A target of cargo that has tests.
 pub(crate) struct Target {
     /// The name of its test program. Targets of different packages can have the same name.
     pub(crate) name: String,
     package: String,
+    /// The direct dependencies of the package, including those of its tests.
+    dependencies: Vec<String>,
     /// `lib`, `bin`, `test` or `example`.
     kind: String,
 }
 
-/// One of the two builds of the tests.
+/// One of the builds of the tests.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Build {
     /// That of the test command, without the [packages of CI](ci_packages).
     Unoptimised,
     /// That of the later tiers.
     Optimised,
+    /// Like `Unoptimised`, with counters for coverage.
+    Instrumented,
 }
 
 impl Target {
+    /// Returns whether this target belongs to a package, or depends on it directly.
+    pub(crate) fn uses(&self, package: &str) -> bool {
+        self.package == package || self.dependencies.iter().any(|name| name == package)
+    }
+
     /// Returns whether only CI compiles and runs these tests.
     pub(crate) fn is_only_in_ci(&self) -> bool {
         ci_packages::PACKAGES.contains(&self.package.as_str())
@@ -46,6 +67,9 @@ pub(crate) fn list() -> Result<Vec<Target>, String> {
             let target = Target {
                 name: string(&described["name"]),
                 package: string(&package["name"]),
+                dependencies: elements(&package["dependencies"])
+                    .map(|dependency| string(&dependency["name"]))
+                    .collect(),
                 kind: string(&described["kind"][0]),
             };
             if target.is_only_in_ci() && described["doctest"] == true {
@@ -102,16 +126,17 @@ impl Build {
     }
 
     fn run(self, mut options: Vec<String>) -> Result<Vec<TestProgram>, String> {
-        if self == Build::Unoptimised {
+        if self != Build::Optimised {
             options.push(UNOPTIMISED.into());
         }
-        Ok(Artifacts::build(&options)?.tests)
+        let environment = if self == Build::Instrumented { INSTRUMENTATION } else { &[] };
+        Ok(Artifacts::build_with(&options, environment)?.tests)
     }
 
     /// Returns the options of cargo that select all packages of this build.
     fn workspace(self) -> Vec<String> {
         match self {
-            Build::Unoptimised => ci_packages::select_others(),
+            Build::Unoptimised | Build::Instrumented => ci_packages::select_others(),
             Build::Optimised => vec!["--workspace".to_owned()],
         }
     }
@@ -119,7 +144,7 @@ impl Build {
     /// Returns packages that together give each dependency the features that it has in this build.
     fn with_all_features(self) -> &'static [&'static str] {
         match self {
-            Build::Unoptimised => &["quorate"],
+            Build::Unoptimised | Build::Instrumented => &["quorate"],
             Build::Optimised => &["quorate", "quorate-distributed", "quorate-redis-crate"],
         }
     }

@@ -15,6 +15,9 @@ const TEST: &str = "cargo test --workspace --locked --test cluster -- \
 /// A part of the last line of each successful test. Without the test, cargo would succeed, too.
 const PASSED: &str = " PASSED";
 
+/// The run of the step, and of the command without options.
+const DEFAULT: Options = Options { minutes: 5, seed: 1, is_memory: false };
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Options {
     pub(crate) minutes: u64,
@@ -25,7 +28,7 @@ pub(crate) struct Options {
 
 /// Parses `--minutes N --seed S --memory`. The default is these minutes with seed 1.
 pub(crate) fn parse(arguments: &[String], minutes: u64) -> Result<Options, String> {
-    let mut options = Options { minutes, seed: 1, is_memory: false };
+    let mut options = Options { minutes, ..DEFAULT };
     let mut arguments = arguments.iter();
     while let Some(flag) = arguments.next() {
         let value = match flag.as_str() {
@@ -50,20 +53,28 @@ pub(crate) fn parse(arguments: &[String], minutes: u64) -> Result<Options, Strin
 /// Runs the test. Returns the exit code: 1 after a failure, 3 if it passed without a small disk,
 /// and 64 for a usage error.
 pub(crate) fn run(arguments: &[String]) -> u8 {
-    let Options { minutes, seed, is_memory } = match parse(arguments, 5) {
-        Ok(options) => options,
-        Err(error) => return refuse(&error),
-    };
+    match parse(arguments, DEFAULT.minutes) {
+        Ok(options) => inject_faults(options).report(),
+        Err(error) => refuse(&error),
+    }
+}
+
+/// Runs the step `torture`.
+pub(crate) fn step() -> Tally {
+    inject_faults(DEFAULT)
+}
+
+fn inject_faults(Options { minutes, seed, is_memory }: Options) -> Tally {
     let settings = [("QUORATE_MINUTES", minutes.to_string()), ("QUORATE_SEED", seed.to_string())];
     let (test, flag) = match is_memory {
         true => ("memory::no_client_aborts_a_server_with_default_settings", " --memory"),
         false => ("torture_of_any_length", ""),
     };
-    let code = run_test(test, &settings).report();
-    if code == 1 {
+    let tally = run_test(test, &settings);
+    if tally.failed > 0 {
         println!("to repeat: cargo xtask torture --minutes {minutes} --seed {seed}{flag}");
     }
-    code
+    tally
 }
 
 /// Prints a usage error, and returns its exit code.

@@ -1,0 +1,89 @@
+//! Collects the counters of instrumented processes, and reads them with the tools of LLVM.
+
+use crate::commands::output;
+use crate::test_targets::INSTRUMENTED_FOLDER;
+use crate::workspace_root;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The environment variable that tells a process where to keep its counters.
+pub(super) const PROFILE_VARIABLE: &str = "LLVM_PROFILE_FILE";
+
+/// Returns the path of the instrumented command.
+pub(super) fn quorate() -> PathBuf {
+    workspace_root().join(INSTRUMENTED_FOLDER).join("debug/quorate")
+}
+
+/// A folder in which processes keep their counters.
+pub(super) struct Profiles {
+    folder: PathBuf,
+}
+
+/// The sums of the counters of all processes.
+pub(super) struct Merged {
+    file: PathBuf,
+}
+
+impl Profiles {
+    /// Creates the folder, without the profiles of an earlier run.
+    pub(super) fn empty(name: &str) -> Result<Profiles, String> {
+        let folder = workspace_root().join(INSTRUMENTED_FOLDER).join(name);
+        let describe = |error: std::io::Error| format!("{}: {error}", folder.display());
+        if folder.exists() {
+            std::fs::remove_dir_all(&folder).map_err(describe)?;
+        }
+        std::fs::create_dir_all(&folder).map_err(describe)?;
+        Ok(Profiles { folder })
+    }
+
+    /// Returns the value of [`PROFILE_VARIABLE`].
+    ///
+    /// With `%c`, a process maps its counters to the file, so they survive if it is killed. With
+    /// `%4m`, all processes of a program share four files. That bounds the disk space, and a server
+    /// under `ulimit -f` maps a file that earlier ones have written.
+    pub(super) fn pattern(&self) -> PathBuf {
+        self.folder.join("%4m%c.profraw")
+    }
+
+    /// Adds up the profiles. A damaged one only causes a warning.
+    pub(super) fn merge(self) -> Result<Merged, String> {
+        let file = self.folder.with_extension("profdata");
+        let mut merge = tool("llvm-profdata")?;
+        merge.args(["merge", "--sparse", "--failure-mode=all", "--output"]).arg(&file);
+        output(merge.arg(&self.folder))?;
+        Ok(Merged { file })
+    }
+}
+
+impl Merged {
+    /// Returns a report in the format of lcov on some source folders, as they are compiled into the
+    /// command and these test programs.
+    pub(super) fn lcov(&self, programs: &[&Path], folders: &[&str]) -> Result<String, String> {
+        let mut export = tool("llvm-cov")?;
+        export.args(["export", "--format=lcov", "--instr-profile"]).arg(&self.file).arg(quorate());
+        for program in programs {
+            export.arg("--object").arg(program);
+        }
+        export.arg("--sources").args(folders.iter().map(|folder| workspace_root().join(folder)));
+        output(&mut export)
+    }
+
+    /// Returns the symbols that have any counter above zero, one on each line.
+    ///
+    /// A report can derive the count of calls from several counters, which races and kills leave
+    /// inconsistent. This list does not depend on such sums.
+    pub(super) fn entered_symbols(&self) -> Result<String, String> {
+        output(tool("llvm-profdata")?.args(["show", "--covered"]).arg(&self.file))
+    }
+}
+
+/// Returns a tool from rustup's component `llvm-tools`, which always matches the compiler, or else
+/// from LLVM 19, which reads the formats of Rust 1.95.
+fn tool(name: &str) -> Result<Command, String> {
+    let libraries = output(Command::new("rustc").args(["--print", "target-libdir"]))?;
+    let bundled = Path::new(libraries.trim_end()).with_file_name("bin").join(name);
+    let program = if bundled.is_file() { bundled } else { PathBuf::from(format!("{name}-19")) };
+    let mut command = Command::new(program);
+    command.stderr(Stdio::inherit());
+    Ok(command)
+}
