@@ -103,7 +103,7 @@ impl Build {
         // `--lib` takes no name, so libraries are selected by package, in a separate command.
         let mut libraries = Vec::new();
         let mut others = Vec::new();
-        for Target { name, package, kind } in targets {
+        for Target { name, package, kind, .. } in targets {
             if kind == "lib" {
                 libraries.push(format!("--package={package}"));
             } else {
