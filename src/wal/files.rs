@@ -21,6 +21,10 @@ const LONGEST_REST: Duration = Duration::from_millis(100);
 #[cfg(target_os = "linux")]
 const LARGEST_FOLIO: u64 = 2 << 20;
 
+/// The default read-ahead of a disk, in bytes. Linux may cut a longer request to this length.
+#[cfg(target_os = "linux")]
+const READ_AHEAD: u64 = 128 << 10;
+
 /// Background work, for which no write has to wait.
 pub type Aside = Box<dyn FnOnce() -> Result<(), WalError> + Send>;
 
@@ -229,7 +233,9 @@ impl Files for RealFiles {
             // If this fails, the cached bytes are read, as at a restart of the process.
             let _ = fadvise(file, 0, boundary.try_into().ok(), Advice::DontNeed);
         }
-        self.read_ahead(path, end, boundary - end);
+        for offset in (end..boundary).step_by(READ_AHEAD as usize) {
+            self.read_ahead(path, offset, READ_AHEAD);
+        }
     }
 
     fn create(&self, path: &Path) -> io::Result<File> {
