@@ -105,8 +105,17 @@ fn core_lines(
     Ok(lines)
 }
 
+/// Returns whether the code of an explanation names a line. The head of the file has the forms.
+fn explains(code: &str, line: &Line) -> bool {
+    let Some(function) = code.strip_prefix("fn ") else {
+        return line.text.contains(code) || line.place.starts_with(code);
+    };
+    let (name, part) = function.split_once(": ").unwrap_or((function, ""));
+    name == line.function && line.text.contains(part)
+}
+
 /// Returns the unreached lines without an explanation, and the explanations without a line. An
-/// explanation is a line `code | reason`. Its code is part of a line, `fn NAME`, or the path of a file.
+/// explanation is a line `code | reason`.
 fn unexplained(unreached: &[&Line], explanations: &str) -> Result<Vec<String>, String> {
     let mut codes = Vec::new();
     for line in explanations.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
@@ -114,10 +123,6 @@ fn unexplained(unreached: &[&Line], explanations: &str) -> Result<Vec<String>, S
         let (code, _) = parts.ok_or_else(|| format!("{EXPLANATIONS}: {line:?}: no reason"))?;
         codes.push(code);
     }
-    let explains = |code: &str, line: &Line| match code.strip_prefix("fn ") {
-        Some(name) => name == line.function,
-        None => line.text.contains(code) || line.place.starts_with(code),
-    };
     let lines = unreached.iter().filter(|line| !codes.iter().any(|code| explains(code, line)));
     let lines = lines
         .map(|line| format!("{}: not reached in {}: {}", line.place, line.function, line.text));
@@ -158,6 +163,8 @@ mod tests {
         assert_eq!(count("src/core/a.rs | a module without a check\n"), Ok(0));
         assert_eq!(count("refuse( | no such message\n"), Ok(1));
         assert_eq!(count("refuse( | no such message\nfn two | x\nfn three | x\n"), Ok(1));
+        assert_eq!(count("fn one: refuse( | x\nfn two | x\n"), Ok(0));
+        assert_eq!(count("fn one: return | x\nfn two | x\n"), Ok(2));
         assert!(count("refuse(\n").is_err() && count("refuse( | \n").is_err());
     }
 }
