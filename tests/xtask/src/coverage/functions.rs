@@ -7,7 +7,7 @@ use super::profiles::Profiles;
 use super::{server_runs, source};
 use crate::test_targets::INSTRUMENTED_FOLDER;
 use crate::workspace_root;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The packages of the report, and their folders.
 const CRATES: [(&str, &str); 5] = [
@@ -43,7 +43,7 @@ pub(super) fn report() -> Result<(), String> {
     let programs = Vec::from_iter(runs.programs.iter().map(|program| program.path.as_path()));
     let lcov = merged.lcov(&programs, &folders)?;
     let symbols = merged.entered_symbols()?;
-    let entered: HashSet<&str> = symbols.lines().collect();
+    let entered: BTreeSet<&str> = symbols.lines().collect();
 
     let mut lines = Vec::new();
     let mut counts = Vec::new();
@@ -75,7 +75,7 @@ pub(super) fn report() -> Result<(), String> {
 fn functions_in(
     folder: &str,
     lcov: &str,
-    entered: &HashSet<&str>,
+    entered: &BTreeSet<&str>,
     read: impl Fn(&str) -> Result<String, String>,
 ) -> Result<Vec<Function>, String> {
     let mut functions = Vec::new();
@@ -110,7 +110,7 @@ fn instances_are_merged_and_closures_and_tests_are_left_out() {
     let lcov = "SF:/x/src/wal/a.rs\nFN:1,of_u8\nFN:1,of_u16\nFN:2,closure\nFN:4,unused\n\
                 end_of_record\nSF:/x/src/wal/tests/b.rs\nFN:1,helper\nend_of_record\n\
                 SF:/x/src/peers/c.rs\nFN:1,other\nend_of_record\n";
-    let entered = HashSet::from(["of_u8"]);
+    let entered = BTreeSet::from(["of_u8"]);
     let functions = functions_in("src/wal/", lcov, &entered, |_| Ok(text.into())).unwrap();
 
     let found = functions.iter().map(|function| (function.location.as_str(), function.is_entered));
