@@ -68,3 +68,16 @@ fn explain_mount_point(error: io::Error) -> io::Error {
     let why = "a mount point cannot be replaced; mount its directory instead";
     io::Error::new(error.kind(), format!("{error}; {why}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{ErrorKind, explain_mount_point};
+
+    /// A real mount point would need privileges.
+    #[test]
+    fn a_busy_target_gets_the_remedy_for_a_mount_point() {
+        let error = explain_mount_point(ErrorKind::ResourceBusy.into());
+        assert_eq!(error.kind(), ErrorKind::ResourceBusy);
+        assert!(error.to_string().ends_with("; mount its directory instead"), "{error}");
+    }
+}

@@ -14,7 +14,7 @@ use quorate_peers::forwarding::{
 };
 use quorate_replica::{HandleError, Operation};
 use std::thread::{self, JoinHandle};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The beginning of a batch from n2 to n1, and that of its results.
 const FORWARD: &[u8] = b"\x01\x02\x01\xac\x02";
@@ -160,6 +160,24 @@ fn a_follower_recognises_refusals_and_lost_replies() {
         reads.follower.deliver(&[RESULTS, b"\x00", UNAVAILABLE, text].concat());
         assert_eq!(reads.batch.advance(reads.now, &mut reads.router), Some(vec![Err(expected)]));
     }
+}
+
+#[test]
+fn a_cut_request_that_is_abandoned_fails_as_busy() {
+    let mut reads = ForwardedReads::start(4, &[8, 9], Some(101));
+    assert_eq!(reads.answer(&[RESULTS, WITHIN_101, SECOND_IS_CUT]), Some(replies(&[8])));
+    assert_eq!(reads.batch.abandon(&mut reads.router), [Err(RequestError::Busy)]);
+}
+
+#[test]
+fn reads_without_an_answer_time_out() {
+    let mut reads = ForwardedReads::start(4, &[8, 9], None);
+    must_send(&reads.follower, &[FORWARD, b"\x00", TWO_READS]);
+    let much_later = reads.now + Duration::from_secs(24 * 60 * 60);
+    let results = reads.batch.poll(much_later, &mut reads.router);
+    let results = results.expect("the request timeout has passed");
+    assert_eq!(results, [Err(RequestError::timed_out()), Err(RequestError::timed_out())]);
+    assert_eq!(RequestError::timed_out().to_string(), "no answer in time");
 }
 
 #[test]

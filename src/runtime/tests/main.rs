@@ -6,6 +6,7 @@ mod batches;
 mod bursts;
 mod cluster;
 mod common;
+mod custom_parts;
 mod disks;
 mod embedding;
 mod examples;

@@ -1,4 +1,4 @@
-//! Tests a server that has reached `max_clients`.
+//! Tests a server that has reached `max_clients`, or its limit on operator commands.
 
 use crate::common::{Cluster, Connection, encode, server, wait_until};
 use mio::Poll;
@@ -153,4 +153,32 @@ fn only_a_client_that_has_logged_in_evicts_another() {
     assert_eq!(manual.ask(&mut idle[0], "PING"), pong());
     assert_eq!(manual.ask(&mut new, "PING"), pong());
     assert_eq!(manual.receive(&mut idle[1], &[]), None);
+}
+
+#[test]
+fn a_ninth_operator_command_is_refused_until_another_ends() {
+    let cluster = Cluster::start(1);
+    cluster.leader();
+    let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    silent.set_nonblocking(true).expect("a socket");
+    let add = encode(&format!("MEMBER ADD 99999999 {}", silent.local_addr().expect("bound")));
+    let promote = format!("MEMBER PROMOTE {}", server(0).get());
+    let mut operators = [(); 8].map(|()| cluster.connect(0));
+    let mut ninth = cluster.connect(0);
+
+    // Each command runs as long as it waits for the new server to introduce itself.
+    operators.iter_mut().for_each(|operator| operator.send(&add));
+    let mut accepted = Vec::new();
+    wait_until("eight commands run", || {
+        accepted.extend(silent.accept().ok());
+        accepted.len() == operators.len()
+    });
+    let refusal = "TRYAGAIN other commands for operators are running; the command had no effect";
+    assert_eq!(ninth.ask(&promote), Value::Error(refusal.into()));
+
+    drop(accepted);
+    for operator in &mut operators {
+        assert!(matches!(operator.receive(), Some(Value::Error(_))));
+    }
+    assert!(matches!(ninth.ask(&promote), Value::Simple(_)));
 }

@@ -2,6 +2,7 @@
 
 use crate::clients::info;
 use crate::common::{Cluster, Connection, encode, pipeline, server, wait_until};
+use crate::threadless::{SECOND, Threadless};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_core::Successor;
 use quorate_kv::resp::Value;
@@ -162,6 +163,27 @@ fn commands_without_memory_are_refused_in_time_and_have_no_effect() {
     assert_eq!(client.ask("STRLEN k"), Value::Integer(100_000));
     drop(stalled);
     assert_eq!(client.ask(&set), Value::OK);
+}
+
+#[test]
+fn a_long_inline_command_keeps_waiting_for_memory() {
+    let mut single = Threadless::start();
+    single.server.set_budget(Budget { requests: 8 << 10, ..tiny_budget(8 << 20) });
+    let stalled = single.connect();
+    let client = single.connect();
+    let text = "v".repeat(30_000);
+    stalled.send(&encode(&format!("ECHO {text}"))[..29_000]);
+    single.settle();
+
+    // A command that can be skipped is refused after 2.5 s.
+    client.send(format!("ECHO {text}\r\n").as_bytes());
+    single.settle();
+    single.pass(3 * SECOND);
+    assert!(client.replies().is_empty());
+
+    stalled.end();
+    single.settle();
+    assert_eq!(client.replies(), [Value::bulk(text)]);
 }
 
 #[test]

@@ -73,3 +73,18 @@ fn backups_that_overlap_on_one_name_all_succeed() {
     assert!(texts.contains(&read(&target)));
     assert!(siblings(&target).is_empty());
 }
+
+#[test]
+fn a_backup_that_cannot_replace_its_target_leaves_no_file() {
+    let target = target("irreplaceable");
+    let destination = Destination::of(&target).expect("a file");
+    let saved = save_backup(&destination, &mut |out| {
+        fs::create_dir(&target)?;
+        out.write_all(b"today")
+    });
+
+    let error = saved.expect_err("a directory has taken the name");
+    assert_eq!(error.kind(), ErrorKind::IsADirectory);
+    assert!(!error.to_string().contains("mount"), "{error}");
+    assert!(siblings(&target).is_empty());
+}

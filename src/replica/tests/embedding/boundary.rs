@@ -82,6 +82,14 @@ fn a_query_is_checked_only_if_it_is_forwarded() {
 }
 
 #[test]
+fn a_blocking_read_whose_reply_cannot_be_sent_is_refused() {
+    let replicas = open_all::<Counter>(&configs("blocking-read", 3));
+    let (result, _) = at_follower(&replicas, |replica| replica.read(Data::ReplyJson));
+    let Err(RequestError::Unavailable(why)) = &result else { panic!("{result:?}") };
+    assert!(why.starts_with("refused: the reply cannot be sent: "), "{why}");
+}
+
+#[test]
 fn a_write_whose_reply_is_lost_admits_its_effect() {
     let (replicas, mut writes) = (open_all::<Counter>(&configs("replies", 3)), 0);
     for command in [Data::ReplyJson, Data::ReplyFlat, Data::ReplyLarge] {

@@ -1,8 +1,13 @@
 //! Settings that cannot work are refused, instead of waiting for servers that never answer.
 
 use crate::example::Counter;
+use quorate_core::Addresses;
+use quorate_replica::startup::Startup;
 use quorate_replica::{Config, Replica, ServerId};
 use std::error::Error;
+use std::fs::File;
+use std::net::TcpListener;
+use std::os::fd::OwnedFd;
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
@@ -30,4 +35,17 @@ fn the_sources_of_an_error_lead_to_that_of_the_system() {
     let error = Replica::open(config, Counter(0)).map(drop).expect_err("no directory");
     let mut sources = std::iter::successors(error.source(), |error| (*error).source());
     assert!(sources.any(|source| source.is::<std::io::Error>()), "{error}");
+}
+
+#[test]
+fn an_unusable_listener_fails_the_start_with_the_error_of_the_system() {
+    let config = crate::configs("unusable-listener", 1).remove(0);
+    let startup = Startup::<u64>::open_log(&config).expect("a new log");
+    let file = File::create(config.data.with_file_name("not a socket")).expect("created");
+    let listener = TcpListener::from(OwnedFd::from(file));
+    let cause = listener.local_addr().expect_err("it is not a socket");
+
+    let connected = startup.connect(listener, Addresses::default(), |_| {}, || true);
+    let error = connected.map(drop).expect_err("it cannot listen");
+    assert_eq!(error.to_string(), format!("the connections between servers cannot start: {cause}"));
 }
