@@ -344,3 +344,10 @@ impl<M: Replicated> fmt::Debug for Handle<M> {
         f.debug_struct("Handle").finish_non_exhaustive()
     }
 }
+
+#[test]
+fn a_call_without_a_thread_may_be_repeated() {
+    let error = no_thread(io::Error::other("the limit is reached"));
+    let HandleError::Unavailable(why) = error else { panic!("{error} is final") };
+    assert!(why.contains("the limit is reached"), "{why}");
+}
