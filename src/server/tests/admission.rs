@@ -161,7 +161,7 @@ fn a_ninth_operator_command_is_refused_until_another_ends() {
     cluster.leader();
     let silent = TcpListener::bind("127.0.0.1:0").expect("a free port");
     silent.set_nonblocking(true).expect("a socket");
-    let add = encode(&format!("MEMBER ADD 99999999 {}", silent.local_addr().expect("bound")));
+    let add = encode(&format!("MEMBER ADD 99999999={}", silent.local_addr().expect("bound")));
     let promote = format!("MEMBER PROMOTE {}", server(0).get());
     let mut operators = [(); 8].map(|()| cluster.connect(0));
     let mut ninth = cluster.connect(0);
