@@ -105,30 +105,47 @@ fn core_lines(
     Ok(lines)
 }
 
-/// Returns whether the code of an explanation names a line. The head of the file has the forms.
-fn explains(code: &str, line: &Line) -> bool {
-    let Some(function) = code.strip_prefix("fn ") else {
-        return line.text.contains(code) || line.place.starts_with(code);
-    };
-    let (name, part) = function.split_once(": ").unwrap_or((function, ""));
-    name == line.function && line.text.contains(part)
+/// An entry `code | reason`. The head of [`EXPLANATIONS`] describes the forms.
+struct Explanation<'a> {
+    code: &'a str,
+    /// The only function in which it applies, if the reason names one.
+    function: Option<&'a str>,
 }
 
-/// Returns the unreached lines without an explanation, and the explanations without a line. An
-/// explanation is a line `code | reason`.
-fn unexplained(unreached: &[&Line], explanations: &str) -> Result<Vec<String>, String> {
-    let mut codes = Vec::new();
-    for line in explanations.lines().filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let parts = line.rsplit_once(" | ").filter(|(_, reason)| !reason.trim().is_empty());
-        let (code, _) = parts.ok_or_else(|| format!("{EXPLANATIONS}: {line:?}: no reason"))?;
-        codes.push(code);
+impl Explanation<'_> {
+    fn parse(entry: &str) -> Result<Explanation<'_>, String> {
+        let parts = entry.rsplit_once(" | ").filter(|(_, reason)| !reason.trim().is_empty());
+        let (code, reason) =
+            parts.ok_or_else(|| format!("{EXPLANATIONS}: {entry:?}: no reason"))?;
+        let scope = reason.strip_prefix("in ").and_then(|rest| rest.split_once(": "));
+        Ok(Explanation { code, function: scope.map(|(function, _)| function) })
     }
-    let lines = unreached.iter().filter(|line| !codes.iter().any(|code| explains(code, line)));
-    let lines = lines
-        .map(|line| format!("{}: not reached in {}: {}", line.place, line.function, line.text));
-    let unused = codes.iter().filter(|code| !unreached.iter().any(|line| explains(code, line)));
-    let unused = unused.map(|code| format!("{EXPLANATIONS}: {code:?} explains no unreached line"));
-    Ok(lines.chain(unused).collect())
+
+    fn explains(&self, line: &Line) -> bool {
+        let has_code = match self.code.strip_prefix("fn ") {
+            Some(name) => name == line.function,
+            None => line.text.contains(self.code) || line.place.starts_with(self.code),
+        };
+        has_code && self.function.is_none_or(|name| name == line.function)
+    }
+}
+
+/// Returns the explanations without a line, and the unreached lines without an explanation.
+fn unexplained(unreached: &[&Line], explanations: &str) -> Result<Vec<String>, String> {
+    let mut problems = Vec::new();
+    let mut rest = unreached.to_vec();
+    for entry in explanations.lines().filter(|entry| !entry.is_empty() && !entry.starts_with('#')) {
+        let explanation = Explanation::parse(entry)?;
+        if !unreached.iter().any(|line| explanation.explains(line)) {
+            problems.push(format!("{EXPLANATIONS}: {entry:?} explains no unreached line"));
+        }
+        rest.retain(|line| !explanation.explains(line));
+    }
+
+    for Line { place, function, text, .. } in rest {
+        problems.push(format!("{place}: not reached in {function}: {text}"));
+    }
+    Ok(problems)
 }
 
 #[cfg(test)]
@@ -163,8 +180,8 @@ mod tests {
         assert_eq!(count("src/core/a.rs | a module without a check\n"), Ok(0));
         assert_eq!(count("refuse( | no such message\n"), Ok(1));
         assert_eq!(count("refuse( | no such message\nfn two | x\nfn three | x\n"), Ok(1));
-        assert_eq!(count("fn one: refuse( | x\nfn two | x\n"), Ok(0));
-        assert_eq!(count("fn one: return | x\nfn two | x\n"), Ok(2));
+        assert_eq!(count("refuse( | in one: x\nfn two | x\n"), Ok(0));
+        assert_eq!(count("refuse( | in two: x\nfn two | x\n"), Ok(2));
         assert!(count("refuse(\n").is_err() && count("refuse( | \n").is_err());
     }
 }
