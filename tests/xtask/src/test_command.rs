@@ -200,7 +200,7 @@ pub(crate) fn install(arguments: &[String]) -> u8 {
 
 /// Selects steps from all tiers, unless `--ci` is given.
 fn to_install(arguments: &[String]) -> Result<Selection, String> {
-    if arguments.iter().any(|word| word == CI_OPTION) {
+    if arguments.iter().any(|word| word == CI_OPTION || word == ALL_OPTION) {
         return Selection::parse(arguments);
     }
     Selection::parse(&[arguments, &[ALL_OPTION.into()]].concat())
@@ -225,7 +225,7 @@ mod tests {
     fn an_installation_for_ci_leaves_out_the_third_tier() {
         let has =
             |line, name| to_install(&words(line)).unwrap().steps().any(|step| step.name == name);
-        assert!(has("", "other-systems"));
+        assert!(has("", "other-systems") && has("--all", "other-systems"));
         assert!(has("--ci", "coq") && !has("--ci", "other-systems"));
         assert!(has("--ci coq", "coq") && !has("--ci coq", "browser"));
     }
