@@ -22,6 +22,7 @@ mod first_check;
 mod harness;
 mod in_ci;
 mod matrix;
+mod order;
 mod patch;
 pub(crate) mod tree;
 mod twins;
@@ -150,7 +151,7 @@ pub(crate) fn run_variants(passed: &Passed) -> Tally {
 
 /// Lets the command judge one harmful edit.
 pub(crate) fn judge_sample() -> Tally {
-    let judged = Runner::new(&SAMPLE_BUILDS, false).and_then(|runner| {
+    let judged = Runner::new(&SAMPLE_BUILDS).and_then(|runner| {
         let file = workspace_root().join(VARIANTS).join(format!("{}.patch", edits::SAMPLE));
         runner.judge(Some(&patch::read(&file)?), |judge| judge.refutes())
     });
@@ -163,7 +164,7 @@ pub(crate) fn judge_all(passed: &Passed) -> Tally {
 }
 
 fn try_judge_all(passed: &Passed) -> Result<Tally, String> {
-    let runner = Runner::new(&BUILDS, false)?;
+    let runner = Runner::new(&BUILDS)?;
     let unit = runner.judge(None, |judge| judge.unit())?;
 
     let mut tally = Tally::default();
@@ -242,14 +243,14 @@ fn run_patches<'a>(
         }
     }
     let part = |patch: &Patch| format!("{step}: {}", patch.name);
-    let open = || patches.iter().filter(|patch| !passed.has(&part(patch)));
-    let mut runner = match Runner::new(builds, open().any(|patch| patch.is_simulated())) {
+    let patches = order::by_build(patches);
+    let mut runner = match Runner::new(builds) {
         Ok(runner) => runner,
         Err(problem) => return (Tally::failure(&problem), Vec::new()),
     };
     // All baselines run first, so that the unmodified copy is built once. Their errors appear
     // later.
-    for patch in open() {
+    for patch in patches.iter().filter(|patch| !passed.has(&part(patch))) {
         let _ = runner.baselines_of(patch);
     }
     let mut tally = Tally::default();
@@ -267,6 +268,19 @@ fn run_patches<'a>(
     (tally, rows)
 }
 
+/// The subcommands in a build of the command. Those for servers take longer to build.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Subcommands {
+    OfTheChecker,
+    All,
+}
+
+impl Subcommands {
+    fn for_check(check: &[String]) -> Subcommands {
+        if patch::is_simulation(check) { Subcommands::All } else { Subcommands::OfTheChecker }
+    }
+}
+
 /// Runs mutations on a copy of the source tree.
 struct Runner {
     tree: Tree,
@@ -274,14 +288,12 @@ struct Runner {
     build: PathBuf,
     /// The profile of the command.
     profile: &'static str,
-    /// Whether the command has the subcommands for servers, which take longer to build.
-    has_servers: bool,
     /// The result of each check, with its options, on the unmodified copy.
     baselines: BTreeMap<Vec<String>, Result<Pass, String>>,
 }
 
 impl Runner {
-    fn new(builds: &Builds, has_servers: bool) -> Result<Runner, String> {
+    fn new(builds: &Builds) -> Result<Runner, String> {
         let root = workspace_root();
         let target = root.join("target");
         let folder = target.join(builds.folder);
@@ -295,7 +307,7 @@ impl Runner {
                 copy_build(&target.join(from), &folder.join(to))?;
             }
         }
-        Ok(Runner { tree, build, profile: builds.profile, has_servers, baselines: BTreeMap::new() })
+        Ok(Runner { tree, build, profile: builds.profile, baselines: BTreeMap::new() })
     }
 
     /// Runs a mutation and prints its result. Returns the result if it is the expected one.
@@ -334,7 +346,7 @@ impl Runner {
             println!("== edit {}", patch.name);
             self.tree.apply(&patch.files())?;
         }
-        self.build()?;
+        self.build(Subcommands::OfTheChecker)?;
         work(&Judge { program: &self.program(), tree: self.tree.path() })
     }
 
@@ -417,14 +429,19 @@ impl Runner {
     fn build_and_check(&self, check: &[String], options: &[&str]) -> Result<Verdict, String> {
         match harness::tests_of(check) {
             Some(tests) => harness::check(self.tree.path(), tests),
-            None => self.build().and_then(|()| self.check(check, options)),
+            None => {
+                self.build(Subcommands::for_check(check))?;
+                self.check(check, options)
+            }
         }
     }
 
-    fn build(&self) -> Result<(), String> {
+    fn build(&self, subcommands: Subcommands) -> Result<(), String> {
         let mut cargo = Command::new("cargo");
         cargo.args(BUILD).args(["--profile", self.profile]);
-        cargo.args((!self.has_servers).then_some("--no-default-features"));
+        if subcommands == Subcommands::OfTheChecker {
+            cargo.arg("--no-default-features");
+        }
         // CI systems set this variable to 0, and it overrides the profile.
         cargo.env_remove("CARGO_INCREMENTAL");
         cargo.current_dir(self.tree.path()).env("CARGO_TARGET_DIR", &self.build);

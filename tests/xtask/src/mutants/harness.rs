@@ -19,6 +19,10 @@ const PEERS_LOOM_WORD: &str = "loom-peers";
 const TEST_WORD: &str = "test";
 const UNIT_WORD: &str = "unit";
 
+/// Makes the builds of tests incremental, so that cargo compiles only what a patch changes.
+const INCREMENTAL: [(&str, &str); 2] =
+    [("CARGO_INCREMENTAL", "1"), ("CARGO_PROFILE_TEST_CODEGEN_UNITS", "256")];
+
 /// Returns the test command and the names of the tests, unless the patch names a check.
 pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
     let target = workspace_root().join("target").join("mutants");
@@ -46,7 +50,7 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
     };
     // The copy needs its own target directories. Otherwise, cargo would reuse mutated crates for
     // the source tree.
-    command.env("CARGO_TARGET_DIR", folder);
+    command.env("CARGO_TARGET_DIR", folder).envs(INCREMENTAL);
     forget_package(&mut command);
     (!tests.is_empty()).then_some((command, tests))
 }

@@ -54,6 +54,8 @@ pub(crate) struct Patch {
     pub(crate) name: String,
     /// The patch that must be applied first.
     pub(crate) base: Option<PathBuf>,
+    /// The first file that it edits, as the diff names it.
+    pub(crate) first_file: String,
     /// The rule that the mutation breaks, with its source.
     pub(crate) rule: String,
     pub(crate) seen_in: String,
@@ -147,9 +149,8 @@ pub(crate) fn read(path: &Path) -> Result<Patch, String> {
 /// Parses the text of a patch.
 pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let mut header = read_header(text)?;
-    if !text.lines().any(|line| line.starts_with("--- ")) {
-        return Err("no patch after the header; expected a unified diff".into());
-    }
+    let first_file = text.lines().find_map(|line| line.strip_prefix("--- "));
+    let first_file = first_file.ok_or("no patch after the header; expected a unified diff")?.into();
     let name = header.remove("name").unwrap_or_default();
     if path.file_stem().is_none_or(|stem| stem != name.as_str()) {
         return Err(format!("name: {name:?}; expected the name of the file"));
@@ -170,7 +171,7 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<Patch, String> {
     let seen_in = header.remove("seen in").unwrap_or_default();
     let base = header.remove("applies to").map(|base| path.with_file_name(base + ".patch"));
     let path = path.to_path_buf();
-    Ok(Patch { path, name, base, rule, seen_in, check, expected, end_to_end })
+    Ok(Patch { path, name, base, first_file, rule, seen_in, check, expected, end_to_end })
 }
 
 /// Returns whether these words are the arguments of a check, and not tests.
@@ -184,7 +185,7 @@ fn is_replay(words: &[String]) -> bool {
 }
 
 /// Returns whether these words are the arguments of a simulation of servers.
-fn is_simulation(words: &[String]) -> bool {
+pub(super) fn is_simulation(words: &[String]) -> bool {
     words.first().is_some_and(|word| word == "simulate-servers")
 }
 
