@@ -62,7 +62,7 @@ impl AddressHistory {
         let mut next = AddressHistory::default();
         if !memberships.is_empty() {
             next = self.clone();
-            next.undo_mistaken_move(start, memberships.last().copied().unwrap_or_default());
+            next.undo_mistaken_move(start, memberships);
             next.override_changed(start, memberships);
         }
         for peer @ (id, address) in start.peers {
@@ -78,14 +78,16 @@ impl AddressHistory {
     /// Only a move replaces the address of the server itself. If the log still has that name, and it
     /// leads here now, there was no move. No peer has a say in this, because the original of a copy
     /// has all the right ids.
-    fn undo_mistaken_move(&mut self, start: &Start<'_>, members: &[Member]) {
-        let Some(own) = listed_address(start.id, members) else { return };
+    fn undo_mistaken_move(&mut self, start: &Start<'_>, memberships: &[&[Member]]) {
+        let Some(own) = listed_address(start.id, memberships) else { return };
         if !(is_name(own) && self.overrides.replaces(start.id, own) && (start.is_own)(own)) {
             return;
         }
 
+        self.overrides.replaced.remove(&(start.id, own.to_owned()));
         // An address in the settings may replace the one in the log for a reason of its own.
         let is_named = |id| start.peers.iter().any(|(peer, _)| *peer == id);
+        let members = memberships.last().copied().unwrap_or_default();
         for member in members.iter().filter(|member| !is_named(member.id)) {
             self.overrides.replaced.remove(&(member.id, member.addresses.peers.clone()));
         }
@@ -99,7 +101,7 @@ impl AddressHistory {
         let current: Vec<_> =
             memberships.last().copied().unwrap_or_default().iter().map(entry).collect();
         let is_member = |id| current.iter().any(|(member, _)| *member == id);
-        let has_moved = || !current.iter().any(|(id, at)| *id == start.id && (start.is_own)(at));
+        let has_moved = || !listed_address(start.id, memberships).is_some_and(start.is_own);
         // A setting without a predecessor may merely spell an address of the log differently. A
         // server at its own address in the log is no copy, so it keeps its fallbacks then.
         let (changed, unchanged): (Vec<_>, Vec<_>) =
@@ -126,9 +128,12 @@ impl AddressHistory {
     }
 }
 
-/// Returns the peer address of a server among these members.
-fn listed_address(id: ServerId, members: &[Member]) -> Option<&str> {
-    let member = members.iter().find(|member| member.id == id);
+/// Returns the last peer address of a server in the log.
+///
+/// The last membership may lack the server. That is no move: the server still needs its peers, to
+/// learn whether its removal is committed.
+fn listed_address<'a>(id: ServerId, memberships: &[&'a [Member]]) -> Option<&'a str> {
+    let member = memberships.iter().copied().flatten().rfind(|member| member.id == id);
     member.map(|member| member.addresses.peers.as_str())
 }
 

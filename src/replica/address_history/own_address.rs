@@ -72,8 +72,7 @@ impl OwnAddress {
         let if_here = stored.after(&Start { id, peers, join, is_own: &|_| true }, memberships);
         let if_moved = stored.after(&Start { id, peers, join, is_own: &|_| false }, memberships);
 
-        let members = memberships.last().copied().unwrap_or_default();
-        let listed = if if_here == if_moved { None } else { listed_address(id, members) };
+        let listed = if if_here == if_moved { None } else { listed_address(id, memberships) };
         let lookup = listed.map_or(Lookup::Elsewhere, |address| look_up(address, listener));
         let listed = listed.map(String::from);
         Ok(OwnAddress { listed, lookup, listener, directory, stored, if_here, if_moved })

@@ -20,17 +20,23 @@ fn servers(line: &str) -> Vec<(ServerId, String)> {
 /// Starts n1 with each line of settings, whose first word is its own address. In its log, n2 has
 /// moved, and n4 has replaced n3.
 fn history(starts: &[&str]) -> AddressHistory {
+    history_with_log(&["1=a 2=old 3=c", "1=a 2=b 4=d"], starts)
+}
+
+/// Does the same with other memberships in the log.
+fn history_with_log(log: &[&str], starts: &[&str]) -> AddressHistory {
     let at = |(id, address)| {
         let mut member: Member = member(id);
         member.addresses.peers = address;
         member
     };
-    let [first, last] = ["1=a 2=old 3=c", "1=a 2=b 4=d"]
-        .map(|line| Vec::from_iter(servers(line).into_iter().map(at)));
+    let members = |line: &&str| Vec::from_iter(servers(line).into_iter().map(at));
+    let log = Vec::from_iter(log.iter().map(members));
+    let memberships = Vec::from_iter(log.iter().map(Vec::as_slice));
     starts.iter().fold(AddressHistory::default(), |history, line| {
         let is_own = &|address: &str| line.split(' ').next() == Some(address);
         let (peers, join) = (&servers(line), line.split_once("join=").map(|(_, join)| join));
-        history.after(&Start { id: first[0].id, peers, join, is_own }, &[&first, &last])
+        history.after(&Start { id: log[0][0].id, peers, join, is_own }, &memberships)
     })
 }
 
@@ -63,6 +69,28 @@ fn only_changed_settings_replace_addresses() {
         let found = history(starts).overrides;
         assert_eq!(Vec::from_iter(found.replaced), servers(replaced), "{starts:?}");
         assert_eq!(found.seed.as_deref(), *seed, "{starts:?}");
+    }
+}
+
+#[test]
+fn a_removal_is_no_move() {
+    // n1 has moved from `old` to `a`, and none of the peers in its settings is left.
+    let log = ["1=old 2=b 3=c", "1=a 4=d 5=e", "4=d 5=e"];
+    let cases: &[(&[&str], bool)] = &[
+        (&["a 2=c 3=b", "a 2=b 3=c"], true),
+        (&["a 2=name 3=name"], true),
+        (&["a join=b", "a join=y"], true),
+        // The own name has led elsewhere only at first.
+        (&["a 2=b", "x 2=y", "a 2=y"], true),
+        // Copies.
+        (&["a 2=b", "x 2=y"], false),
+        (&["a 2=b", "old 2=y"], false),
+    ];
+    for (starts, keeps_addresses) in cases {
+        let replaced = history_with_log(&log, starts).overrides.replaced;
+        for address in servers("1=a 4=d 5=e") {
+            assert_eq!(!replaced.contains(&address), *keeps_addresses, "{starts:?}");
+        }
     }
 }
 
