@@ -1,5 +1,5 @@
 # Runs every step at its full size once a week: all models, all mutations, fault injection, coverage, the comparison of
-# the API, and an upgrade.
+# the API, and an upgrade. Several jobs share the steps, because GitHub ends a job after six hours.
 name: all
 
 on:
@@ -15,6 +15,26 @@ env:
 
 jobs:
   all:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      # A test in tests/xtask/src/steps.rs requires that each step is in one job.
+      matrix:
+        include:
+          - name: mutations
+            all-tiers: [mutations]
+          - name: variants and edits
+            all-tiers: [patches, variants, edits]
+          - name: models
+            all-tiers: [models, convergence, forwarding, compare]
+          - name: proofs
+            all-tiers: [proofs, coq, core-proof]
+          - name: separate builds
+            all-tiers: [format, lint, docs, loom, job-queue, other-systems, api, coverage]
+          - name: tests and other programs
+            all-tiers: [tests, servers, examples, seeds, small-disk, machines, without-proc, redis, redis-tools,
+              redis-py, ioredis, transcripts, processes, alerts, course-raft, browser, standalone, play, book, raft-rs,
+              readers, upgrade, torture]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:
@@ -26,11 +46,11 @@ jobs:
       - name: Install the programs that the steps need
         run: |
           rustup component add llvm-tools
-          cargo xtask install
-      - name: Run all steps
-        run: cargo xtask test --all
+          cargo xtask install ${{ join(matrix.all-tiers, ' ') }}
+      - name: Run the steps
+        run: cargo xtask test --all ${{ join(matrix.all-tiers, ' ') }}
       - name: Keep the list of functions that no test enters
-        if: always()
+        if: always() && contains(matrix.all-tiers, 'coverage')
         uses: actions/upload-artifact@v7
         with:
           name: coverage

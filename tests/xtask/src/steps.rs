@@ -509,21 +509,39 @@ mod tests {
         assert!(all().all(|step| !step.needs.is_empty()));
     }
 
+    fn read_workflow(file: &str) -> String {
+        let folder = crate::workspace_root().join(".github/workflows");
+        std::fs::read_to_string(folder.join(file)).unwrap()
+    }
+
+    /// Returns the steps that the jobs of a workflow list under a key, in alphabetical order.
+    fn steps_of_jobs<'a>(workflow: &'a str, key: &str) -> Vec<&'a str> {
+        let mut steps = Vec::new();
+        for after_key in workflow.split(&format!("{key}: [")).skip(1) {
+            let (list, _) = after_key.split_once(']').unwrap();
+            steps.extend(list.split(',').map(str::trim));
+        }
+        steps.sort_unstable();
+        steps
+    }
+
     #[test]
     fn each_step_of_ci_is_in_one_job_on_github() {
-        let workflow = crate::workspace_root().join(".github/workflows/ci.yml");
-        let workflow = std::fs::read_to_string(workflow).unwrap();
-
-        let mut in_jobs = Vec::new();
-        for after_key in workflow.split("second-tier: [").skip(1) {
-            let (list, _) = after_key.split_once(']').unwrap();
-            in_jobs.extend(list.split(',').map(str::trim));
-        }
-        in_jobs.sort_unstable();
+        let workflow = read_workflow("ci.yml");
+        let in_jobs = steps_of_jobs(&workflow, "second-tier");
 
         let in_tier = BTreeSet::from_iter(CI.iter().map(|step| step.name));
         assert_eq!(in_jobs, Vec::from_iter(in_tier), "list each step once in ci.yml");
         assert_eq!(workflow.matches("first-tier: true").count(), 1);
+    }
+
+    #[test]
+    fn each_step_is_in_one_job_of_the_weekly_workflow() {
+        let workflow = read_workflow("all.yml");
+        let in_jobs = steps_of_jobs(&workflow, "all-tiers");
+
+        let in_tiers = BTreeSet::from_iter(all().map(|step| step.name));
+        assert_eq!(in_jobs, Vec::from_iter(in_tiers), "list each step once in all.yml");
     }
 
     #[test]
