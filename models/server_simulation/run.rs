@@ -21,6 +21,8 @@ mod full_log_tests;
 mod log_limit_tests;
 #[cfg(test)]
 mod mixing_tests;
+#[cfg(test)]
+mod move_tests;
 mod overload;
 #[cfg(test)]
 mod refusal_tests;

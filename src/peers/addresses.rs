@@ -10,6 +10,11 @@ use quorate_core::{Addresses, ServerId};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::num::NonZeroU16;
+use std::time::Duration;
+
+/// Divides the connect timeout at an address that the peer has left. By default, that leaves
+/// 250 ms. The default election timeout already needs a shorter round trip than that.
+const LEFT_ADDRESS_DIVISOR: u32 = 4;
 
 /// The addresses that a running server announces, and those at which it is connected.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -104,6 +109,8 @@ pub(crate) struct AddressBook {
     pub(crate) answered: Option<Answer>,
     /// The new address of a peer that has moved since it has last answered.
     moved_to: Option<String>,
+    /// The address that such a peer has announced before, unless it has been tried since.
+    moved_from: Option<String>,
     /// The address at which the peer has last connected to this server.
     pub(crate) dials: Option<String>,
     /// The addresses that have accepted no connection at the last attempt, since the peer has last
@@ -149,17 +156,29 @@ impl AddressBook {
         all
     }
 
+    /// Returns the time that an attempt to connect to an address may take.
+    ///
+    /// The machine that a peer has left is often gone, and the quorum may need that peer. So the
+    /// first attempt there is short. It is not skipped, because a peer that only advertises
+    /// another address still answers at the one that the operator has configured.
+    pub(crate) fn connect_timeout(&self, address: &str, usual: Duration) -> Duration {
+        let has_left = self.moved_from.as_deref() == Some(address);
+        if has_left { usual / LEFT_ADDRESS_DIVISOR } else { usual }
+    }
+
     /// Records that the peer has answered.
     pub(crate) fn note_answer(&mut self, answer: Answer) {
         self.note_attempt(&answer.address, false);
         self.answered = Some(answer);
         self.moved_to = None;
+        self.moved_from = None;
     }
 
     /// Records that the peer has connected to this server, with the address that it announces.
     pub(crate) fn note_connection(&mut self, announced: Option<String>, dialed: Option<String>) {
         if self.announced.is_some() && self.announced != announced {
             self.moved_to.clone_from(&announced);
+            self.moved_from = self.announced.take();
         }
         self.announced = announced;
         self.relayed = None;
@@ -174,6 +193,7 @@ impl AddressBook {
 
     /// Records whether an attempt at an address has failed slowly.
     pub(crate) fn note_attempt(&mut self, address: &str, is_slow: bool) {
+        self.moved_from.take_if(|left| left == address);
         let known = self.candidates();
         self.slow.retain(|slow| slow != address && known.contains(slow));
         self.slow.extend(is_slow.then(|| address.to_owned()));
@@ -183,6 +203,7 @@ impl AddressBook {
 #[cfg(test)]
 mod tests {
     use super::{AddressBook, Answer};
+    use std::time::Duration;
 
     fn book([configured, listed, announced]: [&str; 3]) -> AddressBook {
         let [configured, listed, announced] =
@@ -193,6 +214,28 @@ mod tests {
     fn answer_at(address: &str) -> Answer {
         let announced = Default::default();
         Answer { address: address.into(), announced, is_advertised: false, incarnation: 1 }
+    }
+
+    /// Returns the connect timeout of each candidate, in milliseconds.
+    fn timeouts(book: &AddressBook) -> Vec<u128> {
+        let timeout = |address: &String| book.connect_timeout(address, Duration::from_secs(1));
+        book.candidates().iter().map(|address| timeout(address).as_millis()).collect()
+    }
+
+    #[test]
+    fn only_the_first_attempt_at_an_address_that_the_peer_has_left_is_short() {
+        let mut book = book(["proxy:1", "old:1", "old:1"]);
+        book.note_connection(Some("old:1".into()), None);
+        assert_eq!(timeouts(&book), [1000, 1000]);
+
+        book.note_connection(Some("new:1".into()), None);
+        book.note_attempt("proxy:1", false);
+        assert_eq!(book.candidates(), ["proxy:1", "old:1", "new:1"]);
+        assert_eq!(timeouts(&book), [1000, 250, 1000]);
+
+        // The old address may be far away, and still the only one that works.
+        book.note_attempt("old:1", true);
+        assert_eq!(timeouts(&book), [1000, 1000, 1000]);
     }
 
     #[test]

@@ -49,6 +49,8 @@ pub(crate) struct Dialer {
     address: String,
     /// The time at which the current attempt began.
     begun: Instant,
+    /// The connect timeout of that attempt.
+    limit: Duration,
     /// The addresses at which the current round has failed.
     failed: Vec<String>,
     /// Whether the peer has connected to this server since the current attempt began.
@@ -136,6 +138,7 @@ impl Dialer {
             sends_clock: false,
             address: String::new(),
             begun: now,
+            limit: timings.connect,
             failed: Vec::new(),
             must_redial: false,
             exit_checks: 0,
@@ -189,12 +192,13 @@ impl Dialer {
                 // A dialer without an address waits for `redial`.
                 self.deadline = None;
                 let Some(address) = next else { return };
-                let limit = context.peers.config.timings.connect;
+                let usual = context.peers.config.timings.connect;
+                let limit = peer.addresses().connect_timeout(&address, usual);
                 match self.answered_ip.as_ref().filter(|answered| answered.name == address) {
                     Some(answered) => context.sockets.dial_again(self.slot, answered, limit),
                     None => context.sockets.dial(self.slot, &address, limit),
                 }
-                (self.address, self.begun) = (address, context.now);
+                (self.address, self.begun, self.limit) = (address, context.now, limit);
                 (self.phase, self.must_redial) = (Phase::Dialing, false);
             }
             Phase::Dialing => self.deadline = None,
@@ -273,10 +277,11 @@ impl Dialer {
         {
             answered.note_attempt(dialed.as_ref().err().map(io::Error::kind));
         }
-        match dialed {
-            Ok(_) => peer.addresses().vacant.remove(&self.address),
-            Err(_) => peer.addresses().vacant.insert(self.address.clone()),
-        };
+        if dialed.is_ok() {
+            peer.addresses().vacant.remove(&self.address);
+        } else if !self.was_cut_short(context) {
+            peer.addresses().vacant.insert(self.address.clone());
+        }
         let begun = dialed.and_then(|mut stream| {
             context.sockets.register(&mut stream, self.slot)?;
             self.answers = Decoder::new(LIMIT);
@@ -296,6 +301,12 @@ impl Dialer {
             }
             Err(error) => self.end(peer, context, error.into()),
         }
+    }
+
+    /// Returns whether the attempt has used up a shortened timeout. A distant server may still
+    /// listen there, so the search for the original of a copy must not skip the address.
+    fn was_cut_short<D: Dial>(&self, context: &Context<'_, D>) -> bool {
+        self.limit < context.peers.config.timings.connect && context.now - self.begun >= self.limit
     }
 
     /// Notes whether the peer refuses connections. Addresses that it has left say nothing about that.
@@ -494,7 +505,8 @@ impl Dialer {
             End::Refused(why) => Some(HandshakeError::Refused(why).to_string()),
         };
         if !has_answered {
-            let is_slow = context.now - self.begun >= context.peers.config.timings.connect / 2;
+            let slow_after = self.limit.min(context.peers.config.timings.connect / 2);
+            let is_slow = context.now - self.begun >= slow_after;
             peer.addresses().note_attempt(&self.address, is_slow);
             self.failed.push(self.address.clone());
         }

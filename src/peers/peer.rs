@@ -13,7 +13,7 @@ use std::time::Duration;
 /// The time limits of connections between servers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Timings {
-    /// The time to connect to one address.
+    /// The time to connect to one address. One that the peer has just left gets a quarter of it.
     pub connect: Duration,
     /// The time for the other side's part of a handshake.
     pub handshake: Duration,
