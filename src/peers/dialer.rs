@@ -49,8 +49,8 @@ pub(crate) struct Dialer {
     address: String,
     /// The time at which the current attempt began.
     begun: Instant,
-    /// The connect timeout of that attempt.
-    limit: Duration,
+    /// Whether that attempt has less than the usual time to connect.
+    is_short: bool,
     /// The addresses at which the current round has failed.
     failed: Vec<String>,
     /// Whether the peer has connected to this server since the current attempt began.
@@ -119,6 +119,11 @@ impl From<HandshakeError> for End {
     }
 }
 
+/// Returns whether an attempt has run out of time. The TLS handshake reports that as `WouldBlock`.
+fn is_timeout(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock)
+}
+
 impl Dialer {
     /// Creates the dialer for a peer. It dials at once.
     pub(crate) fn new(
@@ -138,7 +143,7 @@ impl Dialer {
             sends_clock: false,
             address: String::new(),
             begun: now,
-            limit: timings.connect,
+            is_short: false,
             failed: Vec::new(),
             must_redial: false,
             exit_checks: 0,
@@ -198,7 +203,8 @@ impl Dialer {
                     Some(answered) => context.sockets.dial_again(self.slot, answered, limit),
                     None => context.sockets.dial(self.slot, &address, limit),
                 }
-                (self.address, self.begun, self.limit) = (address, context.now, limit);
+                (self.address, self.begun) = (address, context.now);
+                self.is_short = limit < usual;
                 (self.phase, self.must_redial) = (Phase::Dialing, false);
             }
             Phase::Dialing => self.deadline = None,
@@ -277,9 +283,11 @@ impl Dialer {
         {
             answered.note_attempt(dialed.as_ref().err().map(io::Error::kind));
         }
+        let was_cut_short = self.is_short && dialed.as_ref().is_err_and(is_timeout);
         if dialed.is_ok() {
             peer.addresses().vacant.remove(&self.address);
-        } else if !self.was_cut_short(context) {
+        } else if !was_cut_short {
+            // A short attempt can miss a distant server, which may be the original of a copy.
             peer.addresses().vacant.insert(self.address.clone());
         }
         let begun = dialed.and_then(|mut stream| {
@@ -301,12 +309,10 @@ impl Dialer {
             }
             Err(error) => self.end(peer, context, error.into()),
         }
-    }
-
-    /// Returns whether the attempt has used up a shortened timeout. A distant server may still
-    /// listen there, so the search for the original of a copy must not skip the address.
-    fn was_cut_short<D: Dial>(&self, context: &Context<'_, D>) -> bool {
-        self.limit < context.peers.config.timings.connect && context.now - self.begun >= self.limit
+        if was_cut_short {
+            // The next attempt there would take the usual time, so other addresses must come first.
+            peer.addresses().note_attempt(&self.address, true);
+        }
     }
 
     /// Notes whether the peer refuses connections. Addresses that it has left say nothing about that.
@@ -505,8 +511,7 @@ impl Dialer {
             End::Refused(why) => Some(HandshakeError::Refused(why).to_string()),
         };
         if !has_answered {
-            let slow_after = self.limit.min(context.peers.config.timings.connect / 2);
-            let is_slow = context.now - self.begun >= slow_after;
+            let is_slow = context.now - self.begun >= context.peers.config.timings.connect / 2;
             peer.addresses().note_attempt(&self.address, is_slow);
             self.failed.push(self.address.clone());
         }

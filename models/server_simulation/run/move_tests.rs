@@ -22,3 +22,20 @@ fn a_server_that_has_moved_serves_a_write_within_half_the_connect_timeout() {
         assert!(waited < 500, "the write took {waited} ms with seed {seed}");
     }
 }
+
+#[test]
+fn peers_do_not_return_to_the_old_address_when_a_connection_breaks() {
+    // By a slow clock, an attempt that times out takes less than its timeout.
+    let (mut simulation, leader) = started(Plan { drifts: vec![-100; 3], ..calm_plan() });
+    let follower = (leader + 1) % 3;
+    begin(&mut simulation, FaultKind::NewAddress, follower, 1);
+    pass(&mut simulation, 5 * SECOND);
+
+    let broken_at = simulation.world.now;
+    begin(&mut simulation, FaultKind::BrokenConnections, follower, 1);
+    pass(&mut simulation, MILLISECOND);
+    let replies = ask(&mut simulation, follower, &["SET moved yes"]);
+    assert_eq!(replies, [Value::Simple("OK".into())]);
+    let waited = (simulation.world.now - broken_at) / MILLISECOND;
+    assert!(waited < 500, "the write took {waited} ms");
+}
