@@ -16,6 +16,8 @@ mod digest_tests;
 mod early_election_tests;
 mod events;
 #[cfg(test)]
+mod expiry_tests;
+#[cfg(test)]
 mod full_log_tests;
 #[cfg(test)]
 mod log_limit_tests;
@@ -281,7 +283,12 @@ impl Simulation {
         let stamp = if has_deadlines { self.world.latest_stamp(left_at) } else { left_at };
         // The last messages can be lost, and are then resent.
         let delay = 4 * SECOND + 20 * self.world.plan.sync.most;
-        self.run_until(stamp + MAX_TIME_TO_LIVE + delay)
+        self.run_until(stamp + MAX_TIME_TO_LIVE + delay)?;
+
+        if let Some(extra) = checks::final_expiry::extra_lifetime_of_locks(&self.world) {
+            self.run_for(extra)?;
+        }
+        Ok(())
     }
 
     fn check_idle_cluster(&mut self) -> Result<(), Violation> {

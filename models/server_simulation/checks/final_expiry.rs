@@ -1,8 +1,12 @@
 //! An idle cluster removes each key whose deadline has passed, although no client reads it.
 
 use crate::coverage::{Coverage, Rule};
+use crate::time::Time;
 use crate::violation::{KEYS_EXPIRE, Violation};
+use crate::workload::history::locks;
 use crate::world::World;
+use crate::world::doubts::MAX_WIDTH;
+use quorate_kv::{Query, Reply, Store};
 
 /// The reasons for which a case is not judged.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,6 +28,28 @@ pub(crate) fn check(world: &World, coverage: &mut Coverage) -> Result<(), Violat
         return Err(Violation::new(KEYS_EXPIRE, why));
     }
     Ok(())
+}
+
+/// Returns how much longer than other keys the remaining ones may live, if all of them are locks.
+///
+/// A doubt about the time makes the first deadline of a lock late. Its extension then asks for all
+/// that remains, so the requested lifetime includes that delay.
+pub(crate) fn extra_lifetime_of_locks(world: &World) -> Option<Time> {
+    let has_other_keys = |store: &Store| store.expiring() > count_locks(store);
+    if world.expiring_keys() == 0
+        || world.stores().iter().any(|applied| has_other_keys(&applied.store))
+    {
+        return None;
+    }
+    world.doubts().iter().map(|doubt| doubt.width.min(MAX_WIDTH)).max()
+}
+
+fn count_locks(store: &Store) -> usize {
+    let pattern = format!("{}*", locks::PREFIX);
+    match store.query(&Query::Keys(pattern.as_str().into())) {
+        Reply::Values(keys) => keys.len(),
+        _ => 0,
+    }
 }
 
 fn excuse(world: &World) -> Option<Excuse> {

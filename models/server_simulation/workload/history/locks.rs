@@ -7,6 +7,9 @@ use super::{Call, Calls, MAX_TIME_TO_LIVE, Time};
 use quorate_kv::resp::{Value, parse_integer};
 use std::collections::BTreeMap;
 
+/// The beginning of the key of each lock, and of no other key.
+pub(crate) const PREFIX: &str = "lock";
+
 /// The lifetime of a new lock, and that of its extension, in milliseconds.
 const LIFETIME: Time = MAX_TIME_TO_LIVE / 2_000_000;
 
@@ -58,7 +61,7 @@ impl Locks {
             )];
         }
 
-        let key = format!("lock{name}");
+        let key = format!("{PREFIX}{name}");
         let lifetime = LIFETIME.to_string();
         vec![
             call(LockCall::Acquire, &["SET", &key, name, "PX", &lifetime]),
