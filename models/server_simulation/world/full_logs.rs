@@ -1,8 +1,11 @@
-//! Records the servers that run, but take no commands, because their full logs get no snapshot.
+//! Records the servers that run, but take no commands, because they cannot store a snapshot: one
+//! that would shorten their full log, or the one with which they must catch up.
 
+use crate::plan::FaultKind;
 use crate::world::World;
 use crate::world::machine::Machine;
 use quorate_runtime::Problem;
+use std::io::ErrorKind;
 
 impl Machine {
     /// Returns whether the server's last attempt to save a snapshot has failed.
@@ -30,11 +33,26 @@ impl World {
         let needs_successor = self.leader().is_some_and(|leader| self.is_stuck_as_leader(leader));
         for number in 0..self.machines.len() {
             if self.is_stuck_as_follower(number)
+                || self.lacks_room_to_catch_up(number)
                 || (needs_successor && self.is_stuck_as_leader(number))
             {
                 self.disturbances.note_recovery(number, self.now);
             }
         }
+    }
+
+    /// Returns whether a log ends before the leader's begins, and its disk refuses the snapshot.
+    fn lacks_room_to_catch_up(&self, number: usize) -> bool {
+        let machine = &self.machines[number];
+        if machine.fault.is_none_or(|fault| fault.kind != FaultKind::FullDisk) {
+            return false;
+        }
+
+        let leader = self.leader().and_then(|leader| self.machines[leader].status());
+        let Some((follower, leader)) = machine.status().zip(leader) else { return false };
+        let no_room = ErrorKind::StorageFull.to_string();
+        follower.last_index < leader.snapshot.last.index
+            && follower.snapshot.failure.is_some_and(|why| why.contains(&no_room))
     }
 
     fn is_stuck_as_leader(&self, number: usize) -> bool {

@@ -161,7 +161,7 @@ impl Machine {
     }
 
     /// Returns whether the server can be part of a quorum. A full or failing disk counts until the
-    /// server stops, or `note_stuck_logs` finds its log full.
+    /// server stops, or `note_stuck_logs` finds that it lacks a snapshot.
     pub(crate) fn works(&self) -> bool {
         let is_harmless = |fault: Fault| match fault.kind {
             FaultKind::SlowDisk

@@ -156,7 +156,8 @@ impl SnapshotSource for SharedSnapshots {
 #[cfg(test)]
 mod tests {
     use crate::coverage::Rule;
-    use crate::plan::Plan;
+    use crate::faults;
+    use crate::plan::{Fault, FaultKind, Plan};
     use crate::run::Simulation;
     use crate::testing::{assert_judged, calm_plan, submit};
     use crate::time::{SECOND, Time};
@@ -193,6 +194,33 @@ mod tests {
         }
         simulation.world.start(0, false).expect("it starts");
         simulation
+    }
+
+    #[test]
+    fn a_follower_counts_for_a_quorum_only_if_its_disk_takes_the_snapshot_that_it_needs() {
+        let mut simulation = with_follower_behind(1);
+        simulation.world.snapshots.end_interruptions();
+        let leader = simulation.world.leader().expect("a leader");
+        let current = 3 - leader;
+        let serves = |simulation: &Simulation| simulation.world.machines[0].is_serving;
+        simulation.run(Time::MAX, serves).expect("no violation");
+        for server in [0, current] {
+            let at = simulation.world.now;
+            let fault =
+                Fault { number: 0, at, length: 5 * SECOND, kind: FaultKind::FullDisk, server };
+            faults::begin(&mut simulation.world, fault);
+        }
+        let counts = |simulation: &Simulation, machine| {
+            simulation.world.disturbances.of(machine).recovered_at + SECOND < simulation.world.now
+        };
+
+        run(&mut simulation, 4 * SECOND);
+        assert!(!counts(&simulation, 0));
+        assert!(counts(&simulation, current));
+
+        run(&mut simulation, 4 * SECOND);
+        assert!(counts(&simulation, 0));
+        assert_eq!(simulation.world.machines[0].server().expect("it runs").store().len(), 200);
     }
 
     #[test]
