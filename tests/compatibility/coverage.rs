@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The numbers of actions, abstract actions, guards and goals that each release requires, as its
 /// own report of a complete file prints them.
-const REQUIRED: [(&str, [usize; 4]); 8] = [
+const REQUIRED: [(&str, [usize; 4]); 9] = [
     ("833d06f", [11, 8, 29, 53]),
     ("59e9f2e", [14, 9, 35, 73]),
     ("3afe2dd0", [14, 9, 35, 76]),
@@ -18,6 +18,7 @@ const REQUIRED: [(&str, [usize; 4]); 8] = [
     ("3980633b", [14, 9, 35, 76]),
     ("cf8b73f3", [14, 9, 35, 76]),
     ("986d3617", [14, 9, 35, 76]),
+    ("52883435", [14, 9, 35, 76]),
 ];
 
 /// A goal that the first two of these releases do not know.
@@ -79,6 +80,7 @@ fn a_file_that_misses_a_goal_of_its_release_fails() {
         ("3980633b", "goals", LATER_GOAL),
         ("cf8b73f3", "goals", LATER_GOAL),
         ("986d3617", "goals", LATER_GOAL),
+        ("52883435", "goals", LATER_GOAL),
     ] {
         let (directory, mut file) = complete(name, "coverage-missed");
         file["happened"][list].as_array_mut().expect("a list").retain(|other| other != goal);

@@ -687,6 +687,12 @@ END
         >scenarios/any_order.txt
 }
 
+# The second snapshot ends inside the first.
+write_late_compaction() {
+    printf '%s\n' 'scenario version=1' 'setting servers=2 network=faulty' 'elect n1 {n2}' \
+        'propose n1 r1' settle 'compact n1 2' 'compact n1 1' end >scenarios/late_compaction.txt
+}
+
 write_specification() {
     mkdir specification
     cat >specification/Base.tla <<'END'
@@ -962,7 +968,7 @@ options() {
             '<TIME|no>') values='5s no' ;;
             '<ID='*) values=2=127.0.0.1:1,127.0.0.1:2 ;;
             '<N|'*) values="1 ${value:3:-1}" ;;
-            '<LIST>') values='all none 1,2 crashes loss duplication partitions hanging-disks
+            '<LIST>') values='all none 1,2 3,8-12 crashes loss duplication partitions hanging-disks
                 changes wipes' ;;
             *) values=1 ;;
             esac
@@ -1050,11 +1056,13 @@ record_reports() (
         report "${safe_check[@]}" --formulas --invariant properties/true.tla
         report "${safe_check[@]}" --search disk --threads 1
         report check small --servers 2 --crashes 0 --search covering --threads 1
+        report "${tiny_check[@]}" --search stateright --threads 1
         report "${own_check[@]}" --threads 1
         report check small --servers 1 --wipes 1 --threads 1
         report check pair --state-limit 1 --threads 1 | grep -vF '[]'
         report "${unsafe_check[@]}" --threads 1
         report "${tiny_check[@]}" --convergence --message-order any --threads 1
+        report "${tiny_check[@]}" --convergence --pre-vote no --threads 1
         report "${tiny_check[@]}" "${mapped[@]}" --threads 1
         report "${tiny_check[@]}" --reads 1 --leader-timeouts ordered --property RequestsKept \
             --without symmetry,dead-fields,dead-messages --threads 1
@@ -1300,6 +1308,7 @@ record_settings
 record_http
 write_properties
 write_liveness
+write_late_compaction
 write_specification
 write_traces
 write_traces_with_changes

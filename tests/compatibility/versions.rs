@@ -30,7 +30,7 @@ struct Versions {
 }
 
 /// The newest versions that each release writes, or reads in the case of traces.
-const VERSIONS: [(&str, Versions); 7] = [
+const VERSIONS: [(&str, Versions); 8] = [
     (
         "59e9f2e",
         Versions { cluster: 1, scenario: 1, trace: 0, coverage: 1, recording: 1, peers: 0 },
@@ -57,6 +57,10 @@ const VERSIONS: [(&str, Versions); 7] = [
     ),
     (
         "986d3617",
+        Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
+    ),
+    (
+        "52883435",
         Versions { cluster: 5, scenario: 3, trace: 2, coverage: 2, recording: 2, peers: 1 },
     ),
 ];
