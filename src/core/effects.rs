@@ -1,13 +1,6 @@
 //! The input and the output of a step.
 //!
-//! The caller must:
-//!
-//! - Perform the writes in order, and report a write only when it is durable.
-//! - Apply the entries of a step before delivering its replies.
-//! - Start the timers that a step names, and the election timer when the server starts.
-//!
-//! Messages may be sent at once, late, repeatedly or never. No other order matters: a step returns
-//! a message only after the writes that it depends on were reported.
+//! The documentation of [`Effects`] lists all duties of the caller.
 
 use crate::action::AbstractAction;
 use crate::log::{Entry, Snapshot};
@@ -102,6 +95,64 @@ pub struct Proposal<C> {
 }
 
 /// The effects of a step, which the caller must perform.
+///
+/// # Duties of the caller
+/// The promises of the protocol hold only if the caller performs these duties. The crate in
+/// `src/thin` is a small caller, whose comments mark the code for each duty that applies to it.
+///
+/// ## Starting a server
+/// - Give all servers the same initial configuration, and no two running servers the same id.
+/// - Start a server with an empty disk only once. A server that has lost its disk, or has an older
+///   copy of it, has forgotten votes and acknowledgements. It must never return under its id.
+/// - After a crash, give [`State::recover`](crate::State::recover) the same id, the same initial
+///   configuration, and the result of all durable writes.
+/// - **Make the recovered data durable before the first step.** After a killed process, a read can
+///   return writes that are only in the page cache. The core acknowledges them without another
+///   write, so a later power failure could lose an acknowledged write. After a failed sync, write
+///   the data again, because another sync may skip them \[Rebello20\].
+/// - Begin the state machine at the snapshot of the log, or empty if there is none. The core has
+///   the later entries applied again.
+///
+/// ## Steps
+/// - Change a `State` only through a step, and begin each step with empty effects.
+///
+/// ## Writes
+/// - Perform each [`Write`] atomically, as its fields say, and in the order of the steps.
+/// - Report a write with [`Input::Persisted`] only when it is durable.
+/// - If a write or a sync fails, stop the server, and recover it from its disk.
+///
+/// ## Messages
+/// - Send the messages. Each may arrive at once, late, repeatedly or never, because a step returns
+///   a message only after the writes that it depends on were reported.
+/// - Deliver only messages that a server of this cluster has sent, and deliver them unchanged.
+/// - Carry messages with [`Parameters::batch`] entries. Otherwise a follower may never catch up.
+///
+/// ## Requests
+/// - Use no request id twice between two starts, and pass a request to the core at most once.
+/// - Perform `restore`, then `apply`, and only then deliver the replies. The state machine must be
+///   deterministic.
+/// - Give a write the result of its own entry, even if the step has applied later ones.
+/// - Time out requests, because a reply can take forever. For example, followers whose disks hang
+///   still answer heartbeats, so their leader neither commits nor steps down.
+/// - Never present a write as failed after a timeout, a crash or [`Outcome::Unknown`]. It may still
+///   take effect.
+///
+/// ## Timers
+/// Safety does not depend on timers, but progress does.
+///
+/// - Start the election timer when the server starts. No effect asks for that.
+/// - Restart the timers that a step names, and report each when it expires.
+/// - Choose random election timeouts. They must be much longer than a heartbeat interval, a round
+///   trip and a sync. If a sync outlasts them, no election finishes.
+///
+/// ## Snapshots
+/// Only a caller that makes snapshots has these duties.
+///
+/// - Make a snapshot only of applied entries, and store it with the metadata of
+///   [`Log::snapshot_at`](crate::Log::snapshot_at). Report it with [`Input::Compact`] only when it
+///   is durable.
+/// - Deliver [`InstallSnapshot`](crate::Message::InstallSnapshot) only when the data of its
+///   snapshot are durable at the receiver.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Effects<C> {
     /// A write to perform after all earlier ones. [`Input::Persisted`] reports it.
@@ -161,7 +212,8 @@ pub struct Applied {
     pub last: Index,
 }
 
-/// The reply to one request. Each request gets exactly one, unless its server crashes.
+/// The reply to one request. No request gets two, but one can wait forever, so the caller needs a
+/// timeout of its own.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Reply {
     /// The request.
