@@ -2,6 +2,7 @@
 //!
 //! - A [`ModelCheck`] explores every state of a cluster within [`Bounds`], and reaches a [`Verdict`].
 //! - [`NAMED`] lists the named models, each with its purpose and its recorded counts.
+//! - [`PlainModel`] is the protocol as an ordinary stateright model, for stateright's own checkers.
 //! - [`simulation`] runs larger clusters with random actions.
 //!
 //! To read the source, begin with the chapter in `models/checker/check/mod.rs`. The folder `model`
@@ -33,11 +34,14 @@ pub use check::{
 };
 #[doc(hidden)]
 pub use compat::{names::*, *};
-pub use model::{ANY, Assumption, Bounds, Contradiction, Counts, Mode, StopReason, Stopper};
+pub use model::{
+    ANY, Assumption, Bounds, Contradiction, Counts, Mode, PlainModel, PlainState, StopReason,
+    Stopper,
+};
 #[doc(hidden)]
 pub use model::{
-    BOUNDS, Bound, BudgetUse, Domain, OutOfDomain, PlainModel, PlainState, SELECTION_IS_CHECKED,
-    SYMMETRY, SearchStatus, Witness,
+    BOUNDS, Bound, BudgetUse, Domain, OutOfDomain, SELECTION_IS_CHECKED, SYMMETRY, SearchStatus,
+    Witness,
 };
 pub use named::{NAMED, Named, find};
 #[doc(hidden)]

@@ -61,14 +61,33 @@ pub struct PlainState {
     /// The cluster.
     pub cluster: Cluster,
     /// The use of each budget.
+    #[doc(hidden)]
     pub budget_use: BudgetUse,
     /// The abstract protocol, if steps are compared with it.
+    #[doc(hidden)]
     pub refinement: Option<Refinement>,
     /// The property that the step to this state violated, if the state itself does not show it.
     pub violated: Option<&'static str>,
 }
 
-/// The plain model of the protocol within some bounds.
+/// The protocol as an ordinary stateright [`Model`], without reductions.
+///
+/// A state is a whole [`Cluster`]: servers, disks, network and clients. An [`Action`] is anything
+/// that can happen next within the [`Bounds`]. The stateright properties are the safety properties
+/// that `quorate list` explains. This program needs the crate `stateright` 0.31:
+///
+/// ```
+/// use quorate_models::{Bounds, PlainModel};
+/// use stateright::{Checker, Model};
+///
+/// let pair = quorate_models::find("pair").expect("a named model").bounds;
+/// let model = PlainModel::within(Bounds { crashes: 0, ..pair });
+///
+/// model.checker().spawn_bfs().join().assert_properties();
+/// ```
+///
+/// Such a search checks only safety. Unlike [`ModelCheck`](crate::ModelCheck), it does not check
+/// liveness, or that the bounds allow anything to happen: without an election, every property holds.
 #[derive(Debug)]
 pub struct PlainModel {
     bounds: Bounds,
@@ -143,6 +162,7 @@ impl PlainModel {
     }
 
     /// Returns the status of the search.
+    #[doc(hidden)]
     pub const fn status(&self) -> &SearchStatus {
         &self.status
     }

@@ -4,7 +4,7 @@ use super::PlainModel;
 use crate::model::assumptions::Scope;
 use crate::model::recoveries::RecoveryCheck;
 use crate::model::start_hook::Hook;
-use crate::{Bounds, SearchStatus};
+use crate::{Bounds, SearchStatus, Stopper};
 use quorate_specification::custom::Properties;
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{ExtraCheck, Goal, properties};
@@ -16,10 +16,16 @@ use std::sync::atomic::AtomicBool;
 const EXTRA_NAMES: usize = 2;
 
 impl PlainModel {
+    /// Creates a model that checks all safety properties within these bounds.
+    pub fn within(bounds: Bounds) -> PlainModel {
+        PlainModel::new(bounds, None, SearchStatus::new(Stopper::default()))
+    }
+
     /// Creates a model that checks one property, the end-to-end properties, or all.
     ///
     /// If the model cannot check a property of this name, it violates
     /// [`SELECTION_IS_CHECKED`](crate::SELECTION_IS_CHECKED).
+    #[doc(hidden)]
     pub fn new(bounds: Bounds, property: Option<&str>, status: SearchStatus) -> PlainModel {
         let names = crate::property_names().count() + EXTRA_NAMES;
         let checked = properties::PROPERTIES.iter().filter(|info| info.is_selected(property));
@@ -56,12 +62,14 @@ impl PlainModel {
     }
 
     /// Adds a check of every abstract action, if there is one.
+    #[doc(hidden)]
     #[must_use]
     pub fn with_extra_check(self, extra_check: Option<Arc<dyn ExtraCheck>>) -> PlainModel {
         PlainModel { extra_check, ..self }
     }
 
     /// Adds a recovery test for every set of servers, if `is_tested`.
+    #[doc(hidden)]
     #[must_use]
     pub fn with_recovery(self, is_tested: bool) -> PlainModel {
         let scope = Scope::new(self.bounds);
