@@ -36,7 +36,7 @@ jobs:
             second-tier: [proofs, core-proof, models, servers, convergence]
           - name: slow tests and other programs
             second-tier: [tests, examples, seeds, small-disk, machines, redis, redis-tools, redis-py, ioredis,
-              transcripts, processes, alerts, course-raft, browser, standalone, book]
+              transcripts, thin, processes, alerts, course-raft, browser, standalone, book]
     env:
       CARGO_INCREMENTAL: 0
     runs-on: ubuntu-24.04

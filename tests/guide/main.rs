@@ -9,6 +9,7 @@ mod page;
 mod pictures;
 mod quotation;
 mod sessions;
+mod small_cluster;
 mod step;
 mod terminal;
 mod transcripts;

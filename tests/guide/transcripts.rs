@@ -26,7 +26,11 @@ const OBSERVERS: [&str; 6] = ["cat ", "curl ", "grep ", "ls ", "quorate status "
 const AT_ONCE: usize = 2;
 
 /// Checks a step. A job or an observer may take up to `patience` to show the quoted lines.
-fn check_step(step: &Step<'_>, terminal: &mut Terminal, patience: Duration) -> Result<(), String> {
+pub(crate) fn check_step(
+    step: &Step<'_>,
+    terminal: &mut Terminal,
+    patience: Duration,
+) -> Result<(), String> {
     if step.command.lines().next().is_some_and(|line| line.contains(" & ")) {
         return Err("expected & at the end of the line".into());
     }

@@ -40,6 +40,12 @@ pub(crate) const LOOM: Line = Line {
     environment: &[("RUSTFLAGS", "--cfg quorate_loom"), ("CARGO_TARGET_DIR", "target/loom")],
 };
 
+/// Runs the servers of the small cluster under loom.
+pub(crate) const THIN_LOOM: Line = Line {
+    words: &["cargo", "test", "--locked", "--package", "quorate-thin", "--test", "thin_threads"],
+    environment: LOOM.environment,
+};
+
 /// The unit tests of the peers under loom. Only those that a filter names can run there.
 pub(crate) const PEERS_LOOM: Line = Line {
     words: &[

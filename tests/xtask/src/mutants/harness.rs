@@ -3,19 +3,22 @@
 //! The header of such a patch names tests instead of a check:
 //! - `check: loom TEST...` names tests of the runtime's threads, which run under loom.
 //! - `check: loom-peers TEST...` names such tests of the peers.
+//! - `check: loom-thin TEST...` names such tests of the small cluster.
 //! - `check: test PROGRAM TEST...` names tests of another test program.
 //! - `check: unit PACKAGE TEST...` names tests in the library of a package.
 //!
 //! A failed test corresponds to a violated property in the report of a check.
 
 use super::verdict::Verdict;
-use crate::commands::{LOOM, PEERS_LOOM, forget_package};
+use crate::commands::{LOOM, Line, PEERS_LOOM, THIN_LOOM, forget_package};
 use crate::workspace_root;
 use std::path::Path;
 use std::process::{Command, Output};
 
-const LOOM_WORD: &str = "loom";
-const PEERS_LOOM_WORD: &str = "loom-peers";
+/// The word for each test program that runs under loom.
+const LOOM_WORDS: [(&str, &Line); 3] =
+    [("loom", &LOOM), ("loom-peers", &PEERS_LOOM), ("loom-thin", &THIN_LOOM)];
+
 const TEST_WORD: &str = "test";
 const UNIT_WORD: &str = "unit";
 
@@ -28,13 +31,6 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
     let target = workspace_root().join("target").join("mutants");
     let (word, rest) = check.split_first()?;
     let (mut command, tests, folder) = match (word.as_str(), rest) {
-        (LOOM_WORD | PEERS_LOOM_WORD, tests) => {
-            let line = if word == LOOM_WORD { LOOM } else { PEERS_LOOM };
-            let (program, arguments) = line.words.split_first()?;
-            let mut command = Command::new(program);
-            command.args(arguments).envs(line.environment.iter().copied());
-            (command, tests, target.join("loom"))
-        }
         (TEST_WORD, [program, tests @ ..]) => {
             let mut command = Command::new("cargo");
             command.args(["test", "--locked", "--workspace", "--test", program]);
@@ -46,7 +42,13 @@ pub(crate) fn tests_of(check: &[String]) -> Option<(Command, &[String])> {
             command.args(["test", "--locked", "--profile=mutants", "--package", package, "--lib"]);
             (command, tests, target.join("build"))
         }
-        _ => return None,
+        (word, tests) => {
+            let (_, line) = LOOM_WORDS.into_iter().find(|(known, _)| *known == word)?;
+            let (program, arguments) = line.words.split_first()?;
+            let mut command = Command::new(program);
+            command.args(arguments).envs(line.environment.iter().copied());
+            (command, tests, target.join("loom"))
+        }
     };
     // The copy needs its own target directories. Otherwise, cargo would reuse mutated crates for
     // the source tree.
@@ -122,6 +124,7 @@ fn headers_can_name_tests() {
         tests_of(&words).map(|(_, tests)| tests.len())
     };
     assert_eq!(count("loom servers::a servers::b"), Some(2));
+    assert_eq!(count("loom-thin a"), Some(1));
     assert_eq!(count("test wal faults::a"), Some(1));
     assert_eq!(count("unit quorate-simulation run::a"), Some(1));
     for other in ["check elections", "loom", "test wal", "test", ""] {

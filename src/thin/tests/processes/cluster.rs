@@ -1,0 +1,170 @@
+//! Server processes, and connections to them.
+
+use crate::{HARNESS, PROGRAM};
+use quorate_support::{Ports, Process, wait_for};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
+
+/// The longest wait for an answer. It exceeds the request timeout of a server.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Servers with traces, which are killed when the cluster is dropped. Their indices begin at 0.
+pub(crate) struct Cluster {
+    pub(crate) folder: PathBuf,
+    pub(crate) ports: Vec<Ports>,
+    processes: Vec<Option<Process>>,
+}
+
+/// A command that a leader has executed.
+pub(crate) struct Executed {
+    pub(crate) leader: usize,
+    pub(crate) answer: String,
+}
+
+impl Cluster {
+    /// Creates the files of the servers, without starting them.
+    pub(crate) fn init(name: &str, count: usize) -> Cluster {
+        let cluster = Cluster {
+            folder: HARNESS.directory(name),
+            ports: (0..count).map(|_| Ports::free()).collect(),
+            processes: (0..count).map(|_| None).collect(),
+        };
+
+        let pair = |ports: &Ports| format!("127.0.0.1:{},127.0.0.1:{}", ports.peers, ports.clients);
+        for server in cluster.servers() {
+            let mut init = Command::new(PROGRAM);
+            init.arg("init").arg(cluster.file(server)).arg((server + 1).to_string());
+            assert!(init.args(cluster.ports.iter().map(pair)).status().unwrap().success());
+        }
+        cluster
+    }
+
+    /// Creates and starts the servers, and waits for a leader.
+    pub(crate) fn running(name: &str, count: usize) -> Cluster {
+        let mut cluster = Cluster::init(name, count);
+        cluster.start_all();
+        cluster.leader();
+        cluster
+    }
+
+    pub(crate) fn servers(&self) -> Vec<usize> {
+        (0..self.ports.len()).collect()
+    }
+
+    pub(crate) fn file(&self, server: usize) -> PathBuf {
+        self.folder.join(format!("n{}.log", server + 1))
+    }
+
+    pub(crate) fn trace(&self, server: usize) -> PathBuf {
+        self.file(server).with_extension("trace")
+    }
+
+    pub(crate) fn start(&mut self, server: usize) {
+        self.start_with(server, Command::new(PROGRAM));
+    }
+
+    /// Starts a server with a command that ends in the name of the program.
+    pub(crate) fn start_with(&mut self, server: usize, mut command: Command) {
+        let errors = self.file(server).with_extension("stderr");
+        command.arg("run").arg(self.file(server)).arg(self.trace(server));
+        command.stderr(File::options().create(true).append(true).open(errors).unwrap());
+        self.processes[server] = Some(Process(command.spawn().unwrap()));
+    }
+
+    pub(crate) fn start_all(&mut self) {
+        for server in self.servers() {
+            self.start(server);
+        }
+    }
+
+    pub(crate) fn process(&mut self, server: usize) -> &mut Process {
+        self.processes[server].as_mut().expect("a running server")
+    }
+
+    /// Sends SIGKILL to a server, which must not have exited by itself.
+    pub(crate) fn kill(&mut self, server: usize) {
+        assert!(!self.process(server).has_ended(), "n{} has exited", server + 1);
+        self.processes[server] = None;
+    }
+
+    pub(crate) fn kill_all(&mut self) {
+        for server in self.servers() {
+            self.kill(server);
+        }
+    }
+
+    /// Appends to the file of a server that is down.
+    pub(crate) fn append(&self, server: usize, bytes: &[u8]) {
+        File::options().append(true).open(self.file(server)).unwrap().write_all(bytes).unwrap();
+    }
+
+    pub(crate) fn connect(&self, server: usize) -> Connection {
+        wait_for(|| Connection::open(self.ports[server].clients).map_err(|error| error.to_string()))
+    }
+
+    pub(crate) fn leader(&self) -> usize {
+        self.execute("get unused").leader
+    }
+
+    /// Repeats an idempotent command until a leader executes it.
+    pub(crate) fn execute(&self, command: &str) -> Executed {
+        self.execute_at(&self.servers(), command)
+    }
+
+    /// Like [`Cluster::execute`], but asks only these servers.
+    pub(crate) fn execute_at(&self, servers: &[usize], command: &str) -> Executed {
+        let mut servers = servers.iter().copied().cycle();
+        wait_for(|| {
+            let leader = servers.next().unwrap();
+            let connection = Connection::open(self.ports[leader].clients);
+            match connection.and_then(|mut connection| connection.ask(command)) {
+                Ok(answer) if is_executed(&answer) => Ok(Executed { leader, answer }),
+                other => Err(format!("no server has executed {command:?}: {other:?}")),
+            }
+        })
+    }
+}
+
+/// Returns the indices of the two other servers of three.
+pub(crate) fn others(server: usize) -> [usize; 2] {
+    [(server + 1) % 3, (server + 2) % 3]
+}
+
+pub(crate) fn is_executed(answer: &str) -> bool {
+    ["ok", "none", "mismatch"].contains(&answer) || answer.starts_with("value ")
+}
+
+/// The connection of a client.
+pub(crate) struct Connection(BufReader<TcpStream>);
+
+impl Connection {
+    pub(crate) fn open(port: u16) -> io::Result<Connection> {
+        let stream = TcpStream::connect(("127.0.0.1", port))?;
+        stream.set_read_timeout(Some(PATIENCE))?;
+        Ok(Connection(BufReader::new(stream)))
+    }
+
+    pub(crate) fn stream(&self) -> &TcpStream {
+        self.0.get_ref()
+    }
+
+    pub(crate) fn ask(&mut self, command: &str) -> io::Result<String> {
+        self.send(command)?;
+        self.receive()
+    }
+
+    pub(crate) fn send(&mut self, command: &str) -> io::Result<()> {
+        self.stream().write_all(format!("{command}\n").as_bytes())
+    }
+
+    pub(crate) fn receive(&mut self) -> io::Result<String> {
+        let mut line = String::new();
+        self.0.read_line(&mut line)?;
+        let answer = line.strip_suffix('\n').ok_or(io::ErrorKind::UnexpectedEof)?;
+        Ok(answer.to_owned())
+    }
+}

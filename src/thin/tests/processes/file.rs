@@ -1,0 +1,132 @@
+//! The format of a server's file, and its recovery after a crash or damage.
+
+use crate::HARNESS;
+use quorate_core::{AbstractAction, Entry, Index, Payload, ServerId, State, Term, Write};
+use quorate_thin::disk::{self, Addresses, Disk, Identity};
+use quorate_thin::store::Command;
+use std::path::Path;
+use std::{fs, io};
+
+/// A file of format 1. Users have stored such files, so never change it.
+const FORMAT_1: &[u8] = include_bytes!("format_1.log");
+
+/// The number of lines before the first write.
+const HEADER_LINES: usize = 2;
+
+fn id(number: u32) -> ServerId {
+    ServerId::new(number).unwrap()
+}
+
+fn identity() -> Identity {
+    let server = |number: u32| {
+        let peer = format!("127.0.0.1:710{number}").parse().unwrap();
+        let client = format!("127.0.0.1:700{number}").parse().unwrap();
+        (id(number), Addresses { peer, client })
+    };
+    Identity { id: id(2), servers: (1..=3).map(server).collect() }
+}
+
+/// Returns the writes in [`FORMAT_1`]: a vote, two entries, the replacement of one, and a vote.
+fn writes() -> Vec<Write<Command>> {
+    let write = |term, voted_for, truncate_to, payloads: Vec<Payload<Command>>| Write {
+        snapshot: None,
+        truncate_to: Index(truncate_to),
+        entries: payloads.into_iter().map(|payload| Entry { term: Term(term), payload }).collect(),
+        term: Term(term),
+        voted_for,
+        action: AbstractAction::BumpTerm { server: id(2), term: Term(term) },
+    };
+    let set = Command::Set { key: "k".into(), value: "ü".into() };
+    let cas = Command::Cas { key: "k".into(), old: "1".into(), new: "2".into() };
+    vec![
+        write(1, Some(id(1)), 0, vec![]),
+        write(1, Some(id(1)), 0, vec![Payload::NoOp, Payload::Command(set)]),
+        write(2, None, 1, vec![Payload::Command(cas)]),
+        write(3, Some(id(3)), 2, vec![]),
+    ]
+}
+
+/// Asserts that a state is the result of the first `count` of the [`writes`].
+#[track_caller]
+fn assert_state_after(state: &State<Command>, count: usize) {
+    let mut vote = (Term::ZERO, None);
+    let mut entries = Vec::new();
+    for write in writes().into_iter().take(count) {
+        vote = (write.term, write.voted_for);
+        entries.truncate(write.truncate_to.0 as usize);
+        entries.extend(write.entries);
+    }
+    assert_eq!(state.id, id(2));
+    assert_eq!((state.current_term, state.voted_for), vote);
+    assert_eq!(Vec::from_iter(state.log.after(Index::ZERO, usize::MAX).cloned()), entries);
+}
+
+/// Recovers from a new file. A process that another test is starting could hold an old one's lock.
+fn recover(path: &Path, content: &[u8]) -> io::Result<(Disk, State<Command>)> {
+    _ = fs::remove_file(path);
+    fs::write(path, content).unwrap();
+    let (disk, _, state) = Disk::recover(path)?;
+    Ok((disk, state))
+}
+
+fn lines() -> Vec<&'static [u8]> {
+    FORMAT_1.split_inclusive(|byte| *byte == b'\n').collect()
+}
+
+#[test]
+fn format_1_is_written_and_read() {
+    let path = HARNESS.directory("format").join("n2.log");
+    disk::create(&path, &identity()).unwrap();
+    let (mut disk, _, _) = Disk::recover(&path).unwrap();
+    disk.persist(writes()).unwrap();
+    assert_eq!(fs::read_to_string(&path).unwrap(), str::from_utf8(FORMAT_1).unwrap());
+
+    let (_, state) = recover(&path, FORMAT_1).unwrap();
+    assert_state_after(&state, writes().len());
+}
+
+#[test]
+fn crash_within_a_line_loses_only_that_write() {
+    let path = HARNESS.directory("torn").join("n2.log");
+    let lines = lines();
+    for (count, line) in lines[HEADER_LINES..].iter().enumerate() {
+        let complete = lines[..HEADER_LINES + count].concat();
+        for length in [0, 1, 9, line.len() / 2, line.len() - 1] {
+            let (mut disk, state) = recover(&path, &[&complete, &line[..length]].concat()).unwrap();
+            assert_state_after(&state, count);
+            assert_eq!(fs::read(&path).unwrap(), complete);
+
+            disk.persist(writes().split_off(count)).unwrap();
+            assert_eq!(fs::read(&path).unwrap(), FORMAT_1);
+        }
+    }
+}
+
+#[test]
+fn any_flipped_bit_or_misplaced_line_is_refused() {
+    let mut damaged = Vec::new();
+    for position in 0..FORMAT_1.len() {
+        for bit in 0..8 {
+            let mut content = FORMAT_1.to_vec();
+            content[position] ^= 1 << bit;
+            damaged.push(content);
+        }
+    }
+    // Without its last line, a file is that of an earlier moment.
+    for position in 0..lines().len() - 1 {
+        let mut removed = lines();
+        removed.remove(position);
+        let mut repeated = lines();
+        repeated.insert(position, repeated[position]);
+        let mut swapped = lines();
+        swapped.swap(position, position + 1);
+        damaged.extend([removed.concat(), repeated.concat(), swapped.concat()]);
+    }
+    damaged.extend([Vec::new(), lines()[0].to_vec()]);
+
+    let path = HARNESS.directory("damage").join("n2.log");
+    for content in damaged {
+        assert!(recover(&path, &content).is_err(), "{}", content.escape_ascii());
+        assert_eq!(fs::read(&path).unwrap(), content);
+    }
+}

@@ -1,0 +1,19 @@
+//! Tests the small cluster on real files and sockets, mostly as separate processes.
+//!
+//! The ignored tests need the command `quorate`, or strace. `cargo xtask test thin` runs them.
+#![cfg(not(quorate_loom))]
+
+mod cluster;
+mod commands;
+mod failover;
+mod faults;
+mod file;
+mod history;
+mod refusals;
+mod syncs;
+
+use quorate_support::Harness;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-thin");
+
+const HARNESS: Harness = Harness::new(PROGRAM, concat!(env!("CARGO_TARGET_TMPDIR"), "/thin"));
