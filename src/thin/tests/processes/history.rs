@@ -21,7 +21,7 @@ pub(crate) struct Operation {
 
 impl History {
     pub(crate) fn get(&self, key: &str) -> Operation {
-        self.invoke(format!("get {key}"), json!({"f": "get", "key": key}))
+        self.invoke(format!("get {key}"), json!({"f": "get", "key": key, "value": null}))
     }
 
     /// Invokes a write of a value that no other operation writes.
