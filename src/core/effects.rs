@@ -98,7 +98,8 @@ pub struct Proposal<C> {
 ///
 /// # Duties of the caller
 /// The promises of the protocol hold only if the caller performs these duties. The crate in
-/// `src/thin` is a small caller, whose comments mark the code for each duty that applies to it.
+/// `src/thin` is a small caller, whose comments mark the code for the duties that apply to it.
+/// `proofs/core/README.md` lists what the proof assumes besides, such as a 64-bit build.
 ///
 /// ## Starting a server
 /// - Give all servers the same initial configuration, and no two running servers the same id.
@@ -115,6 +116,10 @@ pub struct Proposal<C> {
 ///
 /// ## Steps
 /// - Change a `State` only through a step, and begin each step with empty effects.
+/// - Give the core no deserialized `State` or `Log`. To recover a log, replay its writes with
+///   [`Log::replace_after`](crate::Log::replace_after).
+/// - Take the entries to apply from [`Log::get`](crate::Log::get) or
+///   [`Log::after`](crate::Log::after).
 ///
 /// ## Writes
 /// - Perform each [`Write`] atomically, as its fields say, and in the order of the steps.

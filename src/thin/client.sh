@@ -17,6 +17,8 @@ while ((SECONDS < 10)); do
         printf '%s\n' "$*" >&3
         IFS= read -r -t 5 answer <&3 || answer=unknown
     fi 2>/dev/null
+    # A read never has an effect.
+    [[ $answer == unknown && $* == [gG][eE][tT]\ * ]] && answer=busy
 
     case $answer in
     ok | mismatch | none | "value "*) printf '%s\n' "$answer" && exit 0 ;;

@@ -106,7 +106,8 @@ pub struct PlainModel {
     recoveries: Option<RecoveryCheck>,
     status: SearchStatus,
     /// For each of [`property_names`](crate::property_names), and then for the custom properties
-    /// and the goal, whether a violation was reported.
+    /// and the goal, whether a violation was reported. It is empty for stateright's own users,
+    /// who may evaluate a property again.
     reported: Vec<AtomicBool>,
 }
 

@@ -366,3 +366,14 @@ fn interrupt_also_ends_shortening() {
     // Shortening takes milliseconds, so it may end before this thread can interrupt it.
     assert!((0..10).any(is_cut_short));
 }
+
+#[test]
+fn stateright_confirms_a_counterexample_of_the_plain_model() {
+    let pair = quorate_models::find("pair").expect("a named model").bounds;
+    let bounds = Bounds { elections: 2, crashes: 0, commands: 0, wipes: 1, ..pair };
+    let builder = PlainModel::within(bounds).checker().finish_when(HasDiscoveries::AnyFailures);
+    let checker = builder.spawn_bfs().join();
+
+    let (property, path) = checker.discoveries().into_iter().next().expect("a violation");
+    checker.assert_discovery(property, path.into_actions());
+}

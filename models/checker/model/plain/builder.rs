@@ -18,7 +18,8 @@ const EXTRA_NAMES: usize = 2;
 impl PlainModel {
     /// Creates a model that checks all safety properties within these bounds.
     pub fn within(bounds: Bounds) -> PlainModel {
-        PlainModel::new(bounds, None, SearchStatus::new(Stopper::default()))
+        let status = SearchStatus::new(Stopper::default());
+        PlainModel { reported: Vec::new(), ..PlainModel::new(bounds, None, status) }
     }
 
     /// Creates a model that checks one property, the end-to-end properties, or all.

@@ -119,7 +119,8 @@ impl PlainModel {
 
         let mut names = crate::property_names().chain([CUSTOM]).chain(self.goal);
         let index = names.position(|known| known == name);
-        index.is_some_and(|index| self.reported[index].swap(true, Ordering::Relaxed))
+        let reported = index.and_then(|index| self.reported.get(index));
+        reported.is_some_and(|reported| reported.swap(true, Ordering::Relaxed))
     }
 }
 

@@ -5,6 +5,7 @@ use crate::PROGRAM;
 use crate::cluster::{Cluster, Connection, others};
 use crate::history::History;
 use quorate_support::{Ports, wait_until};
+use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -47,6 +48,16 @@ fn traces_and_history_hold_under_faults() {
             fault(&mut cluster, &history, leader);
             await_each_kind_of_operation(&history);
         }
+
+        // On a busy machine, a leader may step down before it has appended an entry alone.
+        wait_until("a server has replaced entries", || {
+            if cluster.servers().iter().any(|at| has_replaced_entries(&cluster.file(*at))) {
+                return true;
+            }
+            let leader = cluster.leader();
+            leave_uncommitted_entries(&mut cluster, &history, leader);
+            false
+        });
     });
     cluster.kill_all();
 
@@ -169,6 +180,22 @@ fn run_client(seed: u64, ports: &[Ports], history: &History, stop: &Receiver<()>
             connection = None;
         }
     }
+}
+
+/// Returns whether a write in the file of a server has truncated its log.
+fn has_replaced_entries(file: &Path) -> bool {
+    let mut length = 0;
+    for line in fs::read_to_string(file).unwrap().lines().skip(2) {
+        let json = line.split_once(' ').unwrap_or_default().1;
+        // The server may be writing its last line.
+        let Ok(write) = serde_json::from_str::<Value>(json) else { break };
+        let kept = write["truncate_to"].as_u64().unwrap();
+        if kept < length {
+            return true;
+        }
+        length = kept + write["entries"].as_array().unwrap().len() as u64;
+    }
+    false
 }
 
 /// Ends a trace after its last complete line.

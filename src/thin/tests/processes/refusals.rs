@@ -26,12 +26,14 @@ fn assert_refused(folder: &Path, arguments: &str, expected: &str) {
 #[test]
 fn init_refuses_bad_arguments_and_existing_files() {
     let cluster = Cluster::init("init", 1);
-    let eight_servers = format!("init new 1{}", " 127.0.0.1:1,127.0.0.1:2".repeat(8));
+    let pairs = (1..=8).map(|id| format!(" 127.0.0.1:1{id},127.0.0.1:2{id}"));
+    let eight_servers = format!("init new 1{}", pairs.collect::<String>());
     for (arguments, expected) in [
         ("init n1.log 1", "n1.log: the file exists"),
         ("init new 0", "expected a number from 1 to 3"),
         ("init new n1", "expected a number from 1 to 3"),
-        ("init new 4", "expected an id up to 3"),
+        ("init new 4", "expected a number from 1 to 3"),
+        ("init new 1 127.0.0.1:1,127.0.0.1:1", "an address appears twice"),
         ("init new 1 127.0.0.1:1", "expected two addresses"),
         ("init new 1 127.0.0.1:1,localhost:2", "expected an IP address and a port"),
         ("init new 1 127.0.0.1:0,127.0.0.1:2", "expected an IP address and a port"),
@@ -39,7 +41,12 @@ fn init_refuses_bad_arguments_and_existing_files() {
     ] {
         assert_refused(&cluster.folder, arguments, expected);
     }
-    assert_eq!(HARNESS.command().arg("init").output().unwrap().status.code(), Some(64));
+
+    for arguments in ["init", "init --help 1", "run missing.log --trace"] {
+        let mut command = HARNESS.command();
+        command.args(arguments.split(' ')).current_dir(&cluster.folder);
+        assert_eq!(command.output().unwrap().status.code(), Some(64), "{arguments}");
+    }
 }
 
 #[test]
