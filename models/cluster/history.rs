@@ -196,9 +196,24 @@ impl History {
         History::assumed(servers, &committed_in)
     }
 
+    /// Returns the votes and the leaders of [`History::assumed_of`], without committed entries.
+    #[doc(hidden)]
+    pub fn assumed_elections(servers: &[Server]) -> History {
+        let mut history = History::default();
+        for Server { state, disk } in servers {
+            if let Some(candidate) = disk.voted_for {
+                history.note_vote(disk.term, state.id, candidate);
+            }
+            if state.role.is_leader() {
+                history.leaders.entry(state.current_term).or_default().insert(state.id);
+            }
+        }
+        history
+    }
+
     /// The body of [`History::assumed_of`]. It is not generic, so that it is compiled once.
     fn assumed(servers: &[Server], committed_in: &dyn Fn(&State) -> Option<Term>) -> History {
-        let mut history = History::default();
+        let mut history = History::assumed_elections(servers);
 
         // Earlier snapshots come first: their logs may show entries that later snapshots hide.
         let mut servers: Vec<&Server> = servers.iter().collect();
@@ -206,13 +221,6 @@ impl History {
 
         for server in &servers {
             let state = &server.state;
-            if let Some(candidate) = server.disk.voted_for {
-                history.note_vote(server.disk.term, state.id, candidate);
-            }
-            if matches!(state.role, Role::Leader(_)) {
-                history.leaders.entry(state.current_term).or_default().insert(state.id);
-            }
-
             let created_in = state.log.term_at(state.commit_index);
             if let Some(term) = committed_in(state).or(created_in) {
                 // An unfinished installation leaves an earlier snapshot on the disk.

@@ -383,7 +383,7 @@ impl<'f> Compiler<'f> {
             return Ok((Instruction::Whole { variable, is_primed }, of));
         }
         if let Some(&(_, history)) = history {
-            self.uses.reads.add_history();
+            self.uses.reads.add_history(history);
             return Ok((Instruction::History(history), history.of()));
         }
         Ok(match name {

@@ -287,6 +287,8 @@ fn have_the_same_entries(a: &Log, b: &Log) -> bool {
 pub struct Reads {
     variables: u32,
     history: bool,
+    /// Whether the history that it reads includes the committed entries.
+    committed: bool,
 }
 
 impl Reads {
@@ -297,10 +299,12 @@ impl Reads {
     pub(crate) const fn add_all(&mut self, other: Reads) {
         self.variables |= other.variables;
         self.history |= other.history;
+        self.committed |= other.committed;
     }
 
-    pub(crate) const fn add_history(&mut self) {
+    pub(crate) const fn add_history(&mut self, history: History) {
         self.history = true;
+        self.committed |= !matches!(history, History::Leaders);
     }
 
     const fn has(self, variable: Variable) -> bool {
@@ -316,6 +320,12 @@ impl Reads {
     /// Returns whether it has `committed`, `committedIn` or `leaders`.
     pub const fn history(self) -> bool {
         self.history
+    }
+
+    /// Returns whether it has a log, `committed` or `committedIn`, which need all committed entries.
+    #[doc(hidden)]
+    pub const fn entries(self) -> bool {
+        self.logs() || self.committed
     }
 
     /// Returns those of its variables that a crash resets, each with its counterpart on the disk.

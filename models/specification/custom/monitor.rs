@@ -10,12 +10,15 @@ use quorate_core::{RequestId, ServerId};
 /// properties, because it renumbers the indices.
 ///
 /// The monitor repeats each action on two clusters, so it never copies a log. It knows no messages.
+/// It keeps the committed entries only if a property can read them, because they include one for
+/// each index before the run.
 #[derive(Clone, Debug)]
 pub struct Monitor {
     properties: Properties,
     before: Cluster,
     after: Cluster,
     has_begun: bool,
+    keeps_entries: bool,
 }
 
 impl Monitor {
@@ -27,10 +30,15 @@ impl Monitor {
         servers: Vec<Server>,
         next_request: RequestId,
     ) -> Monitor {
-        let history = History::assumed_of(&servers, |_| None);
+        let keeps_entries = properties.types().next().is_some()
+            || properties.formulas().any(|defined| defined.formula().reads().entries());
+        let history = match keeps_entries {
+            true => History::assumed_of(&servers, |_| None),
+            false => History::assumed_elections(&servers),
+        };
         let clients = waiting_clients(&servers, next_request);
         let after = Cluster { servers, history, clients, ..Cluster::new(setup) };
-        Monitor { properties, before: after.clone(), after, has_begun: false }
+        Monitor { properties, before: after.clone(), after, has_begun: false, keeps_entries }
     }
 
     /// Checks an action of a server and the state after it, and the first time also the state before
@@ -49,7 +57,12 @@ impl Monitor {
             let server = &mut cluster.servers[id.get() as usize - 1];
             let before = BeforeStep::of(&server.state);
             repeat(server);
-            note_action(cluster, id, before, action, result);
+            if self.keeps_entries {
+                note_action(cluster, id, before, action, result);
+            } else if let Some(step) = &result.step {
+                // Formulas read no clients.
+                cluster.history.note_elections(&server.state, step);
+            }
         };
         if !std::mem::replace(&mut self.has_begun, true) {
             self.properties.must_be_safety()?;

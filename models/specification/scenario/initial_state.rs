@@ -42,7 +42,7 @@ pub(crate) fn can_start(server: &Server, setup: &Setup) -> Result<(), String> {
     let snapshots = [&state.log, &disk.log].map(|log| log.snapshot().last.index);
     ensure(
         snapshots.iter().all(|index| *index <= MAX_SNAPSHOT),
-        "the snapshot has too many entries",
+        "the snapshot has too many entries; expected at most 10,000",
     )?;
     ensure(
         state.commit_index >= state.log.snapshot().last.index,

@@ -182,7 +182,10 @@ fn impossible_initial_servers_are_refused() {
             "n1 follower term=1 log=[1:noop] commit=2",
             "the commit index is after the end of the log",
         ),
-        ("n1 follower term=1 log=10001@1+[] commit=10001", "the snapshot has too many entries"),
+        (
+            "n1 follower term=1 log=10001@1+[] commit=10001",
+            "the snapshot has too many entries; expected at most 10,000",
+        ),
         (
             "n1 follower term=1 log=2@1+[1:noop] commit=1",
             "the commit index is before the end of the snapshot",

@@ -5,7 +5,9 @@
 //! that is far behind, for example because it is down, does not hold the window back.
 
 use super::Window;
-use crate::properties::{LogMatching, Property, committed_prefix, first_violation};
+use crate::properties::{
+    LeaderCompleteness, LogMatching, Property, committed_prefix, first_violation,
+};
 use crate::{PROPERTIES, PropertyInfo, Refinement, Transition, Violation, coupled, is_fact};
 use quorate_cluster::{
     Action, ActionResult, BeforeStep, Clients, Cluster, Entry, Envelope, History, Server, Setup,
@@ -26,7 +28,9 @@ const FAR: u64 = 32;
 #[derive(Clone, Debug)]
 pub struct WindowChecker {
     window: Window,
-    /// The committed entries before the window.
+    /// The last index before the first window. No entry up to there is known.
+    unknown: Index,
+    /// The committed entries from there to the window.
     forgotten: Vec<Entry>,
     /// The servers whose logs end before the window.
     behind: Vec<ServerId>,
@@ -47,6 +51,7 @@ impl WindowChecker {
         let properties = PROPERTIES.iter().filter(|property| Some(property.name) != except);
         WindowChecker {
             window: Window { after: Index::ZERO, configuration: setup.configuration() },
+            unknown: Index::ZERO,
             forgotten: Vec::new(),
             behind: Vec::new(),
             before: cluster.clone(),
@@ -65,10 +70,28 @@ impl WindowChecker {
     pub fn resume(
         setup: &Setup,
         except: Option<&str>,
-        servers: Vec<Server>,
+        mut servers: Vec<Server>,
         next_request: RequestId,
     ) -> Result<WindowChecker, Violation> {
         let mut checker = WindowChecker::new(setup, except);
+        checker.window = Window::first(setup.configuration(), &servers);
+        checker.unknown = checker.window.after;
+        if checker.unknown > Index::ZERO {
+            let latest_term = servers.iter().map(|server| server.state.current_term).max();
+            for server in &mut servers {
+                if server.state.role.is_leader() && last_index(server) <= checker.unknown {
+                    if Some(server.state.current_term) == latest_term {
+                        let why = format!("{} leads, but lacks committed entries", server.state.id);
+                        return Err(Violation { property: LeaderCompleteness::NAME, why });
+                    }
+                    // A window cannot show a leader without entries. This one was deposed long ago.
+                    server.disk.crash(0);
+                    server.restart();
+                }
+                *server = checker.window.server(server);
+            }
+        }
+
         checker.cluster.history = History::assumed_of(&servers, |_| None);
         checker.cluster.servers = servers;
         let window = checker.forget(checker.forgettable());
@@ -232,9 +255,10 @@ impl WindowChecker {
         }
         self.behind.retain(|behind| *behind != id);
         let forgotten = &self.forgotten;
-        let mut earlier = log.indexed_entries().take_while(|(index, _)| *index <= after);
+        let known = log.indexed_entries().skip_while(|(index, _)| *index <= self.unknown);
+        let mut earlier = known.take_while(|(index, _)| *index <= after);
         let is_forgotten = |(index, entry): (Index, &Entry)| {
-            forgotten.get(index.previous().0 as usize) == Some(entry)
+            forgotten.get(index.previous().beyond(self.unknown) as usize) == Some(entry)
         };
         let is_equal = log.get(after).map(|entry| entry.term)
             != forgotten.last().map(|entry| entry.term)
