@@ -2,14 +2,21 @@
 //!
 //! A server that is replayed alone receives the messages of its recording, without proof that they
 //! were sent. Its steps are the same as in the whole cluster, apart from the numbering of commands.
+//!
+//! **A loss of durable data never passes, although most properties need all servers.** A restart
+//! must keep what was durable, and [no committed entry may change](crate::applied). Both rules rely
+//! on the replay, so it also ends at a failed assertion, or at another term or index than recorded.
 
+use crate::applied::AppliedEntries;
 use crate::input::{RecordedInput, without_commands};
 use crate::part::{is_bare_heartbeat_of, part_of};
 use crate::recording::reader::{Event, Recording, Unreadable};
 use crate::replica::Replica;
 use crate::restore;
+use crate::stop::Stop;
 use quorate_cluster::Envelope;
 use quorate_core::{Index, Message, Term};
+use quorate_specification::{ASSERTIONS, Violation};
 
 /// A server that is replayed alone.
 #[derive(Debug)]
@@ -29,32 +36,41 @@ impl<'a> Alone<'a> {
     /// Replays the next event. Returns the sent messages, or `None` at the end.
     ///
     /// # Errors
-    /// If the recording cannot be read.
-    fn advance(&mut self) -> Result<Option<Vec<Envelope>>, Unreadable> {
+    /// If the recording cannot be read, or the event is impossible.
+    fn advance(&mut self) -> Result<Option<Vec<Envelope>>, Stop<Violation>> {
         self.recording.peek()?;
-        match self.recording.advance() {
-            None => Ok(None),
-            Some(Event::Before(_)) => Ok(Some(Vec::new())),
-            Some(Event::Begin(beginning)) => {
+        let Some(event) = self.recording.advance() else { return Ok(None) };
+        match event {
+            Event::Before(summary) if summary.has_numbers_of(&self.replica.server.state) => {}
+            Event::Before(summary) => self.replica.compare_summary(&summary, &mut Vec::new())?,
+            Event::Begin(beginning) => {
+                self.replica.compare_durable(&beginning)?;
                 *self.replica = restore::replica(&beginning.state, beginning.parameters);
-                Ok(Some(Vec::new()))
             }
-            Some(Event::Input(input, version)) => {
+            Event::Input(input, version) => {
                 self.inputs += 1;
                 let input = version.translate(&self.replica.server.state, input.without_content());
-                // After a failed assertion, the server sends nothing more.
-                let result = self.replica.step(input).ok();
-                Ok(result.map(|done| done.step.map(|step| step.effects.send).unwrap_or_default()))
+                let result = self.replica.step(input);
+                let result = result.map_err(|why| Violation { property: ASSERTIONS, why })?;
+                return Ok(result.step.map(|step| step.effects.send));
             }
         }
+        Ok(Some(Vec::new()))
     }
 
-    /// Replays until the server learns that an index is committed. Returns whether it has.
+    /// Replays until the server learns that an index is committed. Returns whether it has, before
+    /// the end of its recording.
     ///
     /// # Errors
-    /// If the recording cannot be read.
-    pub(crate) fn replay_until(&mut self, committed: Index) -> Result<bool, Unreadable> {
+    /// If the recording cannot be read, or breaks a rule.
+    pub(crate) fn replay_until(
+        &mut self,
+        committed: Index,
+        applied: &mut AppliedEntries,
+    ) -> Result<bool, Stop<Violation>> {
         loop {
+            applied.check(&self.replica.server.state)?;
+
             let is_told = |input: &RecordedInput| {
                 let RecordedInput::Receive(envelope) = input else { return false };
                 matches!(&envelope.message, Message::AppendEntries { commit_index, .. }
@@ -85,7 +101,15 @@ impl<'a> Alone<'a> {
         while self.replica.server.state.durable.term <= term {
             let next = self.recording.peek()?;
             let is_gap = matches!(next, Some(Event::Begin(it)) if self.replica.has_gap_before(it));
-            let Some(sent) = self.advance()?.filter(|_| !is_gap) else { return Ok(true) };
+            if is_gap {
+                return Ok(true);
+            }
+            let sent = match self.advance() {
+                Ok(Some(sent)) => sent,
+                // The audit reports a violation when it replays the rest of this recording.
+                Ok(None) | Err(Stop::Violation(_)) => return Ok(true),
+                Err(Stop::Unreadable(error)) => return Err(error),
+            };
             let is_it = |sent| {
                 without_commands(sent) == *message
                     || part_of(sent, message).is_some()

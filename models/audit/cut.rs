@@ -12,50 +12,90 @@
 //! An election can escape this rule, because votes carry no commit index. The states are therefore
 //! compared, and if they are inconsistent, the next attempt uses a later index.
 
-use crate::alone::Alone;
+use crate::applied::AppliedEntries;
 use crate::lane::Lane;
-use crate::recording::reader::Unreadable;
 use crate::replica::Replica;
+use crate::report::RecordedViolation;
 use crate::run::Run;
+use crate::stop::Stop;
 use quorate_cluster::Setup;
+use quorate_core::ServerId;
+use quorate_specification::Violation;
 
-/// Replays the servers alone until their states are consistent, and resumes the run there. Returns
-/// `None` if the recordings end first. `except` names a property that is not checked.
+/// The result of the search for a cut.
+#[derive(Debug)]
+pub(crate) enum Cut {
+    Found(Box<Run>),
+    /// The recordings have ended first.
+    NotFound {
+        /// The reason why the last attempt failed, if there was one.
+        rejection: Option<String>,
+    },
+}
+
+/// Replays the servers alone until their states are consistent, and resumes the run there. `except`
+/// names a property that is not checked.
 ///
 /// # Errors
-/// If a recording cannot be read.
+/// If a recording cannot be read, or breaks a rule.
 pub(crate) fn resume(
     setup: Setup,
     except: Option<&str>,
     lanes: &mut [Lane],
-    mut replicas: Vec<Replica>,
-) -> Result<Option<Run>, Unreadable> {
+    replicas: &mut [Replica],
+    applied: &mut AppliedEntries,
+) -> Result<Cut, Stop<RecordedViolation>> {
+    let mut rejection = None;
     // A server may change its log without the others. Longer steps keep the number of attempts low.
     let mut step = 1;
     loop {
         let last = replicas.iter().map(|replica| replica.server.state.log.last_index()).max();
         let committed = last.unwrap_or_default().plus(step);
         step *= 2;
+
         // The recording of a server that is down may have ended earlier.
-        let mut terms = Vec::new();
-        for (lane, replica) in lanes.iter_mut().zip(&mut replicas) {
-            let mut alone = Alone::new(&mut lane.recording, replica);
-            let is_told = alone.replay_until(committed)?;
-            lane.coverage.skipped += alone.inputs;
+        let mut running = Vec::new();
+        for (lane, replica) in lanes.iter_mut().zip(&mut *replicas) {
+            let is_told = lane.replay_alone(replica, committed, applied)?;
             // A server that joins later has received nothing, and is consistent with any term.
-            let has_joined = !replica.has_never_run();
-            terms.extend((is_told && has_joined).then_some(replica.server.state.current_term));
+            if is_told && !replica.has_never_run() {
+                running.push(replica.server.state.id);
+            }
         }
-        if terms.is_empty() {
-            return Ok(None);
+        if running.is_empty() {
+            return Ok(Cut::NotFound { rejection });
         }
-        if terms.iter().all(|term| *term == terms[0])
-            && let Ok(run) = Run::resume(setup, except, replicas.clone())
-        {
-            note_beginning(lanes, &replicas);
-            return Ok(Some(run));
-        }
+
+        let why = match mismatch(replicas, &running) {
+            Some(why) => why,
+            None => match Run::resume(setup, except, replicas.to_vec()) {
+                Ok(run) => {
+                    note_beginning(lanes, replicas);
+                    return Ok(Cut::Found(Box::new(run)));
+                }
+                Err(Violation { property, why }) => {
+                    format!("their states violate {property}: {why}")
+                }
+            },
+        };
+        rejection = Some(format!("at the last attempt, near index {committed}, {why}"));
     }
+}
+
+/// Returns why these states are of different times. Only the `running` servers take further steps.
+fn mismatch(replicas: &[Replica], running: &[ServerId]) -> Option<String> {
+    let states = || replicas.iter().map(|replica| &replica.server.state);
+    let running_states = || states().filter(|state| running.contains(&state.id));
+
+    let term = running_states().next()?.current_term;
+    if let Some(other) = running_states().find(|state| state.current_term != term) {
+        return Some(format!("the servers are in the terms {term} and {}", other.current_term));
+    }
+
+    // A gap can move a server far ahead of the leader.
+    let leader = running_states().find(|state| state.role.is_leader())?;
+    let ahead = states().find(|state| state.log.snapshot().last.index > leader.log.last_index())?;
+    Some(format!("the snapshot of {} is ahead of the leader {}", ahead.id, leader.id))
 }
 
 /// Notes the states with which an audit begins, unless a part was covered before.

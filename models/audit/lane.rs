@@ -1,10 +1,14 @@
 //! A lane: one server's inputs, in the order in which the audit replays them.
 
+use crate::alone::Alone;
+use crate::applied::AppliedEntries;
 use crate::recording::reader::{Beginning, Event, Recording, Unreadable};
 use crate::recording::record::Reason;
+use crate::replica::Replica;
 use crate::report::{Coverage, RecordedViolation};
 use crate::run::Run;
-use quorate_core::{Envelope, Term};
+use crate::stop::Stop;
+use quorate_core::{Envelope, Index, Term};
 use quorate_specification::Violation;
 
 /// The number of events that a lane replays before the next lane continues. If the servers stay
@@ -33,25 +37,6 @@ pub(crate) enum Pause {
     Ended,
 }
 
-/// The reason why an audit stops.
-#[derive(Debug)]
-pub(crate) enum Stop {
-    Unreadable(Unreadable),
-    Violation(Violation),
-}
-
-impl From<Unreadable> for Stop {
-    fn from(unreadable: Unreadable) -> Stop {
-        Stop::Unreadable(unreadable)
-    }
-}
-
-impl From<Violation> for Stop {
-    fn from(violation: Violation) -> Stop {
-        Stop::Violation(violation)
-    }
-}
-
 impl Lane {
     pub(crate) const fn new(recording: Recording) -> Lane {
         let coverage = Coverage::new(recording.server);
@@ -65,12 +50,13 @@ impl Lane {
     pub(crate) fn replay(
         &mut self,
         run: &mut Run,
+        applied: &mut AppliedEntries,
         observe: &mut dyn FnMut(&mut Run),
-    ) -> Result<Pause, Stop> {
+    ) -> Result<Pause, Stop<RecordedViolation>> {
         for place in 0..BURST {
-            let replayed = self.replay_event(run);
+            let replayed = self.replay_event(run, applied);
             observe(run);
-            match replayed? {
+            match replayed.map_err(|stop| stop.locate(|violation| self.locate(violation)))? {
                 Pause::Ready => {}
                 pause if place == 0 => return Ok(pause),
                 _ => break,
@@ -79,8 +65,28 @@ impl Lane {
         Ok(Pause::Ready)
     }
 
+    /// Replays the server alone, as [`Alone::replay_until`] does.
+    pub(crate) fn replay_alone(
+        &mut self,
+        replica: &mut Replica,
+        committed: Index,
+        applied: &mut AppliedEntries,
+    ) -> Result<bool, Stop<RecordedViolation>> {
+        let mut alone = Alone::new(&mut self.recording, replica);
+        let replayed = alone.replay_until(committed, applied);
+        self.coverage.skipped += alone.inputs;
+
+        let input = self.coverage.inputs + self.coverage.skipped;
+        let locate = |violation| RecordedViolation { input, ..self.locate(violation) };
+        replayed.map_err(|stop| stop.locate(locate))
+    }
+
     /// Replays the next event, if it is possible.
-    fn replay_event(&mut self, run: &mut Run) -> Result<Pause, Stop> {
+    fn replay_event(
+        &mut self,
+        run: &mut Run,
+        applied: &mut AppliedEntries,
+    ) -> Result<Pause, Stop<Violation>> {
         let id = self.recording.server;
         match self.recording.peek()? {
             None => return Ok(Pause::Ended),
@@ -114,7 +120,9 @@ impl Lane {
                 run.step(id, input, *version)?;
             }
         }
+        // A resumed run does not know what a server had applied before its last restart.
         let state = run.state(id);
+        applied.check(state)?;
         (self.coverage.term, self.coverage.last_index) =
             (state.current_term, state.log.last_index().0);
         self.recording.advance();

@@ -59,9 +59,11 @@
 //! 4. The audit of running servers: `live`.
 //! 5. Recordings in files: `recording`, and `compat` for those of earlier releases.
 //! 6. Their audit: `merge`, with a `lane` for each server. It begins in the middle of a run with a
-//!    `cut`, for which each server is replayed `alone`. `observe` reports its steps.
+//!    `cut`, for which each server is replayed `alone`. `applied` compares the committed entries
+//!    also then. `observe` reports the steps.
 
 mod alone;
+mod applied;
 mod compat;
 mod cut;
 mod input;
@@ -76,6 +78,7 @@ mod report;
 mod restore;
 mod run;
 mod split_messages;
+mod stop;
 #[cfg(test)]
 mod testing;
 mod unanswered;
@@ -88,5 +91,6 @@ pub use merge::{audit, audit_with};
 pub use observe::{AuditedStep, observe};
 pub use recording::reader::Unreadable;
 pub use recording::recorder::FileRecorder;
+pub use replica::{DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE};
 pub use report::{Coverage, RecordedViolation, Report};
-pub use run::{DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE, MESSAGES_WERE_SENT};
+pub use run::MESSAGES_WERE_SENT;

@@ -9,19 +9,23 @@
 //! the sender's recording shows whether it sends the message later.
 
 #[cfg(test)]
+mod beginning_tests;
+#[cfg(test)]
 mod tests;
 
 use crate::alone::{Alone, term_of};
-use crate::cut;
-use crate::lane::{Lane, Pause, Stop};
+use crate::applied::AppliedEntries;
+use crate::cut::{self, Cut};
+use crate::lane::{Lane, Pause};
 use crate::recording::reader::{Beginning, Event, Recording, Unreadable};
 use crate::recording::{RecordFile, files};
 use crate::replica::Replica;
 use crate::report::{RecordedViolation, Report};
 use crate::restore;
 use crate::run::{Run, described, never_sent};
+use crate::stop::Stop;
 use quorate_cluster::{NetworkKind, Setup};
-use quorate_core::{Envelope, ServerId, Term};
+use quorate_core::{Envelope, Index, ServerId, Term};
 use quorate_specification::custom::Properties;
 use quorate_specification::properties::{Property, ReadNeverStale};
 use std::path::{Path, PathBuf};
@@ -43,6 +47,8 @@ pub fn audit(directories: &[PathBuf], progress: &mut dyn FnMut(u64)) -> Result<R
 /// Recordings hold no commands, so the audit numbers them. If it begins in the middle of a run, the
 /// history is [assumed](quorate_cluster::History::assumed_of). A property that reads the messages
 /// in flight ends it with a finding of [`EVALUATION`](quorate_specification::custom::EVALUATION).
+/// A Rust type, or a formula that reads a log or the committed entries, needs memory for each entry
+/// since the first one, also for those before the recordings.
 ///
 /// # Errors
 /// If a recording cannot be read, is damaged or is missing.
@@ -63,34 +69,69 @@ pub(crate) fn audit_observed(
 ) -> Result<Report, Unreadable> {
     let mut lanes = lanes(directories)?;
     let place = directories.first().map(PathBuf::as_path).unwrap_or_else(|| Path::new(""));
-    let (setup, replicas) = beginning(&mut lanes, place)?;
-    let is_new = replicas.iter().all(|replica| replica.server.state.current_term == Term::ZERO);
-    let mut run = match is_new {
-        true => Some(Run::new(setup, EXCEPT)),
-        false => cut::resume(setup, EXCEPT, &mut lanes, replicas)?,
+    let finding = match replay(&mut lanes, place, custom, progress, observe) {
+        Ok(()) => None,
+        Err(Stop::Violation(found)) => Some(found),
+        Err(Stop::Unreadable(error)) => return Err(error),
     };
-    if run.is_none() {
-        let why = "the recordings have no common beginning; record on all servers for a while";
-        return Err(missing(place, why.to_owned()));
+    Ok(Report { servers: lanes.into_iter().map(Lane::into_coverage).collect(), finding })
+}
+
+/// Replays each input of each lane: together with the other servers where that is possible, and
+/// otherwise alone.
+fn replay(
+    lanes: &mut [Lane],
+    place: &Path,
+    custom: &Properties,
+    progress: &mut dyn FnMut(u64),
+    observe: &mut dyn FnMut(&mut Run),
+) -> Result<(), Stop<RecordedViolation>> {
+    let (setup, mut replicas) = beginning(lanes, place)?;
+    let applied = &mut AppliedEntries::default();
+    let is_new = replicas.iter().all(|replica| replica.server.state.current_term == Term::ZERO);
+    let mut cut = match is_new {
+        true => Cut::Found(Box::new(Run::new(setup, EXCEPT))),
+        false => cut::resume(setup, EXCEPT, lanes, &mut replicas, applied)?,
+    };
+    if let Cut::NotFound { rejection } = cut {
+        replay_rest(lanes, &mut replicas, applied)?;
+        let rejection = rejection.map(|why| format!(" ({why})")).unwrap_or_default();
+        let why = format!("the recordings have no common beginning{rejection}");
+        return Err(missing(place, format!("{why}; record on all servers for a while")).into());
     }
-    let mut finding = None;
-    while let Some(mut current) = run.take() {
-        current.monitor(&setup, custom);
-        observe(&mut current);
-        let pauses = match merge(&mut lanes, &mut current, progress, observe)? {
-            Ok(pauses) => pauses,
-            Err(found) => {
-                finding = Some(found);
-                break;
-            }
-        };
-        finding = explain(&mut lanes, &current, &pauses)?;
-        let has_gap = note_gaps(&mut lanes, &pauses);
-        if finding.is_none() && has_gap {
-            run = cut::resume(setup, EXCEPT, &mut lanes, current.into_replicas())?;
+
+    while let Cut::Found(mut run) = cut {
+        run.monitor(&setup, custom);
+        observe(&mut run);
+        let pauses = merge(lanes, &mut run, applied, progress, observe)?;
+        let finding = explain(lanes, &run, &pauses)?;
+        let lane_with_gap = note_gaps(lanes, &pauses);
+        if let Some(found) = finding {
+            return Err(Stop::Violation(found));
+        }
+
+        replicas = run.into_replicas();
+        let Some(lane_with_gap) = lane_with_gap else { break };
+        cut = cut::resume(setup, EXCEPT, lanes, &mut replicas, applied)?;
+        if let Cut::NotFound { rejection: Some(why) } = &cut {
+            let why = format!("the rest, because no common state follows the gap ({why})");
+            lanes[lane_with_gap].coverage.missing.push(why);
         }
     }
-    Ok(Report { servers: lanes.into_iter().map(Lane::into_coverage).collect(), finding })
+    replay_rest(lanes, &mut replicas, applied)
+}
+
+/// Replays each server alone to the end of its recording.
+fn replay_rest(
+    lanes: &mut [Lane],
+    replicas: &mut [Replica],
+    applied: &mut AppliedEntries,
+) -> Result<(), Stop<RecordedViolation>> {
+    let never_committed = Index(u64::MAX);
+    for (lane, replica) in lanes.iter_mut().zip(replicas) {
+        lane.replay_alone(replica, never_committed, applied)?;
+    }
+    Ok(())
 }
 
 /// Finds the recording of each server.
@@ -163,17 +204,14 @@ fn beginning(lanes: &mut [Lane], place: &Path) -> Result<(Setup, Vec<Replica>), 
 fn merge(
     lanes: &mut [Lane],
     run: &mut Run,
+    applied: &mut AppliedEntries,
     progress: &mut dyn FnMut(u64),
     observe: &mut dyn FnMut(&mut Run),
-) -> Result<Result<Vec<Pause>, RecordedViolation>, Unreadable> {
+) -> Result<Vec<Pause>, Stop<RecordedViolation>> {
     loop {
         let mut pauses = Vec::with_capacity(lanes.len());
         for lane in lanes.iter_mut() {
-            match lane.replay(run, observe) {
-                Ok(pause) => pauses.push(pause),
-                Err(Stop::Unreadable(error)) => return Err(error),
-                Err(Stop::Violation(violation)) => return Ok(Err(lane.locate(violation))),
-            }
+            pauses.push(lane.replay(run, applied, observe)?);
         }
         progress(lanes.iter().map(|lane| lane.recording.bytes_read).sum());
         let can_continue = pauses.iter().any(|pause| matches!(pause, Pause::Ready))
@@ -182,7 +220,7 @@ fn merge(
                 _ => false,
             });
         if !can_continue {
-            return Ok(Ok(pauses));
+            return Ok(pauses);
         }
     }
 }
@@ -222,13 +260,11 @@ fn may_be_sent(lanes: &[Lane], run: &Run, message: &Envelope<()>) -> Result<bool
     Alone::new(&mut rest, &mut replica).may_send(message)
 }
 
-/// Notes the recordings in which inputs are missing. Returns whether there is one.
-fn note_gaps(lanes: &mut [Lane], pauses: &[Pause]) -> bool {
-    let mut has_gap = false;
+/// Notes the recordings in which inputs are missing. Returns the position of the last such lane.
+fn note_gaps(lanes: &mut [Lane], pauses: &[Pause]) -> Option<usize> {
     for (lane, _) in lanes.iter_mut().zip(pauses).filter(|(_, pause)| matches!(pause, Pause::Gap)) {
         let why = format!("there is a gap before {}", lane.recording.file());
         lane.coverage.missing.push(why);
-        has_gap = true;
     }
-    has_gap
+    pauses.iter().rposition(|pause| matches!(pause, Pause::Gap))
 }

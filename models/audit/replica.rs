@@ -3,12 +3,27 @@
 //! Inputs reproduce every step, because the core is a pure function. So each server can be replayed
 //! without the others.
 
+use crate::applied::has_entry;
 use crate::recording::reader::Beginning;
 use crate::recording::record::Reason;
+use crate::recording::summary::Summary;
 use quorate_cluster::{ActionResult, Disk, Effects, Server, ServerStep, State, step_core};
-use quorate_core::{Configuration, Follower, Input, Log, Parameters, Role, ServerId, Term};
-use quorate_specification::guarded;
+use quorate_core::{
+    Configuration, Follower, Input, Log, LogPosition, Parameters, Role, ServerId, Term,
+};
+use quorate_specification::{Violation, guarded};
 use std::fmt::Debug;
+
+/// The name of the property that a server restarts with every write that was reported durable, and
+/// with no part of a write.
+///
+/// Broken by a disk that loses writes, and by a log that reports a write too early.
+pub const DURABLE_WRITES_SURVIVE: &str = "DurableWritesSurvive";
+
+/// The name of the property that the inputs of a server lead to its state.
+///
+/// Broken by a server with a different core, and by an input that is missing from the recording.
+pub const INPUTS_EXPLAIN_STATE: &str = "InputsExplainState";
 
 /// A server, its disk and the limits with which it runs.
 #[derive(Clone, Debug)]
@@ -56,6 +71,67 @@ impl Replica {
             disk.sync(usize::from(*kept > 0));
             recovers(&disk)
         })
+    }
+
+    /// Checks that the next file begins with the term, the vote and the entries that are durable.
+    ///
+    /// This is the part of [`Replica::kept_by_crash`] that a recorded state can decide. Such a state
+    /// does not show the entries that its pending writes replace, which a crash brings back.
+    ///
+    /// # Errors
+    /// If one of them is lost.
+    pub(crate) fn compare_durable(&self, beginning: &Beginning) -> Result<(), Violation> {
+        let restarted = &beginning.state;
+        let State { durable, log, .. } = &self.server.state;
+        let has_vote = durable.voted_for.is_none() || restarted.voted_for == durable.voted_for;
+        let has_term_and_vote = restarted.current_term > durable.term
+            || (restarted.current_term == durable.term && has_vote);
+
+        // A snapshot that is being installed hides the term of the last durable entry.
+        let index = durable.index;
+        let last_entry = log.term_at(index).map(|term| LogPosition { term, index });
+        let has_entries = last_entry.is_none_or(|entry| has_entry(&restarted.log, entry));
+
+        // During a gap, a leader may have replaced durable entries that were not committed.
+        if has_term_and_vote && (has_entries || self.has_gap_before(beginning)) {
+            return Ok(());
+        }
+        Err(self.impossible_restart(restarted))
+    }
+
+    /// Describes a restart in a state that no crash can leave.
+    pub(crate) fn impossible_restart<C>(&self, real: &quorate_core::State<C>) -> Violation {
+        let disk = &self.server.disk;
+        let why = format!(
+            "{} has restarted in term {} with the vote {:?} and a log that ends at {}, but its disk \
+             has term {}, the vote {:?} and a log that ends at {}, and {} writes were pending",
+            real.id,
+            real.current_term,
+            real.voted_for,
+            real.log.last_position(),
+            disk.term,
+            disk.voted_for,
+            disk.log.last_position(),
+            disk.pending_writes.len(),
+        );
+        Violation { property: DURABLE_WRITES_SURVIVE, why }
+    }
+
+    /// Compares the summary of the real server with that of this state. `memory` is reused.
+    ///
+    /// # Errors
+    /// Returns both summaries if they differ.
+    pub(crate) fn compare_summary(
+        &self,
+        real: &Summary,
+        memory: &mut Vec<u8>,
+    ) -> Result<(), Violation> {
+        let replayed = Summary::of(&self.server.state, memory);
+        if replayed == *real {
+            return Ok(());
+        }
+        let why = format!("{} has {real}; its inputs lead to {replayed}", self.server.state.id);
+        Err(Violation { property: INPUTS_EXPLAIN_STATE, why })
     }
 
     /// Returns whether inputs are missing between this state and the beginning of a file.

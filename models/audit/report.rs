@@ -30,7 +30,8 @@ pub struct Coverage {
     pub starts: u64,
     /// The number of its checked inputs.
     pub inputs: u64,
-    /// The number of inputs before the servers had a common beginning. They are not checked.
+    /// The number of further inputs, for which the servers had no common state. The audit checks
+    /// only that they lose no durable write, and change no committed entry.
     pub skipped: u64,
     /// The first term.
     pub first_term: Term,
@@ -68,7 +69,7 @@ pub struct RecordedViolation {
     pub violation: Violation,
     /// The server that took the step.
     pub server: ServerId,
-    /// The number of its input.
+    /// The number of its input. If the server was replayed alone, the skipped inputs count too.
     pub input: u64,
     /// The file and the offset after the input.
     pub place: String,

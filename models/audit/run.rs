@@ -10,7 +10,7 @@ use crate::compat::Version;
 use crate::input::{RecordedInput, with_commands, without_commands};
 use crate::part::{bare_round, part_of};
 use crate::recording::summary::Summary;
-use crate::replica::{self, Replica};
+use crate::replica::{self, DURABLE_WRITES_SURVIVE, INPUTS_EXPLAIN_STATE, Replica};
 use crate::restore;
 use crate::split_messages::SplitMessages;
 use crate::unanswered::Unanswered;
@@ -28,17 +28,6 @@ use std::collections::VecDeque;
 /// Broken by a server that does not run the protocol, by a changed message, and by an incomplete
 /// recording.
 pub const MESSAGES_WERE_SENT: &str = "MessagesWereSent";
-
-/// The name of the property that a server restarts with every write that was reported durable, and
-/// with no part of a write.
-///
-/// Broken by a disk that loses writes, and by a log that reports a write too early.
-pub const DURABLE_WRITES_SURVIVE: &str = "DurableWritesSurvive";
-
-/// The name of the property that the inputs of a server lead to its state.
-///
-/// Broken by a server with a different core, and by an input that is missing from the recording.
-pub const INPUTS_EXPLAIN_STATE: &str = "InputsExplainState";
 
 /// The number of messages on a connection after which no message can have been in flight when the
 /// run was resumed. Messages seldom overtake each other, and never by this much.
@@ -237,14 +226,7 @@ impl Run {
         id: ServerId,
         real: &Summary,
     ) -> Result<(), Violation> {
-        let mut memory = std::mem::take(&mut self.memory);
-        let replayed = Summary::of(self.state(id), &mut memory);
-        self.memory = memory;
-        if replayed == *real {
-            return Ok(());
-        }
-        let why = format!("{id} has {real}; its inputs lead to {replayed}");
-        Err(Violation { property: INPUTS_EXPLAIN_STATE, why })
+        self.replicas[id.get() as usize - 1].compare_summary(real, &mut self.memory)
     }
 
     /// Returns the message of an input, unless it is in flight.
@@ -289,22 +271,7 @@ impl Run {
         if replica.has_never_run() && real.current_term == Term::ZERO {
             return Ok(());
         }
-        let Some(keep) = replica.kept_by_crash(real) else {
-            let disk = &replica.server.disk;
-            let why = format!(
-                "{id} has restarted in term {} with the vote {:?} and a log that ends at {}, but \
-                 its disk has term {}, the vote {:?} and a log that ends at {}, and {} writes were \
-                 pending",
-                real.current_term,
-                real.voted_for,
-                real.log.last_position(),
-                disk.term,
-                disk.voted_for,
-                disk.log.last_position(),
-                disk.pending_writes.len(),
-            );
-            return Err(Violation { property: DURABLE_WRITES_SURVIVE, why });
-        };
+        let keep = replica.kept_by_crash(real).ok_or_else(|| replica.impossible_restart(real))?;
         let result = replica.crash(keep);
         if !replica.server.state.log.memberships().eq(real.log.memberships()) {
             let (disk, real) = (replica.server.state.configuration(), real.configuration());

@@ -2,6 +2,7 @@
 
 mod advice;
 mod as_brought;
+mod audit;
 mod by_stateright;
 mod certificates;
 mod check;

@@ -11,9 +11,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// More than any of these recordings holds.
-const UNLIMITED: u64 = 1 << 30;
+pub(super) const UNLIMITED: u64 = 1 << 30;
 
-fn recorded(directory: &Directory, setup: Setup, max_bytes: u64) -> RecordedCluster {
+pub(super) fn recorded(directory: &Directory, setup: Setup, max_bytes: u64) -> RecordedCluster {
     let path = directory.0.clone();
     let new_recorder = Box::new(move || {
         let report = |error: &std::io::Error| panic!("{error}");
@@ -23,7 +23,7 @@ fn recorded(directory: &Directory, setup: Setup, max_bytes: u64) -> RecordedClus
     RecordedCluster::new(setup, new_recorder)
 }
 
-fn servers(count: u8, parameters: Parameters) -> Setup {
+pub(super) fn servers(count: u8, parameters: Parameters) -> Setup {
     Setup::new(count, NetworkKind::Faulty, parameters)
 }
 
@@ -38,17 +38,17 @@ fn small_recording(name: &str) -> (Directory, RecordedCluster) {
     (directory, cluster)
 }
 
-fn audited(directory: &Directory) -> Result<Report, Unreadable> {
+pub(super) fn audited(directory: &Directory) -> Result<Report, Unreadable> {
     audit(std::slice::from_ref(&directory.0), &mut |_| {})
 }
 
 /// Audits a recording that can be read.
 #[track_caller]
-fn report(directory: &Directory) -> Report {
+pub(super) fn report(directory: &Directory) -> Report {
     audited(directory).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn is_whole(report: &Report) -> bool {
+pub(super) fn is_whole(report: &Report) -> bool {
     report.finding.is_none() && report.is_complete()
 }
 
@@ -60,7 +60,7 @@ fn assert_finds(directory: &Directory, server: u32, property: &str, why: &str) {
 }
 
 /// Returns the files of a server, the oldest first.
-fn files(directory: &Directory, server: u32) -> Vec<PathBuf> {
+pub(super) fn files(directory: &Directory, server: u32) -> Vec<PathBuf> {
     let files = crate::recording::files(&directory.0).expect("readable");
     files.into_iter().filter(|file| file.server == n(server)).map(|file| file.path).collect()
 }
@@ -153,6 +153,42 @@ fn torn_end_is_no_violation() {
         last = inputs;
     }
     assert!(last > 5, "{last} inputs");
+}
+
+/// The file system may record the length of a file before it writes the last pages.
+#[test]
+fn zeroed_sectors_at_the_end_count_as_missing() {
+    let (directory, mut cluster) = small_recording("zeroed");
+    (0..80).for_each(|_| cluster.write(1));
+    drop(cluster);
+    let file = &files(&directory, 3)[0];
+    let bytes = fs::read(file).expect("readable");
+    assert!(bytes.len() > 8 * 512, "{} bytes", bytes.len());
+
+    // A new file may have its length, but none of its pages.
+    let next = crate::recording::RecordFile::new(&directory.0, n(3), 2).path;
+    fs::write(&next, [0; 4096]).expect("written");
+    let with_gap = report(&directory);
+    assert!(with_gap.finding.is_none() && !with_gap.is_complete(), "{with_gap:#?}");
+    fs::remove_file(next).expect("a file");
+
+    for kept in (512..bytes.len()).step_by(3 * 512) {
+        replace(file, &bytes[..kept]);
+        let missing = report(&directory);
+        let mut zeroed = bytes.clone();
+        zeroed[kept..].fill(0);
+        replace(file, &zeroed);
+        let zeroed_report = report(&directory);
+        assert_eq!(zeroed_report.finding, None, "{kept} bytes");
+        // Zeros can complete a block that ends with zeros.
+        assert!(zeroed_report.servers[2].inputs >= missing.servers[2].inputs, "{kept} bytes");
+
+        // Zeros before intact blocks are damage.
+        zeroed = bytes.clone();
+        zeroed[kept - 512..kept].fill(0);
+        replace(file, &zeroed);
+        assert!(audited(&directory).is_err(), "{kept} bytes");
+    }
 }
 
 #[test]

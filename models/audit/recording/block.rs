@@ -2,7 +2,7 @@
 //! checksum. `src/guide/reference_formats.md` specifies the bytes.
 //!
 //! A server that is killed leaves only whole blocks. After a power failure, the end of a file may
-//! be missing, or consist of zeros. Everything else is damage.
+//! be missing, or be zero from the beginning of a block or of a sector. Everything else is damage.
 
 use crate::compat::{FIRST_MAGIC, Version};
 use crate::recording::RecordFile;
@@ -13,6 +13,9 @@ pub(crate) const MAGIC: [u8; 8] = *b"QUORREC2";
 
 /// The length of a header.
 pub(crate) const HEADER: usize = 12;
+
+/// The smallest unit in which a disk writes, in bytes. The size of a page is a multiple of it.
+const SECTOR: usize = 512;
 
 /// Returns the version of a file, if it begins with known magic bytes.
 pub(crate) fn version(bytes: &[u8]) -> Option<Version> {
@@ -140,15 +143,20 @@ impl Blocks {
 
     /// Returns the reason why there is no intact block at the offset.
     fn end(&self) -> End {
-        let rest = &self.bytes[self.offset..];
-        let Some([length, number, sum]) = self.header(self.offset) else { return End::Torn };
-        let (available, content) = (rest.len() - HEADER, &rest[HEADER..]);
-        let is_cut = length as usize > available && number == self.number;
+        // Sectors that were never written read as zeros, and count as missing.
+        let nonzero = self.bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+        let written = nonzero.next_multiple_of(SECTOR).min(self.bytes.len());
+        if nonzero <= self.offset || written < self.offset + HEADER {
+            return End::Torn;
+        }
+
+        let [length, number, sum] = self.header(self.offset).expect("a whole header");
+        let content = &self.bytes[self.offset + HEADER..];
+        let is_cut = self.offset + HEADER + length as usize > written && number == self.number;
         // Only the length of a whole last block has changed.
-        let is_whole = u32::try_from(available)
+        let is_whole = u32::try_from(content.len())
             .is_ok_and(|length| checksum(self.seed, length, number, content) == sum);
-        let is_torn =
-            (is_cut && !is_whole && !self.has_later_block()) || rest.iter().all(|byte| *byte == 0);
+        let is_torn = is_cut && !is_whole && !self.has_later_block();
         if is_torn { End::Torn } else { End::Damaged }
     }
 

@@ -10,7 +10,7 @@ use quorate_core::{Parameters, ServerId, State};
 use std::collections::VecDeque;
 use std::fmt;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 /// An event in a recording.
@@ -183,14 +183,26 @@ impl Recording {
     }
 }
 
-/// Reads a file, or only its first bytes if it is no recording.
+/// Reads a file, or only its first bytes if it is no recording. A file of zeros was never written,
+/// and counts as empty.
 fn read(path: &Path) -> io::Result<Vec<u8>> {
     let (mut file, mut bytes) = (File::open(path)?, Vec::new());
     file.by_ref().take(MAGIC.len() as u64).read_to_end(&mut bytes)?;
     if version(&bytes).is_some() {
         file.read_to_end(&mut bytes)?;
+    } else if is_zero(bytes.as_slice().chain(file.by_ref()))? {
+        bytes.clear();
     }
     Ok(bytes)
+}
+
+fn is_zero(reader: impl Read) -> io::Result<bool> {
+    for byte in BufReader::new(reader).bytes() {
+        if byte? != 0 {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 fn damaged(file: &RecordFile, offset: usize, why: &str) -> Unreadable {

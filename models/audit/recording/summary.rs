@@ -46,6 +46,14 @@ impl Summary {
             rest: crc32c::crc32c(memory),
         }
     }
+
+    /// Returns whether a state has this term and these indices, whatever the rest of it is.
+    pub(crate) fn has_numbers_of<C>(&self, state: &State<C>) -> bool {
+        self.term == state.current_term
+            && self.last_index == state.log.last_index()
+            && self.commit_index == state.commit_index
+            && self.last_applied == state.last_applied
+    }
 }
 
 impl fmt::Display for Summary {

@@ -111,6 +111,11 @@ fn line(label: &str, text: &str) -> String {
 fn text(report: &Report, custom: &Properties, elapsed: Duration) -> String {
     let inputs = report.servers.iter().map(|coverage| coverage.inputs).sum::<u64>();
     let steps = format!("{} steps of {}", grouped(inputs), count(report.servers.len(), "server"));
+    let in_part = match report.servers.iter().map(|coverage| coverage.skipped).sum() {
+        0 => String::new(),
+        1 => "; 1 more input was judged only in part".to_owned(),
+        skipped => format!("; {} more inputs were judged only in part", grouped(skipped)),
+    };
     let mut out = match &report.finding {
         Some(RecordedViolation {
             violation: Violation { property, why },
@@ -124,10 +129,11 @@ fn text(report: &Report, custom: &Properties, elapsed: Duration) -> String {
         None if report.is_complete() => {
             let (verdict, colour) =
                 invariants::holds(custom, &format!("HOLDS: every property in {steps}"));
-            coloured(&wrapped(&verdict, 2), colour)
+            coloured(&wrapped(&(verdict + &in_part), 2), colour)
         }
         None => {
-            let verdict = format!("INCOMPLETE: no violation in {steps}, but inputs are missing");
+            let verdict =
+                format!("INCOMPLETE: no violation in {steps}, but inputs are missing{in_part}");
             coloured(&wrapped(&verdict, 2), Colour::Yellow)
         }
     };
@@ -139,7 +145,14 @@ fn text(report: &Report, custom: &Properties, elapsed: Duration) -> String {
     }
     let checked = "every step and its refinement, and all properties but ReadNeverStale, which \
                    depends on real time";
-    out.push_str(&line("checked", checked));
+    if inputs > 0 || in_part.is_empty() {
+        out.push_str(&line("checked", checked));
+    }
+    if !in_part.is_empty() {
+        let checked = "where the servers have no common state, only that each restart keeps what was \
+                       durable, and that no committed entry changes";
+        out.push_str(&line("in part", checked));
+    }
     if report.finding.is_none() {
         out.push_str(&invariants::rows(custom));
     }
@@ -150,6 +163,11 @@ fn text(report: &Report, custom: &Properties, elapsed: Duration) -> String {
 
 /// Describes the covered part of a recording.
 fn range(coverage: &Coverage) -> String {
+    let alone = format!("skipped most checks for {} inputs", grouped(coverage.skipped));
+    if coverage.inputs == 0 && coverage.skipped > 0 {
+        return alone;
+    }
+
     let starts = count(usize::try_from(coverage.starts).unwrap_or(usize::MAX), "start");
     let position = |term: Term, index| format!("term {term} and index {}", grouped(index));
     let (first, last) = (
@@ -159,8 +177,7 @@ fn range(coverage: &Coverage) -> String {
     let mut range =
         format!("{} inputs, {starts}, from {first} to {last}", grouped(coverage.inputs));
     if coverage.skipped > 0 {
-        let skipped = grouped(coverage.skipped);
-        range.push_str(&format!("; skipped {skipped} inputs up to a common state of all servers"));
+        range.push_str(&format!("; {alone}"));
     }
     range
 }

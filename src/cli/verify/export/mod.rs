@@ -12,6 +12,7 @@ mod step;
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{must_be_writable, must_differ};
+use crate::cli::shell::terminal::note;
 use crate::cli::shell::values;
 use documents::Documents;
 use quorate_audit::Report;
@@ -79,6 +80,13 @@ impl Export {
     pub(crate) fn audit(&self, directories: &[PathBuf], report: &Report) -> Result<(), Failure> {
         let inputs = report.servers.iter().map(|coverage| coverage.inputs).sum();
         let Some(mut documents) = self.begin("audit", inputs) else { return Ok(()) };
+        if inputs == 0 && report.finding.is_some() {
+            note(
+                "nothing is exported, because the violation precedes the servers' first common step",
+            );
+            return Ok(());
+        }
+
         recordings::export(directories, &mut documents)?;
         documents.save(report.finding.as_ref().map(|found| &found.violation))
     }
