@@ -8,7 +8,7 @@ use super::progress::progress;
 use super::remembered_steps::{MAX_MESSAGES, MAX_PENDING_WRITES, StepResult, StepSlots};
 use super::state::{FastAction, FastState, Keys, LastStep, MAX_SERVERS, PackedBudgetUse};
 use super::summary::{MessageKind, MessageSummary, ServerSummary, place_of};
-use super::symmetry::{HashedPart, RenamedHashes, Renamings, Symmetry, nameless_hash};
+use super::symmetry::{HashedPart, RenamedHashes, Renamings, Symmetry};
 use crate::hashing::{hash128, mix};
 use quorate_cluster::{
     Action, ActionKind, Changes, Cluster, Envelope, Network, Permute, Server, Setup, State,
@@ -411,7 +411,7 @@ impl PartTables {
     fn step_hash(&self, server: ServerPartId, action: FastAction) -> u64 {
         let argument = match action.kind {
             ActionKind::Deliver | ActionKind::Duplicate => {
-                nameless_hash(&self.message(action.message()).keys)
+                self.symmetry.nameless_hash(self.message(action.message()).keys)
             }
             ActionKind::Change | ActionKind::Transfer => 0,
             _ => u64::from(action.argument),
@@ -421,7 +421,7 @@ impl PartTables {
         let kind =
             if action.kind == ActionKind::Duplicate { ActionKind::Deliver } else { action.kind };
         let input = mix(argument).wrapping_add(kind as u64);
-        mix(input ^ nameless_hash(&self.server(server).keys))
+        mix(input ^ self.symmetry.nameless_hash(self.server(server).keys))
     }
 
     /// Returns the configurations that operators request from a server.

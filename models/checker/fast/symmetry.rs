@@ -9,6 +9,9 @@
 //! these numbers and of 16 bits of the sum of their squares. Renaming the servers of a state
 //! permutes the numbers, and leaves the fingerprint as it is.
 //!
+//! Without the reduction, the only permutation is the identity, and one sum has only 64 bits. So a
+//! part then has a second key, its mixed hash, whose sum gives the fingerprint its other 16 bits.
+//!
 //! # Sorting: one server, or four and more
 //! Five servers have 120 permutations and seven have 5,040, and most states need only one of them:
 //! the servers differ in more than their names, and so can be sorted. The keys of a part are its
@@ -118,12 +121,34 @@ impl Symmetry {
         for (key, names) in keys.iter_mut().zip(&self.permutations) {
             *key = part.renamed_hash(names);
         }
+        if self.has_second_key() {
+            keys[1] = mix(keys[0]);
+        }
         keys
+    }
+
+    /// Returns whether a part has a second key, because there is no second renaming.
+    const fn has_second_key(&self) -> bool {
+        !self.sorts && self.count() == 1
+    }
+
+    /// Returns a hash of the keys of a part that is the same after every renaming, because renaming
+    /// permutes the keys.
+    pub(super) fn nameless_hash(&self, mut keys: Keys) -> u64 {
+        // This hash orders the steps of a search, so it decides how many states are generated.
+        if self.has_second_key() {
+            keys[1] = 0;
+        }
+        keys.iter().fold(0, |sum, key| sum.wrapping_add(mix(*key)))
     }
 
     /// Returns the fingerprint of a state if this method renames servers.
     pub(super) fn renamed_fingerprint(&self, state: &FastState) -> Option<Fingerprint> {
         let nameless = nameless_key(state);
+        if self.has_second_key() {
+            return Some(of_two_keys(&state.keys, nameless));
+        }
+
         let sums = state.keys.iter().take(self.permutations.len());
         (!self.sorts).then(|| {
             let mut total = 0_u64;
@@ -192,6 +217,10 @@ impl Symmetry {
     ) -> Fingerprint {
         if !self.sorts {
             return match self.permutations.len() {
+                1 => {
+                    renamings.push(RenamingId::IDENTITY);
+                    of_two_keys(keys, 0)
+                }
                 // The compiler unrolls the loops for three servers.
                 6 => least_renamed(&keys[..6], renamings),
                 count => least_renamed(&keys[..count], renamings),
@@ -281,10 +310,10 @@ fn least_renamed(sums: &[u64], renamings: &mut Renamings) -> Fingerprint {
     Fingerprint::new((mix(total) >> EXTRA_BITS_SHIFT) as u16, mix(least))
 }
 
-/// Returns a hash of the keys of a part that is the same after every renaming, because renaming
-/// permutes the keys.
-pub(super) fn nameless_hash(keys: &Keys) -> u64 {
-    keys.iter().fold(0, |sum, key| sum.wrapping_add(mix(*key)))
+/// Returns the fingerprint of parts with these sums of their two keys, and of a key for the rest.
+fn of_two_keys(sums: &Keys, rest: u64) -> Fingerprint {
+    let high = sums[1].wrapping_add(mix(rest)) >> EXTRA_BITS_SHIFT;
+    Fingerprint::new(high as u16, mix(sums[0].wrapping_add(rest)))
 }
 
 /// Returns the key of the content without names, which is the same after every renaming.
@@ -341,10 +370,40 @@ fn for_each_order(place: usize, order: &mut [u8], ends: &[usize], visit: &mut dy
 
 #[cfg(test)]
 mod tests {
-    use super::{for_each_order, rank};
+    use super::{Keys, Part, Renamings, Symmetry, for_each_order, of_two_keys, rank};
     use crate::fast::parts::server_at;
+    use quorate_core::ServerId;
     use quorate_specification::assumptions::permutations;
+    use smallvec::SmallVec;
     use std::collections::BTreeSet;
+
+    /// A part with a chosen hash.
+    struct Hashed(u64);
+
+    impl Part for Hashed {
+        fn renamed_hash(&self, _: &[ServerId]) -> u64 {
+            self.0
+        }
+
+        fn views(&self, _: usize) -> Keys {
+            unreachable!("only sorting needs views")
+        }
+    }
+
+    #[test]
+    fn without_symmetry_states_that_collide_in_64_bits_differ_in_the_others() {
+        let symmetry = Symmetry::none(3);
+        let mut of_states = BTreeSet::new();
+        let mut of_cores = BTreeSet::new();
+        for hash in 1..=20 {
+            // The hashes of both parts always have the same sum.
+            let [one, other] = [hash, 100 - hash].map(|hash| symmetry.keys(&Hashed(hash)));
+            let sums: Keys = std::array::from_fn(|at| one[at].wrapping_add(other[at]));
+            of_states.insert(of_two_keys(&sums, 7));
+            of_cores.insert(symmetry.canonical(&sums, SmallVec::new, &mut Renamings::new()));
+        }
+        assert_eq!((of_states.len(), of_cores.len()), (20, 20));
+    }
 
     #[test]
     fn rank_is_the_index_in_the_list_of_permutations() {

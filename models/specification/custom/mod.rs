@@ -128,7 +128,7 @@ impl Properties {
     /// Adds a Rust type, whose checks may read everything that they receive.
     ///
     /// A search then distinguishes the names of servers. With three servers, it has six times as
-    /// many states, and its fingerprints have 64 independent bits.
+    /// many states.
     ///
     /// # Errors
     /// The name is taken.
