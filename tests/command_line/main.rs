@@ -20,6 +20,7 @@ mod liveness;
 mod not_seen;
 mod on_disk;
 mod output_files;
+mod pipes;
 mod process_limits;
 #[cfg(feature = "distributed")]
 mod processes;

@@ -3,6 +3,9 @@
 //! The allocator reads its settings from an environment variable at process start. A command that
 //! benefits from a setting therefore re-executes itself with that variable. If the user has set
 //! `GLIBC_TUNABLES`, that value is left alone.
+//!
+//! **Call these functions before reading a file that the user names.** It may be a pipe, which the
+//! second start would find empty.
 
 use quorate_models::ProcessLimit;
 use std::env;

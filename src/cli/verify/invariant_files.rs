@@ -7,6 +7,7 @@ use quorate_formula::whole::{self, Kind};
 use quorate_specification::carrying;
 use quorate_specification::custom::{Properties, Refused};
 use std::collections::BTreeSet;
+use std::fs::Metadata;
 use std::path::{Path, PathBuf};
 
 const FILE: TextFile =
@@ -41,12 +42,22 @@ impl Invariants {
         self.invariant.is_some()
     }
 
-    /// Returns the files that the options name, and the modules of a configuration.
+    /// Returns the files that the options name, and the modules of a configuration. Reads no pipe,
+    /// so it misses the modules that only a pipe extends.
     pub(crate) fn files(&self) -> Vec<PathBuf> {
         let configurations = self.invariant.iter().filter(|file| is_configuration(file));
-        let modules = configurations.flat_map(|file| modules(file).unwrap_or_default());
+        let read = |kind: &TextFile, file: &Path| match is_pipe(file) {
+            true => Ok(String::new()),
+            false => kind.read_lossy(file),
+        };
+        let modules = configurations.flat_map(|file| modules(file, read).unwrap_or_default());
         let named = self.invariant.iter().chain(&self.mapping).cloned();
         named.chain(modules.map(|(file, _)| file)).collect()
+    }
+
+    /// Returns one of the [files](Invariants::files) that can be read only once, if there is one.
+    pub(crate) fn pipe(&self) -> Option<PathBuf> {
+        self.files().into_iter().find(|file| is_pipe(file))
     }
 
     /// Reads the properties. Without a file, there are none.
@@ -68,6 +79,11 @@ impl Invariants {
         let why = match Properties::parse(&text) {
             Err(_) if whole::describes_protocol(&text) && configuration.exists() => {
                 format!("a whole specification; expected its configuration; try{option}")
+            }
+            Err(_) if whole::describes_protocol(&text) && is_pipe(file) => {
+                "a whole specification; expected its configuration; save both in files, and name \
+                 the .cfg file"
+                    .to_owned()
             }
             Err(why) if whole::describes_protocol(&text) => {
                 let advice = match Properties::parse(&self.bundle(&configuration, "")?) {
@@ -98,7 +114,7 @@ impl Invariants {
     /// Returns a configuration, its modules and the mapping as one text.
     fn bundle(&self, configuration: &Path, text: &str) -> Result<String, Failure> {
         let mut bundle = Kind::Configuration.section(&name(configuration), text);
-        for (file, text) in modules(configuration)? {
+        for (file, text) in modules(configuration, TextFile::read_lossy)? {
             bundle += &Kind::Module.section(&name(&file), &text);
         }
         if let Some(file) = &self.mapping {
@@ -150,18 +166,27 @@ fn is_configuration(file: &Path) -> bool {
     file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("cfg"))
 }
 
+/// Returns whether a second read of a file may return something else, as with a pipe or a terminal.
+fn is_pipe(file: &Path) -> bool {
+    let is_special = |metadata: Metadata| !metadata.is_file() && !metadata.is_dir();
+    file.metadata().is_ok_and(is_special) && file != Path::new("/dev/null")
+}
+
 /// Returns the name without the folder, which is the same on each machine of a search.
 fn name(file: &Path) -> String {
     file.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
 /// Reads the module beside a configuration, and all that it extends.
-fn modules(configuration: &Path) -> Result<Vec<(PathBuf, String)>, Failure> {
+fn modules(
+    configuration: &Path,
+    read: fn(&TextFile, &Path) -> Result<String, Failure>,
+) -> Result<Vec<(PathBuf, String)>, Failure> {
     let root = configuration.with_extension("tla");
     let (mut modules, mut seen) = (Vec::new(), BTreeSet::from([root.clone()]));
     let mut waiting = vec![(root, &MODULE)];
     while let Some((file, kind)) = waiting.pop() {
-        let text = kind.read_lossy(&file)?;
+        let text = read(kind, &file)?;
         for module in whole::extended(&text) {
             let other = file.with_file_name(format!("{module}.tla"));
             if (other.exists() || !whole::is_library(&module)) && seen.insert(other.clone()) {

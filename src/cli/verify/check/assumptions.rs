@@ -6,7 +6,6 @@ use crate::cli::shell::text::labelled;
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::check::finished::Finished;
 use quorate_models::{Assumption, Contradiction};
-use quorate_specification::custom::Properties;
 use serde_json::{Value, json};
 use std::process::Child;
 
@@ -47,30 +46,35 @@ pub(super) fn failure(
 }
 
 /// Waits for the other processes of a complete search. Each tests its own steps after the search, and
-/// has printed its failure.
-pub(super) fn must_hold_in(children: &mut [Child], custom: &Properties) -> Result<(), Failure> {
-    let is_incomplete = |child: &mut Child| {
-        child.wait().is_ok_and(|status| status.code() == Some(Exit::Incomplete as i32))
-    };
-    // With an unchecked property, all processes end that way, and the report says so.
-    if custom.unchecked().is_empty() && children.iter_mut().any(is_incomplete) {
-        return Err(Failure::new(
-            Exit::Incomplete,
-            "INCOMPLETE: another process has no verdict; try its command above",
-        ));
+/// only its exit code 0 says that they have passed.
+pub(super) fn must_hold_in(children: &mut [Child]) -> Result<(), Failure> {
+    for (process, child) in (1..).zip(children) {
+        let why = match child.wait() {
+            Ok(status) if status.success() => continue,
+            // It has printed its failure.
+            Ok(status) if status.code() == Some(Exit::Incomplete as i32) => {
+                "another process has no verdict; try its command above".to_owned()
+            }
+            Ok(status) => {
+                format!("process {process} did not finish ({status}); run the check again")
+            }
+            Err(error) => format!("process {process}: {error}; run the check again"),
+        };
+        return Err(Failure::new(Exit::Incomplete, format_args!("INCOMPLETE: {why}")));
     }
     Ok(())
 }
 
 #[test]
 fn a_search_has_no_verdict_if_another_process_has_none() {
-    let holds = |exits: [Exit; 2]| {
-        let mut children = exits.map(|exit| {
-            let script = format!("exit {}", exit as i32);
-            std::process::Command::new("sh").args(["-c", &script]).spawn().expect("a shell")
+    let holds = |script: &str| {
+        let mut children = ["exit 0", script].map(|script| {
+            std::process::Command::new("sh").args(["-c", script]).spawn().expect("a shell")
         });
-        must_hold_in(&mut children, &Properties::default()).is_ok()
+        must_hold_in(&mut children).is_ok()
     };
-    assert!(holds([Exit::Holds, Exit::Holds]));
-    assert!(!holds([Exit::Holds, Exit::Incomplete]));
+    assert!(holds("exit 0"));
+    for script in ["exit 2", "exit 101", "kill -KILL $$"] {
+        assert!(!holds(script), "{script}");
+    }
 }

@@ -50,6 +50,18 @@ use verdicts::PropertyVerdict;
 
 pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit, Failure> {
     let begun = on_disk::first_start();
+    // This may start the program again, so it comes before any read of a file, which may be a pipe.
+    if let Some(model) = arguments.model() {
+        request_huge_pages(arguments.covers(model));
+    }
+    if arguments.local_processes() > 1
+        && let Some(pipe) = arguments.invariants.pipe()
+    {
+        let why =
+            "each process of --processes would read this pipe; save it in a file, and name that";
+        return Err(Failure::usage(format_args!("{}: {why}", pipe.display())));
+    }
+
     let (custom, mut arguments) = (arguments.invariants.load()?, arguments.clone());
     let resolve = |word| selection::resolve(word, &custom, line);
     arguments.property = arguments.property.map(resolve).transpose()?;
@@ -78,7 +90,6 @@ pub(crate) fn run(arguments: &CheckArguments, line: &CommandLine) -> Result<Exit
     let (html, save) = (arguments.html.as_deref(), arguments.save.as_deref());
     arguments.export.check_with_save(&arguments.invariants.files(), html, save)?;
     coverage::must_be_mergeable(arguments.coverage.as_deref())?;
-    request_huge_pages(arguments.covers(model));
     memory::must_suffice(arguments.threads())?;
     let formulas = arguments.formulas.then(formulas::prepared);
     let run = Run { arguments, line, model, custom, begun, formulas };
@@ -132,9 +143,13 @@ impl Run<'_> {
             && outcome.report.restored == 0
             && !resources.stopper.is_interrupted()
         {
-            // A checkpoint that cannot be deleted only costs space.
-            checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
-            return Err(on_disk::start_again(line, limit, begun));
+            let Some(pipe) = arguments.invariants.pipe() else {
+                // A checkpoint that cannot be deleted only costs space.
+                checkpoint.iter().for_each(|checkpoint| drop(checkpoint.delete()));
+                return Err(on_disk::start_again(line, limit, begun));
+            };
+            let why = "the search cannot move to the disk, because it would read this pipe again";
+            note(&format!("{}: {why}; use --search disk from the start", pipe.display()));
         }
         let run = Run { custom: &custom, ..self.clone() };
         run.finish(&resources, outcome, verdicts, arguments.checkpoint.clone(), 1)
@@ -166,7 +181,7 @@ impl Run<'_> {
         let report = match result {
             Ok(outcome) if process == 0 => {
                 if matches!(outcome.report.verdict, Verdict::Exhausted) {
-                    assumptions::must_hold_in(children, custom)?;
+                    assumptions::must_hold_in(children)?;
                 }
                 return self.finish(
                     &resources,
@@ -190,6 +205,10 @@ impl Run<'_> {
         match report.verdict {
             Verdict::Incomplete(why) if !is_child || matches!(why, StopReason::Memory(_)) => {
                 note(&format!("process {process}: INCOMPLETE: stopped by {why}"));
+            }
+            // Process 0 judges the goals, the counts and the unchecked properties.
+            Verdict::Exhausted | Verdict::Vacuous | Verdict::CountChanged(_) if is_child => {
+                return Ok(Exit::Holds);
             }
             _ if is_child => {}
             _ => note(&format!("process {process}: done; process 0 prints the report")),
