@@ -1,5 +1,6 @@
 //! End-to-end tests of the `quorate` command: its output, exit codes and files.
 
+mod action;
 mod advice;
 mod as_brought;
 mod audit;

@@ -13,6 +13,9 @@ inputs:
   incomplete:
     description: Whether checks that do not fit into the budget are allowed (allow) or fail the job (fail); with rounds they always fail it, and end-to-end without rounds needs allow
     default: allow
+  artifact:
+    description: Name of the artifact with the counterexample; each job of a run needs its own
+    default: counterexample
   directory:
     description: Directory of the checkout
     default: .
@@ -77,20 +80,19 @@ runs:
         if [ "$PROPERTY" != all ]; then options+=(--property "$PROPERTY"); fi
         if [ -n "$ROUNDS" ]; then
           options+=(--rounds "$ROUNDS")
-          INCOMPLETE=fail
+        elif [ "$INCOMPLETE" = allow ]; then
+          options+=(--allow-timeout)
         fi
         status=0
         target/release/quorate ci "${options[@]}" || status=$?
         if [ -f "$PAGE" ]; then echo "page=$PAGE" >> "$GITHUB_OUTPUT"; fi
-        # Exit code 2: some checks did not fit into the budget. At least one must have passed.
-        if [ "$status" -eq 2 ] && [ "$INCOMPLETE" = allow ] && grep -q '"></testcase>' "$JUNIT"; then exit 0; fi
         exit "$status"
     - name: Attach the counterexample
       id: page
       if: ${{ !cancelled() && steps.check.outputs.page }}
       uses: actions/upload-artifact@v7
       with:
-        name: counterexample
+        name: ${{ inputs.artifact }}
         path: ${{ steps.check.outputs.page }}
     - name: Link the counterexample
       if: ${{ !cancelled() && steps.page.outputs.artifact-url }}

@@ -2,7 +2,7 @@
 
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds};
-use crate::cli::verify::ci::outcome::Outcome;
+use crate::cli::verify::ci::outcome::{NotRun, Outcome};
 use crate::cli::verify::simulate::minimise;
 use quorate_models::{StopReason, Stopper};
 use quorate_specification::custom::Properties;
@@ -37,11 +37,11 @@ impl Budget {
     }
 
     /// Returns the reason why no further check may begin, if there is one.
-    pub(crate) fn why_ended(&self) -> Option<&'static str> {
+    pub(crate) fn why_ended(&self) -> Option<NotRun> {
         if self.stopper.is_interrupted() {
-            return Some("interrupted");
+            return Some(NotRun::Interrupted);
         }
-        self.left().is_zero().then_some("the budget is used up")
+        self.left().is_zero().then_some(NotRun::Budget)
     }
 }
 
@@ -112,8 +112,8 @@ impl Context {
         minimise::TIME_LIMIT.min(self.limit.saturating_sub(self.begun.elapsed()))
     }
 
-    /// Says why the check has stopped.
-    pub(crate) fn why_stopped(&self) -> String {
-        format!("stopped by {}", self.stopper.reason().unwrap_or(StopReason::Interrupted))
+    /// Returns the outcome of this check, which was stopped after so many states.
+    pub(crate) fn stopped(&self, states: u64) -> Outcome {
+        Outcome::stopped(states, self.stopper.reason().unwrap_or(StopReason::Interrupted))
     }
 }

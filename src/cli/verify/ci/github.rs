@@ -107,10 +107,23 @@ fn markdown(outcomes: &[Outcome], summary: &str, remark: &str) -> String {
         let _ = write!(out, "\n**{}**\n```\n{details}```\n", outcome.name);
     }
 
-    out.push_str("\n| check | verdict | states | time |\n|---|---|--:|--:|\n");
-    for Outcome { name, verdict, states, elapsed, .. } in outcomes {
+    out.push_str("\n| check | verdict | states | time | reason |\n|---|---|--:|--:|---|\n");
+    for outcome @ Outcome { name, verdict, states, elapsed, .. } in outcomes {
         let (states, time) = (grouped(*states), seconds(*elapsed));
-        let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} |");
+        let reason = as_cell(&outcome.reason());
+        let _ = writeln!(out, "| {name} | {verdict} | {states} | {time} | {reason} |");
     }
     out + "\n"
+}
+
+/// Returns a line as the text of a table cell, in which no character is markup.
+fn as_cell(text: &str) -> String {
+    let mut cell = String::new();
+    for character in escape::line(text).chars() {
+        if r"\`*_~[]<>&|$".contains(character) {
+            cell.push('\\');
+        }
+        cell.push(character);
+    }
+    cell
 }

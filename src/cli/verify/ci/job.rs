@@ -175,7 +175,7 @@ fn run_inductive(servers: u8, states: u64, context: &Context) -> Outcome {
             Outcome::violated(&found.violation, states, &next, &trace(found))
         }
         None if result.is_kept() => Outcome::passed("KEPT", states),
-        None if result.is_stopped => Outcome::incomplete(states, context.why_stopped()),
+        None if result.is_stopped => context.stopped(states),
         None => {
             let details = "no generated state satisfies the invariant\n".to_owned();
             Outcome::new(Kind::Failed, VACUOUS, states, details)

@@ -34,7 +34,7 @@ use crate::cli::verify::memory;
 use context::{Budget, Request};
 use github::Warnings;
 use job::Job;
-use outcome::{Kind, Outcome, VACUOUS};
+use outcome::{Kind, NotRun, Outcome, VACUOUS};
 use quorate_specification::custom::{EVALUATION, Properties};
 use quorate_specification::properties::END_TO_END;
 use std::path::PathBuf;
@@ -53,6 +53,9 @@ pub(crate) struct CiArguments {
     /// With --property end-to-end: run this many rounds, and exit with 0 if they find nothing
     #[arg(long, value_name = "N", value_parser = values::number::<u32>(1..=MAX_ROUNDS, 7))]
     rounds: Option<u32>,
+    /// Exit with 0 if some checks have passed, and all others only ran out of budget
+    #[arg(long, conflicts_with = "rounds")]
+    allow_timeout: bool,
     #[command(flatten)]
     invariants: Invariants,
     /// Write the results as JUnit XML
@@ -83,9 +86,6 @@ impl Results {
         Results { exit: exit(&outcomes), outcomes, remark: String::new() }
     }
 }
-
-/// The reason why no check runs after a violation: more results would only delay the report.
-const AFTER_A_VIOLATION: &str = "an earlier check has failed";
 
 pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, Failure> {
     request_huge_pages(true);
@@ -136,7 +136,19 @@ pub(crate) fn run(arguments: &CiArguments, line: &CommandLine) -> Result<Exit, F
         write(&arguments.html, &page::html(violated))?;
         print(&format!("the counterexample is in {}\n", shown(&arguments.html)))?;
     }
-    Ok(exit)
+
+    // An interrupt between two rounds leaves no trace in the outcomes.
+    let is_excused = arguments.allow_timeout
+        && exit == Exit::Incomplete
+        && !budget.stopper.is_interrupted()
+        && lack_only_time(&outcomes);
+    Ok(if is_excused { Exit::Holds } else { exit })
+}
+
+/// Returns whether some checks have passed, and only the budget has kept others from their end.
+fn lack_only_time(outcomes: &[Outcome]) -> bool {
+    outcomes.iter().any(|outcome| outcome.kind == Kind::Passed)
+        && outcomes.iter().all(|outcome| outcome.has_ended() || outcome.lacks_time)
 }
 
 /// Runs the checks that the core is still Raft, and prints their results.
@@ -149,7 +161,7 @@ fn run_all_checks(request: &Request, budget: &Budget) -> Result<Vec<Outcome>, Fa
     for job in jobs {
         // After a changed count or a missed goal, a later check may show the bug.
         let outcome = if outcomes.iter().any(Outcome::is_violated) {
-            Outcome::not_run(job.name, AFTER_A_VIOLATION)
+            Outcome::not_run(job.name, NotRun::Violation)
         } else if let Some(why) = budget.why_ended() {
             Outcome::not_run(job.name, why)
         } else {
@@ -209,8 +221,8 @@ fn judge_edit(
     let mut ask_own_rules = || print(&early_remark.insert(own_rules::by_induction(budget)).row());
     let end = sweep.run(request, budget, &|outcome| table.add(outcome), &mut ask_own_rules)?;
     let why_not_run = match end {
-        End::Violated | End::Unserved(_) => AFTER_A_VIOLATION,
-        End::Finished | End::Stopped => budget.why_ended().unwrap_or("it belongs to a later round"),
+        End::Violated | End::Unserved(_) => NotRun::Violation,
+        End::Finished | End::Stopped => budget.why_ended().unwrap_or(NotRun::LaterRound),
     };
     outcomes.extend(sweep.outcomes(why_not_run));
     if end == End::Violated {
@@ -320,10 +332,10 @@ fn exit(outcomes: &[Outcome]) -> Exit {
 #[cfg(test)]
 mod tests {
     use super::{
-        Budget, Exit, Job, Kind, Outcome, add_end_to_end_verdict, exit, github, junit, page,
-        summary, vacuous_run,
+        Budget, Exit, Job, Kind, NotRun, Outcome, add_end_to_end_verdict, exit, github, junit,
+        lack_only_time, page, summary, vacuous_run,
     };
-    use quorate_models::{NAMED, Stopper};
+    use quorate_models::{NAMED, StopReason, Stopper};
     use quorate_specification::Violation;
     use std::time::Duration;
 
@@ -354,6 +366,21 @@ mod tests {
         assert_eq!(exit(&outcomes), Exit::Incomplete, "a check was not run");
         outcomes.remove(1);
         assert_eq!(exit(&outcomes), Exit::Holds);
+    }
+
+    #[test]
+    fn only_the_budget_excuses_a_check() {
+        let passed = Outcome::passed("EXHAUSTED", 7);
+        let timed_out = Outcome::stopped(7, StopReason::Time(Duration::from_secs(1)));
+        let is_excused = |other| lack_only_time(&[passed.clone(), timed_out.clone(), other]);
+
+        assert!(is_excused(Outcome::not_run("deep", NotRun::Budget)));
+        assert!(!lack_only_time(std::slice::from_ref(&timed_out)), "no check has passed");
+        assert!(!is_excused(Outcome::not_run("deep", NotRun::Interrupted)));
+        assert!(!is_excused(Outcome::incomplete(0, "a server does not restart an expired timer")));
+        for reason in [StopReason::Memory(1), StopReason::Interrupted, StopReason::Panicked] {
+            assert!(!is_excused(Outcome::stopped(7, reason)), "{reason}");
+        }
     }
 
     #[test]

@@ -125,7 +125,7 @@ fn verdict(checked: CheckOutcome, command: &str) -> Outcome {
             let details = format!("{change}\n{}{next}", meaning_of_changed_count());
             Outcome::new(Kind::Failed, "COUNT CHANGED", states, details)
         }
-        Verdict::Incomplete(reason) => Outcome::incomplete(states, format!("stopped by {reason}")),
+        Verdict::Incomplete(reason) => Outcome::stopped(states, reason),
     }
 }
 

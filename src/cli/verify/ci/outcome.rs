@@ -2,6 +2,7 @@
 
 use crate::cli::shell::text::labelled;
 use crate::cli::verify::invariants;
+use quorate_models::StopReason;
 use quorate_specification::custom::{EVALUATION, Properties};
 use quorate_specification::{Scenario, Violation};
 use std::time::Duration;
@@ -16,6 +17,16 @@ pub(crate) enum Kind {
     Failed,
     Incomplete,
     NotRun,
+}
+
+/// The reason why a check did not begin.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum NotRun {
+    Budget,
+    Interrupted,
+    /// After a violation, more results would only delay the report.
+    Violation,
+    LaterRound,
 }
 
 /// The outcome of a check.
@@ -40,6 +51,8 @@ pub(crate) struct Outcome {
     pub(crate) again: String,
     /// The goals that a simulation or a search of the sweep has reached.
     pub(crate) reached: Vec<&'static str>,
+    /// Whether a larger budget would have let the check continue.
+    pub(crate) lacks_time: bool,
 }
 
 impl Outcome {
@@ -68,6 +81,7 @@ impl Outcome {
             script,
             again: String::new(),
             reached: Vec::new(),
+            lacks_time: false,
         }
     }
 
@@ -98,6 +112,12 @@ impl Outcome {
     /// Returns the outcome of a check that did not end.
     pub(crate) fn incomplete(states: u64, why: impl Into<String>) -> Outcome {
         Outcome::new(Kind::Incomplete, "INCOMPLETE", states, why.into())
+    }
+
+    /// Returns the outcome of a check that was stopped.
+    pub(crate) fn stopped(states: u64, reason: StopReason) -> Outcome {
+        let lacks_time = matches!(reason, StopReason::Time(_));
+        Outcome { lacks_time, ..Outcome::incomplete(states, format!("stopped by {reason}")) }
     }
 
     /// Returns the outcome of a violation. `next` is a command that reproduces it, and `steps`
@@ -156,8 +176,23 @@ impl Outcome {
     }
 
     /// Returns the outcome of a check that did not begin.
-    pub(crate) fn not_run(name: &str, why: &str) -> Outcome {
-        Outcome { name: name.into(), ..Outcome::new(Kind::NotRun, "NOT RUN", 0, why.to_owned()) }
+    pub(crate) fn not_run(name: &str, why: NotRun) -> Outcome {
+        let details = match why {
+            NotRun::Budget => "the budget is used up",
+            NotRun::Interrupted => "interrupted",
+            NotRun::Violation => "an earlier check has failed",
+            NotRun::LaterRound => "it belongs to a later round",
+        };
+        let outcome = Outcome::new(Kind::NotRun, "NOT RUN", 0, details.to_owned());
+        Outcome { name: name.into(), lacks_time: why == NotRun::Budget, ..outcome }
+    }
+
+    /// Returns why a check has neither passed nor failed, in one line. Otherwise it is empty.
+    pub(crate) fn reason(&self) -> String {
+        match self.kind {
+            Kind::Incomplete | Kind::NotRun => Vec::from_iter(self.details.lines()).join("; "),
+            Kind::Passed | Kind::Failed => String::new(),
+        }
     }
 
     /// Returns whether the report explains the verdict: a failure, or a pass without some reduction.

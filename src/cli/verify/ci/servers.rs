@@ -30,7 +30,7 @@ pub(super) fn run(seeds: &Range<u64>, context: &Context) -> Outcome {
             outcome.with_row("found", "the minimisation was stopped, so fewer faults may suffice")
         }
         Some(outcome) => outcome,
-        None if !goal.is_reached(&total) => Outcome::incomplete(total.runs, context.why_stopped()),
+        None if !goal.is_reached(&total) => context.stopped(total.runs),
         None if total.undecided > 0 => {
             Outcome::incomplete(total.runs, "a history is too large for the linearizability check")
         }

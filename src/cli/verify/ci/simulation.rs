@@ -64,7 +64,7 @@ impl Simulation {
             return self.violated(failure, done, settings, context);
         }
         if !result.is_complete(&plan) {
-            return Outcome::incomplete(done, context.why_stopped());
+            return context.stopped(done);
         }
         let missing = missing_from(result.summary.goals).map(|goal| goal.name);
         let missing = Vec::from_iter(missing.filter(|goal| REQUIRED_GOALS.contains(goal)));

@@ -3,7 +3,7 @@
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::terminal::print;
 use crate::cli::shell::text::{grouped, seconds};
-use crate::cli::verify::ci::outcome::{Kind, Outcome, VACUOUS};
+use crate::cli::verify::ci::outcome::Outcome;
 
 /// A table whose header has been printed.
 pub(super) struct Table {
@@ -20,13 +20,11 @@ impl Table {
 
     /// Prints the row of a check.
     pub(super) fn add(&self, outcome: &Outcome) -> Result<(), Failure> {
-        let Outcome { name, kind, verdict, states, elapsed, details, .. } = outcome;
+        let Outcome { name, verdict, states, elapsed, .. } = outcome;
         let row = self.row([name, verdict, &grouped(*states), &seconds(*elapsed)]);
         // Only failures are explained below the table.
-        if *verdict == VACUOUS && *kind != Kind::Failed {
-            return print(&format!("{row}  {details}"));
-        }
-        print(&(row + "\n"))
+        let row = format!("{row}  {}", outcome.reason());
+        print(&format!("{}\n", row.trim_end()))
     }
 
     fn row(&self, [name, verdict, states, time]: [&str; 4]) -> String {

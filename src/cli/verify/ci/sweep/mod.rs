@@ -21,7 +21,7 @@ mod tests;
 
 use crate::cli::shell::exit::Failure;
 use crate::cli::verify::ci::context::{Budget, Context, Request};
-use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use crate::cli::verify::ci::outcome::{Kind, NotRun, Outcome};
 use crate::cli::verify::ci::simulation::Simulation;
 use models::{Model, Origin};
 use services::Services;
@@ -236,7 +236,7 @@ impl Sweep {
     }
 
     /// Returns the last outcome of each check. `why_not_run` is the reason for those without one.
-    pub(super) fn outcomes(&self, why_not_run: &str) -> Vec<Outcome> {
+    pub(super) fn outcomes(&self, why_not_run: NotRun) -> Vec<Outcome> {
         let last = |Search { model, outcome, .. }: &Search| {
             outcome.clone().unwrap_or_else(|| Outcome::not_run(&model.name, why_not_run))
         };

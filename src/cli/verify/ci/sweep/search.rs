@@ -57,7 +57,11 @@ pub(super) fn search(model: &Model, state_limit: u64, context: &Context) -> Sear
             let violation = Violation { property: found.property, why: found.why };
             Outcome::of_diagram(&violation, states, &next, found.script, &diagram)
         }
-        Verdict::Incomplete(reason) => Outcome::incomplete(states, format!("stopped by {reason}")),
+        // A later round raises the limit of states, if the budget lasts.
+        Verdict::Incomplete(reason) if needs_more_states => {
+            Outcome { lacks_time: true, ..Outcome::stopped(states, reason) }
+        }
+        Verdict::Incomplete(reason) => Outcome::stopped(states, reason),
         Verdict::Exhausted | Verdict::Vacuous => {
             goals.retain(|(_, goal)| !report.reached.contains(goal));
             witnesses.retain(|(_, witness)| !witness.has_seen());

@@ -5,7 +5,7 @@ use super::search::search;
 use super::{End, FIRST_SIZE, Sweep, Task};
 use crate::cli::verify::check::arguments::CheckArguments;
 use crate::cli::verify::ci::context::{Budget, Context, Request};
-use crate::cli::verify::ci::outcome::{Kind, Outcome};
+use crate::cli::verify::ci::outcome::{Kind, NotRun, Outcome};
 use quorate_models::Stopper;
 use quorate_specification::reachability;
 use std::collections::BTreeSet;
@@ -118,7 +118,7 @@ fn each_feature_happens_in_its_own_model_and_not_without_it() {
 fn the_first_violation_ends_the_sweep() {
     let mut sweep = Sweep::of(vec![model("2of2/split-vote", "--wipes 1"), model("2of2/read", "")]);
     assert_eq!(search_all(&mut sweep, u64::MAX, &budget()), Some(End::Violated));
-    let outcomes = sweep.outcomes("skipped");
+    let outcomes = sweep.outcomes(NotRun::LaterRound);
     let verdicts = Vec::from_iter(outcomes.iter().map(|outcome| outcome.verdict));
     assert_eq!(verdicts, ["VIOLATED", "NOT RUN"]);
 }
