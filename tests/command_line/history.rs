@@ -324,3 +324,67 @@ fn a_late_argument_needs_its_own_key_and_a_whole_line() {
         assert!(run.stderr.contains(reason), "{}", run.stderr);
     }
 }
+
+#[test]
+fn an_ok_line_fills_the_nil_of_a_cas() {
+    let mut session = Session::new("history_late_cas");
+    let mut verdict = |invoked: &str, completed: &str, rest: &str| {
+        let history = format!(
+            "0 invoke write 1\n0 ok write 1\n0 invoke cas {invoked}\n0 ok cas {completed}\n{rest}"
+        );
+        report(&mut session, edn(&history), "")["verdict"].clone()
+    };
+    let reads = |value: &str| format!("0 invoke read nil\n0 ok read {value}");
+
+    for invoked in ["[1 nil]", "[nil 2]", "[nil nil]"] {
+        assert_eq!(verdict(invoked, "[1 2]", &reads("2")), "holds", "{invoked}");
+        assert_eq!(verdict(invoked, "[1 2]", &reads("nil")), "violated", "{invoked}");
+    }
+
+    // The nil is literal if the line repeats it, has a status, or has a result.
+    for completed in ["[1 nil]", "[1 :ok]", "true", "[7 2]"] {
+        assert_eq!(verdict("[1 nil]", completed, &reads("nil")), "holds", "{completed}");
+    }
+    let with_result = format!("{}\n0 invoke cas [nil 3]\n0 ok cas [9 9]", reads("nil"));
+    assert_eq!(verdict("[1 nil]", "[1 2]", &with_result), "holds");
+}
+
+#[test]
+fn an_ok_line_must_not_name_another_key() {
+    let mut session = Session::new("history_other_key");
+    let mut run = |history: String| {
+        session.write("history", history);
+        session.run("history history")
+    };
+    let in_field = |function: &str, keys: [&str; 2]| {
+        let line =
+            |phase, key| format!("{{:process 0 :type :{phase} :f :{function} {key} :value 1}}\n");
+        line("invoke", keys[0]) + &line("ok", keys[1])
+    };
+
+    for history in [
+        in_field("put", [":key 1", ":key 2"]),
+        in_field("delete", [":key 1", ":key 2"]),
+        edn("0 invoke put [1 5]\n0 ok put [2 5]"),
+        edn("0 invoke cas [1 [nil 5]]\n0 ok cas [2 [nil 5]]"),
+        edn("0 invoke put [1 5]\n0 ok put [2 6]\n0 invoke put [1 7]\n0 ok put [1 7]"),
+    ] {
+        let refused = run(history);
+        refused.must_fail(65);
+        let expected = "line 2: the key 2; expected 1, as on line 1";
+        assert!(refused.stderr.contains(expected), "{}", refused.stderr);
+    }
+
+    // These lines have no key.
+    for history in [
+        in_field("put", [":key 1", ""]),
+        in_field("put", [":key \"a\"", ":key \"\""]),
+        edn("0 invoke put [\"a\" 5]\n0 ok put [17 5]"),
+        edn("0 invoke delete [\"a\" nil]\n0 ok delete [1 nil]"),
+        edn("0 invoke put [1 5]\n0 ok put [:ok 5]"),
+        edn("0 invoke put [1 5]\n0 ok put [17 nil]"),
+        edn("0 invoke cas [1 [nil 5]]\n0 ok cas [nil 5]\n0 invoke cas [1 [5 6]]\n0 ok cas [5 6]"),
+    ] {
+        assert_eq!(run(history.clone()).code, Some(0), "{history}");
+    }
+}

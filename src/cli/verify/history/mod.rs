@@ -4,6 +4,7 @@
 //! and `operations` pairs them. On each key of the `register`, `sources` refutes what it can at
 //! once, and `search` looks for an order. `report` explains the verdict.
 
+mod completions;
 mod edn;
 mod late_arguments;
 mod notation;
@@ -74,6 +75,7 @@ pub(crate) fn run(arguments: &HistoryArguments, line: &CommandLine) -> Result<Ex
     };
     let paired = |events: &[Event<'_>]| Operations::of(events, *object, initial.as_ref());
     let mut events = notation::events(&text).map_err(refused)?;
+    completions::must_keep_keys(&events, *object).map_err(refused)?;
     late_arguments::fill(&mut events, *object).map_err(refused)?;
     let mut operations = paired(&events).map_err(refused)?;
     let mut outcome = search::check(&operations.keys, &operations.initial, *budget);

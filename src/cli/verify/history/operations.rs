@@ -185,7 +185,7 @@ pub(super) fn must_be_same_key(
     }
 }
 
-fn pair<'a>(value: &'a Edn<'a>) -> Option<(&'a Edn<'a>, &'a Edn<'a>)> {
+pub(super) fn pair<'a>(value: &'a Edn<'a>) -> Option<(&'a Edn<'a>, &'a Edn<'a>)> {
     match value {
         Edn::List(parts) if parts.len() == 2 => Some((&parts[0], &parts[1])),
         _ => None,
