@@ -36,6 +36,8 @@ pub(crate) struct Globals {
     pub(crate) names: BTreeMap<(Option<&'static str>, String), Global>,
     /// An `INSTANCE` without a name, which may define any other name.
     pub(crate) instance: Option<Position>,
+    /// The `ASSUME` statements of the modules, which nothing evaluates.
+    pub(crate) assumptions: Vec<Position>,
 }
 
 impl Globals {

@@ -44,6 +44,8 @@ P == Same(1) = 2 /\ Pick(2) = 4       ¦ CONSTANTS Same <- Twice Pick <- Twice �
 P == Same(1) = 1                      ¦ CONSTANT Same <- [Base]Twice ¦ ¦ one module only
 P == 2 \in Nat                        ¦ CONSTANT Nat = {0, 1}   ¦ ¦ fails
 P == Seven = 7 /\ Max({1}) = 1        ¦ CONSTRAINT Low          ¦ ¦ holds [("not used", "CONSTRAINT Low;
+P == TRUE⏎ASSUME Limit > 5            ¦ ¦ ¦ holds [("not used", "the ASSUME in line 2 of M.tla;
+P == TRUE⏎AXIOM Big == Limit > 5      ¦ ¦ ¦ holds [("not used", "the ASSUME in line 2 of M.tla;
 P == \A s \in Server : state[s] # Boss     ¦ CONSTANT Boss = Boss ¦ ¦ `Boss` is a constant
 P == \A s \in Server : state[s] # "Boss"   ¦ ¦ ¦ the string "Boss"
 P == \A s \in Server : state[s] # "Boss"   ¦ ¦ Boss == Follower ¦ fails

@@ -61,6 +61,11 @@ fn add_module(globals: &mut Globals, source: &Source, tokens: &[Token<'_>]) -> R
             names.for_each(|name| add(name, variable(name)));
         } else if is_among(subject, "CONSTANT CONSTANTS RECURSIVE") {
             names.for_each(|name| add(name, constant(name)));
+        } else if is_among(subject, "ASSUME ASSUMPTION AXIOM") {
+            // `ASSUME ... PROVE` is a part of a theorem.
+            if tokens[range.clone()].iter().all(|token| token.text != "PROVE") {
+                globals.assumptions.push(at);
+            }
         } else if subject == "INSTANCE" && !names.next().is_some_and(super::is_library) {
             globals.instance = Some(at);
         }

@@ -231,7 +231,11 @@ fn remarks(
         let mut all = properties.iter();
         all.any(|one| one.name.position == at || one.compiled.uses.definitions.contains(&at))
     };
-    let (mut ignored, mut constants) = (Vec::new(), Vec::new());
+    let assumption = |at: &Position| {
+        format!("the ASSUME in line {} of {}", at.line, at.file.unwrap_or_default())
+    };
+    let mut ignored = Vec::from_iter(globals.assumptions.iter().map(assumption));
+    let mut constants = Vec::new();
     for Setting { keyword, name, is_override, value } in settings {
         let value: String = value.iter().map(|token| token.text).collect();
         let assignment = format!("{} {} {value}", name.text, if *is_override { "<-" } else { "=" });
