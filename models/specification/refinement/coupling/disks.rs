@@ -1,6 +1,6 @@
 //! Coupling predicates for disks and for the pending writes that servers track.
 
-use super::text::entries;
+use super::text::{different_entries, different_logs};
 use crate::abstract_protocol::{Abstract, ensure};
 use quorate_cluster::notation::{Notation, Written};
 use quorate_cluster::{Command, Server};
@@ -19,7 +19,7 @@ pub(crate) fn nodes_are_disks(
         )
     })?;
     ensure(node.log == *disk.log.entries(), || {
-        let (log, expected) = (entries(&disk.log.entries()), entries(&node.log));
+        let [log, expected] = different_entries([&disk.log.entries(), &node.log]);
         format!("the disk of {id} has the log {log}, the abstract protocol has {expected}")
     })?;
     let voted = state.voted.get(&(node.term, id)).copied();
@@ -49,7 +49,7 @@ pub(super) fn volatile_is_settled(
         format!("{id} has vote {vote}, but its writes lead to {settled}")
     })?;
     ensure(settled.log == server.log, || {
-        let (log, settled) = (Written(&server.log), Written(&settled.log));
+        let [log, settled] = different_logs([&server.log, &settled.log]);
         format!("{id} has the log {log}, but its writes lead to {settled}")
     })
 }
