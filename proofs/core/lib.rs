@@ -41,6 +41,7 @@
 
 pub mod executor;
 pub mod interface;
+pub mod progress;
 pub mod proof;
 pub mod prover;
 pub mod scope;

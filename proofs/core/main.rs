@@ -7,7 +7,8 @@ mod mutations;
 
 use clap::Parser;
 use quorate_core_proof::executor::{Program, Settings, Solver, Step};
-use quorate_core_proof::proof::{Options, Outcome, harness_files, prove};
+use quorate_core_proof::progress::{self, Progress};
+use quorate_core_proof::proof::{Options, Outcome, harness_files, prove_counting};
 use quorate_core_proof::{interface, scope};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -112,12 +113,7 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
         arguments.threads.or(std::thread::available_parallelism().ok()).map_or(1, usize::from);
     let first = arguments.first || arguments.mutations.is_some();
     let options = Options { settings, first, keep: arguments.keep, threads };
-    let outcomes = in_parallel(&steps, threads, &|step| {
-        let outcome = blame::with_edits(prove(program, step, &options), program, &arguments.core);
-        print_step(step, &outcome);
-        let goes_on = outcome.is_proved() || !first;
-        (outcome, goes_on)
-    });
+    let outcomes = prove_all(program, &steps, &options, &arguments.core);
     let failed = outcomes.iter().filter(|outcome| !outcome.is_proved()).count();
     if failed > 0 {
         println!("NOT PROVED: {failed} of the {} steps that ran failed.", outcomes.len());
@@ -141,6 +137,26 @@ fn run(arguments: Arguments) -> Result<ExitCode, String> {
     }
     let run = |names| mutations::run(&source, &harness, names, program, &outcomes, &options);
     Ok(ExitCode::from(u8::from(!arguments.mutations.as_deref().map_or(Ok(true), run)?)))
+}
+
+/// Runs steps in parallel, and prints their progress and their results.
+fn prove_all(
+    program: &'static Program,
+    steps: &[&'static Step],
+    options: &Options,
+    core: &Path,
+) -> Vec<Outcome> {
+    let progress = Progress::default();
+    let prove = |step: &&'static Step| {
+        let outcome =
+            progress.of_step(&step.name, |on_path| prove_counting(program, step, options, on_path));
+        let outcome = blame::with_edits(outcome, program, core);
+        print_step(step, &outcome);
+        let goes_on = outcome.is_proved() || !options.first;
+        (outcome, goes_on)
+    };
+    let show = |line| eprintln!("{line}");
+    progress.shown_during(progress::INTERVAL, show, || in_parallel(steps, options.threads, &prove))
 }
 
 fn read(file: &Path) -> Result<String, String> {

@@ -180,6 +180,16 @@ fn locations(path: &Path, goal: &Goal) -> String {
 
 /// Runs all paths of a step, with a solver of its own.
 pub fn prove(program: &'static Program, step: &Step, options: &Options) -> Outcome {
+    prove_counting(program, step, options, &|_| {})
+}
+
+/// Does the same as [`prove`], and calls `on_path` with the number of paths so far.
+pub fn prove_counting(
+    program: &'static Program,
+    step: &Step,
+    options: &Options,
+    on_path: &dyn Fn(usize),
+) -> Outcome {
     let (mut outcome, mut error) = (Outcome::default(), None);
     let mut solver = Solver::new(options.settings.clone());
     let run = |machine: &mut crate::executor::Machine<'_>| {
@@ -187,6 +197,7 @@ pub fn prove(program: &'static Program, step: &Step, options: &Options) -> Outco
         machine.run(step)
     };
     let explored = explore(program, &mut solver, &run, &mut |path, solver| {
+        on_path(outcome.paths + 1);
         outcome
             .check(step, &path, solver, options)
             .unwrap_or_else(|why| error.replace(why).is_some())

@@ -9,6 +9,7 @@ mod interface;
 mod makers;
 mod names;
 mod programs;
+mod progress;
 mod remedies;
 mod rewrites;
 mod rules;
