@@ -26,11 +26,12 @@ start() {
     done
 }
 
+# The shell would report each killed server on standard error.
 stop_all() {
-    kill -9 "${pid[@]}" 2>/dev/null || true
-    wait 2>/dev/null
+    kill -9 "${pid[@]}" || true
+    wait "${pid[@]}" || true
     pid=()
-}
+} 2>/dev/null
 
 # write ID: returns when the cluster has acknowledged a write, beginning at this server.
 write() {
