@@ -328,6 +328,12 @@ impl Reads {
         self.logs() || self.committed
     }
 
+    /// Returns whether it has `voters`.
+    #[doc(hidden)]
+    pub const fn voters(self) -> bool {
+        self.has(Variable::Voters)
+    }
+
     /// Returns those of its variables that a crash resets, each with its counterpart on the disk.
     pub(crate) fn volatile(self) -> impl Iterator<Item = (&'static str, &'static str)> {
         use Variable::*;

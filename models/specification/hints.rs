@@ -25,6 +25,11 @@ pub fn hints(custom: &Properties, property: &str, run: Option<&Scenario>) -> Vec
              durable. Read {durable}{how}, or run check with --sync at-once."
         ));
     }
+
+    // The last hint tells a formula to read the voters.
+    if formula.reads().voters() {
+        return hints;
+    }
     let Some(run) = run else { return hints };
     let (voters, servers) = (run.setup.voters, run.setup.servers);
     let remedy = "so a majority of Server need not be a quorum. Read voters[i], or run";

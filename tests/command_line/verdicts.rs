@@ -106,11 +106,13 @@ fn hints_have_remedies_that_work() {
     let (check, simulate) =
         ("check small --servers 1", "simulate --faults none --steps 200 --episode 5");
     let grows = "Grows(i) == currentTerm'[i] >= currentTerm[i]";
+    let majority =
+        r"Won == \A l \in leaders : Cardinality({i \in Server : durableTerm[i] > 0}) >= 2";
     for (command, text, hint, corrected, option) in [
         (check, grows, "durableTerm", Some(grows.replace("current", "durable")), ""),
         (check, grows, "--sync at-once", None, "--sync at-once"),
         (check, "A == FALSE\nB == ~A", "LOCAL", Some("LOCAL A == FALSE\nB == ~A".into()), ""),
-        (simulate, r"All == \A i \in Server : i \in voters[i]", "--voters 3", None, "--voters 3"),
+        (simulate, majority, "--voters 3", None, "--voters 3"),
     ] {
         let line = format!("{command} --invariant a.tla");
         session.write("a.tla", text);
@@ -120,6 +122,11 @@ fn hints_have_remedies_that_work() {
         report(&mut session, &format!("{line} {option}"), 0);
     }
     session.must_refuse(&["simulate --voters 4"]);
+
+    // A formula that reads the voters needs no advice to read them.
+    session.write("a.tla", r"All == \A i \in Server : i \in voters[i]");
+    let line = format!("{simulate} --invariant a.tla");
+    assert_eq!(report(&mut session, &line, 1)["violation"]["hints"][0], Value::Null);
 
     session.write("a.tla", r"Both == \A i \in Server : Len(log[i]) >= 0 /\ currentTerm[i] = 0");
     let text = session.run(&format!("{check} --invariant a.tla")).stdout;
