@@ -43,7 +43,7 @@ pub(crate) fn with_groups(command: Command) -> Command {
         }
     }
     text.push_str(&format!(
-        "Start with {QUORATE} check. {QUORATE} help COMMAND explains a command."
+        "Start with {QUORATE} check leader-change. {QUORATE} help COMMAND explains a command."
     ));
     command.help_template(text + "{after-help}\n")
 }
