@@ -1,5 +1,6 @@
 //! Decides whether a search checks the property or the goal that was selected for it.
 
+use crate::check::search::without_reductions;
 use crate::fast::Reductions;
 use crate::model::additions::Additions;
 use crate::model::protocol_model::beginning_of_notes;
@@ -7,6 +8,7 @@ use crate::{Bounds, Counts, Mode, Options, Report, SYMMETRY, Verdict};
 use quorate_cluster::ActionKind;
 use quorate_specification::ASSERTIONS;
 use quorate_specification::custom::Properties;
+use quorate_specification::reachability::WITHOUT_EFFECT;
 use quorate_specification::recovery::Possibility;
 use std::time::Duration;
 
@@ -28,7 +30,13 @@ impl Options {
         let custom = custom.select(self.property);
         // Without a reduction, a search has other states than the recorded ones.
         let is_reduced = custom.is_symmetric() && custom.reading_messages().is_none();
-        (Options { recorded: self.recorded.filter(|_| is_reduced), ..self.clone() }, custom)
+        let options = Options { recorded: self.recorded.filter(|_| is_reduced), ..self.clone() };
+
+        // With reductions, a run to such a goal would not be known to be the shortest.
+        if self.goal.is_some_and(|goal| WITHOUT_EFFECT.contains(&goal.name)) {
+            return (without_reductions(&options), custom);
+        }
+        (options, custom)
     }
 
     /// Returns the report of a search that would not check the requested property, or not in the

@@ -146,6 +146,29 @@ goals! {
     snapshots::restart_with_snapshot "A server restarted with a snapshot."
 }
 
+/// The goals that a message can reach although its arrival changes no server.
+///
+/// A search that drops such messages can miss these goals, or the shortest runs to them.
+#[doc(hidden)]
+pub const WITHOUT_EFFECT: &[&str] = &[
+    "vote_refused_for_vote",
+    "vote_refused_for_log",
+    "late_vote_ignored",
+    "repeated_vote_ignored",
+    "pre_vote_refused_for_leader",
+    "pre_votes_requested_again",
+    "suffix_kept",
+    "repeated_entries_ignored",
+    "append_rejected",
+    "late_rejection_ignored",
+    "late_acknowledgement_ignored",
+    "stale_append_answered",
+    "batches_pipelined",
+    "several_unfinished_writes",
+    "stale_snapshot_ignored",
+    "append_before_snapshot",
+];
+
 /// A set of goals. Bit `i` stands for `GOALS[i]`.
 pub type GoalSet = u128;
 

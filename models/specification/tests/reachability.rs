@@ -7,10 +7,10 @@ mod scripted;
 use crate::common::{Run, random_runs};
 use crate::runs::{self, random_action, random_setting};
 use definitions::DEFINITIONS;
-use quorate_cluster::{Cluster, Server};
+use quorate_cluster::{Action, Cluster, Server};
 use quorate_core::Role;
 use quorate_specification::reachability::{
-    GoalSet, find, in_set, missing_from, newly_seen, possible_in, seen_in,
+    GoalSet, WITHOUT_EFFECT, find, in_set, missing_from, newly_seen, possible_in, seen_in,
 };
 use quorate_specification::{GOALS, Goal, Transition};
 use scripted::{old_leader_takes_requests, scripted};
@@ -86,6 +86,19 @@ fn goals_read_only_the_acting_server_or_have_a_condition_on_it() {
         }
     });
     assert!(seen.count_ones() > 35, "{}", seen.count_ones());
+}
+
+#[test]
+fn the_goals_of_messages_without_effect_are_listed() {
+    let mut seen: GoalSet = 0;
+    each_transition(|transition, _| {
+        let arrives = matches!(transition.action, Action::Deliver(_) | Action::Duplicate(_));
+        if arrives && transition.before.servers == transition.after.servers {
+            seen |= seen_in(transition);
+        }
+    });
+    let names: Vec<&str> = in_set(seen).map(|goal| goal.name).collect();
+    assert_eq!(names, WITHOUT_EFFECT);
 }
 
 /// Asserts that an action reaches exactly the goals of the independent definitions, and adds them
