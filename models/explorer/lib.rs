@@ -18,13 +18,14 @@
 //! This crate is a part of `quorate explore`, so its items are documented only in the source.
 //!
 //! # Reading order
-//! `run`, `steps`, `stories`, `search`, `breadth_first`, `random_runs`, `requests`, `page` with the modules
-//! in `page/`, `searches`, `live`, `live_run`, `server` with `http`. `core_program` is the core of a page
-//! without a server.
+//! `run`, `steps`, `stories`, `target`, `search`, `breadth_first`, `random_runs`, `requests`, `page` with
+//! the modules in `page/`, `searches`, `live`, `live_run`, `server` with `http`. `core_program` is the core
+//! of a page without a server, and `continuation` is the search of `quorate show --from`.
 
 #![cfg_attr(doc, doc(hidden))]
 
 mod breadth_first;
+mod continuation;
 mod http;
 mod live;
 mod live_run;
@@ -37,7 +38,9 @@ mod searches;
 mod server;
 mod steps;
 mod stories;
+mod target;
 
+pub use continuation::continuation;
 pub use live::Fetch;
 #[doc(hidden)]
 pub use page::foreign_with;
@@ -48,3 +51,4 @@ pub use searches::ModelSearch;
 pub use server::Explorer;
 pub use steps::Steps;
 pub use stories::{Story, stories};
+pub use target::Target;

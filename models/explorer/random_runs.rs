@@ -20,6 +20,10 @@ const WEIGHTS: [(ActionKind, u32); 10] = [
     (ActionKind::Heal, 4),
 ];
 
+/// The same for the requests of operators.
+const OPERATOR_WEIGHTS: [(ActionKind, u32); 2] =
+    [(ActionKind::Change, 4), (ActionKind::Transfer, 1)];
+
 /// The maximum number of actions in a random run.
 const MAX_ACTIONS: usize = 300;
 
@@ -47,6 +51,7 @@ type Shape = Vec<Vec<usize>>;
 pub(crate) struct RandomRuns<'a> {
     search: &'a Search,
     random: fastrand::Rng,
+    weights: Vec<(ActionKind, u32)>,
     /// The state with the shortest path for each shape. So runs also begin in rare shapes, which
     /// distant goals need.
     checkpoints: BTreeMap<Shape, Checkpoint>,
@@ -61,6 +66,7 @@ impl RandomRuns<'_> {
         RandomRuns {
             search,
             random: fastrand::Rng::with_seed(1),
+            weights: WEIGHTS.to_vec(),
             checkpoints: BTreeMap::new(),
             enabled: Vec::new(),
             shortest: None,
@@ -68,19 +74,17 @@ impl RandomRuns<'_> {
         }
     }
 
+    /// Lets operators change the membership and transfer the leadership in these runs.
+    pub(crate) fn with_operators(mut self) -> Self {
+        self.weights.extend(OPERATOR_WEIGHTS);
+        self
+    }
+
     /// Performs another run. Ends the search if no shorter path is likely.
     pub(crate) fn advance(&mut self) {
-        // A much longer path seldom leads to a shorter one.
-        let shortest = self.shortest.as_ref().map_or(MAX_ACTIONS, Vec::len);
-        let found = self.run(MAX_ACTIONS.min(3 * shortest));
-        let found = found.and_then(|path| self.search.minimise(path));
-        self.search.note_random_run();
-        if let Some(path) = found {
+        if self.run_once() {
             let elapsed = self.search.elapsed();
             self.deadline = self.deadline.min(elapsed + elapsed / 4 + PATIENCE);
-            if self.shortest.as_ref().is_none_or(|known| path.len() < known.len()) {
-                self.shortest = Some(path);
-            }
         }
         let Some(path) = &self.shortest else { return };
         let has_no_shorter = path.len() as u64 <= self.search.depth() + 1;
@@ -89,11 +93,35 @@ impl RandomRuns<'_> {
         }
     }
 
+    /// Performs another run, and keeps its minimised path if that is the shortest so far. Returns
+    /// whether the run has reached the goal.
+    pub(crate) fn run_once(&mut self) -> bool {
+        // A much longer path seldom leads to a shorter one.
+        let shortest = self.shortest.as_ref().map_or(MAX_ACTIONS, Vec::len);
+        let found = self.run(MAX_ACTIONS.min(3 * shortest));
+        let found = found.and_then(|path| self.search.minimise(path));
+        self.search.note_random_run();
+
+        let Some(path) = found else { return false };
+        if self.shortest.as_ref().is_none_or(|known| path.len() < known.len()) {
+            self.shortest = Some(path);
+        }
+        true
+    }
+
+    /// Returns the shortest path to the goal that these runs have found.
+    pub(crate) fn shortest(&self) -> Option<&[Action]> {
+        self.shortest.as_deref()
+    }
+
     /// Performs random actions, from the start or from a checkpoint. Returns the path to the goal
     /// if they reach it.
     fn run(&mut self, limit: usize) -> Option<Vec<Action>> {
-        let weights =
-            WEIGHTS.map(|(kind, weight)| (kind, weight * [1, 3, 9][self.random.usize(..3)]));
+        let mut weights = self.weights.clone();
+        for (_, weight) in &mut weights {
+            *weight *= [1, 3, 9][self.random.usize(..3)];
+        }
+
         let Checkpoint { mut cluster, mut path } = self.begin();
         while path.len() < limit {
             let action = self.choose(&cluster, &weights)?;

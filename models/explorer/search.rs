@@ -3,27 +3,29 @@
 //! Several threads search with different strategies. They report their progress here, and stop when
 //! the search is over.
 
+use crate::target::Target;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
 use quorate_specification::{
-    CheckedCluster, Goal, Scenario, Transition, abridged_frames, guarded, reachability,
+    CheckedCluster, Scenario, Transition, abridged_frames, guarded, reachability,
 };
 use serde_json::{Value, json};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// The maximum duration of a search.
+/// The maximum duration of a search that the page requests.
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// A search for a goal of the specification from one state of a cluster.
+/// A search for a target from one state of a cluster.
 pub struct Search {
     setup: Setup,
     start: Cluster,
-    goal: &'static Goal,
+    target: Target,
     /// Whether no action comes before the search, and all servers begin with empty disks.
     is_at_start: bool,
     begun: Instant,
+    time_limit: Duration,
     is_cancelled: AtomicBool,
     found: Mutex<Option<Vec<Action>>>,
     states: AtomicU64,
@@ -57,18 +59,24 @@ impl Search {
             guarded(|| start.perform(&scenario.setup_at(*line).parameters, &action))?
                 .map_err(|error| format!("{action}: {error}"))?;
         }
-        Ok(Search {
+        Ok(Search { is_at_start, ..Search::new(setup, start, Target::Goal(goal), TIME_LIMIT) })
+    }
+
+    /// Creates a search that begins in this state, and ends after this time.
+    pub fn new(setup: Setup, start: Cluster, target: Target, time_limit: Duration) -> Search {
+        Search {
             setup,
             start,
-            goal,
-            is_at_start,
+            target,
+            is_at_start: false,
             begun: Instant::now(),
+            time_limit,
             is_cancelled: AtomicBool::new(false),
             found: Mutex::new(None),
             states: AtomicU64::new(0),
             depth: AtomicU64::new(0),
             random_runs: AtomicU64::new(0),
-        })
+        }
     }
 
     /// Returns the size and the parameters of the cluster.
@@ -76,9 +84,9 @@ impl Search {
         &self.setup
     }
 
-    /// Returns the goal.
-    pub const fn goal(&self) -> &'static Goal {
-        self.goal
+    /// Returns what the search looks for.
+    pub const fn target(&self) -> &Target {
+        &self.target
     }
 
     /// Returns the state in which the search begins.
@@ -100,7 +108,7 @@ impl Search {
     /// or it has reached the time limit.
     pub fn is_over(&self) -> bool {
         self.is_cancelled.load(Ordering::Relaxed)
-            || self.elapsed() >= TIME_LIMIT
+            || self.elapsed() >= self.time_limit
             || self.found().is_some()
     }
 
@@ -123,6 +131,16 @@ impl Search {
     /// Reports a finished random run.
     pub(crate) fn note_random_run(&self) {
         self.random_runs.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Returns the number of finished random runs.
+    pub(crate) fn random_runs(&self) -> u64 {
+        self.random_runs.load(Ordering::Relaxed)
+    }
+
+    /// Returns the most states that [`note_states`](Self::note_states) has reported.
+    pub(crate) fn states(&self) -> u64 {
+        self.states.load(Ordering::Relaxed)
     }
 
     /// Returns the maximum depth that [`note_states`](Self::note_states) has reported.
@@ -196,7 +214,7 @@ impl Search {
             Ok(Ok(result)) => {
                 let after = &*cluster;
                 let transition = Transition { before: &before, action, result: &result, after };
-                Some((self.goal.seen)(&transition))
+                Some(self.target.is_reached_by(&transition))
             }
             Ok(Err(_)) => None,
             Err(_) => {
@@ -215,13 +233,12 @@ impl Search {
             let actions: Vec<String> = found.iter().map(Notation::to_notation).collect();
             return json!({ "state": "found", "actions": actions });
         }
-        let read = |number: &AtomicU64| number.load(Ordering::Relaxed);
         json!({
             "state": if is_over { "ended" } else { "running" },
             "seconds": self.elapsed().as_secs(),
-            "states": read(&self.states),
-            "depth": read(&self.depth),
-            "random_runs": read(&self.random_runs),
+            "states": self.states(),
+            "depth": self.depth(),
+            "random_runs": self.random_runs(),
         })
     }
 }

@@ -70,7 +70,7 @@ pub use scenario::checked_cluster::CheckedCluster;
 pub use scenario::describe::describe;
 #[doc(hidden)]
 pub use scenario::record::{
-    abridged_record, first_difference, record, script, script_with, steps_of, summarise,
+    abridged_record, continued, first_difference, record, script, script_with, steps_of, summarise,
 };
 pub use scenario::replay::{Performed, Replay, replay};
 pub use scenario::{Scenario, ScenarioError};

@@ -3,6 +3,7 @@
 use crate::help::{Help, Parameter};
 use crate::page::{Page, Row, code, first_word};
 use crate::{HARNESS, assert_same, quorate, settings, source};
+use quorate_models::BOUNDS;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_command_line.md"));
 
@@ -15,6 +16,13 @@ fn options(subcommand: &str) -> Vec<Row> {
     for name in paragraphs.filter(|text| text.starts_with("[Shared options]")).flat_map(code) {
         let row = shared.iter().find(|row| first_word(&code(&row[0])[0]) == name);
         rows.push(row.expect("a shared option").clone());
+    }
+    if subcommand == "show" {
+        let is_bound = |row: &Row| {
+            let name = code(&row[0]).remove(0);
+            BOUNDS.iter().any(|bound| first_word(&name).strip_prefix("--") == Some(bound.flag))
+        };
+        rows.extend(options("check").into_iter().filter(is_bound));
     }
     if subcommand == "serve" {
         rows.extend(settings::PAGE.rows("option"));

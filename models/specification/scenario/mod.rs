@@ -149,11 +149,17 @@ impl Scenario {
         setup
     }
 
+    /// Returns whether the script has a line `calm`.
+    #[doc(hidden)]
+    pub const fn has_calm(&self) -> bool {
+        !self.marks.is_empty()
+    }
+
     /// Returns the lines before the first instruction.
     pub fn heading(&self) -> Vec<String> {
         let start = self.start.iter().map(Server::to_string);
-        let is_calm = !self.marks.is_empty();
-        let version = if is_calm { VERSION_WITH_CALM } else { carried::version(&self.properties) };
+        let version =
+            if self.has_calm() { VERSION_WITH_CALM } else { carried::version(&self.properties) };
         let first = [version.to_owned(), self.setup.to_string()];
         first.into_iter().chain(carried::lines(&self.properties)).chain(start).collect()
     }

@@ -220,6 +220,20 @@ pub fn script_with(
     script(setup, actions, built_in.filter(|name| !properties.contains(name)))
 }
 
+/// Returns the text of a scenario with a comment and more actions at its end. It loses its record,
+/// which would lack these actions.
+pub fn continued(text: &str, comment: &str, actions: &[Action]) -> String {
+    let mut lines = Vec::new();
+    for line in text.lines().filter(|line| !is_record(line)) {
+        if script_of(line) == END && !actions.is_empty() {
+            lines.push(format!("# {comment}"));
+            lines.extend(actions.iter().map(Action::to_string));
+        }
+        lines.push(line.to_owned());
+    }
+    lines.join("\n") + "\n"
+}
+
 fn write_script(
     setup: &Setup,
     actions: &[Action],

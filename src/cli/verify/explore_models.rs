@@ -5,10 +5,11 @@ use crate::cli::shell::terminal::{BUILD_HINT, note};
 use crate::cli::verify::memory;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, cold_sort};
-use quorate_explorer::Search;
+use quorate_explorer::{Search, Target};
 use quorate_models::{
     Bounds, Counterexample, Engine, Limits, ModelCheck, NAMED, Named, Stopper, Verdict,
 };
+use quorate_specification::Goal;
 use std::sync::Once;
 use std::time::Duration;
 
@@ -28,7 +29,8 @@ pub(crate) fn search_models(search: &Search) {
         static HINTED: Once = Once::new();
         HINTED.call_once(|| note(BUILD_HINT));
     }
-    let (setup, goal) = (search.setup(), search.goal());
+    let Target::Goal(goal) = *search.target() else { return };
+    let setup = search.setup();
     let has_size = |model: &&Named| model.bounds.servers == setup.servers;
     let mut models: Vec<&Named> = NAMED.iter().filter(has_size).collect();
     cold_sort(&mut models, |model| {
@@ -37,16 +39,16 @@ pub(crate) fn search_models(search: &Search) {
         (!is_required, model.bounds.setup() != *setup, size)
     });
     for model in models {
-        if search.is_over() || finds(search, model) {
+        if search.is_over() || finds(search, goal, model) {
             return;
         }
     }
 }
 
 /// Searches a model. Returns whether the run has accepted a path to the goal.
-fn finds(search: &Search, model: &Named) -> bool {
+fn finds(search: &Search, goal: &'static Goal, model: &Named) -> bool {
     for engine in [Engine::BreadthFirst, Engine::Default] {
-        match check_model(search, model, engine) {
+        match check_model(search, goal, model, engine) {
             Verdict::Violated(found) if actions(&found).is_some_and(|path| search.offer(&path)) => {
                 return true;
             }
@@ -58,7 +60,7 @@ fn finds(search: &Search, model: &Named) -> bool {
 }
 
 /// Searches a model for the goal. A breadth-first search gets only a short time.
-fn check_model(search: &Search, model: &Named, engine: Engine) -> Verdict {
+fn check_model(search: &Search, goal: &'static Goal, model: &Named, engine: Engine) -> Verdict {
     let parameters = &search.setup().parameters;
     let bounds = Bounds {
         batch: parameters.batch as u64,
@@ -72,7 +74,7 @@ fn check_model(search: &Search, model: &Named, engine: Engine) -> Verdict {
     let stopper = Stopper::default();
     let check = ModelCheck::named(model)
         .bounds(bounds)
-        .goal(Some(search.goal()))
+        .goal(Some(goal))
         .engine(engine)
         .threads(1)
         .recovery(false)
@@ -89,7 +91,7 @@ fn check_model(search: &Search, model: &Named, engine: Engine) -> Verdict {
     match result {
         Ok(outcome) => outcome.report.verdict,
         // The covering search has failed. A depth-first search never does.
-        Err(_) => check_model(search, model, Engine::DepthFirst),
+        Err(_) => check_model(search, goal, model, Engine::DepthFirst),
     }
 }
 

@@ -50,14 +50,22 @@ pub(crate) fn explained(custom: &Properties, property: &str, why: &str, script: 
         false => properties::violation(property, why, WIDTH),
     };
     let defined = custom.defined().find(|defined| defined.name() == property);
-    let lines = defined.map_or("", |defined| defined.formula().text()).trim_end().lines();
-    // The formula keeps its own lines, because their alignment has a meaning.
-    for (label, line) in std::iter::once("property").chain(std::iter::repeat("")).zip(lines) {
+    out.extend(defined.map(|defined| formula_rows("property", defined.formula().text())));
+    out.extend(Harm::of(property, script).map(|harm| labelled("clients", WIDTH, &harm.text())));
+    out.extend(hints(custom, property, script).iter().map(|hint| labelled("hint", WIDTH, hint)));
+    out
+}
+
+/// Returns the rows of a formula. It keeps its own lines, because their alignment has a meaning.
+pub(crate) fn formula_rows(label: &str, formula: &str) -> String {
+    let labels = std::iter::once(label).chain(std::iter::repeat(""));
+    let lines = formula.trim_end().lines().skip_while(|line| line.trim().is_empty());
+
+    let mut out = String::new();
+    for (label, line) in labels.zip(lines) {
         out.push_str(format!("  {label:WIDTH$} {line}").trim_end());
         out.push('\n');
     }
-    out.extend(Harm::of(property, script).map(|harm| labelled("clients", WIDTH, &harm.text())));
-    out.extend(hints(custom, property, script).iter().map(|hint| labelled("hint", WIDTH, hint)));
     out
 }
 

@@ -3,6 +3,7 @@
 pub(super) mod aliases;
 mod audit;
 mod audit_trace;
+mod bound_options;
 mod check;
 mod ci;
 mod compat;
@@ -41,7 +42,7 @@ use explore::FetchStatus;
 pub(crate) enum VerifyCommand {
     Check(Box<check::arguments::CheckArguments>),
     Explore(explore::ExploreArguments),
-    Show(show::ShowArguments),
+    Show(show::arguments::ShowArguments),
     Simulate(simulate::arguments::SimulateArguments),
     #[cfg(feature = "servers")]
     SimulateServers(simulate_servers::arguments::SimulateServersArguments),
@@ -93,7 +94,7 @@ impl VerifyCommand {
         match self {
             VerifyCommand::Check(arguments) => check::run(&arguments, line),
             VerifyCommand::Explore(arguments) => explore::run(&arguments, fetch),
-            VerifyCommand::Show(arguments) => show::run(&arguments),
+            VerifyCommand::Show(arguments) => show::run(&arguments, line),
             VerifyCommand::Simulate(arguments) => simulate::run(&arguments, line),
             #[cfg(feature = "servers")]
             VerifyCommand::SimulateServers(arguments) => simulate_servers::run(&arguments, line),

@@ -4,17 +4,15 @@ use crate::cli::shell::command_line::CommandLine;
 use crate::cli::shell::exit::Failure;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::values::{self, Format, one_of};
+use crate::cli::verify::bound_options::BoundOptions;
 use crate::cli::verify::check::liveness;
 use crate::cli::verify::check::selection::AnyName;
 use crate::cli::verify::export::Export;
 use crate::cli::verify::invariants::Invariants;
 use crate::cli::verify::memory;
-use clap::{ArgAction, ArgMatches, Command, FromArgMatches};
-use quorate_cluster::NetworkKind;
+use clap::{ArgAction, Command, FromArgMatches};
 use quorate_models::on_disk::has_checkpoint;
-use quorate_models::{
-    Assumption, BOUNDS, Bound, Bounds, Calm, Domain, Engine, Limits, Mode, ModelCheck, NAMED, Named,
-};
+use quorate_models::{Assumption, Bounds, Calm, Engine, Limits, Mode, ModelCheck, NAMED, Named};
 use quorate_specification::recovery::Possibility;
 use quorate_specification::{COUPLED, FORMULAS, REFINEMENT};
 use std::fmt::Display;
@@ -26,9 +24,6 @@ pub(crate) const QUORUM_WITHOUT_LEADER: &str = "quorum-without-leader";
 
 /// The heading of the options for a distributed search.
 const PROCESSES: &str = "Distributed search (always on disk)";
-
-/// The value of `--leader-timeouts` that means `yes`, and also assumes ordered timers.
-const ORDERED: &str = "ordered";
 
 /// The values of `--search`.
 pub(crate) const ENGINES: [(&str, Engine); 5] = [
@@ -133,7 +128,7 @@ pub(crate) struct CheckArguments {
     #[arg(long, value_name = "TIME", value_parser = values::time_limit, default_value = "60s", help_heading = PROCESSES)]
     pub(crate) connect_timeout: Duration,
     #[command(flatten)]
-    changes: BoundOptions,
+    pub(crate) changes: BoundOptions,
 }
 
 /// Parses a time limit, or `no` as zero.
@@ -168,17 +163,6 @@ impl CheckArguments {
         Bounds { refinement, ..bounds }
     }
 
-    /// Returns whether the command line sets the bound with this flag.
-    pub(crate) fn sets_bound(&self, flag: &str) -> bool {
-        self.changes.has(flag)
-    }
-
-    /// Returns the value of `--voters`, if the model has fewer servers than that.
-    pub(crate) fn excess_voters(&self, model: &Named) -> Option<u8> {
-        let Bounds { servers, voters, .. } = self.bounds(model);
-        (self.changes.has("voters") && voters > servers).then_some(voters)
-    }
-
     /// Returns how states are compared. Some bounds allow only the plain mode.
     pub(crate) fn mode(&self, model: &Named) -> Mode {
         self.bounds(model).mode(if self.plain { Mode::Plain } else { Mode::Fast })
@@ -206,7 +190,7 @@ impl CheckArguments {
 
     /// Returns whether the check assumes an order of the election timers.
     pub(crate) fn has_ordered_timers(&self) -> bool {
-        self.changes.0.iter().any(|(_, value)| value == ORDERED)
+        self.changes.has_ordered_timers()
     }
 
     pub(crate) const fn asks_for_convergence(&self) -> bool {
@@ -230,14 +214,13 @@ impl CheckArguments {
 
     /// Returns the options that override the bounds, as they were given.
     pub(crate) fn changes(&self) -> String {
-        let changes = self.changes.0.iter();
-        changes.map(|(bound, value)| format!(" --{} {value}", bound.flag)).collect()
+        self.changes.words()
     }
 
     /// Returns whether an inductive check precedes the search. It finds many bugs within a second.
     pub(crate) fn begins_with_induction(&self) -> bool {
         let is_default = self.name.is_none() && self.property.is_none() && !self.plain;
-        let is_default = is_default && !self.formulas && self.changes.0.is_empty();
+        let is_default = is_default && !self.formulas && self.changes.is_empty();
         let is_default = is_default && !self.invariants.is_given();
         let is_default = is_default && !self.continues && !self.export.is_wanted();
         is_default && self.save.is_none() && self.format == Format::Human
@@ -363,13 +346,7 @@ impl CheckArguments {
                 &format!("{QUORATE} check refinement --formulas"),
             );
         }
-        if self.changes.has("duplicates")
-            && bounds.duplicates > 0
-            && bounds.network == NetworkKind::Facts
-        {
-            let expected = "0 in the network of facts, which repeats any message";
-            return refuse("--duplicates", expected, &line.with("--network", "in-flight"));
-        }
+        self.changes.must_take_effect(&bounds, line)?;
         if self.validate && self.mode(model) == Mode::Plain {
             return refuse(
                 "--validate: plain mode",
@@ -399,73 +376,4 @@ fn refuse(subject: &str, expected: &str, suggestion: &dyn Display) -> Result<(),
 /// Returns whether a property belongs to the refinement check.
 fn needs_refinement(property: &str) -> bool {
     [REFINEMENT, COUPLED, FORMULAS].contains(&property)
-}
-
-/// Overrides of a model's bounds: one option for each row of [`BOUNDS`].
-#[derive(Clone, Debug)]
-pub(crate) struct BoundOptions(Vec<(&'static Bound, String)>);
-
-impl BoundOptions {
-    /// Returns whether the command line sets the bound with this flag.
-    fn has(&self, flag: &str) -> bool {
-        self.0.iter().any(|(bound, _)| bound.flag == flag)
-    }
-
-    pub(crate) fn apply(&self, mut bounds: Bounds) -> Bounds {
-        for (bound, value) in &self.0 {
-            let value = if value == ORDERED { "yes" } else { value };
-            bound.parse(&mut bounds, value).expect("the command line was parsed");
-        }
-        bounds
-    }
-}
-
-impl clap::Args for BoundOptions {
-    fn augment_args(command: Command) -> Command {
-        command.next_help_heading("Bounds (override the model's)").args(BOUNDS.iter().map(argument))
-    }
-
-    fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
-    }
-}
-
-/// Returns the option that sets a bound.
-fn argument(bound: &'static Bound) -> clap::Arg {
-    let (first, rest) = bound.meaning.split_at(1);
-    let help = first.to_uppercase() + rest;
-    let argument = clap::Arg::new(bound.flag).long(bound.flag).help(help.clone());
-    let (name, range) = match bound.domain {
-        Domain::Word(words) if bound.flag == "leader-timeouts" => {
-            let help =
-                format!("{help}; `{ORDERED}` also assumes the order of timers that leases need");
-            let words = words.iter().chain(&[ORDERED]).map(|word| (*word, (*word).to_owned()));
-            return argument.help(help).value_name("WORD").value_parser(one_of(words));
-        }
-        Domain::Word(words) => {
-            let words = words.iter().map(|word| (*word, (*word).to_owned()));
-            return argument.value_name("WORD").value_parser(one_of(words));
-        }
-        Domain::Number(least, most) => ("N", least..=most),
-        Domain::Budget(most) => ("N|any", 0..=most),
-    };
-    let parse = move |text: &str| match values::number::<u64>(range.clone(), 1)(text) {
-        Ok(number) => Ok(number.to_string()),
-        Err(_) if name == "N|any" && values::is_name(text, "any") => Ok("any".to_owned()),
-        Err(wrong) => Err(values::Expected::new(bound.domain, wrong.correction)),
-    };
-    argument.value_name(name).value_parser(parse)
-}
-
-impl FromArgMatches for BoundOptions {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let given =
-            |bound: &'static Bound| Some((bound, matches.get_one::<String>(bound.flag)?.clone()));
-        Ok(BoundOptions(BOUNDS.iter().filter_map(given).collect()))
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        *self = Self::from_arg_matches(matches)?;
-        Ok(())
-    }
 }

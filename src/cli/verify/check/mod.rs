@@ -8,7 +8,7 @@ mod covering;
 mod finished;
 mod json;
 mod liveness;
-mod not_seen;
+pub(crate) mod not_seen;
 mod on_disk;
 #[cfg(feature = "distributed")]
 mod processes;
@@ -26,7 +26,6 @@ use crate::cli::shell::interrupt;
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::output_file::{COUNTEREXAMPLE, must_be_writable, write};
 use crate::cli::shell::terminal::{note, print, print_json};
-use crate::cli::shell::text::count;
 use crate::cli::shell::values::Format;
 use crate::cli::verify::end_to_end::{EndToEnd, Resources, is_local};
 use crate::cli::verify::unknown_messages;
@@ -259,16 +258,10 @@ impl Run<'_> {
             let subject = render::subject(model.name, &arguments.changes(), &bounds);
             note(&format!("checking {subject}"));
         }
-        if let Some(voters) = arguments.excess_voters(model) {
-            let servers = count(arguments.bounds(model).servers.into(), "server");
-            let remedy = self.line.with("--servers", &voters.to_string());
-            note(&format!(
-                "warning: --voters {voters}: the model has only {servers}; try {remedy}"
-            ));
-        }
+        arguments.changes.warn_of_excess_voters(&arguments.bounds(model), self.line);
         if arguments.check(model).properties(self.custom).calm().is_some() {
             liveness::warn_of_overridden(&arguments.bounds(model), |flag| {
-                arguments.sets_bound(flag)
+                arguments.changes.has(flag)
             });
         }
         invariants::warn_of_unchecked(self.custom.unchecked());

@@ -9,7 +9,7 @@
 use crate::cli::shell::command_line::CommandLine;
 use crate::cli::verify::check::finished::Finished;
 use quorate_cluster::NetworkKind;
-use quorate_models::{BOUNDS, Bounds};
+use quorate_models::{BOUNDS, Bounds, Report};
 
 /// The situations that a learner of Raft knows, each with the goals of which any one shows it.
 const SITUATIONS: [(&str, &[&str]); 8] = [
@@ -50,21 +50,21 @@ fn features_off(bounds: &Bounds) -> Vec<&'static str> {
     features.into_iter().filter(|(_, is_on)| !is_on).map(|(name, _)| name).collect()
 }
 
+fn has_reached_any(report: &Report, goals: &[&str]) -> bool {
+    goals.iter().any(|goal| report.reached.contains(goal))
+}
+
+/// Returns the situations that occurred in no run of a search, and the features that were off.
+pub(crate) fn unseen_situations(report: &Report, bounds: &Bounds) -> Vec<&'static str> {
+    let unseen = SITUATIONS.iter().filter(|(_, goals)| !has_reached_any(report, goals));
+    unseen.map(|(words, _)| *words).chain(features_off(bounds)).collect()
+}
+
 impl Finished<'_> {
-    fn has_reached_any(&self, goals: &[&str]) -> bool {
-        goals.iter().any(|goal| self.outcome.report.reached.contains(goal))
-    }
-
-    /// Returns the situations that occurred in no run, and the features that are off.
-    pub(super) fn unseen_situations(&self) -> Vec<&'static str> {
-        let unseen = SITUATIONS.iter().filter(|(_, goals)| !self.has_reached_any(goals));
-        unseen.map(|(words, _)| *words).chain(features_off(&self.bounds())).collect()
-    }
-
     /// Returns the same command with room for a second leader, if the bounds have kept the user's
     /// own properties from meeting one.
     pub(super) fn with_second_leader(&self) -> Option<CommandLine> {
-        if self.custom.is_empty() || self.has_reached_any(SECOND_LEADER) {
+        if self.custom.is_empty() || has_reached_any(&self.outcome.report, SECOND_LEADER) {
             return None;
         }
 

@@ -9,6 +9,7 @@ use crate::cli::verify::check::arguments::QUORUM_WITHOUT_LEADER;
 use crate::cli::verify::check::assumptions::IF_ORDERED;
 use crate::cli::verify::check::finished::Finished;
 use crate::cli::verify::check::liveness;
+use crate::cli::verify::check::not_seen::unseen_situations;
 use crate::cli::verify::end_to_end::{self, EndToEnd};
 use crate::cli::verify::memory::process_limit;
 use crate::cli::verify::{coverage, diagram, explore, formulas, invariants};
@@ -231,7 +232,7 @@ impl Finished<'_> {
 
     /// Names the well-known situations about which a complete search says nothing.
     fn not_seen(&self) -> String {
-        let situations = self.unseen_situations();
+        let situations = unseen_situations(&self.outcome.report, &self.bounds());
         match self.outcome.report.verdict {
             Verdict::Exhausted | Verdict::CountChanged(_) if !situations.is_empty() => {
                 line("not seen", &situations.join(", "))

@@ -1,0 +1,122 @@
+//! The arguments of `quorate show`.
+
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::values::{self, one_of};
+use crate::cli::verify::bound_options::BoundOptions;
+use crate::cli::verify::export::Export;
+use quorate_explorer::Target;
+use quorate_models::{Bounds, NAMED, Named};
+use quorate_specification::custom::Properties;
+use quorate_specification::{GOALS, Goal};
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// Find a run to a goal, or to a situation of your own
+#[derive(clap::Args)]
+pub(crate) struct ShowArguments {
+    /// Goal from `quorate list`, such as leader_elected
+    #[arg(value_name = "GOAL", value_parser = one_of(GOALS.iter().map(|goal| (goal.name, goal))), hide_possible_values = true, required_unless_present = "until")]
+    pub(super) goal: Option<&'static Goal>,
+    /// Instead of a goal, an expression in TLA+, such as '\E i \in Server : commitIndex[i] = 2'
+    #[arg(long, value_name = "EXPR", conflicts_with = "goal")]
+    pub(super) until: Option<String>,
+    /// Model from `quorate list` [default: the smallest that must reach the goal, or standard and then
+    /// random runs]
+    #[arg(long, value_name = "MODEL", value_parser = one_of(NAMED.iter().map(|model| (model.name, model))), hide_possible_values = true)]
+    model: Option<&'static Named>,
+    /// Search from the end of this scenario or story, without bounds
+    #[arg(long, value_name = "FILE")]
+    pub(super) from: Option<PathBuf>,
+    /// Save the run to this file, for `quorate replay` [default: GOAL.txt, or until.txt]
+    #[arg(long, value_name = "FILE")]
+    save: Option<PathBuf>,
+    /// Print every effect of each step instead of a diagram
+    #[arg(long, short)]
+    pub(super) verbose: bool,
+    /// Stop after this time, such as 90s, 5m or 2h; --from stops after 20s without it
+    #[arg(long, value_name = "TIME", value_parser = values::time_limit)]
+    pub(super) time_limit: Option<Duration>,
+    /// Threads that search a model or perform random runs; --from uses one
+    #[arg(long, value_name = "N", value_parser = values::threads, default_value = "1")]
+    pub(super) threads: usize,
+    #[command(flatten)]
+    pub(super) export: Export,
+    #[command(flatten)]
+    pub(super) changes: BoundOptions,
+}
+
+impl ShowArguments {
+    /// Returns what the search looks for.
+    pub(super) fn target(&self) -> Result<Target, Failure> {
+        if let Some(goal) = self.goal {
+            return Ok(Target::Goal(goal));
+        }
+        let negated = Properties::until(self.until.as_deref().unwrap_or_default())
+            .map_err(|why| Failure::new(Exit::BadData, format_args!("--until: {why}")))?;
+        Ok(Target::Situation(negated))
+    }
+
+    /// Returns the file for the run.
+    pub(super) fn file(&self) -> PathBuf {
+        let name = self.goal.map_or("until", |goal| goal.name);
+        self.save.clone().unwrap_or_else(|| format!("{name}.txt").into())
+    }
+
+    /// Returns whether the user has named a model or a bound. The answer is then about those alone.
+    pub(super) const fn has_bounds(&self) -> bool {
+        self.model.is_some() || !self.changes.is_empty()
+    }
+
+    /// Returns the same command without its model and its bounds.
+    pub(super) fn without_bounds(&self, line: &CommandLine) -> CommandLine {
+        self.changes.removed_from(&line.without("--model"))
+    }
+
+    /// Returns the model to search.
+    pub(super) fn model(&self) -> &'static Named {
+        self.model.or_else(|| smallest_model(self.goal?)).unwrap_or(&NAMED[0])
+    }
+
+    /// Returns the name of that model, and the options that override its bounds.
+    pub(super) fn model_in_words(&self) -> String {
+        format!("{}{}", self.model().name, self.changes.words())
+    }
+
+    /// Returns the bounds of that model, with the overrides from the command line.
+    pub(super) fn bounds(&self) -> Bounds {
+        // The abstract protocol adds states, but no behaviour.
+        Bounds { refinement: false, ..self.changes.apply(self.model().bounds) }
+    }
+
+    /// Rejects incompatible options.
+    pub(super) fn validate_together(&self, line: &CommandLine) -> Result<(), Failure> {
+        if self.from.is_some() && self.has_bounds() {
+            return Err(Failure::usage(format_args!(
+                "--from: the scenario has its own setting; expected no model and no bounds; try {}",
+                self.without_bounds(line)
+            )));
+        }
+        if self.changes.has("refinement") {
+            return Err(Failure::usage(format_args!(
+                "--refinement; expected it only with check, which compares steps; try {}",
+                line.without("--refinement")
+            )));
+        }
+        if self.changes.has_ordered_timers() {
+            return Err(Failure::usage(format_args!(
+                "--leader-timeouts: \"ordered\"; expected yes or no; try {}",
+                line.with("--leader-timeouts", "yes")
+            )));
+        }
+        self.changes.must_take_effect(&self.bounds(), line)
+    }
+}
+
+/// Returns the model with the fewest states that must reach a goal.
+fn smallest_model(goal: &Goal) -> Option<&'static Named> {
+    let models = NAMED.iter().filter(|model| model.required.contains(&goal.name));
+    // A model of the covering search has far more states than its count says.
+    let size = |model: &&Named| (model.covers_by_default(), model.recorded_by_default());
+    models.min_by_key(size)
+}

@@ -1,0 +1,121 @@
+//! Searches from a given state, without bounds. This search never answers UNREACHABLE.
+
+use super::question::{Answer, Origin, Question};
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::invocation::QUORATE;
+use crate::cli::shell::terminal::ProgressLine;
+use crate::cli::shell::text::{grouped, seconds, shell_word};
+use crate::cli::verify::stories;
+use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
+use quorate_core::Parameters;
+use quorate_explorer::{Search, continuation};
+use quorate_models::StopReason;
+use quorate_specification::{Scenario, Violation, continued, replay, script};
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::time::Duration;
+
+/// The time limit, unless the user sets one.
+const TIME_LIMIT: Duration = Duration::from_secs(20);
+
+/// Searches from the end of the scenario in a file, or of a story.
+pub(super) fn after_scenario(question: &Question<'_>, file: &Path) -> Result<Answer, Failure> {
+    let command = question.line.without("--from").arguments();
+    let text = stories::read(file, &format!("{} --from", command.trim_start()))?;
+    let (setup, start) = end_of(&text, file)?;
+    let name = file.display().to_string();
+    question.announce(&format!("from the end of {name}"));
+
+    Ok(match search(question, setup, start) {
+        Ok((actions, ending)) => {
+            let script = continued(&text, "The search has added the rest.", &actions);
+            Answer::of_script(script, ending, Origin::Scenario { name, added: actions.len() })
+        }
+        Err(incomplete) => incomplete,
+    })
+}
+
+/// Searches from a new cluster of three servers.
+pub(super) fn in_new_cluster(question: &Question<'_>) -> Answer {
+    let parameters = Parameters::default();
+    let setup = Setup { servers: 3, voters: 3, network: NetworkKind::Faulty, parameters };
+    question.announce("random runs");
+
+    match search(question, setup, Cluster::new(&setup)) {
+        Ok((actions, ending)) => {
+            let origin = Origin::RandomRun { setting: setup.to_string() };
+            Answer::of_script(script(&setup, &actions, None), ending, origin)
+        }
+        Err(incomplete) => incomplete,
+    }
+}
+
+/// Returns the setup of a scenario and its last state, if more actions can follow it.
+fn end_of(text: &str, file: &Path) -> Result<(Setup, Cluster), Failure> {
+    let refuse = |why: String| Failure::new(Exit::BadData, format!("{}: {why}", file.display()));
+    let scenario = Scenario::parse(text).map_err(|error| refuse(error.to_string()))?;
+    if scenario.has_calm() {
+        let why = "--from cannot continue a calm network; delete the lines from `calm` up to `end`";
+        return Err(refuse(why.to_owned()));
+    }
+
+    let run = replay(&scenario).map_err(|error| refuse(error.to_string()))?;
+    if let Some(violation) = &run.violation {
+        return Err(refuse(format!(
+            "the scenario violates {}; expected one that holds; try {QUORATE} replay {}",
+            violation.property,
+            shell_word(&file.to_string_lossy())
+        )));
+    }
+    if let Some(property) = &run.expected {
+        return Err(refuse(format!(
+            "no action can follow `expect violated {property}`; delete that line"
+        )));
+    }
+    Ok((scenario.setup(), run.end))
+}
+
+/// Returns the actions that lead to the target, and how they end the search.
+///
+/// # Errors
+/// Returns the answer INCOMPLETE.
+fn search(
+    question: &Question<'_>,
+    setup: Setup,
+    start: Cluster,
+) -> Result<(Vec<Action>, Violation), Answer> {
+    let formulas = question.formulas();
+    if let Err(ending) = formulas.check_state(&start) {
+        return Ok((Vec::new(), ending));
+    }
+
+    let limit = question.arguments.time_limit.unwrap_or(TIME_LIMIT);
+    let search = Search::new(setup, start.clone(), question.target.clone(), limit);
+    let mut progress_line = ProgressLine::new();
+    let mut random_runs = 0;
+    let found = continuation(&search, &mut |runs| {
+        random_runs = runs;
+        let elapsed = question.begun.elapsed();
+        progress_line
+            .show(elapsed, || format!("{}: {} random runs", seconds(elapsed), grouped(runs)));
+        if question.stopper.is_interrupted() {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
+        }
+    });
+    progress_line.end();
+
+    let Some(actions) = found else {
+        let reason = question.stopper.reason().unwrap_or(StopReason::Time(limit));
+        let effort = format!("{} random runs", grouped(random_runs));
+        return Err(Answer::Incomplete { reason, effort });
+    };
+
+    let mut end = start;
+    for action in &actions {
+        end.perform(&setup.parameters, action).expect("the search has performed this action");
+    }
+    let goal = Violation { property: question.property(), why: question.reading().to_owned() };
+    Ok((actions, formulas.check_state(&end).err().unwrap_or(goal)))
+}

@@ -1,0 +1,73 @@
+//! Searches all states within the bounds of a model. Only this search can answer UNREACHABLE.
+
+use super::question::{Answer, Origin, Question};
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::terminal::ProgressLine;
+use crate::cli::shell::text::{grouped, seconds};
+use crate::cli::verify::memory;
+use quorate_models::{Engine, Limits, ModelCheck, Report, StopReason, Verdict};
+use quorate_specification::Goal;
+
+/// The states that are searched breadth first. That finds a near target soonest, where the covering
+/// search is the fastest to reach a distant one, or to rule it out.
+const NEAREST_STATES: u64 = 250_000;
+
+pub(super) fn search(question: &Question<'_>) -> Result<Answer, Failure> {
+    let Question { arguments, line, .. } = *question;
+    memory::must_suffice(arguments.threads)?;
+    arguments.changes.warn_of_excess_voters(&arguments.bounds(), line);
+    question.announce(&format!("the model {}", arguments.model_in_words()));
+
+    // If the goal is known to happen, only the shortest run to it is missing.
+    let is_required = |goal: &Goal| arguments.model().required.contains(&goal.name);
+    let is_certain = arguments.changes.is_empty() && arguments.goal.is_some_and(is_required);
+    let may_cover = !is_certain && check(question, None).why_not_covering().is_none();
+
+    let nearest = check(question, may_cover.then_some(NEAREST_STATES));
+    let mut report = run(question, nearest.engine(Engine::BreadthFirst))?;
+    if let Verdict::Incomplete(StopReason::States(_)) = report.verdict {
+        report = run(question, check(question, None).engine(Engine::Covering))?;
+    }
+
+    Ok(match report.verdict {
+        Verdict::Violated(run) => Answer::Found { run, origin: Origin::Model },
+        Verdict::Incomplete(reason) => {
+            let effort = format!("{} states", grouped(report.counts.distinct));
+            Answer::Incomplete { reason, effort }
+        }
+        Verdict::Exhausted => Answer::Unreachable { model: Box::new(report), random_runs: None },
+        Verdict::Vacuous | Verdict::CountChanged(_) => {
+            unreachable!("the check requires no goal and no count")
+        }
+    })
+}
+
+/// Returns the check whose counterexample is a run to the target.
+fn check(question: &Question<'_>, states: Option<u64>) -> ModelCheck {
+    let arguments = question.arguments;
+    ModelCheck::new(arguments.bounds())
+        .threads(arguments.threads)
+        .goal(arguments.goal)
+        .properties(&question.formulas())
+        .property(arguments.goal.is_none().then(|| question.property()))
+        .recovery(false)
+        .limits(Limits { time: arguments.time_limit, memory: memory::default_limit(), states })
+        .begun(question.begun)
+        .stopper(question.stopper.follow_up())
+}
+
+/// Runs a check, and shows its progress.
+fn run(question: &Question<'_>, check: ModelCheck) -> Result<Report, Failure> {
+    let mut progress_line = ProgressLine::new();
+    let result = check.run(&mut |progress| {
+        let elapsed = question.begun.elapsed();
+        progress_line.show(elapsed, || {
+            let states = grouped(progress.search.counts.distinct);
+            let task =
+                if progress.search.is_shortening { "; looking for a shorter run" } else { "" };
+            format!("{}: {states} states{task}", seconds(elapsed))
+        });
+    });
+    progress_line.end();
+    result.map(|outcome| outcome.report).map_err(|error| Failure::new(Exit::Incomplete, error))
+}

@@ -1,0 +1,82 @@
+//! `quorate show`: answers "can it happen?" with a run to a goal, or to a state in which an
+//! expression is true.
+//!
+//! A run is its own proof, whichever search has found it. The lack of one is not, so the report of a
+//! search without a run says where it has looked.
+
+pub(crate) mod arguments;
+mod at_random;
+mod from_state;
+mod in_model;
+mod question;
+mod render;
+
+use crate::cli::shell::allocator::request_huge_pages;
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::exit::{Exit, Failure};
+use crate::cli::shell::interrupt;
+use crate::cli::shell::output_file::{must_be_writable, write};
+use crate::cli::shell::terminal::print;
+use crate::cli::verify::{explore, invariants};
+use arguments::ShowArguments;
+use question::{Answer, Question};
+use std::time::Instant;
+
+/// The goals that no model reaches quickly. Their clients send requests only to leaders, and those in
+/// which a leader's timer expires have instant disks, or are large.
+const BEYOND_MODELS: [&str; 3] = ["write_refused", "read_refused", "leader_stepped_down_disk_hung"];
+
+pub(crate) fn run(arguments: &ShowArguments, line: &CommandLine) -> Result<Exit, Failure> {
+    // This may start the program again, so it comes before any read of a file, which may be a pipe.
+    request_huge_pages(true);
+    arguments.validate_together(line)?;
+    let target = arguments.target()?;
+    let file = arguments.file();
+    must_be_writable("--save", Some(&file))?;
+    arguments.export.check_with_save(arguments.from.as_slice(), None, Some(&file))?;
+
+    let stopper = interrupt::stopper()?;
+    let question = &Question { arguments, line, target, stopper, begun: Instant::now() };
+    let (text, exit) = match search(question)? {
+        Answer::Found { run, origin } => {
+            let is_reached = run.property == question.property();
+            write(&file, &run.script)?;
+            arguments.export.found(&run, is_reached)?;
+            invariants::must_be_verdict(run.property, &run.why, explore::command(&file))?;
+            match is_reached {
+                true => (render::reached(question, &run, &origin), Exit::Holds),
+                false => (render::violated(question, &run), Exit::Violated),
+            }
+        }
+        Answer::Unreachable { model, random_runs } => {
+            (render::unreachable(question, &model, random_runs), Exit::Violated)
+        }
+        Answer::Incomplete { reason, effort } => {
+            (render::incomplete(question, reason, &effort), Exit::Incomplete)
+        }
+    };
+    print(&text)?;
+    Ok(exit)
+}
+
+/// Runs the searches that suit the question.
+fn search(question: &Question<'_>) -> Result<Answer, Failure> {
+    let arguments = question.arguments;
+    if let Some(scenario) = &arguments.from {
+        return from_state::after_scenario(question, scenario);
+    }
+    if arguments.has_bounds() {
+        return in_model::search(question);
+    }
+
+    match arguments.goal {
+        Some(goal) if BEYOND_MODELS.contains(&goal.name) => {
+            Ok(from_state::in_new_cluster(question))
+        }
+        Some(_) => in_model::search(question),
+        None => match in_model::search(question)? {
+            Answer::Unreachable { model, .. } => Ok(at_random::search(question, model)),
+            answer => Ok(answer),
+        },
+    }
+}

@@ -1,0 +1,91 @@
+//! The question that `quorate show` asks, and the answers that its searches give.
+
+use super::arguments::ShowArguments;
+use crate::cli::shell::command_line::CommandLine;
+use crate::cli::shell::terminal::note;
+use quorate_explorer::Target;
+use quorate_models::{Counterexample, Report, Step, StopReason, Stopper};
+use quorate_specification::custom::Properties;
+use quorate_specification::{Violation, steps_of};
+use std::time::Instant;
+
+/// "Can the target happen?", with what all searches for it share.
+pub(super) struct Question<'a> {
+    pub(super) arguments: &'a ShowArguments,
+    pub(super) line: &'a CommandLine,
+    pub(super) target: Target,
+    pub(super) stopper: Stopper,
+    /// The start of the time limit.
+    pub(super) begun: Instant,
+}
+
+/// The result of a search.
+pub(super) enum Answer {
+    /// A run that ends with the target, or with a violation that the search met first.
+    Found { run: Box<Counterexample>, origin: Origin },
+    /// No state within the bounds has the target. Neither has any of the random runs, if they ran.
+    Unreachable { model: Box<Report>, random_runs: Option<u64> },
+    /// The search has stopped. `effort` says what it has looked at, such as "3,000 states".
+    Incomplete { reason: StopReason, effort: String },
+}
+
+/// The search that has found a run.
+pub(super) enum Origin {
+    /// The search of all states within the bounds.
+    Model,
+    /// A random run of a new cluster, with the line `setting` of its scenario.
+    RandomRun { setting: String },
+    /// The search from the end of a scenario, which has added this many steps to it.
+    Scenario { name: String, added: usize },
+}
+
+impl Question<'_> {
+    /// Returns the name of the target in the report.
+    pub(super) const fn name(&self) -> &'static str {
+        match self.target {
+            Target::Goal(goal) => goal.name,
+            Target::Situation(_) => "the situation",
+        }
+    }
+
+    /// Returns the meaning of the goal, or the expression.
+    pub(super) fn reading(&self) -> &str {
+        match self.target {
+            Target::Goal(goal) => goal.reading,
+            Target::Situation(_) => self.arguments.until.as_deref().unwrap_or_default(),
+        }
+    }
+
+    /// Tells the user where a search begins, such as "the model standard".
+    pub(super) fn announce(&self, subject: &str) {
+        let reading = Vec::from_iter(self.reading().split_whitespace()).join(" ");
+        note(&format!("searching {subject} for {}: {reading}", self.name()));
+    }
+
+    /// Returns the negated expression. A goal has none.
+    pub(super) fn formulas(&self) -> Properties {
+        match &self.target {
+            Target::Goal(_) => Properties::default(),
+            Target::Situation(negated) => negated.clone(),
+        }
+    }
+
+    /// Returns the name of the property that a run to the target violates.
+    pub(super) fn property(&self) -> &'static str {
+        match &self.target {
+            Target::Goal(goal) => goal.name,
+            Target::Situation(negated) => negated.names().next().expect("one expression"),
+        }
+    }
+}
+
+impl Answer {
+    /// Returns the answer of a search without bounds, whose actions are in this script.
+    pub(super) fn of_script(script: String, ending: Violation, origin: Origin) -> Answer {
+        let steps = steps_of(&script).expect("the search has performed these actions");
+        let steps = steps.into_iter().map(|(action, did)| Step { action, did }).collect();
+        let Violation { property, why } = ending;
+        let run = Counterexample { property, why, steps, is_shortest: false, script };
+        Answer::Found { run: Box::new(run), origin }
+    }
+}

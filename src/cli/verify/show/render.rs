@@ -1,0 +1,135 @@
+//! Renders the answer of `quorate show` as text.
+
+use super::at_random::CLUSTERS;
+use super::question::{Origin, Question};
+use crate::cli::shell::terminal::{Colour, coloured};
+use crate::cli::shell::text::{count, grouped, labelled, wrapped};
+use crate::cli::verify::check::not_seen::unseen_situations;
+use crate::cli::verify::check::render::{next, subject, uncounted_steps};
+use crate::cli::verify::{diagram, explore, invariants};
+use quorate_models::{Counterexample, Report, StopReason};
+use quorate_specification::{Scenario, replay};
+
+/// The width of labels.
+const WIDTH: usize = 10;
+
+/// Quick models with what `standard` lacks: more terms, and the other features of real servers.
+const OTHER_MODELS: [&str; 2] = ["figure-8", "shipped-medium"];
+
+fn row(label: &str, text: &str) -> String {
+    labelled(label, WIDTH, text)
+}
+
+/// Describes a run that ends with the target.
+pub(super) fn reached(question: &Question<'_>, run: &Counterexample, origin: &Origin) -> String {
+    let arguments = question.arguments;
+    let verdict = format!("REACHED: {} {}\n\n", question.name(), length(question, run, origin));
+    let mut out = coloured(&verdict, Colour::Green);
+    out.push_str(&diagram::of_counterexample(run, arguments.verbose));
+    out.push('\n');
+
+    match question.reading() {
+        lines if lines.contains('\n') => out.push_str(&invariants::formula_rows("goal", lines)),
+        sentence => out.push_str(&row("goal", sentence)),
+    }
+    if arguments.goal.is_none() {
+        out.push_str(&row("found", &run.why));
+    }
+    if let Origin::RandomRun { setting } = origin {
+        out.push_str(&row("setting", setting.trim_start_matches("setting ")));
+    }
+    out.extend(violation_on_the_way(run).map(|text| row("violates", &text)));
+    out + &next(&[explore::command(&arguments.file())])
+}
+
+/// Says how long a run is, and what is known about shorter ones.
+fn length(question: &Question<'_>, run: &Counterexample, origin: &Origin) -> String {
+    let arguments = question.arguments;
+    let model = arguments.model_in_words();
+    let steps = count(run.steps.len(), "step");
+    match origin {
+        Origin::Model if run.is_shortest => {
+            let unit = uncounted_steps(&arguments.bounds());
+            format!("after {steps}; no run of {model} is shorter{unit}")
+        }
+        Origin::Model => format!("after {steps} in a run of {model}; shorter runs may exist"),
+        Origin::RandomRun { .. } => {
+            format!("after {steps} in a random run; shorter runs may exist")
+        }
+        Origin::Scenario { name, added: 0 } => format!("at the end of {name}"),
+        Origin::Scenario { name, added } => {
+            format!("{} after {name}; shorter runs may exist", count(*added, "step"))
+        }
+    }
+}
+
+/// Names the first property that a run violates, as it may with a wiped disk or an edited core.
+fn violation_on_the_way(run: &Counterexample) -> Option<String> {
+    let replayed = replay(&Scenario::parse(&run.script).ok()?).ok()?;
+    let property = replayed.violation?.property;
+    Some(format!("{property} in step {}, at which replay stops", replayed.performed.len()))
+}
+
+/// Describes a violation that has ended the search before the target.
+pub(super) fn violated(question: &Question<'_>, run: &Counterexample) -> String {
+    let text = invariants::explained(&question.formulas(), run.property, &run.why, &run.script);
+    coloured(&text, Colour::Red) + &next(&[explore::command(&question.arguments.file())])
+}
+
+/// Says where the target does not happen, and where it still may.
+pub(super) fn unreachable(
+    question: &Question<'_>,
+    report: &Report,
+    random_runs: Option<u64>,
+) -> String {
+    let Question { arguments, line, .. } = *question;
+    let name = arguments.model().name;
+    let changes = arguments.changes.words();
+    let bounds = arguments.bounds();
+
+    let mut verdict = format!(
+        "UNREACHABLE: {} happens in no state within the bounds of {name}{changes}",
+        question.name()
+    );
+    if random_runs.is_some() {
+        verdict.push_str(", and in no random run");
+    }
+    let mut out = coloured(&wrapped(&verdict, 2), Colour::Red);
+    out.push_str(&row("model", &subject(name, &changes, &bounds)));
+    let unseen = unseen_situations(report, &bounds);
+    if !unseen.is_empty() {
+        out.push_str(&row("not seen", &unseen.join(", ")));
+    }
+    if let Some(runs) = random_runs {
+        let text = format!("{} runs {CLUSTERS}; they can miss a rare situation", grouped(runs));
+        out.push_str(&row("random", &text));
+    }
+
+    if arguments.has_bounds() {
+        return out + &next(&[arguments.without_bounds(line).to_string()]);
+    }
+    let others = OTHER_MODELS.into_iter().filter(|other| *other != name);
+    out + &next(&Vec::from_iter(others.map(|other| line.with("--model", other).to_string())))
+}
+
+/// Says why the search has stopped, and how to continue.
+pub(super) fn incomplete(question: &Question<'_>, reason: StopReason, effort: &str) -> String {
+    let verdict =
+        format!("INCOMPLETE: stopped by {reason}; {} did not happen in {effort}", question.name());
+    let line = question.line;
+    let command = match reason {
+        StopReason::Time(limit) => {
+            line.with("--time-limit", &format!("{}s", limit.as_secs_f64() * 4.0))
+        }
+        StopReason::Memory(_) if question.arguments.has_bounds() => {
+            question.arguments.without_bounds(line)
+        }
+        _ => line.clone(),
+    };
+    coloured(&wrapped(&verdict, 2), Colour::Yellow) + &next(&[command.to_string()])
+}
+
+#[test]
+fn the_suggested_models_exist() {
+    assert!(OTHER_MODELS.iter().all(|name| quorate_models::find(name).is_some()));
+}
