@@ -64,6 +64,7 @@ macro_rules! guide {
 guide! {
     alerts,
     back_up_and_restore,
+    can_it_happen,
     change_the_servers,
     check_a_large_model,
     check_a_lease,

@@ -26,7 +26,7 @@ jobs:
           - name: variants and edits
             all-tiers: [patches, variants, edits]
           - name: models
-            all-tiers: [models, convergence, forwarding, compare]
+            all-tiers: [models, convergence, questions, forwarding, compare]
           - name: proofs
             all-tiers: [proofs, coq, core-proof]
           - name: separate builds

@@ -1,8 +1,8 @@
 //! Runs the commands in the `console` blocks of the manual and the README.
 //!
 //! Each command must print the [quoted](crate::quotation) lines below it, and exit with the code of
-//! the verdict among them. Commands that need [a cluster](crate::sessions) or much time belong in
-//! other blocks.
+//! the verdict among them. Commands that need [a cluster](crate::sessions) or [much
+//! time](crate::slow_console) belong in other blocks.
 //!
 //! `$ echo $?` and a number state the exit code of the command above, which then needs no verdict.
 //! If the page shows no output for such a command, it must print nothing.
@@ -31,23 +31,29 @@ const PROGRAMS: [&str; 3] = ["quorate ", "cargo quorate ", "cargo run --release 
 const INTERRUPT: &str = "^C";
 
 /// The kinds of files that a page can show: how a comment begins, and how the name ends.
-const FILES: [(&str, &str); 4] =
-    [("\\* ", ".tla"), ("\\* ", ".cfg"), ("# ", ".toml"), ("; ", ".edn")];
+const FILES: [(&str, &str); 5] =
+    [("\\* ", ".tla"), ("\\* ", ".cfg"), ("# ", ".toml"), ("# ", ".txt"), ("; ", ".edn")];
 
 /// The verdicts of unsuccessful commands, with their exit codes. The first one that occurs counts.
-const FAILURES: [(&str, i32); 5] =
-    [("VIOLATED", 1), ("VACUOUS", 1), ("COUNT CHANGED", 1), ("INCOMPLETE", 2), ("NOT RUN", 2)];
+const FAILURES: [(&str, i32); 6] = [
+    ("VIOLATED", 1),
+    ("UNREACHABLE", 1),
+    ("VACUOUS", 1),
+    ("COUNT CHANGED", 1),
+    ("INCOMPLETE", 2),
+    ("NOT RUN", 2),
+];
 
 /// The result of a command.
-struct Run {
-    code: Option<i32>,
+pub(crate) struct Run {
+    pub(crate) code: Option<i32>,
     /// Standard output and standard error, as a terminal shows them.
-    output: String,
+    pub(crate) output: String,
 }
 
-/// Returns the steps of all `console` blocks of a page.
-fn examples(page: &Page) -> Vec<Step<'_>> {
-    let blocks = page.blocks().into_iter().filter(|block| block.language == "console");
+/// Returns the steps of all blocks of a page that have this language.
+pub(crate) fn examples<'a>(page: &'a Page, language: &str) -> Vec<Step<'a>> {
+    let blocks = page.blocks().into_iter().filter(|block| block.language == language);
     let lines = Vec::from_iter(blocks.flat_map(|block| block.lines));
     steps(&lines).unwrap_or_else(|why| panic!("{}: {why}", page.name))
 }
@@ -65,7 +71,7 @@ fn file_name(line: &str) -> Option<&str> {
 }
 
 /// Returns the content of each file that the pages show.
-fn files(pages: &[Page]) -> Result<BTreeMap<&str, String>, String> {
+pub(crate) fn files(pages: &[Page]) -> Result<BTreeMap<&str, String>, String> {
     let mut files = BTreeMap::new();
     for block in pages.iter().flat_map(Page::blocks) {
         let Some(name) = block.lines.first().copied().and_then(file_name) else { continue };
@@ -78,7 +84,7 @@ fn files(pages: &[Page]) -> Result<BTreeMap<&str, String>, String> {
     Ok(files)
 }
 
-fn run(example: &Step<'_>, directory: &Path) -> Run {
+pub(crate) fn run(example: &Step<'_>, directory: &Path) -> Run {
     // Saved runs are in the working directory, and scenarios in the repository.
     let located = |word: String| match word.starts_with("tests/") {
         true => root().join(word).into_os_string(),
@@ -125,7 +131,7 @@ fn verdict_code(lines: &[&str]) -> i32 {
     failure.map_or(0, |(_, code)| code)
 }
 
-fn compare(example: &Step<'_>, run: &Run) -> Result<(), String> {
+pub(crate) fn compare(example: &Step<'_>, run: &Run) -> Result<(), String> {
     let shown = reproducible(example.shown.iter().copied());
     let printed = reproducible(run.output.lines());
     if example.code.is_none() && quotation::is_empty(&shown) {
@@ -159,7 +165,7 @@ fn commands_print_what_the_pages_show() {
     let mut runs = BTreeMap::new();
     let mut complaints = Vec::new();
     for page in &pages {
-        for example in examples(page) {
+        for example in examples(page, "console") {
             let arguments = arguments(&example.command);
             let run = runs.entry(arguments.to_owned()).or_insert_with(|| run(&example, &directory));
             if let Err(why) = compare(&example, run) {
@@ -196,7 +202,7 @@ fn stated_exit_codes_and_silence_are_checked() {
     let agrees = |shown: &str, output: &str, code: i32| {
         let page = page_with("console", &format!("$ quorate check\n{shown}"));
         let run = Run { code: Some(code), output: output.into() };
-        compare(&examples(&page)[0], &run).is_ok()
+        compare(&examples(&page, "console")[0], &run).is_ok()
     };
     assert!(agrees("refused\n$ echo $?\n64", "refused\n", 64));
     assert!(!agrees("refused\n$ echo $?\n64", "refused\n", 65));

@@ -9,6 +9,7 @@ mod page;
 mod pictures;
 mod quotation;
 mod sessions;
+mod slow_console;
 mod small_cluster;
 mod step;
 mod terminal;

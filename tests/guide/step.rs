@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `$ COMMAND` | begins a step |
 //! | `$ COMMAND <<END` | the same, and the lines up to `END` belong to the command |
+//! | `$ COMMAND '` | the same, and so do the lines up to the one that ends with the closing quote |
 //! | `$ echo $?` | The next line is the exit code of the command above. |
 //! | any other | [quotes](crate::quotation) the output of the command above |
 
@@ -18,7 +19,7 @@ pub(crate) struct Step<'a> {
 /// Returns the steps of a block.
 ///
 /// # Errors
-/// The block lacks its first command, an exit code or a line `END`.
+/// The block lacks its first command, an exit code, a line `END` or a closing quote.
 pub(crate) fn steps<'a>(block: &[&'a str]) -> Result<Vec<Step<'a>>, String> {
     const NO_COMMAND: &str = "a block must begin with a command";
 
@@ -38,6 +39,10 @@ pub(crate) fn steps<'a>(block: &[&'a str]) -> Result<Vec<Step<'a>>, String> {
                     command.push('\n');
                     command.push_str(lines.next().ok_or("expected a line END")?);
                 }
+                while first_line.ends_with(" '") && command.matches('\'').count() % 2 == 1 {
+                    command.push('\n');
+                    command.push_str(lines.next().ok_or("expected a closing quote")?);
+                }
                 steps.push(Step { command, shown: Vec::new(), code: None });
             }
         }
@@ -52,6 +57,7 @@ fn incomplete_blocks_are_refused() {
         ("$ echo $?\n0", "a block must begin with a command"),
         ("$ false\n$ echo $?\n$ true", "expected an exit code"),
         ("$ sort <<END\na", "expected a line END"),
+        ("$ echo '\na", "expected a closing quote"),
     ] {
         let complaint = steps(&Vec::from_iter(block.lines())).err();
         assert_eq!(complaint.as_deref(), Some(reason), "{block}");
