@@ -12,8 +12,8 @@ use std::ops::ControlFlow;
 /// The states that the breadth-first search expands in one round.
 const EXPANSIONS_PER_ROUND: usize = 10;
 
-/// The states after which the breadth-first search ends. Each takes several kilobytes.
-const MAX_STATES: u64 = 20_000;
+/// The states after which the breadth-first search ends. Each takes up to tens of kilobytes.
+const MAX_STATES: u64 = 5_000;
 
 /// The rounds in which the search looks for a shorter path, after it has found one.
 const ROUNDS_TO_SHORTEN: u32 = 100;

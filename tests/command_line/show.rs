@@ -171,19 +171,29 @@ fn a_search_from_a_scenario_never_says_unreachable() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_search_from_a_scenario_stops_before_the_limit_of_the_process() {
+    let session = Session::new("show_from_memory");
+    let run = session.run_under("-d 40000", "show --from figure_7 --until FALSE --time-limit 1h");
+    assert_eq!(run.code, Some(2), "{}", run.stderr);
+    assert!(run.stdout.contains("`ulimit -d` sets it"), "{}", run.stdout);
+}
+
+#[test]
 fn a_scenario_that_cannot_be_continued_is_refused() {
     let mut session = Session::new("show_from_refused");
     let ending = |line: &str| ELECTED.replace("end", &format!("{line}\nend"));
     session.write("calm.txt", ending("calm").replace("version=1", "version=3"));
     session.write("expects.txt", ending("expect violated ElectionSafety"));
     session.write("impossible.txt", ending("sync n1 1"));
-    for start in ["calm.txt", "expects.txt", "impossible.txt", "wiped_disk"] {
+    session.write("own.txt", ending("> Nobody == leaders = {}").replace("version=1", "version=2"));
+    for start in ["own.txt", "calm.txt", "expects.txt", "impossible.txt", "wiped_disk"] {
         session.run(&format!("show leader_elected --from {start}")).must_fail(65);
     }
     session.run("show leader_elected --from figure_77").must_fail(66);
 
     session.write("until.txt", ELECTED);
-    session.run("show --until TRUE --from until.txt").must_fail(64);
+    session.must_refuse(&["show --until TRUE --from until.txt"]);
     assert_eq!(session.read("until.txt"), ELECTED);
     session.end();
 }

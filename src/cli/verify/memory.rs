@@ -3,7 +3,7 @@
 use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::terminal::note;
 use crate::cli::shell::text::{count, memory};
-use quorate_models::{ProcessLimit, memory_available};
+use quorate_models::{ProcessLimit, memory_available, memory_peak};
 use std::sync::Once;
 
 /// The bytes that a search allocates for its tables before it can be stopped.
@@ -51,6 +51,16 @@ pub(crate) fn must_suffice(threads: usize) -> Result<(), Failure> {
         limit.command
     );
     Err(Failure::new(Exit::Incomplete, message))
+}
+
+/// Returns the limit that a search on one thread is about to exceed: one of the process, or its `own`.
+pub(crate) fn reached_limit(own: Option<u64>) -> Option<u64> {
+    // The search may allocate this much before it asks again.
+    const RESERVE: u64 = 16 << 20;
+
+    let of_process = ProcessLimit::all().find(|limit| limit.left() < RESERVE);
+    let own = own.filter(|limit| memory_peak().is_some_and(|used| used >= *limit));
+    of_process.map(|limit| limit.bytes).or(own)
 }
 
 /// Returns the limit of the process that has this size, if that is what has stopped a search.

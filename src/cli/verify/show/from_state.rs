@@ -5,7 +5,7 @@ use crate::cli::shell::exit::{Exit, Failure};
 use crate::cli::shell::invocation::QUORATE;
 use crate::cli::shell::terminal::ProgressLine;
 use crate::cli::shell::text::{grouped, seconds, shell_word};
-use crate::cli::verify::stories;
+use crate::cli::verify::{memory, stories};
 use quorate_cluster::{Action, Cluster, NetworkKind, Setup};
 use quorate_core::Parameters;
 use quorate_explorer::{Search, continuation};
@@ -55,12 +55,20 @@ fn end_of(text: &str, file: &Path) -> Result<(Setup, Cluster), Failure> {
     let refuse = |why: String| Failure::new(Exit::BadData, format!("{}: {why}", file.display()));
     let scenario = Scenario::parse(text).map_err(|error| refuse(error.to_string()))?;
     if scenario.has_calm() {
-        let why = "--from cannot continue a calm network; delete the lines from `calm` up to `end`";
+        let why =
+            "--from cannot continue a calm network; delete `calm` and all later lines but `end`";
         return Err(refuse(why.to_owned()));
     }
 
     let run = replay(&scenario).map_err(|error| refuse(error.to_string()))?;
     if let Some(violation) = &run.violation {
+        if scenario.properties().contains(violation.property) {
+            return Err(refuse(format!(
+                "the scenario violates its own property {}; to continue it, delete the lines that \
+                 begin with `>` or `expect violated`, and write `scenario version=1`",
+                violation.property
+            )));
+        }
         return Err(refuse(format!(
             "the scenario violates {}; expected one that holds; try {QUORATE} replay {}",
             violation.property,
@@ -92,13 +100,17 @@ fn search(
     let limit = question.arguments.time_limit.unwrap_or(TIME_LIMIT);
     let search = Search::new(setup, start.clone(), question.target.clone(), limit);
     let mut progress_line = ProgressLine::new();
+    let memory_limit = memory::default_limit();
     let mut random_runs = 0;
     let found = continuation(&search, &mut |runs| {
         random_runs = runs;
         let elapsed = question.begun.elapsed();
         progress_line
             .show(elapsed, || format!("{}: {} random runs", seconds(elapsed), grouped(runs)));
-        if question.stopper.is_interrupted() {
+        if let Some(bytes) = memory::reached_limit(memory_limit) {
+            question.stopper.stop(StopReason::Memory(bytes));
+        }
+        if question.stopper.is_stopped() {
             ControlFlow::Break(())
         } else {
             ControlFlow::Continue(())

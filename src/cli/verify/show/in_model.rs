@@ -25,16 +25,15 @@ pub(super) fn search(question: &Question<'_>) -> Result<Answer, Failure> {
 
     let nearest = check(question, may_cover.then_some(NEAREST_STATES));
     let mut report = run(question, nearest.engine(Engine::BreadthFirst))?;
+    let mut effort = format!("{} states", grouped(report.counts.distinct));
     if let Verdict::Incomplete(StopReason::States(_)) = report.verdict {
         report = run(question, check(question, None).engine(Engine::Covering))?;
+        effort += &format!(", or in {} of the covering search", grouped(report.counts.distinct));
     }
 
     Ok(match report.verdict {
         Verdict::Violated(run) => Answer::Found { run, origin: Origin::Model },
-        Verdict::Incomplete(reason) => {
-            let effort = format!("{} states", grouped(report.counts.distinct));
-            Answer::Incomplete { reason, effort }
-        }
+        Verdict::Incomplete(reason) => Answer::Incomplete { reason, effort },
         Verdict::Exhausted => Answer::Unreachable { model: Box::new(report), random_runs: None },
         Verdict::Vacuous | Verdict::CountChanged(_) => {
             unreachable!("the check requires no goal and no count")

@@ -6,6 +6,7 @@ use crate::cli::shell::terminal::{Colour, coloured};
 use crate::cli::shell::text::{count, grouped, labelled, wrapped};
 use crate::cli::verify::check::not_seen::unseen_situations;
 use crate::cli::verify::check::render::{next, subject, uncounted_steps};
+use crate::cli::verify::memory::process_limit;
 use crate::cli::verify::{diagram, explore, invariants};
 use quorate_models::{Counterexample, Report, StopReason};
 use quorate_specification::{Scenario, replay};
@@ -84,19 +85,18 @@ pub(super) fn unreachable(
 ) -> String {
     let Question { arguments, line, .. } = *question;
     let name = arguments.model().name;
-    let changes = arguments.changes.words();
-    let bounds = arguments.bounds();
 
     let mut verdict = format!(
-        "UNREACHABLE: {} happens in no state within the bounds of {name}{changes}",
-        question.name()
+        "UNREACHABLE: {} happens in no state within the bounds of {}",
+        question.name(),
+        arguments.model_in_words()
     );
     if random_runs.is_some() {
         verdict.push_str(", and in no random run");
     }
     let mut out = coloured(&wrapped(&verdict, 2), Colour::Red);
-    out.push_str(&row("model", &subject(name, &changes, &bounds)));
-    let unseen = unseen_situations(report, &bounds);
+    out.push_str(&model_row(question));
+    let unseen = unseen_situations(report, &arguments.bounds());
     if !unseen.is_empty() {
         out.push_str(&row("not seen", &unseen.join(", ")));
     }
@@ -116,17 +116,37 @@ pub(super) fn unreachable(
 pub(super) fn incomplete(question: &Question<'_>, reason: StopReason, effort: &str) -> String {
     let verdict =
         format!("INCOMPLETE: stopped by {reason}; {} did not happen in {effort}", question.name());
-    let line = question.line;
-    let command = match reason {
+    let mut out = coloured(&wrapped(&verdict, 2), Colour::Yellow);
+    let Question { arguments, line, .. } = *question;
+
+    let mut commands = Vec::new();
+    match reason {
         StopReason::Time(limit) => {
-            line.with("--time-limit", &format!("{}s", limit.as_secs_f64() * 4.0))
+            commands.push(line.with("--time-limit", &format!("{}s", limit.as_secs_f64() * 4.0)));
         }
-        StopReason::Memory(_) if question.arguments.has_bounds() => {
-            question.arguments.without_bounds(line)
+        StopReason::Memory(bytes) => {
+            let advice = match process_limit(bytes) {
+                Some(limit) => {
+                    format!("`{}` sets it; use a shell with a higher limit", limit.command)
+                }
+                None => "use smaller bounds, or a machine with more memory".to_owned(),
+            };
+            out.push_str(&row("limit", &advice));
         }
-        _ => line.clone(),
-    };
-    coloured(&wrapped(&verdict, 2), Colour::Yellow) + &next(&[command.to_string()])
+        _ => commands.push(line.clone()),
+    }
+
+    // More time cannot help if the bounds exclude the target.
+    if arguments.has_bounds() {
+        out.push_str(&model_row(question));
+        commands.push(arguments.without_bounds(line).without("--time-limit"));
+    }
+    out + &next(&Vec::from_iter(commands.iter().map(ToString::to_string)))
+}
+
+fn model_row(question: &Question<'_>) -> String {
+    let arguments = question.arguments;
+    row("model", &subject(arguments.model().name, &arguments.changes.words(), &arguments.bounds()))
 }
 
 #[test]
