@@ -25,7 +25,6 @@ pub(crate) mod dropped_requests;
 pub(crate) mod early_elections;
 pub(crate) mod final_expiry;
 pub(crate) mod final_version;
-pub(crate) mod follower_logs;
 pub(crate) mod formats;
 pub(crate) mod hand_overs;
 pub(crate) mod isolation;
@@ -66,7 +65,6 @@ use crate::world::committed::CommittedLog;
 use catch_up::CatchUp;
 use clock_refusals::ClockRefusals;
 use early_elections::EarlyElections;
-use follower_logs::FollowerLogs;
 use formats::Formats;
 use hand_overs::HandOvers;
 use memory::MemoryShares;
@@ -85,7 +83,6 @@ pub(crate) struct Checks {
     pub(crate) catch_up: CatchUp,
     pub(crate) clock_refusals: ClockRefusals,
     pub(crate) early_elections: EarlyElections,
-    pub(crate) follower_logs: FollowerLogs,
     pub(crate) formats: Formats,
     pub(crate) hand_overs: HandOvers,
     pub(crate) memory: MemoryShares,
@@ -105,7 +102,6 @@ impl Checks {
             catch_up: CatchUp::default(),
             clock_refusals: ClockRefusals::default(),
             early_elections: EarlyElections::default(),
-            follower_logs: FollowerLogs::default(),
             formats: Formats::default(),
             hand_overs: HandOvers::default(),
             memory: MemoryShares::default(),

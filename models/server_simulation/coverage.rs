@@ -40,8 +40,6 @@ pub(crate) enum Rule {
     FinalExpiry,
     /// The cluster ends at the newest version.
     FinalVersion,
-    /// A follower whose snapshots fail keeps the limit of its log.
-    FollowerLogs,
     /// A leader does not hand over while no quorum can vote.
     HandOvers,
     /// An isolated server starts no elections.
@@ -99,7 +97,6 @@ const RULES: &[(Rule, &str)] = &[
     (Rule::ExactWatches, "exact watches"),
     (Rule::FinalExpiry, "final expiry"),
     (Rule::FinalVersion, "final version"),
-    (Rule::FollowerLogs, "logs of followers"),
     (Rule::HandOvers, "hand-overs"),
     (Rule::Isolation, "isolation"),
     (Rule::LateExpiry, "late expiry"),

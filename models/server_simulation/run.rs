@@ -18,9 +18,9 @@ mod events;
 #[cfg(test)]
 mod expiry_tests;
 #[cfg(test)]
-mod full_log_tests;
+mod full_disk_tests;
 #[cfg(test)]
-mod log_limit_tests;
+mod full_log_tests;
 #[cfg(test)]
 mod mixing_tests;
 #[cfg(test)]

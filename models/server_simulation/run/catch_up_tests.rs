@@ -102,6 +102,18 @@ fn a_probe_of_large_entries_is_short() {
     assert!(ratio <= 1.25, "{ratio}");
 }
 
+/// The whole probe would be far below the limit of other messages.
+#[test]
+fn a_probe_of_medium_entries_crosses_the_link_once() {
+    for (count, length) in [(60, 12_000), (1, 900_000)] {
+        let simulation = Simulation::new(Plan { buffer: 16 << 20, ..plan() });
+        let mut lagging = Lagging::new(simulation, count, length);
+        begin(&mut lagging.simulation, FaultKind::Kill, lagging.leader, LASTING);
+        let ratio = lagging.catch_up();
+        assert!(ratio <= 1.5, "{count} of {length} bytes: {ratio}");
+    }
+}
+
 #[test]
 fn copies_of_a_split_probe_do_not_fill_a_deep_buffer() {
     let simulation = Simulation::new(Plan { buffer: 16 << 20, ..plan() });

@@ -219,7 +219,6 @@ impl Simulation {
 
         world.note_members();
         world.note_stuck_logs();
-        checks.follower_logs.check(world, coverage)?;
         checks.hand_overs.check(world, coverage)?;
         checks.script_times.watch(world);
         checks::request_timeouts::check(world, workload, coverage)?;

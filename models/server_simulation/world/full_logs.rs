@@ -14,15 +14,14 @@ impl Machine {
         server.client().problems().contains(&Problem::SnapshotFailed)
     }
 
-    /// Returns whether the log gets no snapshot, and fills a share of memory or a limit on disk.
-    fn is_stuck_at(&self, share: Option<u64>, limit: u64) -> bool {
-        if !self.has_failed_snapshot() && !self.around.disk_hangs() {
-            return false;
-        }
+    /// Returns whether the server cannot save a snapshot now.
+    fn gets_no_snapshot(&self) -> bool {
+        self.has_failed_snapshot() || self.around.disk_hangs()
+    }
 
-        let Some(server) = self.server() else { return false };
-        let memory = server.client().memory().log();
-        share.is_some_and(|share| memory >= share) || server.client().status().log_bytes >= limit
+    /// Returns whether the log takes at least this much memory.
+    fn fills_memory(&self, bytes: u64) -> bool {
+        self.server().is_some_and(|server| server.client().memory().log() >= bytes)
     }
 }
 
@@ -56,14 +55,19 @@ impl World {
     }
 
     fn is_stuck_as_leader(&self, number: usize) -> bool {
-        let share = self.thresholds.budget.map(|budget| budget.log);
-        self.machines[number].is_stuck_at(share, self.plan.max_log_bytes)
+        let machine = &self.machines[number];
+        if !machine.gets_no_snapshot() {
+            return false;
+        }
+        self.thresholds.budget.is_some_and(|budget| machine.fills_memory(budget.log))
+            || machine.status().is_some_and(|status| status.log_bytes >= self.plan.max_log_bytes)
     }
 
+    /// Only its memory limits a follower, and it has a margin there.
     fn is_stuck_as_follower(&self, number: usize) -> bool {
-        let share =
-            self.thresholds.budget.map(|budget| budget.log.saturating_add(budget.unapplied));
-        let limit = self.plan.max_log_bytes;
-        self.machines[number].is_stuck_at(share, limit.saturating_add(limit / 8))
+        let machine = &self.machines[number];
+        let Some(budget) = self.thresholds.budget else { return false };
+        machine.gets_no_snapshot()
+            && machine.fills_memory(budget.log.saturating_add(budget.unapplied))
     }
 }

@@ -10,13 +10,11 @@
 //!   Without a proposer, only the core limits the writes.
 //! - A follower whose share is full accepts no further commands, provided that a snapshot of the
 //!   entries that are already committed can make room.
-//!   `log_limit` has the corresponding rule for its disk.
 
 use super::Driver;
 use crate::budget::{Budget, Memory};
 use crate::clock::Clock;
 use crate::config::Timing;
-use crate::log_limit::FollowerLog;
 use crate::log_memory::LogMemory;
 use crate::machine::{SnapshotRule, StateMachine, StateSize};
 use crate::transport::{Transport, is_sign_of_life};
@@ -30,8 +28,11 @@ use std::time::Duration;
 const MESSAGES: u64 = 3;
 
 /// The weight above which a message is split, even without a memory limit. A slow link delivers
-/// only whole messages, and each heartbeat repeats a probe.
+/// only whole messages.
 const MESSAGE_BYTES: u64 = 2 * 1024 * 1024;
+
+/// The same for a probe, which each heartbeat repeats unless it is split: see `split_probes`.
+const PROBE_BYTES: u64 = 32 * 1024;
 
 /// How much of its share the log takes, in quarters.
 #[derive(Clone, Copy)]
@@ -112,7 +113,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         &mut self,
         envelope: Envelope<M::Command>,
     ) -> Option<Envelope<M::Command>> {
-        if self.has_room_for(&envelope.message) && self.has_disk_room_for(&envelope) {
+        if self.has_room_for(&envelope.message) {
             return Some(envelope);
         }
 
@@ -123,24 +124,6 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
         }
         self.memory.quiet_until = now + self.memory.timing.heartbeat / 2;
         T::without_entries(&envelope)
-    }
-
-    /// Returns whether the limit of the log on disk lets this follower take a message.
-    fn has_disk_room_for(&self, envelope: &Envelope<M::Command>) -> bool {
-        let Some(snapshot_end) = self.snapshots.failed_after() else { return true };
-        // If the transport cannot strip the entries, a refusal would drop the heartbeats too.
-        if is_sign_of_life(&envelope.message) || T::without_entries(envelope).is_none() {
-            return true;
-        }
-
-        let entries = &self.memory.entries;
-        let log = FollowerLog {
-            durable: self.log_bytes,
-            pending: entries.after(self.state.durable.index),
-            committed: entries.between(snapshot_end, self.state.commit_index),
-            uncommitted: entries.after(self.state.commit_index),
-        };
-        !log.is_full(self.limits.max_log_bytes)
     }
 
     /// Returns whether this follower can take the entries of a message.
@@ -166,11 +149,15 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
     pub(super) fn split_heavy_messages(&mut self) {
         let LogGate { budget, entries: memory, .. } = &self.memory;
         let Some(leader) = self.state.role.leader() else { return };
-        let limit = MESSAGE_BYTES.min(budget.unapplied / MESSAGES);
+        let is_probe = |envelope: &Envelope<M::Command>| {
+            let peer = leader.progress_of(envelope.to);
+            peer.is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }))
+        };
         let is_heavy = |envelope: &Envelope<M::Command>| match &envelope.message {
             Message::AppendEntries { previous, entries, .. } => {
                 let last = previous.index.plus(entries.len() as u64);
-                memory.between(previous.index, last) > limit
+                let limit = if is_probe(envelope) { PROBE_BYTES } else { MESSAGE_BYTES };
+                memory.between(previous.index, last) > limit.min(budget.unapplied / MESSAGES)
             }
             _ => false,
         };
@@ -185,10 +172,7 @@ impl<M: StateMachine, T: Transport<Command = M::Command>, K: Clock> Driver<M, T,
                 continue;
             };
 
-            let is_probe = leader
-                .progress_of(whole.to)
-                .is_some_and(|peer| matches!(peer.flow, Flow::Probing { .. }));
-            if !is_probe {
+            if !is_probe(whole) {
                 messages.splice(place..=place, [first, second]);
             } else if let Some(heartbeat) = self.split_probes.heartbeat_for::<T>(whole) {
                 messages[place] = heartbeat;

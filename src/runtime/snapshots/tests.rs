@@ -332,18 +332,3 @@ fn a_failed_snapshot_is_a_problem_and_is_retried_until_one_succeeds() {
     server.snapshots.note_recorded(end(20), 0);
     assert_eq!((server.snapshots.problem(|| at(111)), server.is_urgent(0, 999)), (None, false));
 }
-
-#[test]
-fn after_a_start_with_a_full_log_only_the_first_snapshot_counts_as_failed() {
-    for is_full in [false, true] {
-        let mut server = Server::new();
-        server.snapshots = server.snapshots.with_full_log(is_full);
-        assert_eq!(server.snapshots.failed_after(), None, "no snapshot may be possible yet");
-
-        server.save(10);
-        assert_eq!(server.snapshots.failed_after(), is_full.then_some(Index::ZERO));
-        server.snapshots.note_recorded(end(10), 0);
-        server.save(20);
-        assert_eq!(server.snapshots.failed_after(), None);
-    }
-}

@@ -24,6 +24,9 @@ pub(crate) struct Journal {
 /// The only command after which the journal can be saved, and wants to be.
 pub(crate) const SAVE: u64 = u64::MAX - 2;
 
+/// A command that counts as larger than a probe may be.
+pub(crate) const HEAVY: u64 = u64::MAX - 3;
+
 /// A command that takes two batches.
 pub(crate) const LONG: u64 = u64::MAX - 1;
 
@@ -56,6 +59,10 @@ impl StateMachine for Journal {
 
     fn may_be_long(command: &u64) -> bool {
         *command == LONG
+    }
+
+    fn weigh_command(command: &u64) -> u64 {
+        if *command == HEAVY { 40_000 } else { 0 }
     }
 
     fn work_ahead(&mut self, _index: Index, _command: &u64) -> bool {

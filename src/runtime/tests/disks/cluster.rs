@@ -86,6 +86,10 @@ impl Transport for Observed {
         self.1.lock().unwrap().sent.extend(messages.drain(..).map(|sent| (self.0.now(), sent)));
     }
 
+    fn halves(whole: &Envelope<u64>) -> Option<[Envelope<u64>; 2]> {
+        super::rewrite::halves(whole).map(Into::into)
+    }
+
     fn without_entries(whole: &Envelope<u64>) -> Option<Envelope<u64>> {
         super::rewrite::without_entries(whole)
     }
@@ -153,6 +157,8 @@ pub(super) struct Cluster {
     pub(super) nodes: Vec<Node>,
     /// The time between two writes to each server.
     pub(super) write_interval: u64,
+    /// The command of each write.
+    pub(super) command: u64,
     /// The share of the longest sync that each one takes at least, in percent.
     pub(super) shortest_sync: u64,
     /// A server whose links have the latency [`DISTANCE`].
@@ -197,6 +203,7 @@ impl Cluster {
         let mut cluster = Cluster {
             nodes: (1..=count).map(start).collect(),
             write_interval: 50,
+            command: 1,
             shortest_sync: 100,
             distant: None,
             random,
@@ -238,7 +245,7 @@ impl Cluster {
     fn run_node(&mut self, index: usize, longest_sync: u64) {
         let (node, mut has_worked) = (&mut self.nodes[index], false);
         if self.now.is_multiple_of(self.write_interval) {
-            drop(node.client.request(Operation::Write(1)));
+            drop(node.client.request(Operation::Write(self.command)));
         }
         while node.work(longest_sync, || self.random.u64(self.shortest_sync..=100)) {
             has_worked = true;

@@ -2,6 +2,7 @@
 //! servers and cut links, with and without reports that the leader has exited.
 
 use super::cluster::{Cluster, Faults, HUNG};
+use crate::common::HEAVY;
 use fastrand::Rng;
 use quorate_runtime::{Config, NEWEST_VERSION};
 use std::ops::Range;
@@ -64,6 +65,10 @@ fn check(seed: u64, on_change: fn(&mut Rng, &Cluster)) -> bool {
     let configure = |config: &mut Config| config.founders.version = version;
     let mut cluster = Cluster::start(count, random.u64(..), configure);
     cluster.write_interval = [20, 50, 100, 250][random.usize(..4)];
+    // Such commands cut each probe to its first entry, so a follower catches up in one more sync.
+    if seed.is_multiple_of(2) {
+        cluster.command = HEAVY;
+    }
     cluster.shortest_sync = [100, 50][random.usize(..2)];
     for _ in 0..random.usize(..4) {
         let faults = draw(&mut random, &cluster);

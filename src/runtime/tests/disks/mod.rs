@@ -3,7 +3,7 @@
 mod cluster;
 mod early_elections;
 mod histories;
-#[allow(dead_code, reason = "the simulated transport needs one function of the real one")]
+#[allow(dead_code, reason = "the simulated transport needs two functions of the real one")]
 #[path = "../../../peers/rewrite.rs"]
 mod rewrite;
 
