@@ -1,12 +1,17 @@
-//! A server whose disk fills up.
+//! Servers whose disks fill up. Such a server stops, says why, loses nothing, and continues when it is
+//! restarted with room.
 
-use crate::harness::HARNESS;
+use crate::harness::{HARNESS, LONG_REQUESTS, ONE_LEADER};
 use crate::load::{Load, LoadOptions};
-use crate::refusals::assert_refused;
-use quorate_support::{Process, wait_until};
+use crate::membership::complete;
+use crate::observe::metrics;
+use crate::refusals::{assert_refused, prevent_snapshots};
+use crate::systemd::is_restarted_after;
+use quorate_kv::resp::Value;
+use quorate_support::{Client, Cluster, Process, wait_until};
 use std::fs;
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -75,4 +80,186 @@ fn a_server_stops_on_a_full_disk_and_restarts_with_free_space() {
     let mut client = cluster.connect(SERVER);
     record.assert_nothing_lost(&mut client);
     record.assert_linearizable(&mut client);
+}
+
+/// The size of the file system that a test mounts for one server, in bytes.
+const DISK_BYTES: usize = 32 << 20;
+
+/// Mounts a file system in memory for the data of a server, and returns its path. The mount ends with
+/// the namespace of the step.
+fn mount_disk(cluster: &mut Cluster, server: usize) -> PathBuf {
+    let disk = cluster.directory.join(format!("disk-{server}"));
+    fs::create_dir_all(&disk).expect("created");
+    let size = format!("size={DISK_BYTES}");
+    let status =
+        Command::new("mount").args(["-t", "tmpfs", "-o", &size, "none"]).arg(&disk).status();
+    assert!(status.expect("the system has mount").success());
+    cluster.set_data_directory(server, disk.join("data"));
+    disk
+}
+
+/// Acts as another program that fills a disk, except for these bytes.
+fn fill(disk: &Path, room: u64) {
+    let file = disk.join("other");
+    assert!(fs::write(&file, vec![1; DISK_BYTES]).is_err(), "the disk is too large");
+    let file = fs::File::options().write(true).open(file).expect("it was created");
+    let length = file.metadata().expect("it exists").len();
+    file.set_len(length.saturating_sub(room)).expect("shortened");
+}
+
+/// Writes a new key each time, and remembers those that were acknowledged.
+#[derive(Default)]
+struct Writer {
+    attempts: usize,
+    acknowledged: Vec<String>,
+}
+
+impl Writer {
+    fn value_of(key: &str) -> String {
+        format!("{key:v<4000}")
+    }
+
+    /// Tries some writes, each at the next server. Returns whether all were acknowledged.
+    fn write(&mut self, cluster: &Cluster) -> bool {
+        (0..12).all(|_| {
+            self.attempts += 1;
+            let key = format!("key{}", self.attempts);
+            let port = cluster.ports[self.attempts % 3].clients;
+            let reply = Client::connect(port, Duration::from_secs(1))
+                .and_then(|mut client| client.request(&["SET", &key, &Writer::value_of(&key)]));
+
+            let is_acknowledged = reply.is_ok_and(|reply| reply == Value::OK);
+            if is_acknowledged {
+                self.acknowledged.push(key);
+            }
+            is_acknowledged
+        })
+    }
+}
+
+fn has_full_log(cluster: &Cluster, server: usize) -> bool {
+    cluster.info(server).is_some_and(|info| info["log_state"] == "full")
+}
+
+/// Restarts each server that has exited, as the guide's unit would. Returns their number.
+fn restart_exited(cluster: &mut Cluster) -> usize {
+    let mut count = 0;
+    for server in 0..3 {
+        let Some(mut process) = cluster.servers[server].take_if(Process::has_ended) else {
+            continue;
+        };
+        let code = process.wait().code().expect("no signal");
+        let lines = cluster.lines_since_start(server);
+        assert!(is_restarted_after(code), "{code}: {lines}");
+        assert!(lines.lines().last().is_some_and(|last| last.contains("make room")), "{lines}");
+
+        cluster.start_server(server, &[]);
+        count += 1;
+    }
+    count
+}
+
+#[test]
+#[ignore = "needs a small file system: cargo xtask test small-disk"]
+fn restarts_with_room_bring_back_every_server_and_every_write() {
+    let options = ["--segment-bytes", "64K", "--max-log-bytes", "4M"];
+    let mut cluster = HARNESS.with_failover().prepare("full_disks", 3, &options);
+    let mut disks = [0, 1, 2].map(|server| mount_disk(&mut cluster, server));
+    cluster.start_all();
+    let mut random = fastrand::Rng::with_seed(131);
+    let mut writer = Writer::default();
+    let mut stops = 0;
+
+    // The log reaches the size for a snapshot after a few rounds.
+    for full_disks in [1, 2, 3, 1, 2, 3, 3, 3] {
+        random.shuffle(&mut disks);
+        let full = &disks[..full_disks];
+        for disk in full {
+            for _ in 0..random.usize(..4) {
+                writer.write(&cluster);
+            }
+            fill(disk, random.u64(..400_000));
+        }
+
+        // The first restart comes before anybody has made room.
+        wait_until("a server stops, or the limit of the log ends the writes first", || {
+            writer.write(&cluster);
+            let restarted = restart_exited(&mut cluster);
+            stops += restarted;
+            restarted > 0 || (0..3).any(|server| has_full_log(&cluster, server))
+        });
+        writer.write(&cluster);
+
+        for disk in full {
+            fs::remove_file(disk.join("other")).expect("it exists");
+        }
+        wait_until("each server serves writes", || {
+            restart_exited(&mut cluster);
+            writer.write(&cluster)
+        });
+    }
+
+    assert!(stops > 0, "no disk was ever really full");
+    for server in 0..3 {
+        cluster.wait_until_caught_up(server);
+        let mut client = cluster.connect(server);
+        client.request(&["READONLY"]).expect("a reply");
+        for key in &writer.acknowledged {
+            let value = client.request(&["GET", key]).expect("a reply");
+            assert_eq!(value, Value::bulk(Writer::value_of(key).as_str()), "n{}", server + 1);
+        }
+    }
+}
+
+/// Sends small writes, and returns the first error besides those of an election.
+fn write_until_error(cluster: &Cluster, server: usize, count: usize) -> Option<String> {
+    let mut client = cluster.connect(server);
+    (0..count).find_map(|_| {
+        match client.request_until_done(&["SET", "small", "1"], &["TRYAGAIN"]) {
+            Value::Error(why) => Some(why.into_owned()),
+            _ => None,
+        }
+    })
+}
+
+/// Equal entries do not make equal logs, because each batch is padded. Here n3 has faster syncs than
+/// the others, and catches up in large batches.
+#[test]
+#[ignore = "needs a small file system: cargo xtask test small-disk"]
+fn failing_snapshots_end_only_writes_and_raise_an_alert() {
+    let options = [&ONE_LEADER[..], &LONG_REQUESTS, &["--max-log-bytes", "1M"]].concat();
+    let options = [&options[..], &["--segment-bytes", "1M"]].concat();
+    let mut cluster = HARNESS.with_failover().prepare("full_logs", 3, &options);
+    mount_disk(&mut cluster, SERVER);
+    cluster.start_all();
+    (0..3).for_each(|server| drop(prevent_snapshots(&cluster, server)));
+
+    cluster.stop(SERVER);
+    assert_eq!(write_until_error(&cluster, 0, 700), None);
+    cluster.start_server(SERVER, &[]);
+    let assert_full = |cluster: &Cluster| {
+        let error = write_until_error(cluster, 0, 5_000);
+        assert!(error.as_ref().is_some_and(|why| why.starts_with("OOM")), "{error:?}");
+    };
+    assert_full(&cluster);
+
+    // Its shorter log lets n3 take writes as a leader, beyond the limit of the others.
+    wait_until("n3 has filled its log", || {
+        assert_full(&cluster);
+        has_full_log(&cluster, SERVER)
+    });
+
+    // The alert QuorateProblem reads this metric.
+    let (lost, term) = cluster.leader_after(0);
+    let follower = (lost + 1) % 3;
+    let problems = || metrics(cluster.http_port(follower)).value("quorate_problems", "", &[]);
+    wait_until("a follower reports its snapshots", || problems() > 0.0);
+
+    cluster.kill(lost);
+    cluster.leader_after(term);
+    let read = cluster.connect(follower).request_until_done(&["GET", "small"], &["TRYAGAIN"]);
+    assert_eq!(read, Value::bulk("1"));
+    let new = cluster.join();
+    cluster.wait_for_line(new, "serves clients");
+    complete(&cluster, &format!("MEMBER REPLACE {} {}", lost + 1, cluster.server_at(new)));
 }

@@ -29,6 +29,14 @@ fn unit(key: &str) -> &'static str {
     lines.find_map(|line| line.strip_prefix(key)?.strip_prefix('=')).expect("the key")
 }
 
+/// Returns whether the unit keeps restarting a server that exits with this code.
+pub(crate) fn is_restarted_after(code: i32) -> bool {
+    let is_prevented =
+        unit("RestartPreventExitStatus").split(' ').any(|word| word == code.to_string());
+    let has_no_limit = unit("StartLimitIntervalSec") == "0";
+    unit("Restart") == "on-failure" && code != 0 && !is_prevented && has_no_limit
+}
+
 /// Four machines, counted from 0.
 struct Machines(Cluster);
 
@@ -114,7 +122,7 @@ impl Machines {
         let lines = self.0.lines(machine);
         assert_eq!(status.code(), Some(code), "{lines}");
         assert!(lines.lines().last().is_some_and(|line| line.contains(reason)), "{lines}");
-        assert_eq!(unit("RestartPreventExitStatus").contains(&code.to_string()), code != 66);
+        assert_eq!(is_restarted_after(code), code == 66);
     }
 
     fn lose_disk(&mut self, machine: usize) {
