@@ -19,7 +19,8 @@ enum Excuse {
     /// Only the leader can inform the server. It does not refuse it yet, and a later change has
     /// ended its replication.
     GracePeriod,
-    /// After a restart, the server can learn of its removal only from a server that it knows.
+    /// After a restart, the server can learn of its removal only from a server that it knows, and
+    /// can reach.
     KnowsNoMember,
 }
 
@@ -65,7 +66,8 @@ fn excuse(world: &World, number: usize) -> Option<Excuse> {
     if awaits_refusal(world, number, known) {
         return Some(Excuse::GracePeriod);
     }
-    if !world.placed().any(|member| known.contains(member.id)) {
+    let mut peers = world.placed().filter(|member| member.id != machine.id);
+    if !peers.any(|peer| known.contains(peer.id) && !peer.is_unreachable()) {
         return Some(Excuse::KnowsNoMember);
     }
     None

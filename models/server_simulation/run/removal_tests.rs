@@ -2,6 +2,7 @@
 
 use super::Simulation;
 use crate::address::server_id;
+use crate::checks::removals;
 use crate::coverage::Rule;
 use crate::plan::{FaultKind, Plan};
 use crate::testing::{ask, assert_judged, begin, calm_plan, pass, started};
@@ -92,4 +93,27 @@ fn a_pending_change_hides_no_earlier_removal() {
         simulation.turn_off(removed).expect("no violation");
         assert_judged(&simulation, Rule::Removals);
     }
+}
+
+#[test]
+fn a_server_learns_of_its_removal_once_it_reaches_a_member() {
+    let (mut simulation, leader) = idle_cluster(3);
+    let removed = (leader + 1) % 3;
+    let members = [leader, (leader + 2) % 3];
+    begin(&mut simulation, FaultKind::Kill, removed, 100);
+    remove(&mut simulation, leader, removed);
+    for member in members {
+        begin(&mut simulation, FaultKind::CutOff, member, 100);
+    }
+
+    simulation.end_fault(removed).expect("it starts");
+    pass(&mut simulation, removals::LEARNS + SECOND);
+    assert_eq!(status(&simulation, removed).removed, None);
+    removals::check(&simulation.world, removed, &mut simulation.coverage)
+        .expect("nobody can tell it");
+
+    simulation.end_fault(leader).expect("no violation");
+    pass(&mut simulation, removals::LEARNS + SECOND);
+    removals::check(&simulation.world, removed, &mut simulation.coverage).expect("it knows");
+    assert_judged(&simulation, Rule::Removals);
 }
