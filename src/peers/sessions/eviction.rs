@@ -6,7 +6,7 @@
 use imbl::OrdMap;
 use std::hash::{Hash, Hasher};
 
-/// The ids of all sessions, each by one of its uses.
+/// The ids of sessions, each by one of its uses.
 #[derive(Clone, Debug, Default)]
 pub(super) struct EvictionQueue(OrdMap<u64, u64>);
 
@@ -23,6 +23,18 @@ impl EvictionQueue {
             match last_use_of(id) {
                 Some(last_use) if last_use > queued => self.push(id, last_use),
                 _ => return Some(id),
+            }
+        }
+    }
+
+    /// Removes the first session that was not used since it was pushed, and returns its id. Those
+    /// before it leave the queue.
+    pub(super) fn pop_unused(&mut self, last_use_of: impl Fn(u64) -> Option<u64>) -> Option<u64> {
+        loop {
+            let (queued, id) = *self.0.get_min()?;
+            self.0.remove(&queued);
+            if last_use_of(id) == Some(queued) {
+                return Some(id);
             }
         }
     }
