@@ -74,6 +74,12 @@ impl<T: DeserializeOwned> ListReader<T> {
     pub(crate) fn len(&self) -> usize {
         self.remaining
     }
+
+    /// Returns whether all remaining items decode.
+    pub(crate) fn is_valid(&self) -> bool {
+        let rest = ListReader::<T> { message: self.message.clone(), ..*self };
+        rest.count() == self.remaining
+    }
 }
 
 impl<T: DeserializeOwned> Iterator for ListReader<T> {

@@ -71,37 +71,30 @@ pub struct Execution {
     reply: Option<Reply>,
 }
 
-/// The way in which an [`Extension`] is applied.
-enum Plan {
-    /// It is a short transaction with this number of written and watched keys.
-    InPlace(usize),
-    OnCopy,
-}
+/// Returns the number of written and watched keys of a transaction that is short enough to be
+/// applied in place.
+fn short_keys(head: &Extension, steps: &ListReader<Step>, slice_steps: usize) -> Option<usize> {
+    let mut keys = match head {
+        Extension::Transaction(_) => 0,
+        Extension::Guarded(watched, _) => watched.len(),
+        _ => return None,
+    };
 
-impl Plan {
-    /// Returns `None` if a step does not decode.
-    fn of(head: &Extension, steps: &ListReader<Step>, slice_steps: usize) -> Option<Plan> {
-        let mut keys = match head {
-            Extension::Transaction(_) => 0,
-            Extension::Guarded(watched, _) => watched.len(),
-            _ => return Some(Plan::OnCopy),
-        };
+    let most = slice_steps.min(MAX_SHORT_KEYS);
+    let mut rest = steps.clone();
+    for _ in 0..steps.len() {
+        let step = rest.next()?;
+        // A step without keys has a reply, too.
+        keys += step.key_count().max(1);
 
         // A blind write neither returns a value nor appends to one, so it reaches neither
         // `MAX_STORE_REPLY` nor `MAX_COPIED`. Any new limit must be ruled out here, too.
-        let mut are_blind = true;
-        let mut rest = steps.clone();
-        for _ in 0..steps.len() {
-            let step = rest.next()?;
-            // A step without keys has a reply, too.
-            keys += step.key_count().max(1);
-            are_blind &=
-                matches!(step, Step::Write(write) if write.longest_blind_write().is_some());
+        let is_blind = matches!(step, Step::Write(write) if write.longest_blind_write().is_some());
+        if !is_blind || keys > most {
+            return None;
         }
-
-        let is_short = are_blind && keys <= slice_steps.min(MAX_SHORT_KEYS);
-        Some(if is_short { Plan::InPlace(keys) } else { Plan::OnCopy })
     }
+    (keys <= most).then_some(keys)
 }
 
 impl Store {
@@ -122,20 +115,20 @@ impl Store {
 
         let stamp = command.stamp()?;
         let (head, steps) = command.open_head()?;
-        let plan = Plan::of(&head, &steps, slice_steps)?;
-        let mut execution = Execution {
+        let short_keys = short_keys(&head, &steps, slice_steps);
+        if short_keys.is_none() && !steps.is_valid() {
+            return None;
+        }
+        Some(Execution {
+            copy: short_keys.is_none().then(|| self.clone()),
+            short_keys: short_keys.unwrap_or(0),
             slice_steps,
             size: command.size(),
             stamp,
             head: Some(head),
             steps,
             ..Execution::default()
-        };
-        match plan {
-            Plan::InPlace(keys) => execution.short_keys = keys,
-            Plan::OnCopy => execution.copy = Some(self.clone()),
-        }
-        Some(execution)
+        })
     }
 }
 

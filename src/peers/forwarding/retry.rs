@@ -170,7 +170,7 @@ pub(super) enum Effect<C, Q, R> {
     Return(Results<R>),
 }
 
-/// The settings of all batches of a router.
+/// The settings of a batch.
 #[derive(Clone, Copy)]
 pub(super) struct Policy {
     /// The time limit of a batch.

@@ -83,8 +83,7 @@ impl Watchdog {
         let run = move || {
             let mut watch = Watch {
                 client,
-                // Even a refusal shows that the leader is alive, if it comes in time.
-                router: router.failing_when_busy(),
+                router,
                 max_lag,
                 catch_up: CatchUp::new(heartbeat, max_lag, now),
                 batches: 0,
@@ -148,7 +147,10 @@ impl Watch {
             } else if is_due {
                 let read = Requests::Reads(vec![Query::last_index()]);
                 let probe = self.catch_up.begin(&view, now);
-                self.probe = Some((probe, PendingBatch::start(read, 0, now, &mut self.router)));
+                let mut read = PendingBatch::start(read, 0, now, &mut self.router);
+                // Even a refusal shows that the leader is alive, if it comes in time.
+                read.fail_when_busy();
+                self.probe = Some((probe, read));
                 self.last_probe = now;
             }
         }

@@ -26,7 +26,7 @@ impl<M: Replicated> PeerLinks<M> {
         allowance: Option<u64>,
         local: &mut Vec<Request<M>>,
     ) {
-        // No server can have forwarded requests here before this one has led.
+        // This server is still starting. The sender repeats the requests.
         let Some(client) = self.client.get() else { return };
         self.executed.add(requests.len() as u64);
         let are_writes = requests.are_writes();
