@@ -6,6 +6,7 @@ use crate::harness::{HARNESS, ONE_LEADER};
 use crate::membership::complete;
 use crate::readiness::wait_for_check;
 use crate::scripted_cluster::ScriptedCluster;
+use quorate_runtime::Problem;
 use quorate_support::shell::quoted;
 use quorate_support::wait_for;
 use std::fs;
@@ -102,6 +103,18 @@ fn an_unfinished_change_gives_the_last_refusal() {
     });
     let transfer = format!("transfer 2 --time-limit 1s --at {}", cluster.ports[0]);
     must_fail(&transfer, 2, "n1 reports: its disk hangs");
+}
+
+#[test]
+fn no_removal_leaves_a_majority_that_needs_a_hung_disk() {
+    let cluster = ScriptedCluster::start(|id, command| match id {
+        3 if command.starts_with("INFO") => Some(ScriptedCluster::info_with(3, &Problem::DiskHung)),
+        _ if command.starts_with("MEMBER REMOVE") => Some("+DONE it is removed\r\n".into()),
+        _ => None,
+    });
+    let remove = |id: u32| format!("member remove {id} --at {}", cluster.ports[0]);
+    must_fail(&remove(2), 1, "would depend on n3, whose disk does not finish a write");
+    assert_eq!(quorate(&remove(3)).0, Some(0));
 }
 
 #[test]

@@ -1,9 +1,12 @@
 //! Client ports whose replies a test chooses. Their threads end with the test program.
 
 use quorate_kv::resp::{Value, decode};
+use quorate_runtime::Problem;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::thread;
+
+const COMMON_FACTS: &str = "quorate_version:0.1.2\nleader:n1\ncommit_index:9";
 
 /// The client ports of the healthy voters n1, n2 and n3, which have committed index 9.
 pub(crate) struct ScriptedCluster {
@@ -35,8 +38,12 @@ impl ScriptedCluster {
 
     /// Returns the reply of a server to `INFO`.
     pub(crate) fn info(id: usize, applied: u64) -> String {
-        let common = "quorate_version:0.1.2\nleader:n1\ncommit_index:9";
-        bulk(&format!("{common}\nserver:n{id}\nlast_applied:{applied}"))
+        bulk(&format!("{COMMON_FACTS}\nserver:n{id}\nlast_applied:{applied}"))
+    }
+
+    /// Returns that reply for a server with a problem.
+    pub(crate) fn info_with(id: usize, problem: &Problem) -> String {
+        bulk(&format!("{COMMON_FACTS}\nserver:n{id}\nproblem0:{problem}"))
     }
 }
 

@@ -76,8 +76,11 @@ impl MemberCommand {
                 ("REPLACE", vec![number(old), new.to_string()], Intent::Replace(*old, new))
             }
             MemberCommand::Remove { server, if_learner } => {
-                let intent =
-                    if *if_learner { Intent::RemoveLearner(*server) } else { Intent::Remove };
+                let intent = if *if_learner {
+                    Intent::RemoveLearner(*server)
+                } else {
+                    Intent::Remove(*server)
+                };
                 ("REMOVE", vec![number(server)], intent)
             }
             MemberCommand::Move { server } => {

@@ -22,7 +22,7 @@ pub(crate) enum Intent<'a> {
     Add(&'a ServerAt),
     Promote(ServerId),
     Replace(ServerId, &'a ServerAt),
-    Remove,
+    Remove(ServerId),
     RemoveLearner(ServerId),
     /// Neither the members nor their votes change.
     KeepMembers,
@@ -72,8 +72,21 @@ impl<'a> MemberChecks<'a> {
             }
             // A voter never becomes a learner again, so the list of a follower is enough.
             Intent::RemoveLearner(id) => check_no_vote(id, has_vote(id)),
-            Intent::Remove | Intent::KeepMembers => Ok(()),
+            Intent::Remove(_) | Intent::KeepMembers => Ok(()),
         }
+    }
+
+    /// Returns the voters after the command, if they differ from those in the last list.
+    pub(crate) fn future_voters(&self) -> Option<ServerSet> {
+        let (leaving, joining) = match self.intent {
+            Intent::Promote(id) => (None, Some(id)),
+            Intent::Replace(old, new) => (Some(old), Some(new.id)),
+            Intent::Remove(id) => (Some(id), None),
+            Intent::Add(_) | Intent::RemoveLearner(_) | Intent::KeepMembers => return None,
+        };
+        let staying = self.voters.iter().filter(|voter| Some(*voter) != leaving);
+        let future: ServerSet = staying.chain(joining).collect();
+        (future != self.voters).then_some(future)
     }
 
     /// Checks that a server knows the version of the cluster, if this machine reaches its peer port.
@@ -130,7 +143,7 @@ impl<'a> MemberChecks<'a> {
     pub(crate) fn tolerance(&self) -> Option<String> {
         let voters = names(self.voters.iter());
         let failures = count(self.voters.len().saturating_sub(1) / 2, "failure");
-        matches!(self.intent, Intent::Promote(_) | Intent::Replace(..) | Intent::Remove).then(
+        matches!(self.intent, Intent::Promote(_) | Intent::Replace(..) | Intent::Remove(_)).then(
             || format!("voters: {voters}; if all are running, the cluster survives {failures}"),
         )
     }

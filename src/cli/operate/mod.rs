@@ -8,6 +8,7 @@ mod cluster;
 mod compat;
 mod health;
 mod http_client;
+mod hung_disks;
 mod known_cluster;
 mod log;
 mod member;

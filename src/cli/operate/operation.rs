@@ -5,6 +5,7 @@
 //! Ctrl-C, a crash or a leader change, the same command resumes the change.
 
 use crate::cli::operate::client::{ClientError, no_answer};
+use crate::cli::operate::hung_disks;
 use crate::cli::operate::known_cluster::{Contact, KnownCluster, Miss};
 use crate::cli::operate::member_checks::{Intent, MemberChecks};
 use crate::cli::shell::command_line::CommandLine;
@@ -14,6 +15,7 @@ use crate::cli::shell::terminal::{ProgressLine, note, print};
 use crate::cli::shell::text::seconds;
 use crate::cli::shell::values::{client_address, time_limit};
 use quorate_kv::resp::Value;
+use std::mem;
 use std::time::{Duration, Instant};
 
 /// The pause between two commands.
@@ -109,6 +111,9 @@ struct Servers {
     /// The last refusal since a leader has accepted the command. The server that is asked last may
     /// merely be down.
     refusal: Option<String>,
+    /// Whether the future voters have been asked about their disks. That can take a timeout, so it
+    /// happens once.
+    has_checked_disks: bool,
 }
 
 /// A leader that has not answered yet.
@@ -130,6 +135,7 @@ impl Servers {
             next,
             leader: None,
             refusal: None,
+            has_checked_disks: false,
         }
     }
 
@@ -165,6 +171,9 @@ impl Servers {
         if let Err(why) = checks.check(&contact.members, leads) {
             return Ok(Answer::Refused(why));
         }
+        if leads && let Err(why) = self.check_disks(checks) {
+            return Ok(Answer::Refused(why));
+        }
         let condition = checks.condition(&contact.facts);
         let words: Vec<&str> = words.iter().copied().chain(condition).collect();
         let answer = contact.request(&words).and_then(Answer::of);
@@ -173,6 +182,14 @@ impl Servers {
             checks.note_step(&contact.members, condition.is_some());
         }
         Ok(answer)
+    }
+
+    fn check_disks(&mut self, checks: &MemberChecks<'_>) -> Result<(), String> {
+        let Some(voters) = checks.future_voters() else { return Ok(()) };
+        if mem::replace(&mut self.has_checked_disks, true) {
+            return Ok(());
+        }
+        hung_disks::check(&self.cluster, voters)
     }
 
     /// Turns to the leader that a server has named, unless it is out of reach. `is_recent` says
