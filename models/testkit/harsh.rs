@@ -11,13 +11,16 @@ pub(crate) fn own_copy<T: Wire>(command: &T) -> T {
     read_back(command, usize::MAX).map_or_else(|_| command.clone(), |(copy, _)| copy)
 }
 
-/// A stream that moves only half of the bytes of each call, as a file may at the end of a piece.
+/// The most bytes in one read. Even the snapshot of a tiny state then takes several.
+const MAX_READ: usize = 7;
+
+/// A stream that moves at most half of the bytes of each call, as a file may at the end of a piece.
 struct Short<S>(S);
 
 impl<S: Read> Read for Short<S> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let half = buffer.len().div_ceil(2);
-        self.0.read(&mut buffer[..half])
+        let length = buffer.len().div_ceil(2).min(MAX_READ);
+        self.0.read(&mut buffer[..length])
     }
 }
 

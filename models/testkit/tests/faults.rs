@@ -115,7 +115,7 @@ impl StateMachine for Table {
         let mut bytes = Vec::new();
         if BUG.get() == SHORT_READ {
             // The buffer is large enough for the whole snapshot.
-            bytes.resize(64, b' ');
+            bytes.resize(4096, b' ');
             data.read(&mut bytes).map(drop)?;
         } else {
             data.take(if BUG.get() == UNREADABLE_SNAPSHOT { 5 } else { u64::MAX })
