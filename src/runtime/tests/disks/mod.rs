@@ -10,7 +10,7 @@ mod rewrite;
 use crate::common::id;
 use cluster::{Cluster, Faults, HUNG};
 use quorate_core::{StepDown, Term};
-use quorate_runtime::{Config, Problem};
+use quorate_runtime::{Config, Problem, RoleName};
 use std::time::Duration;
 
 fn five_servers(configure: fn(&mut Config)) -> Cluster {
@@ -44,6 +44,23 @@ fn fast_candidate_learns_how_slow_its_voters_are() {
     let mut cluster = five_servers(|_| {});
     cluster.run(12_000, &Faults { down: vec![0, 4], ..Faults::of(&[0, 0, 0, 1600, 0]) });
     assert!(matches!(cluster.leader(), Some((1..=3, Term(2..=4)))), "{:?}", cluster.leader());
+}
+
+/// Rule 2.
+#[test]
+fn a_lost_vote_request_does_not_cost_the_wait_for_slow_votes() {
+    let without_third = |syncs: &[u64]| Faults { down: vec![2], ..Faults::of(syncs) };
+    let mut cluster = Cluster::start(3, 1, |_| {});
+    cluster.shortest_sync = 100;
+
+    // Only n1 gets the last entries, so only n1 can win. Its own vote is slow, and its request lost.
+    cluster.run(1000, &without_third(&[0; 3]).cut(0, 1));
+    cluster.run(500, &without_third(&[2400, 0, 0]));
+    cluster.run(2500, &without_third(&[2400, 0, 0]).cut(0, 1));
+    assert_eq!(cluster.status(0).role, RoleName::Candidate);
+
+    cluster.run(500, &without_third(&[0; 3]));
+    assert_eq!(cluster.leader(), Some((0, Term(2))));
 }
 
 /// Rule 3.
