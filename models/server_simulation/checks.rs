@@ -48,6 +48,7 @@ pub(crate) mod silent_clients;
 pub(crate) mod single_effects;
 pub(crate) mod slow_links;
 pub(crate) mod snapshots;
+mod split_votes;
 pub(crate) mod stable_leader;
 pub(crate) mod stops;
 pub(crate) mod store_time;

@@ -3,8 +3,10 @@
 //! Raft needs a quorum of running servers whose disks make progress, and which reach each other.
 //! If one such quorum has lasted for the promised time, the faults of other followers excuse
 //! nothing. Within that time, each waiting client has a success, and each entry is committed.
+//! As in the guide, split votes add to that time.
 
 use crate::address::machine_of;
+use crate::checks::split_votes::SplitVotes;
 use crate::coverage::{Coverage, Rule};
 use crate::time::{MILLISECOND, Time};
 use crate::violation::{Violation, WRITES_CONTINUE};
@@ -62,6 +64,7 @@ pub(crate) struct Service {
     /// For each client, the time before which its wait does not count.
     counts_from: Vec<Time>,
     stall: Option<Stall>,
+    pub(super) split_votes: SplitVotes,
 }
 
 /// The first uncommitted index, and the time at which a leader first had an entry there.
@@ -84,6 +87,7 @@ impl Service {
             self.faster_since = world.now;
         }
         self.fastest_promise = fastest;
+        self.split_votes.observe(world);
 
         let promise = self.promise(world, None);
         if workload.has_load {
@@ -187,12 +191,14 @@ impl Service {
         let own_promise = home.map_or(0, |home| world.promise_of(home));
         for promise in promises(world) {
             let promise = promise.max(own_promise);
+            let split_time = self.split_votes.time_within(promise.max(shortest), world.now);
+            let time = promise + split_time;
             let is_eligible = |peer| {
                 world.promise_of(peer) <= promise
-                    && home.is_none_or(|home| can_serve(world, peer, home, promise))
+                    && home.is_none_or(|home| can_serve(world, peer, home, time))
             };
-            if world.now > since + promise && has_quorum(world, promise, is_eligible) {
-                return Ok(promise.max(shortest));
+            if world.now > since + time && has_quorum(world, time, is_eligible) {
+                return Ok(promise.max(shortest) + split_time);
             }
         }
         Err(Excuse::NoLastingQuorum)
