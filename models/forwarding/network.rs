@@ -29,14 +29,18 @@ impl FakeNetwork {
 
 impl Network<WirePacket> for FakeNetwork {
     fn send(&self, packets: &mut Vec<WirePacket>) -> usize {
+        self.send_naming_dropped(packets).len()
+    }
+
+    fn send_naming_dropped(&self, packets: &mut Vec<WirePacket>) -> Vec<usize> {
         let mut connections = self.lock();
         let drops = std::mem::take(&mut connections.drops);
-        let mut dropped = 0;
+        let mut dropped = Vec::new();
         for (position, packet) in packets.drain(..).enumerate() {
             if drops & (1 << position) == 0 {
                 connections.sent.push(packet);
             } else {
-                dropped += 1;
+                dropped.push(position);
             }
         }
         dropped

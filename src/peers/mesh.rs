@@ -19,7 +19,8 @@ use crate::event_loop::{EventLoop, FoundingError};
 use crate::handshake::Identity;
 use crate::host_addresses::{AnsweredIp, connect_to_any};
 use crate::message::PeerMessage;
-use crate::network::{Event, Handlers, Network, PeerStatus};
+use crate::network::{Event, Handlers, Network, PeerStatus, ReportPanic};
+use crate::panic_report::PanicReport;
 use crate::peer::Config;
 use crate::poll::{Acceptor, PollEvents, poll_with_inbox};
 use crate::sender::Sender;
@@ -31,11 +32,13 @@ use mio::Poll;
 use mio::net::TcpStream;
 use quorate_core::{Envelope, ServerId, Stage};
 use quorate_runtime::mailbox::Mailbox;
+use quorate_runtime::sync::panic_text;
 use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{ClusterStatus, RetiredIds, SnapshotSource};
 use std::fmt;
 use std::io::{self, Write};
 use std::net::{self, SocketAddr, TcpListener, ToSocketAddrs};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -281,8 +284,14 @@ impl MeshThread {
         let snapshots = Arc::new(PeerSnapshots { me: me.clone(), peers: Arc::clone(&peers) });
         let sender = Sender { peers, handlers: Arc::clone(&handlers), snapshots };
         let thread = thread::Builder::new().name("peers".into());
-        let thread = thread.spawn(move || self.run(&handlers))?;
-        Ok(Mesh { me, sender, inbox, address, thread: Some(thread) })
+        let panic = Arc::new(PanicReport::default());
+        let report = Arc::clone(&panic);
+        let run = move || {
+            if let Err(panic) = catch_unwind(AssertUnwindSafe(|| self.run(&handlers))) {
+                report.set_text(panic_text(panic.as_ref()).to_owned());
+            }
+        };
+        Ok(Mesh { me, sender, inbox, address, panic, thread: Some(thread.spawn(run)?) })
     }
 
     fn run<P: PeerMessage>(&mut self, handlers: &Arc<Handlers<P>>) {
@@ -364,6 +373,7 @@ pub struct Mesh<P> {
     sender: Sender<P, MaybeTlsStream>,
     inbox: Inbox,
     address: SocketAddr,
+    panic: Arc<PanicReport>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -388,12 +398,20 @@ impl<P: PeerMessage> Mesh<P> {
 
 impl<P: PeerMessage> Network<P> for Mesh<P> {
     fn send(&self, packets: &mut Vec<P>) -> usize {
-        let dropped = self.sender.send(packets);
+        self.send_naming_dropped(packets).len()
+    }
+
+    fn send_naming_dropped(&self, packets: &mut Vec<P>) -> Vec<usize> {
+        let dropped = self.sender.send_naming_dropped(packets);
         if self.sender.peers.reverse.has_frames() {
             // The flag wakes the event loop, which owns the accepted connections.
             let _ = self.inbox.push(|messages| messages.has_new_cluster = true);
         }
         dropped
+    }
+
+    fn report_panic_to(&self, report: ReportPanic) {
+        self.panic.set_receiver(report);
     }
 
     fn is_connected(&self, peer: ServerId) -> bool {
@@ -474,7 +492,7 @@ impl<P> Drop for Mesh<P> {
     fn drop(&mut self) {
         let _ = self.inbox.push(|messages| messages.is_stopping = true);
         if let Some(thread) = self.thread.take() {
-            // A panic has been reported on standard error, and the thread has ended.
+            // The thread catches its panics.
             let _ = thread.join();
         }
     }

@@ -23,6 +23,22 @@ pub trait Network<P>: Send + Sync {
     /// its only copy as proof that a write had no effect.
     fn send(&self, packets: &mut Vec<P>) -> usize;
 
+    /// Acts like `send`, and returns the positions of the dropped packets.
+    #[doc(hidden)]
+    fn send_naming_dropped(&self, packets: &mut Vec<P>) -> Vec<usize> {
+        let mut dropped = Vec::new();
+        for (position, packet) in packets.drain(..).enumerate() {
+            if self.send(&mut vec![packet]) > 0 {
+                dropped.push(position);
+            }
+        }
+        dropped
+    }
+
+    /// Sets the function that gets the text of a panic which ends the thread of this network.
+    #[doc(hidden)]
+    fn report_panic_to(&self, _report: ReportPanic) {}
+
     /// Returns whether a connection to this server is open.
     fn is_connected(&self, peer: ServerId) -> bool;
 
@@ -112,6 +128,10 @@ pub trait Network<P>: Send + Sync {
         unix_time
     }
 }
+
+/// Takes the text of a panic.
+#[doc(hidden)]
+pub type ReportPanic = Box<dyn FnOnce(&str) + Send>;
 
 /// Starts a network.
 pub type Connect<P> = Box<dyn FnOnce(Handlers<P>) -> io::Result<Box<dyn Network<P>>> + Send>;

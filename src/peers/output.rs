@@ -54,8 +54,9 @@ pub(crate) struct SendLimits {
 pub(crate) struct Sent {
     /// The number of packets that the socket has taken.
     pub(crate) written: usize,
-    /// The number of packets that found no room, follow a gap, or have an unsent copy.
-    pub(crate) dropped: usize,
+    /// The positions of the packets that found no room, follow a gap, have an unsent copy, or cannot
+    /// be sent at all.
+    pub(crate) dropped: Vec<usize>,
     /// The reasons why packets cannot be sent at all.
     pub(crate) unsendable: Vec<Unsendable>,
 }
@@ -132,10 +133,10 @@ impl<S: Stream> Output<S> {
         }
     }
 
-    /// Encodes packets, and writes as much as the socket takes.
-    pub(crate) fn send<P: PeerMessage>(
+    /// Encodes packets, which come with their positions, and writes as much as the socket takes.
+    pub(crate) fn send<'a, P: PeerMessage>(
         &mut self,
-        packets: impl Iterator<Item = P>,
+        packets: impl Iterator<Item = (usize, &'a P)>,
         limits: SendLimits,
     ) -> Sent {
         let SendLimits { max_frame, max_unsent } = limits;
@@ -144,17 +145,17 @@ impl<S: Stream> Output<S> {
             Some(socket) if self.is_open => (socket.written(), &mut socket.out),
             _ => (0, &mut self.early),
         };
-        for packet in packets {
+        for (position, packet) in packets {
             let (before, kind) = (buffer.len(), packet.kind());
             let has_room = before - written < max_unsent;
             let is_admitted = self.gap.admit(kind, has_room);
             // A leader repeats a probe with each heartbeat. The copies would fill a slow link.
             let is_copy = |(long, end)| long == kind && self.added - end < before - written;
             if !is_admitted || self.long_batch.is_some_and(is_copy) {
-                sent.dropped += 1;
+                sent.dropped.push(position);
                 continue;
             }
-            match message::encode(buffer, max_frame, &packet) {
+            match message::encode(buffer, max_frame, packet) {
                 Ok(()) => {
                     let length = buffer.len() - before;
                     self.added += length;
@@ -166,7 +167,10 @@ impl<S: Stream> Output<S> {
                         self.long_batch = Some((kind, self.added));
                     }
                 }
-                Err(why) => sent.unsendable.push(why),
+                Err(why) => {
+                    sent.dropped.push(position);
+                    sent.unsendable.push(why);
+                }
             }
         }
         if self.is_open {
@@ -219,7 +223,7 @@ impl<S: Stream> Output<S> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Output, SendLimits};
+    use super::{Output, PeerMessage, SendLimits, Sent};
     use crate::forwarding::{BatchId, Packet, Requests};
     use crate::socket::{Readiness, Stream};
     use quorate_core::{
@@ -255,9 +259,13 @@ mod tests {
         fn end_writing(&mut self) {}
     }
 
-    fn packets(count: usize) -> impl Iterator<Item = Envelope<()>> {
+    fn send(output: &mut Output<Pipe>, packets: &[impl PeerMessage], limits: SendLimits) -> Sent {
+        output.send(packets.iter().enumerate(), limits)
+    }
+
+    fn packets(count: usize) -> Vec<Envelope<()>> {
         let [from, to] = [1, 2].map(|number| ServerId::new(number).expect("not zero"));
-        (0..count).map(move |_| Envelope { from, to, term: Term(1), message: Message::VoteGranted })
+        vec![Envelope { from, to, term: Term(1), message: Message::VoteGranted }; count]
     }
 
     /// Lets the stream take more bytes.
@@ -274,7 +282,7 @@ mod tests {
         output.begin(Pipe(5), b"hello".to_vec());
         assert_eq!(output.write().expect("no error"), 0);
         let limits = SendLimits { max_frame: 1024, max_unsent: 1024 };
-        assert_eq!(output.send(packets(4), limits).written, 0);
+        assert_eq!(send(&mut output, &packets(4), limits).written, 0);
         let length = output.early.len() / 4;
         output.open();
         assert_eq!(make_room(&mut output, 2 * length + 1), 2);
@@ -300,9 +308,9 @@ mod tests {
         output.begin(Pipe(0), Vec::new());
         output.open();
         let limits = SendLimits { max_frame: 1 << 20, max_unsent: 1 << 20 };
-        assert_eq!(output.send([1, 2, 2, 2].map(batch).into_iter(), limits).dropped, 2);
+        assert_eq!(send(&mut output, &[1, 2, 2, 2].map(batch), limits).dropped, [2, 3]);
         assert_eq!(make_room(&mut output, 1 << 20), 2);
-        assert_eq!(output.send([batch(2)].into_iter(), limits).written, 1);
+        assert_eq!(send(&mut output, &[batch(2)], limits).written, 1);
     }
 
     #[test]
@@ -315,7 +323,7 @@ mod tests {
         output.begin(Pipe(0), Vec::new());
         output.open();
         assert!(!output.has_backlog());
-        output.send([large].into_iter(), SendLimits { max_frame: 1 << 20, max_unsent: 1 << 20 });
+        send(&mut output, &[large], SendLimits { max_frame: 1 << 20, max_unsent: 1 << 20 });
         output.elapse(Duration::from_secs(10));
         assert_eq!(make_room(&mut output, 1 << 20), 1);
         for expected in [true, false] {
@@ -331,15 +339,15 @@ mod tests {
         output.open();
         let length = {
             let limits = SendLimits { max_frame: 1024, max_unsent: 1024 };
-            let sent = output.send(packets(1), limits);
-            assert_eq!((sent.written, sent.dropped), (0, 0));
+            let sent = send(&mut output, &packets(1), limits);
+            assert_eq!((sent.written, sent.dropped.len()), (0, 0));
             output.socket.as_ref().expect("a connection").unwritten()
         };
         let limits = SendLimits { max_frame: 1024, max_unsent: 10 * length };
-        assert_eq!(output.send(packets(19), limits).dropped, 10);
+        assert_eq!(send(&mut output, &packets(19), limits).dropped, Vec::from_iter(9..19));
         // Bytes that are already written may stay in the buffer, but do not count towards the
         // limit.
         assert_eq!(make_room(&mut output, 3 * length), 3);
-        assert_eq!(output.send(packets(4), limits).dropped, 1);
+        assert_eq!(send(&mut output, &packets(4), limits).dropped, [3]);
     }
 }

@@ -160,12 +160,20 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
     /// Packets to one peer stay in order while its connection lasts, unless they may
     /// [overtake](PeerMessage::overtaking) a backlog.
     fn send(&self, packets: &mut Vec<P>) -> usize {
+        self.send_naming_dropped(packets).len()
+    }
+
+    fn send_naming_dropped(&self, packets: &mut Vec<P>) -> Vec<usize> {
         let config = &self.peers.config;
         let limits = SendLimits { max_frame: config.max_frame, max_unsent: config.max_unsent };
-        let mut dropped = 0;
-        for peer in self.peers.all().iter() {
-            let mut for_peer = packets.extract_if(.., |packet| packet.receiver() == peer.id);
-            let Some(first) = for_peer.next() else { continue };
+        let peers = self.peers.all();
+        let mut dropped = Vec::new();
+
+        for peer in peers.iter() {
+            let is_for_peer = |packet: &P| packet.receiver() == peer.id;
+            if !packets.iter().any(is_for_peer) {
+                continue;
+            }
             let mut output = peer.output();
             let has_backlog = output.has_backlog();
             let keeps_its_place = |packet: &P| {
@@ -175,23 +183,26 @@ impl<P: PeerMessage, S: Stream> Network<P> for Sender<P, S> {
                 }
                 !overtakes
             };
-            let all = [first].into_iter().chain(for_peer);
-            let sent = output.send(all.filter(keeps_its_place), limits);
+            let for_peer = packets.iter().enumerate().filter(|(_, packet)| is_for_peer(packet));
+            let sent = output.send(for_peer.filter(|(_, packet)| keeps_its_place(packet)), limits);
             drop(output);
+
             if sent.written > 0 {
                 peer.count_write(sent.written);
             }
-            let lost = sent.dropped + sent.unsendable.len();
-            count(&peer.counters.dropped, lost);
-            dropped += lost;
+            count(&peer.counters.dropped, sent.dropped.len());
+            dropped.extend(sent.dropped);
             for why in sent.unsendable {
                 let event = Event::Unsendable { peer: peer.id, why: why.to_string() };
                 (self.handlers.on_event)(event);
             }
         }
-        // The remaining packets are for servers that are not peers.
-        dropped += packets.len();
-        packets.clear();
+
+        for (position, packet) in packets.drain(..).enumerate() {
+            if !peers.iter().any(|peer| peer.id == packet.receiver()) {
+                dropped.push(position);
+            }
+        }
         dropped
     }
 

@@ -9,6 +9,7 @@
 //! joins a running cluster asks one of its servers for them.
 
 use quorate_core::{Addresses, Conflict, Founders, Member, ServerId, Stage};
+use quorate_peers::addresses::has_port;
 use quorate_peers::certificates::Certificates;
 use quorate_peers::event_loop::FoundingError;
 use quorate_peers::handshake::Identity;
@@ -174,8 +175,8 @@ pub fn found<C, F: Files>(
 /// The server gets a vote only after the cluster has added it.
 ///
 /// # Errors
-/// The server at this address refuses this one, the log begins with a backup, or it cannot be
-/// written.
+/// The address has no port, its server refuses this one, the log begins with a backup, or it
+/// cannot be written.
 pub fn join<C, F: Files>(
     wal: &mut Wal<C, F>,
     me: &mut Identity,
@@ -190,6 +191,11 @@ pub fn join<C, F: Files>(
     let mut reported = String::new();
     // A crash may have followed the record of the initial members.
     while !matches!(me.stage, Stage::Recorded(_)) {
+        if !has_port(address) {
+            let why =
+                format!("join: {address:?}; expected host:port, the peer address of a member");
+            return Err(MembershipError::Peers(why));
+        }
         let why = match introduction::ask(address, me, certificates, introduction::TIMEOUT) {
             Ok(Identity { stage: Stage::Started(founders), .. }) => {
                 if founders.member(me.id()).is_some() {

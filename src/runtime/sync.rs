@@ -15,6 +15,7 @@
 use loom::{sync as primitives, thread as explored};
 use std::any::Any;
 use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -304,6 +305,13 @@ pub fn lower_priority() {
 #[doc(hidden)]
 pub fn has_low_priority() -> bool {
     HAS_LOW_PRIORITY.with(|is_low| is_low.load(Ordering::Relaxed))
+}
+
+/// Runs code that only logs, and ignores its panic. The usual subscriber of `tracing` panics while
+/// its output fails, which must end no thread of a server.
+#[doc(hidden)]
+pub fn log_safely(log: impl FnOnce()) {
+    let _ = catch_unwind(AssertUnwindSafe(log));
 }
 
 /// Returns the message of a panic.

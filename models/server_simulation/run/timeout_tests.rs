@@ -95,6 +95,32 @@ fn a_batch_that_pauses_before_its_first_reply_has_one_timeout() {
 }
 
 #[test]
+fn a_burst_beyond_the_output_buffer_of_a_follower_leaves_no_write_in_doubt() {
+    const WRITES: usize = 12;
+    const VALUE: usize = 1_000_000;
+    let plan = Plan { clients: 0, request_timeout: 2 * SECOND, buffer: 1 << 20, ..calm_plan() };
+    let mut simulation = Simulation::new(plan);
+    simulation.world.thresholds.max_unsent = Some(4 * VALUE);
+    simulation.world.start_all().expect("all servers start");
+    pass(&mut simulation, 3 * SECOND);
+    let leader = simulation.world.leader().expect("a leader");
+    let home = (leader + 1) % 3;
+    ask(&mut simulation, home, &["INCR n"]);
+
+    // The writes gather while the follower is cut off, and then leave together.
+    let connect = |_| Caller::connect(&mut simulation.world, home).expect("it runs");
+    let mut callers = Vec::from_iter((0..WRITES).map(connect));
+    begin(&mut simulation, FaultKind::CutOff, home, 1);
+    pass(&mut simulation, SECOND * 6 / 10);
+    let write = vec![format!("SET large {}", "v".repeat(VALUE))];
+    let replies = exchange(&mut simulation, &mut callers, &vec![write; WRITES]);
+
+    let links = simulation.world.machines[home].server().expect("it runs").watcher().report().peers;
+    assert!(links.iter().any(|peer| peer.dropped > 0), "the burst has fitted");
+    assert_eq!(replies, vec![[Value::OK]; WRITES]);
+}
+
+#[test]
 fn resent_heavy_batches_get_a_reply_in_each_timeout() {
     let plan = Plan { clients: 0, request_timeout: TIMEOUT, buffer: 1 << 20, ..calm_plan() };
     let (mut simulation, leader) = started(plan);

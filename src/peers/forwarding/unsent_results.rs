@@ -17,7 +17,7 @@ const LARGE: usize = reverse_channel::MAX_FRAME / 2;
 pub(super) struct UnsentResults<C, Q, R> {
     /// The packets that leave with one write.
     together: Vec<Packet<C, Q, R>>,
-    /// These leave one by one, because the network tells only how many packets it has dropped.
+    /// These leave last, and one by one, so that each can be replaced.
     large_reads: Vec<(Header, Vec<RouteResult<R>>)>,
 }
 

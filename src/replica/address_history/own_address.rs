@@ -18,7 +18,7 @@ use quorate_core::{Member, ServerId};
 use quorate_peers::addresses::Overrides;
 use quorate_peers::addressing::{Addressing, Whereabouts};
 use quorate_runtime::ReplySlot;
-use quorate_runtime::sync::thread;
+use quorate_runtime::sync::{log_safely, thread};
 use quorate_wal::{RealFiles, WalError};
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
@@ -159,7 +159,7 @@ impl OwnAddress {
     fn conclude(&mut self, lookup: Lookup) {
         self.lookup = lookup;
         if let Err(error) = self.store() {
-            tracing::warn!("{error}");
+            log_safely(|| tracing::warn!("{error}"));
         }
     }
 }

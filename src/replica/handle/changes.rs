@@ -15,6 +15,9 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// The time for a whole change, in request timeouts.
 const TIMEOUTS: u32 = 12;
 
+const NO_MEMBER: &str = "this server is not a member yet, so it can make no change; add it with \
+                         `change` at a member of the cluster";
+
 /// The answer of a leader. It travels between servers, so variants are only appended.
 #[derive(Serialize, Deserialize)]
 enum Step {
@@ -79,6 +82,8 @@ impl<M: Replicated> Changes<M> {
                 return Err(HandleError::Stopped(why));
             }
             let step = match status.leader {
+                // Another server may be adding this one, so the wait is not in vain.
+                None if !self.client.has_joined() => Step::Waiting(NO_MEMBER.into()),
                 None => Step::Waiting("no leader is known".into()),
                 Some(_) if status.leads() => step(&self.client, Arc::clone(&self.links), operation),
                 Some(leader) => self.ask((leader, status.term), operation, &mut capable_term),

@@ -14,11 +14,13 @@ use quorate_peers::forwarding::{
     SessionReply, Sessions,
 };
 use quorate_runtime::mailbox::{Content, Mailbox};
+use quorate_runtime::sync::panic_text;
 use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{Error, SHUT_DOWN};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::mem::take;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -70,7 +72,7 @@ pub(super) fn start<M: Replicated>(
         // The last result may arrive after the end of the thread.
         let _ = wakes.push(|inbox: &mut Inbox<M>| inbox.woken.push(number));
     });
-    let dispatcher = Dispatcher {
+    let mut dispatcher = Dispatcher {
         router: router.never_running_the_driver(),
         mailbox: Arc::clone(&mailbox),
         queue: Queue::new(server.timeout()),
@@ -83,7 +85,13 @@ pub(super) fn start<M: Replicated>(
         is_stopping: false,
     };
     let thread = thread::Builder::new().name("requests".into()).spawn(move || {
-        dispatcher.run();
+        // The application's types run here, for example while a query is encoded.
+        if let Err(panic) = catch_unwind(AssertUnwindSafe(|| dispatcher.run())) {
+            server.client().report_panic("requests", panic_text(panic.as_ref()));
+            // Callers learn the cause from the status.
+            server.client().wait_stopped();
+        }
+        drop(dispatcher);
         drop(while_running);
         server.shutdown()
     })?;
@@ -143,7 +151,7 @@ impl<R> Callers<R> {
 
 impl<M: Replicated> Dispatcher<M> {
     /// Routes requests until the server is to stop, and all have their results.
-    fn run(mut self) {
+    fn run(&mut self) {
         let mut inbox = Inbox::default();
         while !(self.is_stopping && self.batches.is_empty()) {
             self.sleep();

@@ -40,7 +40,7 @@ type Pending<R> = Result<oneshot::Receiver<Result<R, RouteError>>, RouteError>;
 /// A handle to a [`Replica`](crate::Replica), for any executor. It is cheap to clone.
 ///
 /// Dropping a future is safe. A write, backup or stop that has begun may still take effect, and a
-/// membership change ends after its current step.
+/// membership change ends after its current step. A backup that has not begun is skipped.
 ///
 /// At most 32 MiB of writes and reads are under way. Their number is limited too: all members share
 /// half of the 16,384 requests that a leader accepts by default. Further ones wait for room, and
@@ -174,8 +174,11 @@ impl<M: Replicated> Handle<M> {
     /// not be durable.
     pub async fn backup(&self, path: impl AsRef<Path>) -> Result<(), HandleError> {
         let path = path.as_ref().to_owned();
-        let saved = self.on_thread("backup", move |handle, _| {
+        let saved = self.on_thread("backup", move |handle, is_abandoned| {
             let _only = handle.0.backup.lock();
+            if is_abandoned() {
+                return Err(HandleError::Unavailable("the backup was cancelled".into()));
+            }
             backup::save(&handle.0.client, handle.router(|_| {}), &path)
         });
         saved.await.map_err(|error| self.classify(error))

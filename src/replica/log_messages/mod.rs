@@ -22,6 +22,7 @@ use quorate_core::ServerId;
 use quorate_peers::certificates::Certificates;
 use quorate_peers::forwarding::{PeerLinks, Replicated};
 use quorate_runtime::mailbox::StopSignal;
+use quorate_runtime::sync::log_safely;
 use quorate_runtime::sync::thread::{self, JoinHandle};
 use quorate_runtime::{Client, SNAPSHOT_INTERVAL, SnapshotRule};
 use std::io;
@@ -60,35 +61,73 @@ impl Watch {
         let links = Arc::clone(links);
         let run = move || {
             let _entered = span(client.status().id).entered();
-            let (log, mut monitor) = (EventLog::default(), Monitor::new(&client.status()));
-            let mut may_warn = M::snapshot_rule() == SnapshotRule::DiskLimit;
-            let mut expiry = CertificateReminder::default();
-            let mut usage = CertificateReminder::default();
+            let mut watched = Watched::new(client, links, certificates);
+            let mut is_ended = false;
             loop {
-                let is_ended = stopped.wait_for(POLL).is_err();
-                let ((events, lost), status) = (client.take_logged_events(), client.status());
-                log_election_causes(&client.take_election_causes());
-                log.write(&events, lost);
-                monitor.note_other_timeouts(links.voter_with_other_timeouts());
-                let duplicates = links.duplicates(Instant::now());
-                if !monitor.update(&status, &client.problems(), &duplicates) {
+                let mut is_running = true;
+                log_safely(|| is_running = watched.log_changes());
+                if !is_running {
                     return;
                 }
-
-                let now = Instant::now();
-                expiry.update(&certificates, now, near_expiry);
-                usage.update(&certificates, now, |own| missing_client_auth(own, &status));
-                if may_warn && client.memory().log() > SNAPSHOT_INTERVAL {
-                    may_warn = false;
-                    tracing::warn!("{LONG_HISTORY}");
-                }
                 if is_ended {
-                    return tracing::info!("stops");
+                    return log_safely(|| tracing::info!("stops"));
                 }
+                is_ended = stopped.wait_for(POLL).is_err();
             }
         };
         let thread = thread::Builder::new().name("monitor".into()).spawn(run)?;
         Ok(Watch { stop, thread: Some(thread) })
+    }
+}
+
+/// A server, and what has been logged about it.
+struct Watched<M: Replicated> {
+    client: Client<M>,
+    links: Arc<PeerLinks<M>>,
+    certificates: Certificates,
+    events: EventLog,
+    /// `None` until its first lines are written.
+    monitor: Option<Monitor>,
+    expiry: CertificateReminder,
+    usage: CertificateReminder,
+    may_warn_of_history: bool,
+}
+
+impl<M: Replicated> Watched<M> {
+    fn new(client: Client<M>, links: Arc<PeerLinks<M>>, certificates: Certificates) -> Watched<M> {
+        Watched {
+            client,
+            links,
+            certificates,
+            events: EventLog::default(),
+            monitor: None,
+            expiry: CertificateReminder::default(),
+            usage: CertificateReminder::default(),
+            may_warn_of_history: M::snapshot_rule() == SnapshotRule::DiskLimit,
+        }
+    }
+
+    /// Logs what has happened since the last call. Returns whether the server still runs.
+    fn log_changes(&mut self) -> bool {
+        let (events, lost) = self.client.take_logged_events();
+        let status = self.client.status();
+        let monitor = self.monitor.get_or_insert_with(|| Monitor::new(&status));
+        log_election_causes(&self.client.take_election_causes());
+        self.events.write(&events, lost);
+
+        let now = Instant::now();
+        monitor.note_other_timeouts(self.links.voter_with_other_timeouts());
+        if !monitor.update(&status, &self.client.problems(), &self.links.duplicates(now)) {
+            return false;
+        }
+
+        self.expiry.update(&self.certificates, now, near_expiry);
+        self.usage.update(&self.certificates, now, |own| missing_client_auth(own, &status));
+        if self.may_warn_of_history && self.client.memory().log() > SNAPSHOT_INTERVAL {
+            self.may_warn_of_history = false;
+            tracing::warn!("{LONG_HISTORY}");
+        }
+        true
     }
 }
 

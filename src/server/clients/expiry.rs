@@ -9,6 +9,7 @@ use quorate_kv::Command;
 use quorate_peers::ClockBounds;
 use quorate_peers::forwarding::SessionCommand;
 use quorate_replica::log_messages::RateLimit;
+use quorate_runtime::sync::log_safely;
 use quorate_runtime::{Operation, RoleName};
 use std::time::{Duration, Instant};
 
@@ -64,7 +65,7 @@ impl ExpiryTimer {
             let refusal =
                 if bounds.width() > MAX_WIDTH { " and new deadlines are refused" } else { "" };
             let why = server.clock.describe_doubt();
-            tracing::warn!("keys may expire late{refusal}, because {why}");
+            log_safely(|| tracing::warn!("keys may expire late{refusal}, because {why}"));
         }
     }
 

@@ -165,3 +165,26 @@ fn a_backup_of_any_server_begins_a_new_cluster() {
     let result = block_on(open_all::<Older>(&[config])[0].handle().backup(&file));
     assert!(matches!(result, Err(HandleError::Refused(why)) if why.contains("no snapshots")));
 }
+
+#[test]
+fn a_backup_that_is_cancelled_while_it_waits_does_not_run() {
+    let replica = open_all::<Counter>(&configs("cancelled_backup", 1)).remove(0);
+    let handle = replica.handle();
+    let [pipe, file] = ["pipe", "file"].map(|name| folder("cancelled_backup").join(name));
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().expect("mkfifo").success());
+
+    // The first backup commits its entry, and then waits for the reader of its pipe.
+    replica.write(Data::Number(1)).expect("it leads");
+    let before = handle.status().last_index;
+    let first = crate::begin(handle.backup(&pipe));
+    block_on(handle.wait(|status| status.last_index > before)).expect("it runs");
+    drop(crate::begin(handle.backup(&file)));
+    fs::read(&pipe).expect("a backup");
+    block_on(first).expect("it is saved");
+
+    // The server stops when the thread of the cancelled backup has dropped its handle.
+    let client = replica.client().clone();
+    drop((handle, replica));
+    client.wait_stopped();
+    assert!(!file.exists());
+}

@@ -71,3 +71,18 @@ fn a_server_joins_and_takes_over() {
     first.shutdown().expect("it has not failed");
     assert_eq!(second.write(5), Ok(12));
 }
+
+#[test]
+fn a_server_that_adds_itself_learns_that_a_member_must_do_it() {
+    let mut first = config(3);
+    first.create = true;
+    let mut second = config(4);
+    second.join = Some(first.listen.clone());
+    second.timing.request_timeout = Duration::from_millis(50);
+    let add = Operation::Add(id(4), second.listen.clone());
+    let _first = Replica::open(first, Counter(0)).expect("it bootstraps a cluster");
+    let second = Replica::open(second, Counter(0)).expect("it joins the cluster");
+
+    let error = crate::block_on(second.handle().change(add)).expect_err("it is no member");
+    assert!(error.to_string().contains("at a member of the cluster"), "{error}");
+}

@@ -6,8 +6,19 @@ use quorate_replica::{Problem, Replica};
 use quorate_support::wait_until;
 use rcgen::{CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, KeyPair};
 use std::fs::{self, File};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, SystemTime};
+
+/// Whether the next line of a monitor fails.
+static MUST_FAIL: AtomicBool = AtomicBool::new(false);
+
+/// Panics like a subscriber whose output has failed.
+fn fail_on_request() {
+    let is_monitor = thread::current().name() == Some("monitor");
+    assert!(!(is_monitor && MUST_FAIL.swap(false, Ordering::Relaxed)), "the output has failed");
+}
 
 #[test]
 fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
@@ -15,7 +26,12 @@ fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
     configs.iter_mut().for_each(|config| config.timing.request_timeout = Duration::from_secs(2));
     let path = crate::folder("messages.log");
     fs::create_dir_all(crate::folder("")).expect("writable");
-    tracing_subscriber::fmt().with_writer(File::create(&path).expect("writable")).init();
+    let file = File::create(&path).expect("writable");
+    let writer = move || {
+        fail_on_request();
+        file.try_clone().expect("a file descriptor")
+    };
+    tracing_subscriber::fmt().with_writer(writer).init();
     let logs = |words: &str| {
         wait_until(words, || fs::read_to_string(&path).is_ok_and(|text| text.contains(words)));
     };
@@ -46,6 +62,7 @@ fn a_replica_logs_what_it_waits_for_and_reports_a_peer_with_other_types() {
     drop(hoarding);
     an_early_election_is_logged(logs);
     certificates_that_will_fail_are_logged(logs);
+    logging_resumes_with_its_output(&path);
     // A program that ends right after a failure still learns its cause.
     let failing = open_all::<Counter>(&crate::configs("fatal", 1)).remove(0);
     assert!(failing.write(Data::Fatal).is_err());
@@ -86,6 +103,19 @@ fn an_early_election_is_logged(logs: impl Fn(&str)) {
     replicas.remove(leader).shutdown().expect("it has run");
     logs(&format!("the leader n{} has closed its connection and refuses new ones", leader + 1));
     replicas[0].write(Data::Text("after".into())).expect("it reaches the next leader");
+}
+
+/// Another part of that test.
+fn logging_resumes_with_its_output(path: &Path) {
+    let stops =
+        || fs::read_to_string(path).expect("readable").matches("log_messages: stops").count();
+    let before = stops();
+    MUST_FAIL.store(true, Ordering::Relaxed);
+    let replica = open_all::<Counter>(&configs("failing_output", 1)).remove(0);
+    wait_until("a line has failed", || !MUST_FAIL.load(Ordering::Relaxed));
+
+    replica.shutdown().expect("a failed line stops no server");
+    assert!(stops() > before);
 }
 
 /// Another part of that test.

@@ -29,6 +29,21 @@ fn address_without_a_port_is_refused_at_the_first_start() {
 }
 
 #[test]
+fn a_join_address_without_a_port_is_refused_at_the_first_start() {
+    for address in ["localhost", ""] {
+        let mut config = crate::configs("join_without_a_port", 1).remove(0);
+        config.create = false;
+        config.join = Some(address.into());
+        let (sender, result) = mpsc::channel();
+        thread::spawn(move || sender.send(Replica::open(config, Counter(0)).map(drop)));
+
+        let result = result.recv_timeout(Duration::from_secs(20)).expect("an answer, not a wait");
+        let error = result.expect_err("no port").to_string();
+        assert!(error.contains(&format!("join: {address:?}; expected host:port")), "{error}");
+    }
+}
+
+#[test]
 fn the_sources_of_an_error_lead_to_that_of_the_system() {
     let mut config = crate::configs("sources", 1).remove(0);
     config.data = Path::new(env!("CARGO_MANIFEST_PATH")).join("below a file");

@@ -1,0 +1,44 @@
+//! Takes the panic of the network thread to its server.
+//!
+//! The network starts before its server, so the panic may come before its receiver. Whichever of the
+//! two comes second makes the report.
+
+use crate::network::ReportPanic;
+use quorate_runtime::sync::Mutex;
+
+/// The text of a panic, or its receiver, until the other one is known.
+#[derive(Default)]
+pub(crate) struct PanicReport(Mutex<Known>);
+
+#[derive(Default)]
+struct Known {
+    text: Option<String>,
+    receiver: Option<ReportPanic>,
+}
+
+impl PanicReport {
+    pub(crate) fn set_text(&self, text: String) {
+        let mut known = self.0.lock();
+        match known.receiver.take() {
+            Some(receiver) => receiver(&text),
+            None => known.text = Some(text),
+        }
+    }
+
+    pub(crate) fn set_receiver(&self, receiver: ReportPanic) {
+        let mut known = self.0.lock();
+        match &known.text {
+            Some(text) => receiver(text),
+            None => known.receiver = Some(receiver),
+        }
+    }
+}
+
+#[test]
+fn a_panic_before_the_start_of_the_server_is_reported() {
+    let (sender, received) = std::sync::mpsc::channel();
+    let report = PanicReport::default();
+    report.set_text("early".into());
+    report.set_receiver(Box::new(move |text| sender.send(text.to_owned()).unwrap()));
+    assert_eq!(received.try_recv().as_deref(), Ok("early"));
+}
