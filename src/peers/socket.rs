@@ -27,6 +27,13 @@ pub trait Stream: Read + Write + Send + 'static {
         false
     }
 
+    /// Returns whether the system holds written bytes that it has not sent, as far as it tells. From
+    /// then on, a write may block until such bytes are sent.
+    #[doc(hidden)]
+    fn has_unsent(&mut self) -> bool {
+        false
+    }
+
     /// Returns the port of this side, if it has one.
     #[doc(hidden)]
     fn local_port(&self) -> Option<u16> {

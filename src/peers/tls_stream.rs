@@ -273,6 +273,18 @@ impl Stream for MaybeTlsStream {
         self.has_more
     }
 
+    /// With a low-water mark of one byte, a socket is writable only while nothing is unsent.
+    #[cfg(any(target_os = "linux", target_os = "android"))]
+    fn has_unsent(&mut self) -> bool {
+        use rustix::event::{PollFd, PollFlags, Timespec, poll};
+
+        if SockRef::from(&self.tcp).set_tcp_notsent_lowat(1).is_err() {
+            return false;
+        }
+        let mut sockets = [PollFd::new(&self.tcp, PollFlags::OUT)];
+        poll(&mut sockets, Some(&Timespec::default())) == Ok(0)
+    }
+
     fn local_port(&self) -> Option<u16> {
         self.tcp.local_addr().ok().map(|address| address.port())
     }

@@ -5,6 +5,7 @@ mod attribution;
 mod backup_streams;
 mod backups;
 mod balancer;
+mod clean_stops;
 mod cluster_command;
 mod commands;
 mod copies;

@@ -199,6 +199,9 @@ fn a_dead_server_is_replaced() {
     let write = cluster.connect(2).request(&["SET", "order", "lost"]).expect("a reply");
     let expected = "TRYAGAIN this server is not a member, and its id is retired";
     assert!(matches!(&write, Value::Error(why) if why.starts_with(expected)), "{write:?}");
+    let mut reader = cluster.connect(2);
+    assert_eq!(reader.request(&["READONLY"]).expect("a reply"), Value::OK);
+    assert_eq!(reader.request(&["GET", "order"]).expect("a reply"), write);
     let again = operate(&cluster, &format!("MEMBER ADD {}", cluster.server_at(2)));
     assert!(again.contains("n3 cannot be added, because ids must increase"), "{again}");
     // A restarted server finds all others in its log.

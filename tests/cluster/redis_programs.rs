@@ -174,14 +174,28 @@ impl Helper {
                 self.stopped.drain(..).for_each(|index| self.cluster.start_server(index, &[]));
             }
             other => {
-                let port = other.strip_prefix("kill ").and_then(|port| port.parse::<u16>().ok());
-                let is_it = |ports: &Ports| Some(ports.clients) == port;
-                let index = self.cluster.ports.iter().position(is_it).expect("a known request");
-                self.cluster.kill(index);
-                self.stopped = vec![index];
+                let (action, port) = other.split_once(' ').expect("a known request");
+                let is_it = |ports: &Ports| ports.clients.to_string() == port;
+                let index = self.cluster.ports.iter().position(is_it).expect("a known port");
+                self.execute_on(index, action);
             }
         }
         "done".into()
+    }
+
+    fn execute_on(&mut self, index: usize, action: &str) {
+        match action {
+            "kill" => {
+                self.cluster.kill(index);
+                self.stopped = vec![index];
+            }
+            "restart" => {
+                self.cluster.stop(index);
+                self.cluster.start_server(index, &[]);
+                self.cluster.wait_until_caught_up(index);
+            }
+            other => panic!("{other} is no request"),
+        }
     }
 }
 
@@ -198,6 +212,12 @@ fn redis_py_locks_waits_and_limits_rates() {
     assert_eq!(run_script("python_locks", python(), "locks.py", &[]), 9);
 }
 
+#[test]
+#[ignore = "needs Python with the library redis-py"]
+fn redis_py_counts_right_through_a_rolling_restart() {
+    assert_eq!(run_script("python_restarts", python(), "rolling_restart.py", &ONE_LEADER), 1);
+}
+
 fn python() -> Command {
     Command::new(std::env::var("QUORATE_REDIS_PY").expect("QUORATE_REDIS_PY is set"))
 }
@@ -212,6 +232,12 @@ fn ioredis_works_with_its_defaults() {
 #[ignore = "needs Node.js with ioredis and the libraries for locks"]
 fn ioredis_locks_and_limits_rates() {
     assert_eq!(run_script("node_locks", node(), "locks.cjs", &[]), 13);
+}
+
+#[test]
+#[ignore = "needs Node.js with the library ioredis"]
+fn ioredis_counts_right_through_a_rolling_restart() {
+    assert_eq!(run_script("node_restarts", node(), "rolling_restart.cjs", &ONE_LEADER), 1);
 }
 
 fn node() -> Command {

@@ -21,7 +21,7 @@ use quorate_kv::{
 };
 use quorate_peers::forwarding::PeerLinks;
 use quorate_replica::log_messages::RateLimit;
-use quorate_runtime::sync::{Gauge, Guard, Mutex};
+use quorate_runtime::sync::{Gauge, Guard, Mutex, log_safely};
 use quorate_runtime::{Budget, Client, FollowerStatus, NEWEST_VERSION, RoleName, Status};
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -79,6 +79,7 @@ pub(crate) struct ClientRegistry {
     overflows: RateLimit,
     refusals: RateLimit,
     timeouts: RateLimit,
+    pauses: RateLimit,
     late_logins: RateLimit,
     evictions: RateLimit,
 }
@@ -106,6 +107,7 @@ impl ClientRegistry {
             overflows: RateLimit::new(LOG_INTERVAL),
             refusals: RateLimit::new(LOG_INTERVAL),
             timeouts: RateLimit::new(LOG_INTERVAL),
+            pauses: RateLimit::new(LOG_INTERVAL),
             late_logins: RateLimit::new(LOG_INTERVAL),
             evictions: RateLimit::new(LOG_INTERVAL),
         }
@@ -140,7 +142,7 @@ impl ClientRegistry {
         open.states.insert(id, Arc::clone(&state));
         drop(open);
         self.counters.accepted.add(u64::from(!admitted.is_in_reserve));
-        tracing::debug!(client = id, %address, "accepted a client");
+        log_safely(|| tracing::debug!(client = id, %address, "accepted a client"));
         Some(NewConnection { stream, id, state, admitted })
     }
 
@@ -173,7 +175,9 @@ impl ClientRegistry {
         self.counters.refused.add(1);
         if let Some(refused) = self.refusals.record(now) {
             let limit = self.settings.max_clients;
-            tracing::warn!(limit, refused, "refused clients, because too many are connected");
+            log_safely(|| {
+                tracing::warn!(limit, refused, "refused clients, because too many are connected");
+            });
         }
     }
 
@@ -196,6 +200,18 @@ impl ClientRegistry {
                 unread,
                 disconnected,
                 "disconnected clients that read nothing for {timeout:?}"
+            );
+        }
+    }
+
+    /// Logs a client that keeps sending, although its commands wait for it to read.
+    pub(crate) fn on_paused(&self, id: u64, now: Instant) {
+        if self.pauses.record(now).is_some() {
+            let timeout = self.settings.output_timeout;
+            tracing::warn!(
+                client = id,
+                "a client keeps sending, but has read no reply for {timeout:?}; its commands are \
+                 not executed until it reads"
             );
         }
     }

@@ -94,6 +94,75 @@ fn a_stop_answers_a_pipeline_of_several_reads_behind_a_write_or_script_that_hang
 }
 
 #[test]
+fn a_stop_closes_idle_connections_at_once() {
+    let mut single = Threadless::start();
+    let [unused, used, stuck] = [(); 3].map(|()| single.connect());
+    single.ask(&used, "INCR n; INCR n");
+    stuck.send(b"*2\r\n$4\r\nINC");
+    single.pass(SECOND);
+
+    single.server.stop_clients();
+    single.step();
+    assert!(!unused.is_open() && !used.is_open() && !stuck.is_open());
+}
+
+#[test]
+fn a_stop_ends_the_output_behind_a_single_command_and_drops_what_follows() {
+    let mut single = Threadless::start();
+    let client = single.connect();
+    client.send(&encode("INCR n"));
+    single.server.stop_clients();
+    single.settle();
+    assert_eq!(client.replies(), [Value::Integer(1)]);
+    assert!(client.has_last_reply());
+
+    for _ in 0..4 {
+        client.send(&encode("INCR n"));
+        single.pass(SECOND / 2);
+        assert!(client.is_open(), "a close would reset the connection");
+    }
+    single.pass(SECOND / 2);
+    assert!(!client.is_open());
+    assert_eq!(single.server.store().query(&Query::Get("n".into())), Reply::Value("1".into()));
+}
+
+#[test]
+fn a_stop_answers_a_pipeline_that_arrives_in_pieces_of_any_length() {
+    let commands = encode("INCR n").repeat(16);
+    for length in [10, 40, 42, 100] {
+        let mut single = Threadless::start();
+        let client = single.connect();
+        single.ask(&client, "PING; PING");
+        single.server.stop_clients();
+
+        let pause = 4 * SECOND / commands.len().div_ceil(length) as u32;
+        for piece in commands.chunks(length) {
+            client.send(piece);
+            single.pass(pause.min(SECOND * 9 / 10));
+        }
+        let replies = client.replies();
+        assert_eq!(replies.len(), 16, "pieces of {length} bytes");
+        assert!(has_prefix(&replies[15], "TRYAGAIN this server is stopping"), "{replies:?}");
+    }
+}
+
+#[test]
+fn a_stop_waits_until_the_system_has_sent_the_replies() {
+    let mut single = Threadless::start();
+    let client = single.connect();
+    single.ask(&client, "INCR n");
+    client.set_unsent(true);
+    single.pass(10 * SECOND);
+
+    single.server.stop_clients();
+    single.pass(2 * SECOND);
+    assert!(client.is_open());
+    client.set_unsent(false);
+    single.pass(SECOND);
+    assert!(!client.is_open());
+}
+
+#[test]
 fn nothing_runs_behind_a_quit_that_has_waited_for_a_batch() {
     let mut single = Threadless::start();
     let client = single.connect();

@@ -39,6 +39,9 @@ struct PipeState {
     event: Readiness,
     is_blocked: bool,
     is_ended: bool,
+    /// Whether the server has ended its output.
+    has_last_reply: bool,
+    has_unsent: bool,
 }
 
 impl Pipe {
@@ -75,6 +78,16 @@ impl Pipe {
         let mut state = self.state();
         state.is_ended = true;
         state.event.is_ended = true;
+    }
+
+    /// Sets whether written replies wait in the server's system, as with a client that reads slowly.
+    pub(crate) fn set_unsent(&self, has_unsent: bool) {
+        self.state().has_unsent = has_unsent;
+    }
+
+    /// Returns whether the client finds the end of the stream behind its replies.
+    pub(crate) fn has_last_reply(&self) -> bool {
+        self.state().has_last_reply
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -120,7 +133,13 @@ impl Stream for Pipe {
         self.end();
     }
 
-    fn end_writing(&mut self) {}
+    fn end_writing(&mut self) {
+        self.state().has_last_reply = true;
+    }
+
+    fn has_unsent(&mut self) -> bool {
+        self.state().has_unsent
+    }
 }
 
 /// Tells each pipe its slot.

@@ -7,23 +7,17 @@
 //! The connection cannot continue afterwards, because a dropped command may have changed the
 //! meaning of later ones, as `MULTI` does.
 
-use crate::clients::context::LoopContext;
-use quorate_peers::socket::Stream;
-use std::time::{Duration, Instant};
-
-/// The time that the end of a pipeline has to arrive, once all earlier replies are written. A
-/// client begins to read while megabytes of its commands are still in transit.
-const IN_TRANSIT: Duration = Duration::from_secs(1);
+use super::stop::IN_TRANSIT;
+use std::time::Instant;
 
 /// The state of a pipeline that has overflowed.
 #[derive(Default)]
 pub(super) struct Overflow {
     /// The number of commands that were dropped, and have no reply yet.
     unanswered: u64,
-    /// The time until which further commands count as a part of the pipeline.
+    /// The time until which further commands count as a part of the pipeline. A client begins to
+    /// read while megabytes of its commands are still in transit.
     ends_at: Option<Instant>,
-    /// The time at which the connection closes, once all replies are written.
-    close_at: Option<Instant>,
 }
 
 impl Overflow {
@@ -45,19 +39,7 @@ impl Overflow {
         self.unanswered == 0 && *self.ends_at.get_or_insert(now + IN_TRANSIT) <= now
     }
 
-    /// Ends the output, and returns the time until which the client may still send.
-    pub(super) fn end_output(
-        &mut self,
-        stream: &mut impl Stream,
-        context: &LoopContext,
-    ) -> Instant {
-        *self.close_at.get_or_insert_with(|| {
-            stream.end_writing();
-            context.now + context.registry.settings().output_timeout
-        })
-    }
-
     pub(super) fn deadline(&self) -> Option<Instant> {
-        self.close_at.or(self.ends_at)
+        self.ends_at
     }
 }

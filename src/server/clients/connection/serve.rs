@@ -275,6 +275,11 @@ impl<S: Stream> Connection<S> {
     /// Answers a read from the store of this server. Returns `false` if it must wait for memory.
     fn read_stale(&mut self, query: &Query, context: &LoopContext) -> bool {
         let protocol = self.pipeline.protocol();
+        // The store of a removed server never changes again.
+        if let Err(error) = context.registry.server.links.check_not_removed() {
+            self.transport.replies(context).result(Err(error), protocol);
+            return true;
+        }
         let reply = match context.registry.read_stale(query) {
             Ok(reply) => reply,
             Err(refusal) => {

@@ -14,6 +14,7 @@
 //! one that stops within a command for as long, if others wait for memory.
 
 use super::overflow::Overflow;
+use super::stop::{IN_TRANSIT, PipelineWatch, STOP_RECHECK};
 use crate::clients::context::LoopContext;
 use crate::clients::memory::{Backlog, Buffered, Buffers, RECHECK, SMALL_READ};
 use crate::clients::replies::ReplyWriter;
@@ -40,9 +41,10 @@ pub(super) struct Transport<S> {
     requests: Requests,
     backlog: Backlog,
     overflow: Option<Overflow>,
+    pipelines: PipelineWatch,
     /// The last time at which input arrived, unless an overflow drops it.
     received_at: Instant,
-    /// The last time at which bytes were read or written.
+    /// The last time at which bytes were read or written, or were found unsent during a stop.
     active_at: Instant,
     /// The time since which the client has read nothing.
     stalled_since: Option<Instant>,
@@ -52,6 +54,8 @@ pub(super) struct Transport<S> {
     is_ended: bool,
     /// The connection closes when all replies are written.
     is_closing: bool,
+    /// The time at which a closing connection has ended its output.
+    output_ended_at: Option<Instant>,
 }
 
 /// Input and output.
@@ -70,12 +74,14 @@ impl<S: Stream> Transport<S> {
             requests: Requests::new(limits),
             backlog: Backlog::new(Arc::clone(&context.registry.budget)),
             overflow: None,
+            pipelines: PipelineWatch::default(),
             received_at: context.now,
             active_at: context.now,
             stalled_since: None,
             failure_ends_at: None,
             is_ended: false,
             is_closing: false,
+            output_ended_at: None,
         }
     }
 
@@ -125,7 +131,11 @@ impl<S: Stream> Transport<S> {
 
     /// Takes the next command, if all of it has arrived.
     pub(super) fn next_request(&mut self) -> Result<Option<Request<'_>>, ProtocolError> {
-        self.requests.next_request()
+        let request = self.requests.next_request()?;
+        if request.is_some() {
+            self.pipelines.on_command();
+        }
+        Ok(request)
     }
 
     /// Returns the size of the replies that the socket has not taken, in bytes.
@@ -272,12 +282,21 @@ impl<S: Stream> Transport<S> {
                 ReadResult::End => self.is_ended = true,
             }
             self.received_at = context.now;
+            self.report_long_pause(context);
         } else if self.silent_since().is_some_and(|since| since + OVERFLOW_AFTER <= context.now) {
             self.begin_overflow(context);
         } else {
             return Ok(Next::Wait);
         }
         Ok(Next::Continue)
+    }
+
+    /// Logs a client that has read nothing for the output timeout, and stays because it sends.
+    fn report_long_pause(&self, context: &LoopContext) {
+        let timeout = context.registry.settings().output_timeout;
+        if self.stalled_since.is_some_and(|since| since + timeout <= context.now) {
+            context.registry.on_paused(self.id, context.now);
+        }
     }
 
     pub(super) fn backlog(&self) -> &Backlog {
@@ -326,12 +345,15 @@ impl<S: Stream> Transport<S> {
 
     /// Returns the next time at which such a client needs a turn without an event.
     pub(super) fn deadline(&self, context: &LoopContext) -> Option<Instant> {
+        if context.is_stopping {
+            return Some(context.now + STOP_RECHECK);
+        }
         if self.stalled_since.is_none() && self.overflow.is_none() {
             return None;
         }
         let blocked = self.stalled_since.map(|since| since + BLOCKED_AFTER);
         let overflow = self.silent_since().map(|since| since + OVERFLOW_AFTER);
-        let end = self.overflow.as_ref().and_then(Overflow::deadline);
+        let end = self.close_at(context).or(self.overflow.as_ref().and_then(Overflow::deadline));
         let ahead = [blocked, overflow, end].into_iter().flatten().filter(|at| context.now < *at);
 
         let timeout = context.registry.settings().output_timeout;
@@ -341,10 +363,6 @@ impl<S: Stream> Transport<S> {
 
 /// The end of a connection.
 impl<S: Stream> Transport<S> {
-    pub(super) fn end_reading(&mut self) {
-        self.socket.end_reading();
-    }
-
     pub(super) fn is_ended(&self) -> bool {
         self.is_ended
     }
@@ -358,26 +376,64 @@ impl<S: Stream> Transport<S> {
     }
 
     /// Notes that nothing runs, and all replies are written. The connection closes if it has
-    /// refused the whole of a pipeline that has overflowed.
-    pub(super) fn on_idle(&mut self, now: Instant) {
-        let is_drained = !self.has_input() && self.requests.is_between_commands();
-        if is_drained && let Some(overflow) = &mut self.overflow {
-            self.is_closing |= overflow.on_drained(now);
+    /// refused the whole of a pipeline that has overflowed, or if it has served a stop.
+    pub(super) fn on_idle(&mut self, context: &LoopContext) {
+        if self.has_input() || self.is_closing {
+            return;
+        }
+        if self.requests.is_between_commands() {
+            self.pipelines.on_idle(context.now);
+            if let Some(overflow) = &mut self.overflow {
+                self.is_closing = overflow.on_drained(context.now);
+            }
+        }
+        if context.is_stopping && self.overflow.is_none() {
+            self.close_if_served(context.now);
         }
     }
 
-    /// Ends a connection whose replies are all written. After an overflow, the client may still be
-    /// sending. A close would then reset the connection, and destroy the replies in transit.
+    /// Ends the first step of a [stop](super::stop), unless replies or commands are in transit.
+    fn close_if_served(&mut self, now: Instant) {
+        if self.socket.stream.has_unsent() {
+            self.active_at = now;
+        } else if self.requests.is_between_commands() {
+            self.is_closing = !self.pipelines.may_continue(now);
+        } else {
+            self.is_closing = self.active_at + IN_TRANSIT <= now;
+        }
+    }
+
+    /// Ends a connection whose replies are all written. After an overflow and during a stop, the
+    /// client may still be sending. A close would then reset the connection, and destroy the replies
+    /// in transit. So the output ends first, and the input is dropped for a while.
     pub(super) fn linger(&mut self, context: &mut LoopContext) -> io::Result<Next> {
-        let Some(overflow) = &mut self.overflow else { return Ok(Next::Close) };
-        let close_at = overflow.end_output(&mut self.socket.stream, context);
-        if self.is_ended || close_at <= context.now {
+        let may_send = self.overflow.is_some() || context.is_stopping;
+        if self.is_ended || !may_send {
             return Ok(Next::Close);
         }
-        Ok(match self.socket.read(&mut context.arrived)? {
-            ReadResult::Bytes(_) => Next::Continue,
+        if self.output_ended_at.is_none() {
+            self.output_ended_at = Some(context.now);
+            self.socket.stream.end_writing();
+        }
+
+        let next = match self.socket.read(&mut context.arrived)? {
+            ReadResult::Bytes(_) => {
+                self.active_at = context.now;
+                Next::Continue
+            }
             ReadResult::Nothing => Next::Wait,
             ReadResult::End => Next::Close,
+        };
+        let is_over = self.close_at(context).is_some_and(|close_at| close_at <= context.now);
+        Ok(if is_over { Next::Close } else { next })
+    }
+
+    /// Returns the time at which a connection that lingers is closed.
+    fn close_at(&self, context: &LoopContext) -> Option<Instant> {
+        let ended_at = self.output_ended_at?;
+        Some(match self.overflow {
+            Some(_) => ended_at + context.registry.settings().output_timeout,
+            None => self.active_at + IN_TRANSIT,
         })
     }
 

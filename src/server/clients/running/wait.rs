@@ -169,7 +169,8 @@ impl RunningWait {
         };
 
         // The budget takes the memory of a transaction back by resetting its size.
-        if caller.is_leaving() || buffers.transaction() < watched.memory() {
+        let has_lost_memory = buffers.transaction() < watched.memory();
+        if has_lost_memory || caller.is_leaving() || context.is_stopping {
             return Err(Value::Error(WAIT_ENDED.into()));
         }
         if is_new || last_check.is_some() {
