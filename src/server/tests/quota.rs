@@ -30,19 +30,22 @@ fn a_write_waits_until_enough_expired_keys_are_freed() {
 
 #[test]
 fn a_trickle_of_expiring_keys_delays_a_refusal_by_one_commit() {
-    let mut single = Threadless::start();
-    let client = single.connect();
-    fill(&mut single, &client, 1..=5000);
-    let write = format!("SET new {}", "x".repeat(100_000));
+    // The leader examines the many keys of the second write in several batches.
+    let pairs = Vec::from_iter((0..5000).map(|key| format!("new:{key} v")));
+    for write in [format!("SET new {}", "x".repeat(100_000)), format!("MSET {}", pairs.join(" "))] {
+        let mut single = Threadless::start();
+        let client = single.connect();
+        fill(&mut single, &client, 1..=5000);
 
-    let before = single.syncs;
-    client.send(&encode(&write));
-    let mut replies = Vec::new();
-    while replies.is_empty() {
-        single.elapsed += SECOND / 1000;
-        single.step();
-        replies = client.replies();
+        let before = single.syncs;
+        client.send(&encode(&write));
+        let mut replies = Vec::new();
+        while replies.is_empty() {
+            single.elapsed += SECOND / 1000;
+            single.step();
+            replies = client.replies();
+        }
+        assert!(has_prefix(&replies[0], "OOM"), "{replies:?}");
+        assert_eq!(single.syncs - before, 2);
     }
-    assert!(has_prefix(&replies[0], "OOM"), "{replies:?}");
-    assert_eq!(single.syncs - before, 2);
 }
