@@ -4,6 +4,7 @@
 //! that only removes a voter. So the program makes these checks too.
 
 use crate::cli::operate::client::Facts;
+use crate::cli::operate::hung_disks::FutureVoters;
 use crate::cli::operate::members::{Members, names};
 use crate::cli::operate::operator::OperatorCredentials;
 use crate::cli::shell::text::count;
@@ -77,7 +78,7 @@ impl<'a> MemberChecks<'a> {
     }
 
     /// Returns the voters after the command, if they differ from those in the last list.
-    pub(crate) fn future_voters(&self) -> Option<ServerSet> {
+    pub(crate) fn future_voters(&self) -> Option<FutureVoters> {
         let (leaving, joining) = match self.intent {
             Intent::Promote(id) => (None, Some(id)),
             Intent::Replace(old, new) => (Some(old), Some(new.id)),
@@ -85,8 +86,8 @@ impl<'a> MemberChecks<'a> {
             Intent::Add(_) | Intent::RemoveLearner(_) | Intent::KeepMembers => return None,
         };
         let staying = self.voters.iter().filter(|voter| Some(*voter) != leaving);
-        let future: ServerSet = staying.chain(joining).collect();
-        (future != self.voters).then_some(future)
+        let voters: ServerSet = staying.chain(joining).collect();
+        (voters != self.voters).then_some(FutureVoters { voters, leaving })
     }
 
     /// Checks that a server knows the version of the cluster, if this machine reaches its peer port.

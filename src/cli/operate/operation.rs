@@ -171,7 +171,7 @@ impl Servers {
         if let Err(why) = checks.check(&contact.members, leads) {
             return Ok(Answer::Refused(why));
         }
-        if leads && let Err(why) = self.check_disks(checks) {
+        if leads && let Err(why) = self.check_disks(&contact, checks) {
             return Ok(Answer::Refused(why));
         }
         let condition = checks.condition(&contact.facts);
@@ -184,12 +184,12 @@ impl Servers {
         Ok(answer)
     }
 
-    fn check_disks(&mut self, checks: &MemberChecks<'_>) -> Result<(), String> {
+    fn check_disks(&mut self, leader: &Contact, checks: &MemberChecks<'_>) -> Result<(), String> {
         let Some(voters) = checks.future_voters() else { return Ok(()) };
         if mem::replace(&mut self.has_checked_disks, true) {
             return Ok(());
         }
-        hung_disks::check(&self.cluster, voters)
+        hung_disks::check(leader, voters)
     }
 
     /// Turns to the leader that a server has named, unless it is out of reach. `is_recent` says
