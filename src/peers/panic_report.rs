@@ -1,4 +1,4 @@
-//! Takes the panic of the network thread to its server.
+//! Reports the panic of the network thread to its server.
 //!
 //! The network starts before its server, so the panic may come before its receiver. Whichever of the
 //! two comes second makes the report.

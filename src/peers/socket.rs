@@ -27,8 +27,8 @@ pub trait Stream: Read + Write + Send + 'static {
         false
     }
 
-    /// Returns whether the system holds written bytes that it has not sent, as far as it tells. From
-    /// then on, a write may block until such bytes are sent.
+    /// Returns whether the system holds written bytes that it has not sent, if it can tell. After
+    /// this call, a write may return `WouldBlock` until such bytes are sent.
     #[doc(hidden)]
     fn has_unsent(&mut self) -> bool {
         false

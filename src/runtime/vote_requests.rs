@@ -4,8 +4,9 @@
 //! `timers`. If its log is the most recent one, no other server can win meanwhile. So a lost request,
 //! or a lost vote, would leave a healthy quorum without a leader for that long.
 //!
-//! A voter that asks for a pre-vote is not writing a vote. If its log is older, the candidate refuses
-//! the pre-vote, and answers with a copy of its request. To the protocol, that is a duplicate message.
+//! A voter that asks for a pre-vote is not writing a vote, so the request or the vote may have been
+//! lost. If its log is older, the candidate refuses the pre-vote, and answers with a copy of its
+//! request. To the protocol, that is a duplicate message.
 
 use quorate_core::{Envelope, Message, Role, ServerId, State};
 use std::collections::BTreeMap;

@@ -82,7 +82,7 @@ impl<M: Replicated> Changes<M> {
                 return Err(HandleError::Stopped(why));
             }
             let step = match status.leader {
-                // Another server may be adding this one, so the wait is not in vain.
+                // Another server may be adding this one, so the change keeps waiting.
                 None if !self.client.has_joined() => Step::Waiting(NO_MEMBER.into()),
                 None => Step::Waiting("no leader is known".into()),
                 Some(_) if status.leads() => step(&self.client, Arc::clone(&self.links), operation),

@@ -107,13 +107,13 @@ fn a_stop_closes_idle_connections_at_once() {
 }
 
 #[test]
-fn a_stop_ends_the_output_behind_a_single_command_and_drops_what_follows() {
+fn a_stop_ends_the_output_behind_a_short_pipeline_and_drops_what_follows() {
     let mut single = Threadless::start();
     let client = single.connect();
-    client.send(&encode("INCR n"));
+    client.send(&encode_all("PING; INCR n"));
     single.server.stop_clients();
     single.settle();
-    assert_eq!(client.replies(), [Value::Integer(1)]);
+    assert_eq!(client.replies(), [Value::Simple("PONG".into()), Value::Integer(1)]);
     assert!(client.has_last_reply());
 
     for _ in 0..4 {
@@ -128,11 +128,13 @@ fn a_stop_ends_the_output_behind_a_single_command_and_drops_what_follows() {
 
 #[test]
 fn a_stop_answers_a_pipeline_that_arrives_in_pieces_of_any_length() {
-    let commands = encode("INCR n").repeat(16);
-    for length in [10, 40, 42, 100] {
+    let command = encode(&format!("INCR {}", "n".repeat(1024)));
+    let commands = command.repeat(16);
+    for length in [100, command.len(), 2 * command.len(), 3000] {
         let mut single = Threadless::start();
         let client = single.connect();
-        single.ask(&client, "PING; PING");
+        client.send(&command.repeat(2));
+        single.settle();
         single.server.stop_clients();
 
         let pause = 4 * SECOND / commands.len().div_ceil(length) as u32;
@@ -141,8 +143,8 @@ fn a_stop_answers_a_pipeline_that_arrives_in_pieces_of_any_length() {
             single.pass(pause.min(SECOND * 9 / 10));
         }
         let replies = client.replies();
-        assert_eq!(replies.len(), 16, "pieces of {length} bytes");
-        assert!(has_prefix(&replies[15], "TRYAGAIN this server is stopping"), "{replies:?}");
+        assert_eq!(replies.len(), 18, "pieces of {length} bytes");
+        assert!(has_prefix(&replies[17], "TRYAGAIN this server is stopping"), "{replies:?}");
     }
 }
 

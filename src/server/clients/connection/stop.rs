@@ -1,7 +1,7 @@
 //! The end of a connection whose server stops.
 //!
 //! **The promise: a client that keeps reading gets the reply to each write that has taken effect,**
-//! if that write finishes within the grace period.
+//! if the write finishes, and the client reads that far, within the grace period.
 //!
 //! Input for a closed socket resets the connection, which destroys the replies in transit. The
 //! client's library would then repeat writes that have taken effect. So a stopping server keeps
@@ -12,12 +12,12 @@
 //! 2. It ends the output. The client reads its replies, and then the end of the stream.
 //! 3. It drops further input until the client closes, or has been quiet for [`IN_TRANSIT`].
 //!
-//! An idle connection passes all three steps in one turn. The end of the grace period closes every
-//! connection.
+//! A connection that has been quiet for that long passes all three steps in one turn. The end of the
+//! grace period closes every connection.
 //!
 //! Step 1 waits for the end of a pipeline, because some libraries repeat all of it if one reply is
-//! missing. A client that sends one command at a time is not kept waiting: it finds the connection
-//! closed, and its library reconnects.
+//! missing. A single command or a short pipeline has arrived whole. So its client gets no refusals: it
+//! finds the connection closed, and its library reconnects.
 
 use std::mem;
 use std::time::{Duration, Instant};
@@ -28,23 +28,36 @@ pub(super) const IN_TRANSIT: Duration = Duration::from_secs(1);
 /// The interval at which a stopping server examines a connection without an event.
 pub(super) const STOP_RECHECK: Duration = Duration::from_millis(100);
 
+/// The size below which a pipeline is taken to arrive in one piece, in bytes. Libraries write larger
+/// pieces, and a network carries larger packets.
+const SHORT_PIPELINE: usize = 1024;
+
 /// Tells whether a client may be in the middle of a pipeline, although its input is empty.
 #[derive(Default)]
 pub(super) struct PipelineWatch {
     /// The number of commands since the connection was last idle.
     commands: u64,
-    /// The last time at which it became idle after several commands.
+    /// The number of bytes since then.
+    bytes: usize,
+    /// The last time at which it became idle after what may be a piece of a pipeline.
     pipelined_at: Option<Instant>,
 }
 
 impl PipelineWatch {
+    pub(super) fn on_input(&mut self, bytes: usize) {
+        self.bytes = self.bytes.saturating_add(bytes);
+    }
+
     pub(super) fn on_command(&mut self) {
         self.commands += 1;
     }
 
     /// Notes that all commands have their replies, and that no further one has begun.
     pub(super) fn on_idle(&mut self, now: Instant) {
-        if mem::take(&mut self.commands) > 1 {
+        let has_several_commands = mem::take(&mut self.commands) > 1;
+        let is_long = mem::take(&mut self.bytes) >= SHORT_PIPELINE;
+        // Within a pipeline, a large command can be a piece by itself.
+        if is_long && (has_several_commands || self.may_continue(now)) {
             self.pipelined_at = Some(now);
         }
     }

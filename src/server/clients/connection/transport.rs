@@ -112,6 +112,7 @@ impl<S: Stream> Transport<S> {
                 if self.overflow.is_none() {
                     self.received_at = context.now;
                 }
+                self.pipelines.on_input(bytes.len());
                 self.requests.feed(bytes);
             }
             ReadResult::Nothing => {}
@@ -277,7 +278,10 @@ impl<S: Stream> Transport<S> {
         }
         if buffers.has_room() {
             match self.socket.read(&mut context.arrived)? {
-                ReadResult::Bytes(bytes) => self.backlog.push(bytes),
+                ReadResult::Bytes(bytes) => {
+                    self.pipelines.on_input(bytes.len());
+                    self.backlog.push(bytes);
+                }
                 ReadResult::Nothing => return Ok(Next::Wait),
                 ReadResult::End => self.is_ended = true,
             }
@@ -376,7 +380,8 @@ impl<S: Stream> Transport<S> {
     }
 
     /// Notes that nothing runs, and all replies are written. The connection closes if it has
-    /// refused the whole of a pipeline that has overflowed, or if it has served a stop.
+    /// refused the whole of a pipeline that has overflowed, or if its server stops and nothing is
+    /// in transit.
     pub(super) fn on_idle(&mut self, context: &LoopContext) {
         if self.has_input() || self.is_closing {
             return;
