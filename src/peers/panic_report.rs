@@ -36,9 +36,10 @@ impl PanicReport {
 
 #[test]
 fn a_panic_before_the_start_of_the_server_is_reported() {
-    let (sender, received) = std::sync::mpsc::channel();
+    let slot = std::sync::Arc::new(quorate_runtime::ReplySlot::default());
+    let receiver = std::sync::Arc::clone(&slot);
     let report = PanicReport::default();
     report.set_text("early".into());
-    report.set_receiver(Box::new(move |text| sender.send(text.to_owned()).unwrap()));
-    assert_eq!(received.try_recv().as_deref(), Ok("early"));
+    report.set_receiver(Box::new(move |text| receiver.put(text.to_owned())));
+    assert_eq!(slot.take().as_deref(), Some("early"));
 }
