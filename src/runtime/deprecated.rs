@@ -2,8 +2,8 @@
 
 #![expect(missing_docs, reason = "each note names the item that an alias stands for")]
 
-use crate::mailbox::{Closed, Content, Mailbox};
 use crate::memory::ManualClock;
+use crate::sync::mailbox::{Closed, Content, Mailbox};
 use crate::{
     Client, DiskMetrics, Error, MessageSink, Metrics, Operation, OutcomeCounts, PendingReply,
     QueueLengths, RequestMetrics, ServerEvent, StateMachine, Timer, TimerSink,

@@ -21,19 +21,19 @@
 //! [`ManualServer::finish_writes`], if [`ManualServer::driver_is_ready`] has returned false before.
 
 use crate::client::Client;
-use crate::clock::Clock;
-use crate::combiner::Combiner;
-use crate::config::Config;
-use crate::log_writer::LogWriter;
-use crate::machine::StateMachine;
-use crate::proposer::Proposer;
+use crate::interface::clock::Clock;
+use crate::interface::config::Config;
+use crate::interface::machine::StateMachine;
+use crate::interface::start_error::StartError;
+use crate::interface::storage::{Storage, StorageError};
+use crate::interface::transport::Transport;
+use crate::requests::proposer::Proposer;
 use crate::server::{Assembly, Parts, assemble};
 use crate::snapshots::{Job, RunJob};
-use crate::start_error::StartError;
 use crate::status::StatusWatch;
-use crate::storage::{Storage, StorageError};
 use crate::sync::Mutex;
-use crate::transport::Transport;
+use crate::threads::combiner::Combiner;
+use crate::threads::log_writer::LogWriter;
 use quorate_core::Write;
 use std::collections::VecDeque;
 use std::fmt;

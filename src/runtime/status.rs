@@ -2,14 +2,20 @@
 //!
 //! Loom test: `primitives::a_task_that_watches_the_status_learns_of_the_end`.
 
-use crate::cause::{Cause, Stop};
-use crate::cluster_status::ClusterStatus;
-use crate::error::Error;
-use crate::events::{self, ElectionCause, EventQueue, ServerEvent};
-use crate::leader_view::LeaderView;
-use crate::metrics::Metrics;
-use crate::problem::Problem;
+pub(crate) mod detector;
+pub(crate) mod events;
+pub(crate) mod leader_view;
+pub(crate) mod metrics;
+pub(crate) mod removal;
+
+use crate::interface::cause::{Cause, Stop};
+use crate::interface::cluster_status::ClusterStatus;
+use crate::interface::error::Error;
+use crate::interface::problem::Problem;
 use crate::snapshots::SnapshotStatus;
+use crate::status::events::{ElectionCause, EventQueue, ServerEvent};
+use crate::status::leader_view::LeaderView;
+use crate::status::metrics::Metrics;
 use crate::sync::{Condvar, Mutex};
 use quorate_core::{Flow, Index, Log, Progress, Role, ServerId, State, StepDown, Term};
 use std::fmt;

@@ -11,6 +11,9 @@
 //!
 //! Under loom, no wait times out. Correctness must not depend on a timeout anyway.
 
+pub mod mailbox;
+pub(crate) mod reply_slot;
+
 #[cfg(quorate_loom)]
 use loom::{sync as primitives, thread as explored};
 use std::any::Any;

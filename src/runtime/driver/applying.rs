@@ -3,9 +3,9 @@
 //! Both have a time limit in each call of `perform`. The remaining work is the backlog.
 
 use super::Driver;
-use crate::clock::Clock;
-use crate::machine::StateMachine;
-use crate::transport::Transport;
+use crate::interface::clock::Clock;
+use crate::interface::machine::StateMachine;
+use crate::interface::transport::Transport;
 use quorate_core::{Index, Outcome};
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! A manual clock, which a test advances.
 
-use crate::clock::{Clock, Timer, TimerSink};
+use crate::interface::clock::{Clock, Timer, TimerSink};
 use crate::sync::Mutex;
 use std::io;
 use std::sync::Arc;

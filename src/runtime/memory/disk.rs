@@ -2,8 +2,8 @@
 //!
 //! Loom test: `servers::write_is_durable_before_its_reply`.
 
-use crate::snapshot_store::{Part, SnapshotData, SnapshotStore, WriteData};
-use crate::storage::{Recovered, Storage, StorageError};
+use crate::interface::snapshot_store::{Part, SnapshotData, SnapshotStore, WriteData};
+use crate::interface::storage::{Recovered, Storage, StorageError};
 use crate::sync::{Condvar, Mutex};
 use quorate_core::{Entry, Log, LogPosition, Snapshot, Write};
 use std::collections::BTreeMap;

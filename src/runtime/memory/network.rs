@@ -1,9 +1,9 @@
 //! An in-memory network.
 
-use crate::snapshot_store::{Part, SnapshotData, SnapshotSource, SnapshotStore};
+use crate::interface::snapshot_store::{Part, SnapshotData, SnapshotSource, SnapshotStore};
+use crate::interface::transport::{Delivery, MessageSink, Origin, Transport};
+use crate::interface::versions::NEWEST_VERSION;
 use crate::sync::Mutex;
-use crate::transport::{Delivery, MessageSink, Origin, Transport};
-use crate::versions::NEWEST_VERSION;
 use quorate_core::{Envelope, LogId, ServerId, ServerSet, Snapshot};
 use std::collections::BTreeMap;
 use std::fmt;

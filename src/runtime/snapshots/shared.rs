@@ -3,7 +3,7 @@
 //! A running server reads its own snapshot only for a peer. So this is where it learns that the
 //! file is damaged or missing.
 
-use crate::snapshot_store::{Part, SnapshotData, SnapshotStore, WriteData};
+use crate::interface::snapshot_store::{Part, SnapshotData, SnapshotStore, WriteData};
 use crate::sync::Mutex;
 use quorate_core::{LogPosition, Snapshot};
 use std::io::{self, ErrorKind, Read};

@@ -2,12 +2,12 @@
 //! installations.
 
 use super::{Access, Finished, Snapshots};
-use crate::config::Limits;
-use crate::machine::{Frozen, StateMachine};
+use crate::interface::config::Limits;
+use crate::interface::machine::{Frozen, StateMachine};
+use crate::interface::problem::Problem;
+use crate::interface::snapshot_store::{Part, SnapshotSource};
+use crate::interface::storage::Storage;
 use crate::memory::{Disk, Network};
-use crate::problem::Problem;
-use crate::snapshot_store::{Part, SnapshotSource};
-use crate::storage::Storage;
 use crate::sync::Mutex;
 use quorate_core::{
     Configuration, Entry, Flow, Index, Leader, Log, LogPosition, Payload, Progress, Role, Round,
