@@ -8,6 +8,18 @@
 //! within a quarter of the limits.** Otherwise, the leader cuts its batch, and the client's server
 //! asks outside the log. A leader with a memory limit adds that quarter to the limit in the log. So
 //! the other replies have their whole share, however long the carried ones stay.
+//!
+//! Mixing can still cause an earlier eviction in these cases:
+//!
+//! - Without a memory limit, carried replies take up to 64 MiB of the 256 MiB for all replies.
+//! - They take up to 25,000 of the 100,000 replies in the session of a server's thread. This does
+//!   not affect `ONCE`.
+//! - After the share of kept replies has shrunk, as under a leader with less memory, they can still
+//!   take a quarter of the earlier share.
+//! - The replies to transactions and placeholders count like those to other writes. The mixed
+//!   batches of a server keep several of them at once, with up to 256 KiB more of values.
+//!
+//! The sessions of crashed servers count towards the quarter until they are evicted.
 
 use crate::error_texts::MAX_CLIENT_REPLY;
 use crate::state_machine::{LogCommand, Machine};

@@ -16,6 +16,16 @@
 //! **So a heavy batch is never in flight together with another batch that is mixed,** whatever
 //! the size of its values. Instead, the kinds take turns, in the order of the [`WaitingLine`]. No
 //! batch is idle while it waits: a mixed one proceeds unmixed, and a heavy one value by value.
+//!
+//! Taking turns has these limits:
+//!
+//! - A mixed batch that needs at most five syncs unmixed does not enter the line, because the wait
+//!   could take as long. So it stays unmixed beside a steady stream of heavy batches.
+//! - Consecutive writes that are heavy by themselves, such as two `GETEX`, are not mixed again.
+//!   Beside other mixed batches, each later write of their pipeline can then cost a sync.
+//! - Batches that are both mixed and heavy run one at a time.
+//! - After a cut, an unmixed heavy batch or one in doubt stays in flight until it ends, even if its
+//!   client reads slowly. No mixed batch enters the line meanwhile.
 
 #[cfg(test)]
 mod tests;
