@@ -2,7 +2,8 @@
 //!
 //! A *transfer* begins with the first command that a follower appends in a term and from one
 //! connection. The logs match from then on, and the connection loses nothing. So the follower gets
-//! few entries that it must reject, or that it already has.
+//! few entries that it must reject, or that it already has. They may take a quarter of the
+//! delivered bytes, plus two messages and 128 KiB.
 //!
 //! The leader repeats a probe with each heartbeat, for as long as a fault delays the answer. So the
 //! rule limits the size of these copies instead of their number.

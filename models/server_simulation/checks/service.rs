@@ -4,6 +4,10 @@
 //! If one such quorum has lasted for the promised time, the faults of other followers excuse
 //! nothing. Within that time, each waiting client has a success, and each entry is committed.
 //! As in the guide, split votes add to that time.
+//!
+//! The promised time begins again when a fault hits the leader or one of its links, when a snapshot
+//! transfer is interrupted, and when a faster quorum forms. A server that cannot store a snapshot
+//! may count for no quorum: see `world/full_logs.rs`.
 
 use crate::address::machine_of;
 use crate::checks::split_votes::SplitVotes;

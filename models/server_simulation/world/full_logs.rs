@@ -1,5 +1,9 @@
 //! Records the servers that run, but take no commands, because they cannot store a snapshot: one
 //! that would shorten their full log, or the one with which they must catch up.
+//!
+//! Such a server counts for no quorum. `max_log_bytes` does not limit a follower, so a follower
+//! counts until its memory is full. But while the leader's log is stuck, the quorum needs a new
+//! leader, so each server must have the room that a leader needs.
 
 use crate::plan::FaultKind;
 use crate::world::World;

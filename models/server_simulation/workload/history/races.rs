@@ -3,6 +3,9 @@
 //! In a race, one client appends to shared keys, and the next two clients read them in pipelines.
 //! Reads can show a wrong order only if a write takes effect between them. Independent requests
 //! would have to be most of the load to meet that often. [`draft`] draws the commands.
+//!
+//! An `MGET`, a transaction, a script, and a `ONCE` with its retry each count as one operation.
+//! Failed reads do not count, and races do not use `READONLY`.
 
 mod draft;
 
