@@ -17,6 +17,13 @@
 //!
 //! To the protocol, these rules are late or early timeouts, and lost or split messages. `stuck_log`
 //! covers a leader that writes nothing, because its log is full.
+//!
+//! Rule 4 has two limits:
+//!
+//! - If a link is cut and nothing commits, the followers may elect a leader whose quorum is no
+//!   faster.
+//! - A hung follower keeps its leader in office if the working servers reach each other only
+//!   through a third one, or if their replies to the leader are lost.
 
 use crate::interface::config::Timing;
 use crate::interface::problem::Problem;

@@ -7,6 +7,13 @@
 //! heartbeat begins after the first entry, which every copy has, even if the probe grows. The
 //! follower either accepts it, which ends the probing once the entries are durable, or rejects it,
 //! which releases the next copy. No timer is involved, so the speed of the link does not matter.
+//!
+//! A single large entry can still cross a link many times:
+//!
+//! - If a follower lacks nothing but one large entry, the probe cannot be split. Its copies fill
+//!   the link's buffers until the first one is acknowledged, or until the log gets a later entry.
+//! - A follower whose memory is full refuses each probe. So it gets the first missing entry again
+//!   with about every second heartbeat, however large that is.
 
 use crate::interface::transport::Transport;
 use quorate_core::{Envelope, Index, Message, ServerId, Term};

@@ -15,6 +15,10 @@
 //!
 //! Old clusters skip the test, because a write silences their hung followers, which ends the reads
 //! too. Their leader counts itself if its snapshot has failed: a hung disk returns no error.
+//! So if its snapshot hangs, and a cut link hides a part of a healthy quorum, it stays.
+//!
+//! If a transfer is aborted, the leader repeats the test, after a pause that doubles up to a
+//! minute.
 //!
 //! The leader cannot know whether its successor has room. So leadership goes around in the order of
 //! the ids, and a server tries each successor once a minute, unless it saves a snapshot in between.
