@@ -49,7 +49,7 @@ fn a_new_message_needs_only_the_four_files_of_the_recipe() {
     let outside = Vec::from_iter(files.filter(|file| !file.starts_with("src/core/")));
     assert_eq!(outside.len(), 4, "use `..` or models/cluster/fields.rs instead: {outside:?}");
 
-    let recipe = read("CONTRIBUTING.md");
+    let recipe = read("src/guide/change_the_code.md");
     for file in outside {
         assert!(recipe.contains(&format!("| `{file}` |")), "the recipe lacks {file}");
     }
