@@ -33,7 +33,7 @@ pub(crate) struct SimulateServersArguments {
     /// Total requests per second from all clients [default: depends on the seed]
     #[arg(long, value_name = "N", value_parser = number::<u32>(1..=100_000, 500))]
     rate: Option<u32>,
-    /// Simulated time per seed [default: depends on the seed]
+    /// Length of the fault phase; a run simulates more time [default: depends on the seed]
     #[arg(long, value_name = "TIME", value_parser = values::duration)]
     duration: Option<Duration>,
     /// Faults to inject: all, none, or a list of their numbers such as 3,8-12
