@@ -234,7 +234,7 @@ impl<S: Storage<Command = LogCommand>, N: Sockets> ManualKvServer<S, N> {
         let time = *self.time.lock();
         let ClientThread { event_loop, inbox, messages } = &mut self.threads[thread];
         inbox.take_now(messages);
-        event_loop.turn(time.monotonic, time.unix_time(), messages, events);
+        event_loop.iterate(time.monotonic, time.unix_time(), messages, events);
     }
 
     /// Returns whether the thread for scripts has work before its deadline.

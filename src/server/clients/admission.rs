@@ -42,7 +42,7 @@ struct ActivityState {
     /// The time of the last activity, unless a command is in progress.
     idle_since: Option<Instant>,
     is_evicted: bool,
-    /// Gives the connection a turn.
+    /// Asks for a visit to the connection.
     wake: Option<Box<dyn FnOnce() + Send>>,
 }
 

@@ -9,11 +9,11 @@ use quorate_peers::forwarding::Router;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The resources of a thread, which it lends to each connection in turn.
+/// The resources of a thread, which it lends to each connection that it visits.
 pub(crate) struct LoopContext {
     pub(crate) router: Router<SharedStore>,
     pub(crate) registry: Arc<ClientRegistry>,
-    /// The time at which the turn began.
+    /// The time at which the iteration began.
     pub(crate) now: Instant,
     /// The same time by the system clock, in milliseconds since 1970.
     pub(crate) unix_time: u64,
@@ -21,7 +21,7 @@ pub(crate) struct LoopContext {
     pub(crate) arrived: Vec<u8>,
     pub(crate) input: BytesMut,
     pub(crate) output: Vec<u8>,
-    /// The number of commands that were parsed in this turn.
+    /// The number of commands that were parsed in this iteration.
     pub(crate) commands: u64,
     pub(crate) is_stopping: bool,
     /// The time since the server began to stop, or zero.
@@ -36,7 +36,7 @@ impl LoopContext {
         self.router.timeout()
     }
 
-    /// Returns a function with which any thread can give the connection in this slot a turn.
+    /// Returns a function with which any thread can ask for a visit to the connection in this slot.
     pub(super) fn waker(&self, slot: usize) -> impl FnOnce() + Send + 'static {
         self.router.waker(slot)
     }

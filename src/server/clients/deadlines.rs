@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::time::Instant;
 
-/// The times at which connections need a turn even without an event.
+/// The times at which connections need a visit even without an event.
 #[derive(Default)]
 pub(crate) struct Deadlines {
     entries: BinaryHeap<Reverse<(Instant, usize)>>,
@@ -17,7 +17,7 @@ pub(crate) struct Deadlines {
 }
 
 impl Deadlines {
-    /// Gives the connection in this slot a turn at this time or earlier.
+    /// Asks for a visit to the connection in this slot, at this time or earlier.
     pub(crate) fn add(&mut self, slot: usize, at: Instant) {
         if self.earliest.len() <= slot {
             self.earliest.resize(slot + 1, None);

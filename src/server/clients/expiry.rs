@@ -44,7 +44,7 @@ impl ExpiryTimer {
     }
 
     /// Proposes to remove expired keys, if a check is due and this server leads.
-    pub(crate) fn turn(&mut self, server: &Server, now: Instant) {
+    pub(crate) fn check(&mut self, server: &Server, now: Instant) {
         if now < self.next_check {
             return;
         }

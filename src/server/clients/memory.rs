@@ -31,6 +31,6 @@ pub(crate) trait Buffered {
     /// Returns the number of bytes that the current argument lacks, if its length has arrived.
     fn missing_bytes(&self) -> usize;
 
-    /// Returns whether the last turn has left replies that the client did not take.
+    /// Returns whether the last visit has left replies that the client did not take.
     fn is_stalled(&self) -> bool;
 }

@@ -65,7 +65,7 @@ impl PollThread {
                 acceptor = None;
             }
             if let Some((acceptor, inboxes)) = &mut acceptor {
-                // If accepting fails, a later turn tries again.
+                // If accepting fails, a later iteration tries again.
                 let _ = acceptor.accept(now, &events, |tcp, address| {
                     let stream = registry.settings().certificates.accept_client(tcp, address);
                     if let Some(new) = registry.admit(stream, address, now) {
@@ -74,7 +74,7 @@ impl PollThread {
                     }
                 });
             }
-            event_loop.turn(now, unix_time(), &mut messages, events.streams());
+            event_loop.iterate(now, unix_time(), &mut messages, events.streams());
         }
         event_loop.finish();
     }

@@ -216,7 +216,7 @@ impl Running {
         self.attempt_deadline().is_some()
     }
 
-    /// Returns the time at which that attempt needs a turn.
+    /// Returns the time at which that attempt needs a visit.
     pub(super) fn attempt_deadline(&self) -> Option<Instant> {
         self.pending().filter(|pending| !attempt::is_paused(pending)).map(Pending::deadline)
     }
@@ -229,7 +229,7 @@ impl Running {
         }
     }
 
-    /// Returns the time at which work that pauses needs a turn.
+    /// Returns the time at which work that pauses needs a visit.
     pub(super) fn pause_deadline(&self, now: Instant) -> Option<Instant> {
         match &self.work {
             Work::Wait(wait) => wait.deadline(now),

@@ -102,7 +102,7 @@ impl Permit {
     ///
     /// # Errors
     /// The client was evicted, or has not logged in.
-    pub(super) fn begin_turn(&self, context: &LoopContext) -> io::Result<()> {
+    pub(super) fn begin_visit(&self, context: &LoopContext) -> io::Result<()> {
         if !self.activity.set_busy() {
             context.registry.on_evicted(context.now);
             return Err(ErrorKind::TimedOut.into());

@@ -5,9 +5,9 @@
 //! 1. `read` takes its bytes from the socket.
 //! 2. `parse_commands` turns them into a command.
 //! 3. `handle` gives that to the pipeline, where it joins the batch.
-//! 4. `start_batch` sends the batch when no further command has arrived. That ends the turn.
-//! 5. `collect` takes the results, whose arrival has caused another turn.
-//! 6. `write_replies` encodes `+OK`. The end of the turn writes it to the socket.
+//! 4. `start_batch` sends the batch when no further command has arrived. That ends the visit.
+//! 5. `collect` takes the results, whose arrival has caused another visit.
+//! 6. `write_replies` encodes `+OK`. The end of the visit writes it to the socket.
 //!
 //! While a batch runs, the connection neither parses nor reads. So TCP applies backpressure to a
 //! client that sends too fast.

@@ -12,8 +12,8 @@
 //! 2. It ends the output. The client reads its replies, and then the end of the stream.
 //! 3. It drops further input until the client closes, or has been quiet for [`IN_TRANSIT`].
 //!
-//! A connection that has been quiet for that long passes all three steps in one turn. The end of the
-//! grace period closes every connection.
+//! A connection that has been quiet for that long passes all three steps in one visit. The end of
+//! the grace period closes every connection.
 //!
 //! Step 1 waits for the end of a pipeline, because some libraries repeat all of it if one reply is
 //! missing. A single command or a short pipeline has arrived whole. So its client gets no refusals: it

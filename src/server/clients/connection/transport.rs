@@ -230,7 +230,7 @@ impl<S: Stream> Transport<S> {
 
 /// A client that does not read its replies.
 impl<S: Stream> Transport<S> {
-    /// Notes whether the client has taken replies in this turn.
+    /// Notes whether the client has taken replies in this visit.
     pub(super) fn note_progress(&mut self, now: Instant) {
         let has_written = self.socket.take_progress();
         if has_written {
@@ -347,7 +347,7 @@ impl<S: Stream> Transport<S> {
         self.overflow.as_mut().is_some_and(Overflow::take_dropped)
     }
 
-    /// Returns the next time at which such a client needs a turn without an event.
+    /// Returns the next time at which such a client needs a visit without an event.
     pub(super) fn deadline(&self, context: &LoopContext) -> Option<Instant> {
         if context.is_stopping {
             return Some(context.now + STOP_RECHECK);

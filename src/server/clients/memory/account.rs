@@ -437,8 +437,8 @@ impl MemoryAccount {
 
 /// The account between two steps.
 impl MemoryAccount {
-    pub(crate) fn begin_turn(&mut self, context: &LoopContext) {
-        self.reservation.begin_turn();
+    pub(crate) fn begin_visit(&mut self, context: &LoopContext) {
+        self.reservation.begin_visit();
         self.buffers.adapt_output_limit(context.registry.settings().max_output);
     }
 

@@ -17,7 +17,7 @@ use std::time::Instant;
 #[must_use]
 pub(crate) enum Grant<T = ()> {
     Granted(T),
-    /// The connection gets a turn when it should ask again.
+    /// The connection gets a visit when it should ask again.
     Queued,
     /// The step has waited too long, and the connection has left the queue.
     Refused,
@@ -39,7 +39,7 @@ pub(super) struct Reservation {
     charge: Charge,
     /// The slot of the connection, which the queue wakes.
     slot: usize,
-    /// Whether a step was queued in the latest turn.
+    /// Whether a step was queued in the latest visit.
     is_queued: bool,
     /// The time up to which its wait is counted.
     waited_until: Option<Instant>,
@@ -126,8 +126,8 @@ impl Reservation {
         }
     }
 
-    /// Begins a turn. A step stays queued only if it asks again.
-    pub(super) fn begin_turn(&mut self) {
+    /// Begins a visit. A step stays queued only if it asks again.
+    pub(super) fn begin_visit(&mut self) {
         self.is_queued = false;
     }
 
