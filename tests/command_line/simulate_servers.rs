@@ -29,6 +29,7 @@ fn rules_without_a_judged_case_are_named() {
 
     // The long tier looks for this label.
     let (_, rules) = run.stdout.split_once("\n  unjudged ").expect(&run.stdout);
+    assert!(rules.trim_start().starts_with("no run had a case for these rules"), "{rules}");
     assert!(rules.contains("isolation") && !rules.contains("linearizability"), "{rules}");
 }
 

@@ -110,7 +110,8 @@ impl Finished<'_> {
         if rules.is_empty() || !has_new_runs || self.failure.is_some() {
             return None;
         }
-        Some(line("unjudged", &rules.join(", ")))
+        let meaning = "no run had a case for these rules, so this result says nothing about them";
+        Some(line("unjudged", &format!("{meaning}: {}", rules.join(", "))))
     }
 
     /// Returns a command to try next.
