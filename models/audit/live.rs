@@ -6,10 +6,11 @@ mod tests;
 use crate::compat::Version;
 use crate::input::RecordedInput;
 use crate::run::Run;
-use quorate_cluster::{NetworkKind, Setup};
-use quorate_core::{Configuration, Input, Parameters, ServerId, State};
+use quorate_cluster::{Action, NetworkKind, Setup};
+use quorate_core::{Configuration, Input, Message, Parameters, ServerId, State};
 use quorate_runtime::Recorder;
 use quorate_specification::{Violation, property_names, script};
+use rustc_hash::FxHashSet;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -104,7 +105,23 @@ impl LiveAudit {
         let audit = self.lock();
         let violated = audit.finding.as_ref().map(|finding| finding.violation.property);
         let violated = violated.filter(|property| property_names().any(|known| known == *property));
-        script(&audit.setup, audit.run.actions.as_deref().unwrap_or_default(), violated)
+        let mut actions = audit.run.actions.clone().unwrap_or_default();
+        keep_repeated_requests_in_flight(&mut actions);
+        script(&audit.setup, &actions, violated)
+    }
+}
+
+/// A scenario has no runtime that repeats a vote request. So each arrival but the last one becomes
+/// a duplicate, which leaves the request in flight.
+fn keep_repeated_requests_in_flight(actions: &mut [Action]) {
+    let mut arrives_later = FxHashSet::default();
+    for action in actions.iter_mut().rev() {
+        if let Action::Deliver(envelope) = action
+            && matches!(envelope.message, Message::RequestVote { .. })
+            && !arrives_later.insert(envelope.clone())
+        {
+            *action = Action::Duplicate(envelope.clone());
+        }
     }
 }
 

@@ -4,7 +4,8 @@
 //! no message needs a number. Each one arrives at most as often as it was sent, except for the
 //! signs of life that a connection repeats ([`is_sign_of_life`]). A read round may also overtake
 //! its AppendEntries, in a heartbeat at index 0. A repeated heartbeat has that form too, except
-//! in the recordings of earlier releases, which repeat it unchanged.
+//! in the recordings of earlier releases, which repeat it unchanged. A vote request that the
+//! runtime repeats ([`VoteRequests`]) counts as sent again.
 
 use crate::compat::Version;
 use crate::input::{RecordedInput, with_commands, without_commands};
@@ -17,7 +18,7 @@ use crate::unanswered::Unanswered;
 use quorate_cluster::notation::Notation;
 use quorate_cluster::{Action, ActionResult, Command, Envelope, Server, Setup};
 use quorate_core::{Input, Message, Parameters, Proposal, RequestId, Round, ServerId, State, Term};
-use quorate_runtime::is_sign_of_life;
+use quorate_runtime::{VoteRequests, is_sign_of_life};
 use quorate_specification::custom::{Monitor, Properties};
 use quorate_specification::{ASSERTIONS, Violation, WindowChecker};
 use rustc_hash::FxHashMap;
@@ -60,6 +61,8 @@ pub(crate) struct Run {
     unanswered: Unanswered,
     /// The last signs of life that have arrived from one server at another.
     repeatable: FxHashMap<(ServerId, ServerId), VecDeque<Arrived>>,
+    /// The vote requests that each server may repeat.
+    vote_requests: FxHashMap<ServerId, VoteRequests<Command>>,
     /// The newest read round that a leader has sent to a follower in a term.
     rounds: FxHashMap<(ServerId, ServerId, Term), Round>,
     /// If the run was resumed, the number of messages that were sent and received since then, from
@@ -86,6 +89,7 @@ impl Run {
             split: SplitMessages::default(),
             unanswered: Unanswered::default(),
             repeatable: FxHashMap::default(),
+            vote_requests: FxHashMap::default(),
             rounds: FxHashMap::default(),
             since_resumed: None,
             checker: WindowChecker::new(&setup, except),
@@ -417,6 +421,20 @@ impl Run {
         }
     }
 
+    /// Returns the vote request that the runtime repeats in this step of a server, if any.
+    fn repeated_request(
+        &mut self,
+        id: ServerId,
+        action: &Action,
+        sent: &[Envelope],
+    ) -> Option<Envelope> {
+        let state = &self.replicas[id.get() as usize - 1].server.state;
+        let requests = self.vote_requests.entry(id).or_default();
+        requests.note_sent(state, sent);
+        let Action::Deliver(asked) = action else { return None };
+        requests.answer_to(asked, state)
+    }
+
     /// Sends the messages of a step, and checks the action. `repeat` performs it on a copy of the
     /// server.
     fn finish(
@@ -426,7 +444,9 @@ impl Run {
         result: &ActionResult,
         repeat: impl Fn(&mut Server),
     ) -> Result<(), Violation> {
-        for envelope in result.step.iter().flat_map(|step| &step.effects.send) {
+        let from_core = result.step.as_ref().map_or(&[][..], |step| &step.effects.send);
+        let from_runtime = self.repeated_request(id, &action, from_core);
+        for envelope in from_core.iter().chain(&from_runtime) {
             if let Message::AppendEntries { round, .. } = envelope.message {
                 self.rounds.insert((envelope.from, envelope.to, envelope.term), round);
             }

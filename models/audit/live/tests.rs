@@ -191,6 +191,52 @@ fn heartbeat_of_a_leader_may_be_repeated_unchanged_or_at_index_zero() {
 }
 
 #[test]
+fn vote_request_arrives_once_more_for_each_request_for_a_pre_vote() {
+    let parameters = Parameters { pre_vote: true, ..PARAMETERS };
+    let mut audited = Audited::new(Setup::new(3, NetworkKind::Faulty, parameters), 64);
+    let recorded = &mut audited.recorded;
+
+    // The log of n3 becomes older than that of n1.
+    recorded.perform(&Action::ElectionTimeout(n(1)));
+    recorded.settle_with(|server| server != n(3));
+    for server in [n(1), n(2)] {
+        recorded.perform(&Action::Crash { server, keep: 0 });
+    }
+
+    // n1 gets a pre-vote, and becomes a candidate. Its request reaches n3, whose vote is lost.
+    recorded.perform(&Action::ElectionTimeout(n(1)));
+    recorded.perform(&Action::Drop(first_in_flight(recorded, 1, 3)));
+    deliver(recorded, 1, 2);
+    deliver(recorded, 2, 1);
+    recorded.perform(&Action::Sync { server: n(1), count: 1 });
+    let request = deliver(recorded, 1, 3);
+    recorded.settle_with(|_| false);
+
+    // n3 asks for a pre-vote, and gets the request again.
+    recorded.perform(&Action::ElectionTimeout(n(3)));
+    deliver(recorded, 3, 1);
+    recorded.record(n(3), &Input::Receive(request.clone()));
+    assert_eq!(audited.audit.finding(), None);
+    let scenario = Scenario::parse(&audited.audit.scenario()).expect("a scenario");
+    assert_eq!(replay(&scenario).expect("each action is possible").as_expected(), Ok(()));
+
+    audited.recorded.record(n(3), &Input::Receive(request));
+    assert_finds(&audited, 3, MESSAGES_WERE_SENT, "n1>n3@2 RequestVote");
+}
+
+fn first_in_flight(recorded: &RecordedCluster, from: u32, to: u32) -> Envelope {
+    let mut in_flight = recorded.cluster.network.in_flight.keys();
+    in_flight.find(|sent| (sent.from, sent.to) == (n(from), n(to))).cloned().expect("a message")
+}
+
+/// Delivers a message from one server to another, and returns it.
+fn deliver(recorded: &mut RecordedCluster, from: u32, to: u32) -> Envelope {
+    let message = first_in_flight(recorded, from, to);
+    recorded.perform(&Action::Deliver(message.clone()));
+    message
+}
+
+#[test]
 fn read_round_may_overtake_its_message_but_not_its_read() {
     let mut audited = with_leader();
     audited.recorded.perform(&Action::Read { server: n(1), request: RequestId(6) });

@@ -6,13 +6,15 @@
 //!
 //! A voter that asks for a pre-vote is not writing a vote, so the request or the vote may have been
 //! lost. If its log is older, the candidate refuses the pre-vote, and answers with a copy of its
-//! request. To the protocol, that is a duplicate message.
+//! request. To the protocol, that is a duplicate message. The audit applies the same rule, so it
+//! expects exactly these copies.
 
 use quorate_core::{Envelope, Message, Role, ServerId, State};
 use std::collections::BTreeMap;
 
 /// The last vote request to each peer.
-pub(crate) struct VoteRequests<C>(BTreeMap<ServerId, Envelope<C>>);
+#[derive(Debug)]
+pub struct VoteRequests<C>(BTreeMap<ServerId, Envelope<C>>);
 
 impl<C> Default for VoteRequests<C> {
     fn default() -> VoteRequests<C> {
@@ -22,7 +24,7 @@ impl<C> Default for VoteRequests<C> {
 
 impl<C: Clone> VoteRequests<C> {
     /// Keeps copies of the vote requests among the messages that this server sends.
-    pub(crate) fn note_sent(&mut self, state: &State<C>, messages: &[Envelope<C>]) {
+    pub fn note_sent(&mut self, state: &State<C>, messages: &[Envelope<C>]) {
         if !matches!(state.role, Role::Candidate(_)) {
             return;
         }
@@ -34,7 +36,7 @@ impl<C: Clone> VoteRequests<C> {
     }
 
     /// Returns the request with which a candidate answers this message, if any.
-    pub(crate) fn answer_to(&self, asked: &Envelope<C>, state: &State<C>) -> Option<Envelope<C>> {
+    pub fn answer_to(&self, asked: &Envelope<C>, state: &State<C>) -> Option<Envelope<C>> {
         let Message::RequestPreVote { last } = asked.message else { return None };
         let Role::Candidate(candidate) = &state.role else { return None };
         if candidate.votes.contains(asked.from) || last >= state.log.last_position() {
