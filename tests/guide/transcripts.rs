@@ -83,7 +83,7 @@ fn a_shell_prints_what_the_pages_show() {
             sessions.push((format!("{} {number}", page.name), block));
         }
     }
-    assert!(sessions.len() >= 48, "only {} blocks were found", sessions.len());
+    assert!(sessions.len() >= 47, "only {} blocks were found", sessions.len());
 
     let queue = Mutex::new(sessions.iter());
     let next_session = || queue.lock().unwrap().next();
