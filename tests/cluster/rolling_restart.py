@@ -2,8 +2,9 @@
 
     python rolling_restart.py PORT PORT PORT
 
-The library repeats a whole pipeline if its connection ends before the last reply. The counter must still equal the
-successful replies, plus at most those in doubt. The requests to the test are those of redis_py.py.
+The library repeats a whole pipeline if its connection ends before the last reply. The counter must
+still equal the successful replies, plus at most those in doubt. The requests to the test are those
+of redis_py.py.
 """
 
 import sys
@@ -70,7 +71,8 @@ def main():
             in_doubt += writer.in_doubt
 
     counter = int(redis.Redis(port=ports[0]).get("counted:" + "x" * 100))
-    assert succeeded <= counter <= succeeded + in_doubt, f"{counter}; expected {succeeded}, and {in_doubt} in doubt"
+    report = f"{counter}; expected {succeeded}, and {in_doubt} in doubt"
+    assert succeeded <= counter <= succeeded + in_doubt, report
     print("passed 1", flush=True)
 
 
