@@ -26,6 +26,7 @@
 
 mod breadth_first;
 mod continuation;
+mod deprecated;
 mod http;
 mod live;
 mod live_run;
