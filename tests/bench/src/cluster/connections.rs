@@ -145,6 +145,11 @@ impl Connection {
                 Err(error) => return Err(error.to_string()),
             }
         }
+        if has_ended {
+            // Libraries close such a connection, and a stopping server waits for that.
+            self.stream.end_writing();
+        }
+
         match decode(&self.received)? {
             None if has_ended => Err("connection closed before the reply".into()),
             None => Ok(None),
