@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 const PAGE: &str = include_str!("../../../src/guide/run_on_kubernetes.md");
+const MANIFEST: &str = include_str!("../../../src/guide/kubernetes.yaml");
 
 /// Runs its arguments with the file `hosts`.
 pub(super) const WITH_HOSTS: [&str; 6] =
@@ -41,8 +42,7 @@ impl Pods {
         let directory = HARNESS.directory("stateful_set");
         fs::create_dir(directory.join("secrets")).expect("created");
         fs::write(directory.join("hosts"), "").expect("written");
-        fs::write(directory.join("quorate.yaml"), block("Run on Kubernetes", "yaml"))
-            .expect("written");
+        fs::write(directory.join("kubernetes.yaml"), MANIFEST).expect("written");
         Pods { directory, arguments: Vec::new(), processes: Vec::new() }
     }
 
@@ -65,7 +65,8 @@ impl Pods {
 
     /// Applies the manifest: starts the missing pods, and restarts those with other arguments.
     fn apply(&mut self) {
-        let manifest = fs::read_to_string(self.directory.join("quorate.yaml")).expect("the file");
+        let manifest =
+            fs::read_to_string(self.directory.join("kubernetes.yaml")).expect("the file");
         let values = |key: &str| -> Vec<String> {
             let values = manifest.lines().filter_map(|line| line.trim().strip_prefix(key));
             values.map(String::from).collect()
@@ -146,7 +147,7 @@ impl Pods {
                 }
                 ["kubectl", "delete", "pvc/data-quorate-2", "pod/quorate-2"] => self.wipe(2),
                 ["kubectl", "delete", "statefulset/quorate", _] => self.processes.clear(),
-                ["kubectl", "apply", "-f", "quorate.yaml"] => self.apply(),
+                ["kubectl", "apply", "-f", "kubernetes.yaml"] => self.apply(),
                 ["kubectl", "rollout", "status", _] => {
                     (0..self.processes.len()).for_each(|n| self.probe(n));
                 }
@@ -185,9 +186,9 @@ impl Pods {
         assert!(PAGE.contains(refusal));
     }
 
-    /// Waits until a pod passes the probes of the page.
+    /// Waits until a pod passes the probes of the manifest.
     fn probe(&self, n: usize) {
-        let paths = PAGE.split("scheme: HTTPS, port: 8080, path: ").skip(1);
+        let paths = MANIFEST.split("scheme: HTTPS, port: 8080, path: ").skip(1);
         let paths: Vec<&str> = paths.filter_map(|rest| rest.split(' ').next()).collect();
         assert_eq!(paths, ["/healthz", "/readyz"]);
         for path in paths {
@@ -257,8 +258,8 @@ fn pods_move_and_are_replaced_restored_and_added() {
 #[test]
 fn repeated_and_failed_recipes_neither_delete_a_volume_nor_permit_a_bootstrap() {
     let directory = HARNESS.directory("stateful_set_mistakes");
-    let manifest = directory.join("quorate.yaml");
-    fs::write(&manifest, block("Run on Kubernetes", "yaml")).expect("written");
+    let manifest = directory.join("kubernetes.yaml");
+    fs::write(&manifest, MANIFEST).expect("written");
 
     let deletes =
         |failing| dry_run(&directory, "Replace the disk of a pod", failing).contains("delete pvc");
