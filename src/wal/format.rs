@@ -1,8 +1,8 @@
 //! Encodes and decodes the headers of segments and batches, in log format 2.
 //!
 //! A *segment* is a file of a fixed length. Its first sector is its header, and sector-aligned
-//! *batches* of [records](crate::record) follow. `src/guide/reference_formats.md` specifies the
-//! bytes, and what each checksum covers.
+//! *batches* of [records](crate::record) follow. `src/wal/FORMAT.md` specifies the bytes, and
+//! what each checksum covers.
 
 use crate::identity::{Identity, Owner};
 use quorate_core::{LogId, ServerId};

@@ -1,4 +1,4 @@
-//! Encodes and decodes the records in a batch. `src/guide/reference_formats.md` lists their kinds.
+//! Encodes and decodes the records in a batch. `src/wal/FORMAT.md` lists their kinds.
 //!
 //! A kind never changes its content: new content is a new kind. A server refuses a kind that it
 //! does not know, because a newer release has written it.

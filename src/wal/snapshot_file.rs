@@ -1,7 +1,7 @@
 //! Writes and reads the files of snapshots and backups.
 //!
 //! A file holds the data of the state machine in checksummed *pieces* of up to 1 MiB. An empty
-//! piece ends it, so truncation is detected. `src/guide/reference_formats.md` specifies the bytes.
+//! piece ends it, so truncation is detected. `src/wal/FORMAT.md` specifies the bytes.
 
 use crate::directory::{last_entry, sync_directory};
 use crate::files::{Files, read_all};

@@ -11,6 +11,11 @@ use std::path::Path;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_formats.md"));
 
+// The layouts that are specified beside their code.
+const WAL: Page = Page(include_str!("../../src/wal/FORMAT.md"));
+const SEARCH: Page = Page(include_str!("../../models/search/README.md"));
+const PEERS: Page = Page(include_str!("../../src/peers/README.md"));
+
 fn read(path: impl AsRef<Path>) -> Vec<u8> {
     let path = path.as_ref();
     fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
@@ -46,7 +51,7 @@ fn assert_text_start(format: &str, file: &[u8]) {
 /// Cuts bytes into the fields of the table in a section. The fields must leave no gaps.
 fn layout<'a>(heading: &str, bytes: &'a [u8]) -> BTreeMap<String, &'a [u8]> {
     let (mut fields, mut end) = (BTreeMap::new(), 0);
-    for row in PAGE.section(heading).rows("offset") {
+    for row in WAL.section(heading).rows("offset") {
         assert_eq!(row[0], end.to_string(), "{heading}: the offset of {}", row[2]);
         let start = end;
         end = row[1].parse().map_or(bytes.len(), |length: usize| start + length);
@@ -70,7 +75,7 @@ fn compare_log(segment: &[u8]) {
     let record = batch["content"];
     let length = u32::from_le_bytes(record[1..5].try_into().expect("four bytes"));
     assert_eq!(batch["length"], u64::from(5 + length).to_le_bytes());
-    assert_eq!(PAGE.section("Record").rows("kind")[0][..2], [&record[0].to_string(), "`Founding`"]);
+    assert_eq!(WAL.section("Record").rows("kind")[0][..2], [&record[0].to_string(), "`Founding`"]);
 }
 
 /// Walks through the backup of a store with one key, by the lengths in the tables.
@@ -78,7 +83,7 @@ fn compare_backup(backup: &[u8]) {
     assert_binary_start("snapshot", backup);
     let (mut rest, mut next_length) = (&backup[12..], 0);
     let mut fields = BTreeMap::new();
-    let rows = PAGE.section("Snapshot and backup").rows("length").into_iter();
+    let rows = WAL.section("Snapshot and backup").rows("length").into_iter();
     for row in rows.filter(|row| row[1] != "data") {
         let (field, after) = rest.split_at(row[0].parse().unwrap_or(next_length));
         next_length = field.first().map_or(0, |low| usize::from(*low));
@@ -147,7 +152,7 @@ fn files_of_checkpoints() {
     });
     // This file exists only between the two phases of a checkpoint.
     let actual = of_worker.chain(["worker-N/prepared".into()]).chain(list(&directory.join("dfs")));
-    let documented = PAGE.rows("search").into_iter().flat_map(|row| code(&row[1]));
+    let documented = SEARCH.rows("search").into_iter().flat_map(|row| code(&row[1]));
     assert_same("checkpoints", documented, actual);
 }
 
@@ -165,7 +170,7 @@ fn files_of_the_certificates() {
 fn constants_of_the_handshake() {
     let version = u32::from(handshake::Versions::OURS.newest);
     assert_eq!(overview("peer protocol"), (handshake::MAGIC.to_vec(), version));
-    let rows = PAGE.section("Peer protocol").rows("kind");
+    let rows = PEERS.section("Peer protocol").rows("kind");
     let kind = |name| rows.iter().find(|row| row[1] == name).and_then(|row| row[0].parse().ok());
     let actual = [handshake::WELCOME, handshake::REFUSED, handshake::REMOVED];
     assert_eq!(["welcome", "refused", "removed"].map(kind), actual.map(Some));

@@ -1,5 +1,5 @@
 //! The block format of a recording file. A block holds the inputs of one driver batch, with a
-//! checksum. `src/guide/reference_formats.md` specifies the bytes.
+//! checksum. `models/audit/README.md` specifies the bytes.
 //!
 //! A server that is killed leaves only whole blocks. After a power failure, the end of a file may
 //! be missing, or be zero from the beginning of a block or of a sector. Everything else is damage.

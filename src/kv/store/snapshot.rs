@@ -1,6 +1,6 @@
 //! The snapshot format of the store, and the policy for when to take a snapshot.
 //!
-//! Equal stores write equal bytes. `src/guide/reference_formats.md` specifies them.
+//! Equal stores write equal bytes. `src/wal/FORMAT.md` specifies them.
 
 use super::compat::Changes;
 use super::removals::{Generations, Removals, Rows};

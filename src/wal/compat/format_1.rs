@@ -1,6 +1,6 @@
 //! Reads a log of format 1, which release 833d06f wrote, in order to migrate its data.
 //!
-//! `src/guide/reference_formats.md` specifies the bytes. The rule of recovery is that of
+//! `src/wal/FORMAT.md` specifies the bytes. The rule of recovery is that of
 //! [`crate::chain`]: batches count while their numbers and places continue each other. A damaged
 //! batch is a torn write, unless the header of a later batch proves that it was durable.
 //!
