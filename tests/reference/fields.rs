@@ -1,12 +1,18 @@
 //! Compares the tables of JSON fields with real objects.
 //!
 //! A row has paths such as `a.b` or `a[].b`, and their type. A type that is a link stands for the
-//! table in that section.
+//! table in that section, which may be in another file.
 
 use crate::assert_same;
 use crate::page::{Page, code};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The files whose tables other files use as types, each with the end of its path.
+const SHARED: [(&str, Page); 2] = [
+    ("/guide/reference_reports.md", Page(include_str!("../../src/guide/reference_reports.md"))),
+    ("/explorer/README.md", Page(include_str!("../../models/explorer/README.md"))),
+];
 
 /// The documented fields of an object: the type of each path.
 pub(crate) struct Fields {
@@ -21,11 +27,11 @@ impl Fields {
         for row in page.section(heading).rows("field") {
             for path in code(&row[0]) {
                 let mut kind = row[1].clone();
-                if let Some((name, rest)) = row[1].strip_prefix('[').and_then(link) {
-                    let inner = Fields::of(page, &(name[..1].to_uppercase() + &name[1..])).types;
+                if let Some(link) = Link::parse(&row[1]) {
+                    let inner = link.fields(page).types;
                     let prefixed = |(field, kind)| (format!("{path}.{field}"), kind);
                     types.extend(inner.into_iter().map(prefixed));
-                    kind = format!("object{rest}");
+                    kind = format!("object{}", link.rest);
                 }
                 types.insert(path, kind);
             }
@@ -81,7 +87,32 @@ impl Fields {
     }
 }
 
-/// Splits the rest of a link after `[` into its text and what follows the link.
-fn link(text: &str) -> Option<(&str, &str)> {
-    Some((text.split_once(']')?.0, text.split_once(')')?.1))
+/// A type that begins with a link to a section.
+struct Link<'a> {
+    /// The heading of the section, with its first letter in lower case.
+    text: &'a str,
+    /// The path of the section's file. It is empty within a page.
+    file: &'a str,
+    /// What follows the link, such as ` or null`.
+    rest: &'a str,
+}
+
+impl Link<'_> {
+    fn parse(kind: &str) -> Option<Link<'_>> {
+        let (text, after_text) = kind.strip_prefix('[')?.split_once("](")?;
+        let (target, rest) = after_text.split_once(')')?;
+        let (file, _) = target.split_once('#')?;
+        Some(Link { text, file, rest })
+    }
+
+    /// Reads the table to which this link on the page `from` leads.
+    fn fields(&self, from: Page) -> Fields {
+        let heading = self.text[..1].to_uppercase() + &self.text[1..];
+        if self.file.is_empty() {
+            return Fields::of(from, &heading);
+        }
+        let shared = SHARED.into_iter().find(|(path, _)| self.file.ends_with(path));
+        let (_, page) = shared.unwrap_or_else(|| panic!("SHARED lacks {}", self.file));
+        Fields::of(page, &heading)
+    }
 }

@@ -10,6 +10,10 @@ use std::path::Path;
 
 const PAGE: Page = Page(include_str!("../../src/guide/reference_reports.md"));
 
+// The tables that stand beside their code.
+const CHECKER: Page = Page(include_str!("../../models/checker/README.md"));
+const INDUCTIVE: Page = Page(include_str!("../../models/checker/inductive/README.md"));
+
 /// Runs a subcommand, checks its exit code, and returns its report.
 #[track_caller]
 fn report(directory: &Path, arguments: &str, code: i32) -> Value {
@@ -62,7 +66,7 @@ fn check_and_coverage() {
 #[test]
 fn quorum_without_leader() {
     let sample = report(Path::new("."), "check quorum-without-leader", 1);
-    let mut fields = Fields::of(PAGE, "Quorum-without-leader");
+    let mut fields = Fields::of(CHECKER, "Report of quorum-without-leader");
     // Only the first of the three registers violates the property.
     fields.remove_below("with_leader.violation");
     fields.remove_below("with_write_back.violation");
@@ -71,7 +75,7 @@ fn quorum_without_leader() {
 
 #[test]
 fn inductive() {
-    Fields::of(PAGE, "Inductive").assert_describes(&[
+    Fields::of(INDUCTIVE, "Report").assert_describes(&[
         report(Path::new("."), "inductive --states 5 --threads 1", 0),
         report(Path::new("."), "inductive --without ack_seen --states 2000 --threads 1", 1),
     ]);
