@@ -13,7 +13,8 @@
 //!    write, so it takes effect once across a failover. After an abort, the server begins again.
 //!
 //! An interpreter inside the state machine would need a cluster version for each of its fixes, and a
-//! crash in it would repeat on all servers and at each replay.
+//! crash in it would repeat on all servers and at each replay. The price of running outside the log
+//! is that a script must declare its keys, and may run more than once before it commits.
 
 mod keys;
 mod workspace;

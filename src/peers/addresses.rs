@@ -4,6 +4,12 @@
 //! server tries all addresses that it knows for a peer, and the handshake decides. The handshake
 //! cannot tell a server from a copy of its directory, so addresses that the operator has replaced
 //! are never tried.
+//!
+//! A server looks for a peer at the address in its settings, then at the one in the log, and then
+//! at those that the peer has announced. It keeps the address at which the right server answers. By
+//! default, an attempt to connect can take a second. If the peer announces a new address, the next
+//! attempt at its previous one ends after 250 ms. An address that has timed out is tried last from
+//! then on, until it answers.
 
 use crate::introduction::reachable;
 use quorate_core::{Addresses, ServerId};

@@ -1,5 +1,7 @@
 //! The cluster clock: two bounds of the true time that no minority of wrong clocks can falsify.
 //!
+//! A single estimate could lag and then jump forward, which would expire keys early.
+//!
 //! **The promise.** A key with a relative time lives at least that long after its request was sent,
 //! less the difference between two right clocks.
 //!

@@ -8,6 +8,9 @@
 //! Many short calls can take as long. So the state machine works for half a heartbeat interval in
 //! each batch, with at least one call, and the rest is a backlog too.
 //!
+//! A separate thread for applying would also keep heartbeats going, but would cost every write a
+//! context switch.
+//!
 //! Disks can be faster than the state machine, so the backlog needs backpressure:
 //!
 //! - A leader with a backlog keeps new requests waiting, and refuses them when they expire.

@@ -4,6 +4,9 @@
 //! all connections as a *group*, which shares one read and one commit. So the calls of a server never
 //! abort each other, a pipeline needs few commits, and no script holds up other commands.
 //!
+//! A single queue at the leader would be fairer between servers, but would need a new message and
+//! stored replies.
+//!
 //! # Reading order
 //! 1. `job`: the consecutive scripts of one connection. `queue`: which of them form the next group.
 //! 2. `group`: runs its calls. `scheduler`: the life of a group, without I/O.
