@@ -1,4 +1,4 @@
-//! Checks the Rust code of the manual, where the doctests do not.
+//! Checks the Rust code of the manual and of a crate's README, where the doctests do not.
 //!
 //! An excerpt is an `rs` block, which GitHub highlights and rustdoc does not compile. Its first line
 //! is a comment with the path of the source, and `// ...` marks a gap. Other comments do not count.
@@ -14,8 +14,12 @@ fn code<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
 
 #[test]
 fn excerpts_are_in_their_sources() {
+    let mut pages = Page::all();
+    let readme = "src/peers/README.md";
+    pages.push(Page { name: readme.into(), text: read(readme) });
+
     let (mut count, mut complaints) = (0, Vec::new());
-    for page in Page::all() {
+    for page in pages {
         for block in page.blocks().into_iter().filter(|block| block.language == "rs") {
             let path = block.lines.first().and_then(|line| line.strip_prefix("// "));
             let path = path.unwrap_or_else(|| panic!("{}: an excerpt names no file", page.name));
