@@ -7,6 +7,15 @@
 //! Links keep their order and lose nothing. No time passes, so no timer expires, and no server has
 //! a handicap. Followers acknowledge nothing, so the search does not look at commits. The models of
 //! the core allow any timeout and any loss, and so cover the safety of all other runs.
+//!
+//! # Properties
+//! - If all survivors get a report of the exit, one server stands and leads, in one term and without
+//!   a timer. The tests check this for three voters, four, and a joint configuration of four.
+//! - If no more than half of the voters get a report, no term begins. The tests check this for two
+//!   to five voters.
+//!
+//! With five or more voters, or outside the conditions above, the timers may have to finish the
+//! election. Tests in simulated time cover these cases.
 
 mod world;
 

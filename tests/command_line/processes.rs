@@ -157,9 +157,9 @@ fn wrong_hosts_are_explained() {
 /// Two functions stand in for the Slurm commands, and run the tasks on this machine.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs loopback addresses besides 127.0.0.1")]
-fn the_slurm_job_of_the_guide_works() {
-    let guide = include_str!("../../src/guide/check_a_large_model.md");
-    let job = guide.split("```bash\n").nth(1).and_then(|rest| rest.split("```").next());
+fn the_documented_slurm_job_works() {
+    let page = include_str!("../../models/distributed/README.md");
+    let job = page.split("```bash\n").nth(1).and_then(|rest| rest.split("```").next());
     let session = Session::new("slurm");
     session.write("job", job.expect("a job").replace("7300", &free_port(4).to_string()));
     let slurm = r#"

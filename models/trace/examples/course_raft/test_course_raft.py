@@ -25,6 +25,7 @@ from tracer import Tracer
 FOLDER = Path(__file__).resolve().parent
 ROOT = FOLDER.parents[3]
 PAGE = ROOT / "src/guide/check_your_own_raft.md"
+README = ROOT / "models/trace/README.md"
 QUORATE = Path(os.environ["QUORATE"]).resolve()
 SEEDS = int(os.environ.get("SEEDS", "1"))
 
@@ -229,7 +230,7 @@ class Page(unittest.TestCase):
             self.assertEqual(result.stdout[: len(shown)], shown)
 
     def test_every_switch_is_listed(self):
-        listed = re.findall(r"(?m)^\| `--(?:design|bug) ([a-z-]+)`", PAGE.read_text())
+        listed = re.findall(r"(?m)^\| `--(?:design|bug) ([a-z-]+)`", README.read_text())
         self.assertEqual(listed, [*DESIGNS, *BUGS])
 
 
