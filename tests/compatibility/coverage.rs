@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 /// The numbers of actions, abstract actions, guards and goals that each release requires, as its
 /// own report of a complete file prints them.
-const REQUIRED: [(&str, [usize; 4]); 9] = [
+const REQUIRED: [(&str, [usize; 4]); 10] = [
     ("833d06f", [11, 8, 29, 53]),
     ("59e9f2e", [14, 9, 35, 73]),
     ("3afe2dd0", [14, 9, 35, 76]),
@@ -19,6 +19,7 @@ const REQUIRED: [(&str, [usize; 4]); 9] = [
     ("cf8b73f3", [14, 9, 35, 76]),
     ("986d3617", [14, 9, 35, 76]),
     ("52883435", [14, 9, 35, 76]),
+    ("0ae5a30f", [14, 9, 35, 76]),
 ];
 
 /// A goal that the first two of these releases do not know.
@@ -81,6 +82,7 @@ fn a_file_that_misses_a_goal_of_its_release_fails() {
         ("cf8b73f3", "goals", LATER_GOAL),
         ("986d3617", "goals", LATER_GOAL),
         ("52883435", "goals", LATER_GOAL),
+        ("0ae5a30f", "goals", LATER_GOAL),
     ] {
         let (directory, mut file) = complete(name, "coverage-missed");
         file["happened"][list].as_array_mut().expect("a list").retain(|other| other != goal);

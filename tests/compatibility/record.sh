@@ -1,20 +1,22 @@
 #!/usr/bin/env bash
-# Lets the binary of a release write its stored files and describe its surface. See README.md.
+# Lets the binaries of a release write its stored files and describe its surface. See README.md.
 #
-# usage: record.sh BINARY COMPOSE_FILE NEW_FOLDER
+# usage: record.sh BINARY THIN_BINARY COMPOSE_FILE NEW_FOLDER
 
 # shellcheck disable=SC2016 # The variables in single quotes belong to jq.
 set -euo pipefail
 shopt -s inherit_errexit
 export LC_ALL=C
 
-if (($# != 3)) || [[ -e $3 ]]; then
-    echo "usage: $0 BINARY COMPOSE_FILE NEW_FOLDER (a release is never recorded again)" >&2
+if (($# != 4)) || [[ -e $4 ]]; then
+    echo "usage: $0 BINARY THIN_BINARY COMPOSE_FILE NEW_FOLDER (a release is never recorded again)" >&2
     exit 64
 fi
 quorate=$(realpath "$1")
-compose=$(<"$2")
-out=$(realpath "$3")
+thin=$(realpath "$2")
+client_of_thin=$(realpath "$(dirname "$0")/../../src/thin/client.sh")
+compose=$(<"$3")
+out=$(realpath "$4")
 work=$(mktemp -d)
 files=$work/files content=$work/content surface=$work/surface
 declare -A pid peer client http
@@ -634,6 +636,60 @@ END
     cp credentials/authority/ca.crt keyless/authority
 }
 
+# The small cluster ------------------------------------------------------------------------------
+
+# start_thin ID...: starts servers at the default addresses.
+start_thin() {
+    for id in "$@"; do
+        "$thin" run "n$id.log" "n$id.trace" >>"$work/thin$id.log" 2>&1 &
+        pid[thin$id]=$!
+    done
+}
+
+# ask_thin ID COMMAND...
+ask_thin() {
+    "$client_of_thin" "127.0.0.1:700$1" "${@:2}"
+}
+
+# Prints the term, the vote and the last index in the file of each server.
+thin_states() {
+    for file in n?.log; do
+        tail -n 1 "$file" | cut -d ' ' -f 2- |
+            jq -r '"\(.term) \(.voted_for) \(.truncate_to + (.entries | length))"' | sed "s/^/$file /"
+    done
+}
+
+thin_logs_are_equally_long() {
+    [[ $(thin_states | cut -d ' ' -f 2,4 | sort -u | wc -l) == 1 ]]
+}
+
+# The files have several terms, each kind of write, and a follower that had to catch up.
+record_small_cluster() {
+    mkdir small_cluster
+    cd small_cluster
+    for id in 1 2 3; do "$thin" init "n$id.log" "$id"; done
+    {
+        start_thin 1 2 3
+        ask_thin 1 set plain old
+        ask_thin 1 set 'ü"\' '{日本}'
+        stop thin1 thin2 thin3
+        start_thin 2 3
+        ask_thin 2 set swapped old
+        ask_thin 2 cas swapped old new
+        ask_thin 2 cas plain other wrong
+        ask_thin 2 cas missing old wrong
+        start_thin 1
+    } >&2
+    for key in plain 'ü"\' swapped missing; do
+        printf '%s %s\n' "$key" "$(ask_thin 2 get "$key")"
+    done >"$content/small_cluster_store.txt"
+    wait_until thin_logs_are_equally_long
+    stop thin1 thin2 thin3
+    thin_states >"$content/small_cluster_states.txt"
+    for id in 1 2 3; do echo '{"event":"end"}' >>"n$id.trace"; done
+    cd ..
+}
+
 # Files of the checker ---------------------------------------------------------------------------
 
 # The tests repeat these commands without optimisation, so each one is as small as its purpose allows.
@@ -854,6 +910,15 @@ END
 {"process": 1, "type": "invoke", "f": "delete", "key": "other", "value": null}
 {"process": 1, "type": "ok", "f": "delete", "key": "other", "value": null}
 END
+    cat >histories/late.edn <<'END'
+; The client logs some arguments only when an operation ends.
+{:process 0, :type :invoke, :f :write, :value nil}
+{:process 0, :type :ok, :f :write, :value 1}
+{:process 0, :type :invoke, :f :cas, :value [1 nil]}
+{:process 0, :type :ok, :f :cas, :value [1 2]}
+{:process 1, :type :invoke, :f :read, :value nil}
+{:process 1, :type :ok, :f :read, :value 2}
+END
     cat >histories/jepsen.log <<'END'
 INFO jepsen.util - 0 :invoke :cas [1 2]
 INFO jepsen.util - :nemesis :info :start nil
@@ -898,6 +963,7 @@ record_reports_of_files() (
             values audit --trace "traces/$name.ndjson"
         done
         values audit --trace traces/{a,b,3}.ndjson
+        values audit --trace small_cluster/n{1,2,3}.trace
     } >"$content/traces.txt"
     {
         for file in histories/*; do values history "$file"; done
@@ -1037,6 +1103,8 @@ record_command_line() {
         run snapshot check.json
         run replay figure-8
         run show failover
+        run show leader_elected --servers 2 --threads 1
+        run show --from scenarios/late_compaction.txt --until 'Len(committed)>2'
         run show --model single --until 'leaders#{}'
         run "${safe_check[@]}" --invariant check.json
         run audit --trace traces/whole.ndjson
@@ -1302,6 +1370,7 @@ record_survivors
 record_copied_server
 record_cluster_command
 record_wiped_server
+record_small_cluster
 record_entries
 record_switches
 record_settings

@@ -10,6 +10,7 @@ mod faults;
 mod file;
 mod history;
 mod refusals;
+mod releases;
 mod syncs;
 
 use quorate_support::Harness;
