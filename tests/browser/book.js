@@ -13,6 +13,7 @@ const REPOSITORY = `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}/blob/${GITHUB_SHA}
 test("each page is in the book, and each link leads to a file and its section", async () => {
   const page = await openPage(`${BOOK}index.html`, { ready: "main" });
   const sources = readdirSync(new URL(`${ROOT}src/guide`)).filter((name) => name.endsWith(".md"));
+  sources.push("small_cluster.md");
   const sections = new Map();
   const links = [];
   for (const source of sources) {
@@ -30,6 +31,20 @@ test("each page is in the book, and each link leads to a file and its section", 
   });
   assert.deepEqual(broken, []);
   assert.ok(own.some(([, target]) => !target.startsWith(BOOK)) && own.length > 200);
+});
+
+test("the sidebar begins with the small cluster and the checker, and ends with the full server", async () => {
+  const page = await openPage(`${BOOK}index.html`, { ready: "main" });
+  assert.deepEqual(await page.locator(".part-title").allTextContents(), [
+    "Understand it",
+    "Run the small cluster",
+    "Check the protocol",
+    "Check a change",
+    "Reference of the checker",
+    "The full server",
+  ]);
+  await page.getByRole("main").getByRole("link", { name: "The small cluster", exact: true }).click();
+  await page.waitForURL(/small_cluster\.html$/);
 });
 
 test("a search leads to the section of its term", async () => {
