@@ -75,7 +75,7 @@ fn links(prose: &str) -> Vec<(usize, &str)> {
 }
 
 /// Returns the anchors that GitHub gives to the headings of a page.
-fn anchors(text: &str) -> Vec<String> {
+pub(crate) fn anchors(text: &str) -> Vec<String> {
     let mut anchors = Vec::new();
     for line in without_fences(text).lines().filter(|line| line.starts_with('#')) {
         let Some(heading) = line.trim_start_matches('#').strip_prefix(' ') else { continue };
@@ -94,7 +94,7 @@ fn anchors(text: &str) -> Vec<String> {
 }
 
 /// Empties the lines of fenced code blocks.
-fn without_fences(text: &str) -> String {
+pub(crate) fn without_fences(text: &str) -> String {
     let mut open_fence = None;
     let mut prose = String::new();
     for line in text.lines() {

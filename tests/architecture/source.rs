@@ -105,7 +105,7 @@ fn root() -> PathBuf {
 }
 
 /// Returns the paths of all files, except build output, npm packages and hidden files.
-fn all_paths() -> Vec<String> {
+pub(crate) fn all_paths() -> Vec<String> {
     let mut paths = Vec::new();
     let mut folders = vec![PathBuf::new()];
     while let Some(folder) = folders.pop() {
