@@ -1,4 +1,4 @@
-# Publishes a release for each tag like v0.1.8. src/guide/change_the_code.md lists the steps before the tag.
+# Publishes a release for each tag like v0.1.8. tests/README.md lists the steps before the tag.
 name: release
 
 on:

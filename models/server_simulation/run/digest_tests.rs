@@ -1,7 +1,7 @@
 //! Prints one line for each run of any test, to show that a refactoring changes no behaviour.
 //!
 //! A line has the name of the test, the digests, the outcome, and the cases of each rule.
-//! `src/guide/change_the_code.md` has the command that compares two commits.
+//! `src/server/README.md` has the command that compares two commits.
 
 use super::{Simulation, run};
 use crate::plan::{Choices, Plan};

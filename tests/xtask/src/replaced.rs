@@ -10,7 +10,7 @@ const REPLACED: [(&str, &str); 12] = [
     ("endurance --continue", "cargo xtask endurance --seed S, with the next seed"),
     ("reproduce --again", "cargo xtask reproduce NAME, which always measures"),
     ("reproduce --update", "cargo xtask reproduce NAME, and copy its figures"),
-    ("reproduce checks", "the commands in src/guide/run_the_checks.md"),
+    ("reproduce checks", "the commands in tests/README.md"),
     ("reproduce models", "cargo xtask models, and then git diff"),
     ("reproduce mutants", "cargo xtask mutants, and then git diff"),
     ("reproduce parts", "cargo xtask reproduce replay trace"),
